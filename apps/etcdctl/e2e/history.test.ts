@@ -60,7 +60,7 @@ describe.each([ourServer, etcd].filter(existsSync))(
       expect(await ask(`undo ${deletion}`, () => '\n')).toMatchObject({ exit: 1 });
       expect(await revision()).toBe(deletion);
       const raced = await ask(`undo ${deletion}`, () => (meanwhile('put a/3 other'), 'y\n'));
-      expect(raced.stderr).toContain('a key changed after the plan was made');
+      expect(raced.stderr).toContain('a key changed after the plan was made: "a/3"');
       expect(await ok('get a/ --prefix')).toBe('a/3\nother\n');
       await fails(`undo ${deletion} --yes`, '--overwrite');
       expect(await ok(`undo ${deletion} --yes --overwrite`)).toContain('The plan is atomic');

@@ -191,7 +191,7 @@ describe.each([ourServer, etcd, oldEtcd].filter(existsSync))('on %s', (binary) =
     await fails(`get d/b --at ${old}`, 'compacted');
     await fails(
       `undo --exact-key c/a --exact-key d/b --to ${old} -y`,
-      `"d/b" had then is gone. Give revision ${compacted}`,
+      `"d/b" existed then, and with which value. Give revision ${compacted}`,
     );
     await ok(`undo --exact-key c/a --to ${BigInt(old) - 1n} --yes`);
     expect(await values('c/')).toBe('c/a kept c/b kept');

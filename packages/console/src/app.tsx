@@ -44,8 +44,9 @@ export function App(): JSX.Element {
 
   useEffect(() => {
     const unsubscribe = session?.link.subscribe(() => {
-      if (session.link.value !== 'loggedOut') return;
-      setState(isServedByKvctl() ? { type: 'connecting' } : { type: 'login', wasRefused: true });
+      // With kvctl there is no login form, and the shell waits for a new address.
+      if (session.link.value !== 'loggedOut' || isServedByKvctl()) return;
+      setState({ type: 'login', wasRefused: true });
     });
     return () => {
       unsubscribe?.();
@@ -57,7 +58,10 @@ export function App(): JSX.Element {
     case 'open':
       return (
         <Shell
+          // The views keep their state through a restart of kvctl, unless it serves another cluster or user.
+          key={state.session.identity}
           session={state.session}
+          onOpen={open}
           onLogOut={() => {
             discardEdits();
             setState({ type: 'connecting' });

@@ -198,7 +198,8 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     await tab.press('Take those later');
     await write('undo/plain', 'concurrent');
     await tab.press('Write 1 key');
-    await tab.sees('A key changed after the plan was made. Nothing was written.');
+    await tab.sees('A key changed after the plan was made: undo/plain. Nothing was written.');
+    await tab.sees(/Download the plan before you free space.*Download plan/);
     expect(await read('undo/plain')).toBe('concurrent');
 
     await tab.press('Plan again');

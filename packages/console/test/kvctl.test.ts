@@ -64,8 +64,32 @@ describe.skipIf(lacksChromium)('kvctl console', () => {
     expect(await stop(process, 'SIGINT')).toBe(0);
     await tab.sees(/kvctl or the cluster does not respond.*Not live/);
 
+    // Unsaved text survives a restart, whether the new address is opened in this tab or in another.
+    await tab.go('keys?key=/app/one');
+    for (const place of ['here', 'elsewhere']) {
+      const again = await cluster.console('root', PATIENT, port);
+      await tab.sees('kvctl console was restarted. Open the address');
+      if (place === 'here')
+        await tab.page.evaluate((href) => (location.href = href), again.address);
+      else await (await openTab(browser, again.address)).sees('root', '.account');
+      await tab.page.bringToFront();
+      await tab.lists('.dot.critical[aria-label="Not connected"]', []);
+      if (place === 'here') {
+        await tab.press('Edit');
+        await tab.fill('textarea', 'unsaved');
+      } else {
+        await tab.press('Save');
+        await expect
+          .poll(async () => (await cluster.client.kv.find('/app/one'))?.text())
+          .toBe('unsaved');
+        await tab.lists('textarea', []);
+      }
+      expect(await stop(again.process, 'SIGINT')).toBe(0);
+      await tab.sees('kvctl or the cluster does not respond');
+    }
+
     const next = await cluster.console('app', PATIENT, port);
-    await tab.sees('No access');
+    await tab.sees('kvctl console was restarted. Open the address');
     await tab.page.evaluate((href) => (location.href = href), next.address);
     await expect.poll(() => tab.text('.account').catch(() => '')).toMatch('app');
     expect(await stop(next.process, 'SIGTERM')).toBe(0);

@@ -69,9 +69,13 @@ export class RpcStore implements Store {
     this.#options = options;
   }
 
-  /** Returns the cluster's ID and its current revision. The caller needs permission to read `key`. */
-  async head(key: Bytes): Promise<{ readonly clusterId: bigint; readonly revision: bigint }> {
-    const { header } = await this.#range({ ...this.#keys(key || OPEN_END, ''), countOnly: true });
+  /** Returns the cluster's ID and its current revision. Give the key or span that is read next, so that a refusal names the permission for it. */
+  async head(
+    keys: Bytes | Span,
+  ): Promise<{ readonly clusterId: bigint; readonly revision: bigint }> {
+    const { start, end } = typeof keys === 'string' ? { start: keys, end: keyAfter(keys) } : keys;
+    const range = this.#keys(start || OPEN_END, end === keyAfter(start) ? '' : (end ?? OPEN_END));
+    const { header } = await this.#range({ ...range, countOnly: true });
     return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0n };
   }
 

@@ -126,6 +126,10 @@ test('the output of consul kv export is read, with a note about its flags', () =
 });
 
 test.each([
+  ['{"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}', 'without --limit'],
+  ['{"kvs":[{"key":"YQ==","value":"YQ=="}],"count":"2"}', 'without --limit'],
+  ['{"header":{},"count":5}', '--count-only'],
+  ['{"format":"kv-plan/1"}', 'Give it to --resume'],
   ['{"header":{},"kvs":[{"key":"YQ=="}]}', '--keys-only'],
   ['{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}', 'not valid JSON'],
   ['{"kvs":[{"key":"YQ==","value":"YQ=="},{"key":"YQ=="}]}', 'entry 2: an earlier entry'],

@@ -28,18 +28,26 @@ export function protobufKindOf(value: Bytes): string | undefined {
 
 /** With sorted names the data precede the kind, which a value that is cut off may therefore lack. */
 const JSON_SECRET = /"kind"\s*:\s*"Secret"|^\s*\{\s*"apiVersion"\s*:\s*"v1"\s*,\s*"data"/;
+/** A manifest, which the API server never stores, but a user may. An indented `kind` belongs to a reference. */
+const YAML_SECRET = /^(?:\xef\xbb\xbf)?kind:[ \t]+["']?Secret\b/m;
+/** Below any prefix of an API server, the key of a Secret ends with its namespace and its name. */
+const SECRET_KEY = /^\/registry\/secrets\/|\/secrets\/[^/]+\/[^/]+$/;
 
 /**
  * Whether the value is a Secret that is not encrypted, so that its bytes must not be shown unless the user asks. A value that is damaged
- * or cut off counts as a Secret if it could be one, and its key helps to decide that.
+ * or cut off counts as a Secret if it could be one, and so does any value at the key of a Secret that is not an object of another kind.
  */
 export function isSecret(value: Bytes, key: Bytes = ''): boolean {
   if (value.startsWith(PROTOBUF_MAGIC)) return (protobufKindOf(value) ?? 'Secret') === 'Secret';
   if (value.startsWith(CBOR_MAGIC)) return /[Dd]kind[Ff]Secret/.test(value);
-  if (!/^\s*\{/.test(value) || !(key.includes('/secrets/') || JSON_SECRET.test(value)))
-    return false;
+  if (value === '' || value.startsWith(ENCRYPTED_MAGIC)) return false;
+  const hasSecretKey = SECRET_KEY.test(key);
+  if (!/^\s*\{/.test(value)) return hasSecretKey || YAML_SECRET.test(value);
+  if (!hasSecretKey && !JSON_SECRET.test(value)) return false;
   try {
-    return (JSON.parse(value) as { kind?: unknown }).kind === 'Secret';
+    const { apiVersion, kind } = JSON.parse(value) as Readonly<Record<string, unknown>>;
+    const isObject = typeof apiVersion === 'string' && typeof kind === 'string';
+    return kind === 'Secret' || (hasSecretKey && !isObject);
   } catch {
     return true;
   }

@@ -59,3 +59,16 @@ it('recognizes a Secret that is cut off, but not an object that refers to one', 
   expect(isSecret('{"apiVersion":"a/v1","kind":"B","ref":{"kind":"Secret"}}')).toBe(false);
   expect(isSecret(stored('ConfigMap'))).toBe(false);
 });
+
+it.each([
+  ['apiVersion: v1\nkind: Secret\nstringData: {a: b}\n', '/manifests/a', true],
+  ['kind: Issuer\nref:\n  kind: Secret\n', '/manifests/a', false],
+  ['kind: SecretStore\n', '/manifests/a', false],
+  ['hunter2', '/registry/secrets/shop/a', true],
+  ['{"password":"hunter2"}', '/other/secrets/shop/a', true],
+  ['{"apiVersion":"a/v1","kind":"B"}', '/registry/a/secrets/shop/a', false],
+  ['k8s:enc:aescbc:v1:key:data', '/registry/secrets/shop/a', false],
+  ['hunter2', '/app/password', false],
+])('decides whether %j at %s is hidden', (value, key, isHidden) => {
+  expect(isSecret(value, key)).toBe(isHidden);
+});

@@ -1,5 +1,5 @@
 /** The text in an editor, and the bytes that it stands for. */
-import type { Bytes } from '@kv/ctl/browser';
+import { printable, type Bytes } from '@kv/ctl/browser';
 import { fromHex, fromText, plainTextOf, toHex } from './bytes.js';
 
 /** A browser lays out the whole text area after each keystroke, so a large value is edited in hexadecimal one part at a time. */
@@ -40,10 +40,11 @@ export function bytesOf({ text, encoding, around }: Draft): Bytes | undefined {
 
 /** Returns the parser's complaint, or undefined if the bytes are JSON. */
 export function jsonProblemOf(bytes: Bytes): string | undefined {
+  if (bytes.startsWith('\xef\xbb\xbf')) return 'It begins with an invisible byte-order mark';
   try {
     JSON.parse(plainTextOf(bytes) ?? bytes);
     return undefined;
   } catch (error) {
-    return (error as SyntaxError).message;
+    return printable((error as SyntaxError).message);
   }
 }

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
 import { escaped, escapedKey, fromText, percentDecoded, percentEncoded, unescaped } from './bytes.js';
 import { diffLines, diffValues, folded } from './diff.js';
-import { bytesOf, draftOf, hexDraftOf } from './draft.js';
+import { bytesOf, draftOf, hexDraftOf, jsonProblemOf } from './draft.js';
 import { parseSeconds, timeText } from './format.js';
 import { highlight } from './highlight.js';
 import { parseJson, toJson, toYaml } from './tree.js';
@@ -172,4 +172,13 @@ it.each(['[', '- ', '&a '])('gives up highlighting %j repeated without end, but 
   const lines = ['a:', unit.repeat(30_000), 'b: 1'];
   const tokens = highlight(lines, 'YAML', Infinity);
   expect(tokens.map((line) => line.map(({ text }) => text).join(''))).toEqual(lines);
+});
+
+it('puts no invisible character into its complaint about JSON', () => {
+  expect(jsonProblemOf(fromText('\ufeff{}'))).toContain('byte-order mark');
+  expect(jsonProblemOf(fromText('{"a":\u200b1}'))).toMatch(/^[ -~]+$/);
+});
+
+it('hides a value at the key of a Secret that it cannot decode', () => {
+  expect(inspect('hunter2', { storedAt: '/registry/secrets/shop/a' }).text).toContain('hidden');
 });

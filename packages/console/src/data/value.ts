@@ -36,6 +36,8 @@ export interface Viewing {
   /** Without it, Kubernetes' protobuf is binary data, and a Secret is hidden as a whole. */
   readonly decoder?: Decoder | undefined;
   readonly showsSecrets?: boolean;
+  /** The key of the value. It gives away a Secret that cannot be decoded. */
+  readonly storedAt?: Bytes | undefined;
   /** The version before this one, against which a hidden value is marked as changed. */
   readonly previous?: Bytes | undefined;
   /** The version with which this one is compared. If that is a Secret, this may be a damaged copy of it, and is hidden too. */
@@ -43,9 +45,9 @@ export interface Viewing {
 }
 
 export function inspect(bytes: Bytes, viewing: Viewing = {}): Value {
-  const { decoder, showsSecrets = false, previous, other = '' } = viewing;
+  const { decoder, showsSecrets = false, storedAt, previous, other = '' } = viewing;
   const encoding = encodingOf(bytes);
-  const hides = !showsSecrets && (isSecret(bytes) || isSecret(other));
+  const hides = !showsSecrets && (isSecret(bytes, storedAt) || isSecret(other, storedAt));
   const object = hides || encoding === 'protobuf' ? decoder?.decode(bytes)?.object : undefined;
   const decoded =
     object &&

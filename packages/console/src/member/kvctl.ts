@@ -25,8 +25,12 @@ export const isServedByKvctl = (): boolean =>
   document.querySelector('meta[name=served-by][content=kvctl]') !== null;
 
 let token: string | undefined;
-/** A tab keeps its key. Otherwise it would follow a later kvctl on the same port to another cluster, with its unsaved edits. */
+/** A tab keeps its key until kvctl refuses it. It then tries the stored one, which another tab may have got from a later kvctl. */
 let key: string | undefined;
+let redeemed: string | undefined;
+
+/** Whether the user has opened the address of the present kvctl in this very tab. */
+export const wasOpenedHere = (): boolean => key !== undefined && key === redeemed;
 
 const tokenInAddress = (): string | undefined => /^#token=([\w-]+)/.exec(location.hash)?.[1];
 
@@ -35,9 +39,14 @@ export function takeToken(): void {
   token = tokenInAddress();
   if (token !== undefined) history.replaceState(null, '', '#/');
   // The address of a new kvctl on the same port differs only in its fragment, so the browser does not load the page by itself.
-  addEventListener('hashchange', () => {
-    if (tokenInAddress() !== undefined) location.reload();
-  });
+  const takeNewToken = ({ oldURL }: HashChangeEvent): void => {
+    const given = tokenInAddress();
+    if (given === undefined) return;
+    token = given;
+    history.replaceState(null, '', oldURL);
+  };
+  // Capturing puts the old address back before the router reads it, so the view and its unsaved text stay.
+  addEventListener('hashchange', takeNewToken, { capture: true });
 }
 
 async function ask(method: string, secret: string): Promise<Response> {
@@ -62,7 +71,7 @@ export async function keyOfPage(): Promise<string> {
       withStorage((storage) => {
         storage.setItem(STORAGE_KEY, issued);
       });
-      key = issued;
+      key = redeemed = issued;
     }
   }
   key ??= withStorage((storage) => storage.getItem(STORAGE_KEY)) ?? undefined;
@@ -72,8 +81,9 @@ export async function keyOfPage(): Promise<string> {
 
 export async function describeKvctl(secret: string): Promise<Kvctl> {
   const response = await ask('GET', secret);
-  if (response.status === 401) throw new NotAdmitted();
-  return (await response.json()) as Kvctl;
+  if (response.status !== 401) return (await response.json()) as Kvctl;
+  if (key === secret) key = undefined;
+  throw new NotAdmitted();
 }
 
 /** Returns the endpoint with its scheme, which kvctl lets its user leave out. */

@@ -1,6 +1,7 @@
 /** Describes a failed request in the words of the console. */
 import { KvError } from '@kv/client/browser';
 import { printable } from '@kv/ctl/browser';
+import { isServedByKvctl } from './kvctl.js';
 
 const codeOf = (error: unknown): string =>
   error instanceof KvError
@@ -38,7 +39,6 @@ export const isAbsent = (error: unknown): error is KvError =>
   error.grpcCode === UNIMPLEMENTED &&
   /^unknown (service|method)/.test(error.details);
 
-const NO_RESPONSE = 'The member did not respond.';
 /** A member serves the console only together with the gateway, so the gateway's absence has another cause. */
 const NOT_FORWARDED =
   'The API of the member was not found. Let the proxy forward all paths of the member, and not only /console/.';
@@ -48,8 +48,6 @@ const TEXTS: Readonly<Record<string, string>> = {
   authFailed: 'The user name or the password is wrong.',
   compacted: 'That revision has been compacted, so the store no longer has it.',
   futureRevision: 'The store has not reached that revision.',
-  deadline: NO_RESPONSE,
-  connectionLost: NO_RESPONSE,
   noLeader: 'The cluster has no leader.',
   noSpace: 'The store is full (alarm NOSPACE), so it accepts only reads and deletions.',
   leaseNotFound: 'The lease has expired or was revoked.',
@@ -64,6 +62,10 @@ export function problemText(error: unknown): string {
 
 export function reasonText(error: unknown): string {
   if (httpStatusOf(error) === '404') return NOT_FORWARDED;
+  if (isShutOut(error) && isServedByKvctl()) return 'kvctl console was restarted.';
+  // The page cannot tell a kvctl that has stopped from a member that kvctl cannot reach.
+  if (['deadline', 'connectionLost'].includes(codeOf(error)))
+    return `${isServedByKvctl() ? 'kvctl or the cluster' : 'The member'} did not respond.`;
   const known = isAbsent(error)
     ? ABSENT[error.methodPath?.split('/').at(-1) ?? '']
     : TEXTS[codeOf(error)];

@@ -84,6 +84,11 @@ export class Session {
     return this.#closing.signal;
   }
 
+  /** Equal for two sessions of the same user with the same cluster. */
+  get identity(): string {
+    return JSON.stringify([this.status.value.clusterId, this.user]);
+  }
+
   /** The URL of the member that the page shows. */
   get memberUrl(): string {
     const kvctl = this.kvctl.value;

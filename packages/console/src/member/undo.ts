@@ -44,7 +44,7 @@ export async function planUndo(session: Session, undo: Undo, signal: AbortSignal
   const store = session.storeUntil(signal);
   const spans = session.readable(undo.span);
   if (spans[0] === undefined) throw new Error('Your roles do not allow you to read these keys.');
-  const head = await store.head(spans[0].start);
+  const head = await store.head(spans[0]);
   const planner = undo.type === 'revert' ? stepsToRevert : stepsBetween;
   const steps: PlannedStep[] = [];
   let bytes = 0;

@@ -33,7 +33,7 @@ function isWritten(result: AtomicResult): boolean {
       return result.type === 'written';
     case 'leaseGone':
     case 'tooLarge':
-      throw new Error(`${problemText(result.error)} Nothing was written.`);
+      throw new Error(`${reasonText(result.error)} Nothing was written.`);
     case 'unknown':
       // The member may have responded: a full store reports an error even for a write that it has applied.
       throw new Error(`${problemText(result.error)} Check before you try again.`);
@@ -51,9 +51,12 @@ export function requireComplete({ written, left, uncertain, remaining, failure }
   const reason = failure === undefined ? '' : `${reasonText(failure.error)} `;
   const unknown = uncertain.length + left.filter((each) => each.mayBeWritten === true).length;
   const doubt = unknown > 0 ? ` Another ${counted(unknown, 'key')} may have been written.` : '';
-  throw new Error(
-    `${reason}Only ${countText(written)} of ${counted(total, 'key')} were written.${doubt}`,
-  );
+  if (written === 0) {
+    const none = `${counted(unknown, 'key')} of ${countText(total)} may have been written.`;
+    throw new Error(reason + (unknown > 0 ? none : 'Nothing was written.'));
+  }
+  const share = `${countText(written)} of ${counted(total, 'key')}`;
+  throw new Error(`${reason}Only ${share} ${written === 1 ? 'was' : 'were'} written.${doubt}`);
 }
 
 /**
@@ -82,7 +85,7 @@ async function holdsKubernetes({ store }: Session, span: Span): Promise<boolean>
 
 async function deleteEach({ store }: Session, span: Span, revision: bigint): Promise<boolean> {
   const steps: Step[] = [];
-  for await (const pair of scan(store, span, (await store.head(span.start)).revision, true)) {
+  for await (const pair of scan(store, span, (await store.head(span)).revision, true)) {
     if (pair.modRevision > revision) return false;
     steps.push({ key: pair.key, guard: pair.modRevision, before: pair, after: undefined });
   }

@@ -139,16 +139,26 @@ interface DiffProps {
   /** An undefined value means that the key does not exist. */
   readonly before: Bytes | undefined;
   readonly after: Bytes | undefined;
+  readonly storedAt?: Bytes | undefined;
 }
 
-export function Diff({ before, after }: DiffProps): JSX.Element {
+export function Diff({ before, after, storedAt }: DiffProps): JSX.Element {
   const [showsSecrets, setShowsSecrets] = useState(false);
-  const hasSecret = useMemo(() => isSecret(before ?? '') || isSecret(after ?? ''), [before, after]);
+  const hasSecret = useMemo(
+    () => [before, after].some((value) => isSecret(value ?? '', storedAt)),
+    [before, after, storedAt],
+  );
   return (
     <Loaded query={useDecoder(before, after)}>
       {(decoder) => (
         <>
-          <DiffLines before={before} after={after} decoder={decoder} showsSecrets={showsSecrets} />
+          <DiffLines
+            before={before}
+            after={after}
+            storedAt={storedAt}
+            decoder={decoder}
+            showsSecrets={showsSecrets}
+          />
           {hasSecret && (
             <div class="actions secret">
               <SecretSwitch isShown={showsSecrets} onChange={setShowsSecrets} />
@@ -186,7 +196,7 @@ function DiffLines({ before, after, ...viewing }: DiffProps & Viewing): JSX.Elem
   const { format, lines, tokens } = useMemo(() => {
     const diff = diffValues(before, after, viewing);
     return { ...diff, lines: folded(diff.lines), tokens: tokensByLine(diff.lines, diff.format) };
-  }, [before, after, viewing.decoder, viewing.showsSecrets]);
+  }, [before, after, viewing.storedAt, viewing.decoder, viewing.showsSecrets]);
   return useMemo(() => {
     if (lines.length === 0) return <p class="muted unchanged">{noLinesText({ before, after })}</p>;
     const { rows, isWhole } = fitting(

@@ -37,7 +37,7 @@ export function useCell<T>(cell: Cell<T>): T {
 
 export const useGrants = (): Grants => useCell(useSession().grants);
 
-/** Runs work whose signal aborts when the inputs change or the component leaves. `work` must not reject. */
+/** Runs work whose signal aborts when the inputs or the session change, or the component leaves. `work` must not reject. */
 export function useTask(work: (signal: AbortSignal) => Promise<unknown>, inputs: Inputs): void {
   useEffect(() => {
     const stop = new AbortController();
@@ -45,7 +45,7 @@ export function useTask(work: (signal: AbortSignal) => Promise<unknown>, inputs:
     return () => {
       stop.abort();
     };
-  }, inputs);
+  }, [useContext(SessionContext), ...inputs]);
 }
 
 export interface Query<T> {
@@ -69,7 +69,7 @@ export function useQuery<T>(
   { everyMs, refreshOn = [], isFixed = false }: QueryOptions = {},
 ): Query<T> {
   const epoch = useCell(useSession().epoch);
-  const identity = useMemo(() => ({}), [useGrants(), ...inputs]);
+  const identity = useMemo(() => ({}), [useSession(), useGrants(), ...inputs]);
   const [state, setState] = useState<Query<T> & { readonly identity: object }>();
   useTask(
     async (signal) => {

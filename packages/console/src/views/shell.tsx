@@ -1,6 +1,6 @@
 /** The frame around every view: navigation, the state of the connection, and the user. */
 import { printable } from '@kv/ctl/browser';
-import type { JSX } from 'preact';
+import type { ComponentProps, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useRef } from 'preact/hooks';
 import { Monitor } from '../member/monitor.js';
 import type { Session } from '../member/session.js';
@@ -15,6 +15,7 @@ import { Keys } from './keys/keys.js';
 import { Leases } from './leases.js';
 import { Locks } from './locks.js';
 import { Overview } from './overview/overview.js';
+import { Readmission } from './readmission.js';
 import { Top } from './top/top.js';
 import { Users } from './users.js';
 
@@ -42,9 +43,12 @@ const VIEWS: readonly View[] = [
 
 export function Shell({
   session,
+  onOpen,
   onLogOut,
 }: {
   readonly session: Session;
+  /** Replaces the session with one of a later kvctl. */
+  readonly onOpen: (session: Session) => void;
   readonly onLogOut: () => void;
 }): JSX.Element {
   const monitor = useMemo(() => new Monitor(session), [session]);
@@ -84,7 +88,7 @@ export function Shell({
           <Account session={session} onLogOut={onLogOut} />
         </header>
         <main ref={main} tabIndex={-1} key={path}>
-          <Outages session={session} />
+          <Outages session={session} onOpen={onOpen} />
           {view === undefined ? (
             <PageHeading title="Not found" about="The console has no view at this address." />
           ) : (
@@ -148,9 +152,11 @@ function Account({
   );
 }
 
-function Outages({ session }: { readonly session: Session }): JSX.Element | null {
+function Outages({ session, onOpen }: ComponentProps<typeof Readmission>): JSX.Element | null {
   const link = useCell(session.link);
   const { hasLeader, alarms } = useCell(session.status);
+  if (link === 'loggedOut' && session.kvctl.value)
+    return <Readmission session={session} onOpen={onOpen} />;
   if (link === 'lost') {
     return (
       <Notice tone="critical">

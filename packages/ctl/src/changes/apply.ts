@@ -48,6 +48,14 @@ async function review(
   return { open, changed };
 }
 
+/** Returns the first step whose guard no longer holds, to explain a conflict. A failed read must not hide the conflict, so it never rejects. */
+export async function findChanged(store: Store, steps: readonly Step[]): Promise<Step | undefined> {
+  const pairs = await Promise.all(steps.map(({ key }) => store.get(key, 0n))).catch(
+    () => undefined,
+  );
+  return pairs && steps.find(({ guard }, at) => (pairs[at]?.modRevision ?? 0n) !== guard);
+}
+
 export type AtomicResult =
   | WriteResult
   /** A response was lost, and the keys have changed since, so that their state does not show whether the request was applied. */

@@ -12,6 +12,7 @@ import {
   readBytes,
   readContent,
 } from './json-lines.js';
+import { PLAN_FORMAT } from './plan-format.js';
 import type { Bytes, Content } from './store.js';
 
 const FORMAT = 'kv-export/1';
@@ -43,6 +44,8 @@ export function readExport(lines: Iterable<Bytes>): Map<Bytes, Content> {
   forEachLine(lines, (line) => {
     const record = parseLine(line);
     if ('format' in record) {
+      if (record['format'] === PLAN_FORMAT)
+        throw new LineError('it is a saved plan, not an export. Give it to --resume');
       if (record['format'] !== FORMAT) throw new LineError(`the format is not ${FORMAT}`);
       if (count.headers++ > count.ends) throw new LineError('the export before it was cut off');
     } else if (record['end'] === true) {

@@ -39,12 +39,22 @@ export function readImport(
 
 function addResponse(contents: Map<Bytes, Content>, text: Bytes): void {
   // A lease has 64 bits, which a JSON number would round. Keys and values are base64, so the pattern cannot occur within them.
-  const { header, kvs = [] } = asRecord(
-    parseJson(text.replace(/("lease"\s*:\s*)(-?\d+)/g, '$1"$2"')),
-  );
+  const {
+    header,
+    kvs = [],
+    more,
+    count = 0,
+  } = asRecord(parseJson(text.replace(/("lease"\s*:\s*)(-?\d+)/g, '$1"$2"')));
   if (!Array.isArray(kvs) || (header === undefined && kvs.length === 0)) {
     throw new LineError(
       'it is neither one JSON object per line, nor the output of `etcdctl get -w json`',
+    );
+  }
+  if (more === true || Number(count) > kvs.length) {
+    throw new LineError(
+      kvs.length === 0
+        ? 'it has a count but no keys, like the output of `etcdctl get --count-only`'
+        : 'it has only some of the keys that it counts. Run `etcdctl get` again without --limit or a filter',
     );
   }
   // etcdctl leaves out an empty value, so the output of --keys-only would empty every key.

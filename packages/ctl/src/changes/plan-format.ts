@@ -18,7 +18,7 @@ import {
 import { KUBERNETES_PREFIX } from './kubernetes.js';
 import type { Bytes, Content, Step } from './store.js';
 
-const FORMAT = 'kv-plan/1';
+export const PLAN_FORMAT = 'kv-plan/1';
 
 export interface SavedPlan {
   readonly clusterId: bigint;
@@ -35,7 +35,13 @@ export function* planLines(plan: SavedPlan): Generator<Bytes> {
   const { clusterId, revision, policy, kubernetesPrefix = KUBERNETES_PREFIX, steps } = plan;
   const kubernetes = bytesMember('kubernetes_prefix', kubernetesPrefix);
   const ids = { cluster: String(clusterId), revision: String(revision) };
-  yield lineOf({ format: FORMAT, ...ids, gone_leases: policy, ...kubernetes, steps: steps.length });
+  yield lineOf({
+    format: PLAN_FORMAT,
+    ...ids,
+    gone_leases: policy,
+    ...kubernetes,
+    steps: steps.length,
+  });
   for (const { key, guard, before, after } of steps) {
     yield lineOf({
       ...bytesMember('key', key),
@@ -74,7 +80,7 @@ export function readPlan(lines: Iterable<Bytes>): SavedPlan {
   forEachLine(lines, (line) => {
     if (header === undefined) {
       header = parseLine(line);
-      if (header['format'] !== FORMAT) throw new LineError(`the format is not ${FORMAT}`);
+      if (header['format'] !== PLAN_FORMAT) throw new LineError(`the format is not ${PLAN_FORMAT}`);
     } else if (steps.length !== header['steps']) {
       const record = parseLine(line);
       const key = readBytes(record, 'key');

@@ -32,7 +32,7 @@ export async function get(context: CommandContext): Promise<ExitCode> {
   if (valueOnly && printer.format !== 'simple' && printer.format !== 'yaml') {
     throw badArgs('print-value-only is only for `--write-out=simple`');
   }
-  printer.get(answer, valueOnly);
+  printer.get(answer, valueOnly, flags.bool('keys-only'));
   return ExitCode.success;
 }
 

@@ -36,7 +36,7 @@ const planFlags: readonly FlagSpec[] = [
   ),
   string(
     'plan-file',
-    'New file for a plan that takes several revisions (default: a file in the current folder)',
+    'New file for a plan that takes several revisions, or whose write fails (default: a file in the current folder)',
   ),
   string('resume', 'Continue the plan that was saved in this file'),
   {

@@ -48,7 +48,7 @@ export interface EndpointHashKV {
 
 export interface Printer {
   readonly format: Format;
-  get(answer: RangeResponse, valueOnly: boolean): void;
+  get(answer: RangeResponse, valueOnly: boolean, keysOnly?: boolean): void;
   put(answer: PutResponse): void;
   del(answer: DeleteRangeResponse): void;
   txn(answer: TxnResponse): void;

@@ -40,6 +40,7 @@ export function yamlOf(content: unknown): ByteString {
 
 /** Describes a value by the member `object`, `value` or `value_base64`. `previous` lets a hidden value be marked as changed. */
 export function contentRecord(
+  key: ByteString,
   content: Content,
   showsSecrets: boolean,
   previous?: Content,
@@ -51,7 +52,7 @@ export function contentRecord(
     return { lease, object: forDisplay(decoded.object, options) };
   }
   const value =
-    !showsSecrets && isSecret(content.value) ? hiddenText(content.value) : content.value;
+    !showsSecrets && isSecret(content.value, key) ? hiddenText(content.value) : content.value;
   return {
     encoding: decoded?.encoding,
     provider: decoded?.encoding === 'encrypted' ? decoded.provider : undefined,
@@ -81,8 +82,8 @@ export function stepYaml({ key, before, after }: Step, showsSecrets: boolean): B
   return yamlOf({
     ...bytesMember('key', key),
     changed: old && made && changedFields(old, made),
-    before: before && contentRecord(before, showsSecrets),
-    after: after && contentRecord(after, showsSecrets, before),
+    before: before && contentRecord(key, before, showsSecrets),
+    after: after && contentRecord(key, after, showsSecrets, before),
   });
 }
 
@@ -97,7 +98,7 @@ function withResourceVersion(object: KubernetesObject, revision: bigint): Kubern
 export function yamlPrinter(output: Output, showsSecrets: boolean): Printer {
   return {
     ...refusingPrinter('yaml'),
-    get({ kvs }, valueOnly) {
+    get({ kvs }, valueOnly, keysOnly = false) {
       for (const pair of kvs) {
         const [key, value] = [fromBytes(pair.key), fromBytes(pair.value)];
         const object = valueOnly ? decode(value)?.object : undefined;
@@ -106,7 +107,12 @@ export function yamlPrinter(output: Output, showsSecrets: boolean): Printer {
           output.stdout(yamlOf(forDisplay(complete, { showsSecrets })));
           continue;
         }
-        const content = contentRecord({ value, lease: valueOnly ? 0n : pair.lease }, showsSecrets);
+        const record = contentRecord(
+          key,
+          { value, lease: valueOnly ? 0n : pair.lease },
+          showsSecrets,
+        );
+        const content = keysOnly ? { lease: record['lease'] } : record;
         const { createRevision, modRevision, version } = pair;
         const revisions = { create_revision: createRevision, mod_revision: modRevision, version };
         output.stdout(

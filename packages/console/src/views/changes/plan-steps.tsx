@@ -115,7 +115,7 @@ function PlanStep({
           {hasGoneLease(plan, step) && <Badge tone="warning">lease is gone</Badge>}
         </button>
       </div>
-      {isOpen && <Diff before={step.before?.value} after={step.after?.value} />}
+      {isOpen && <Diff before={step.before?.value} after={step.after?.value} storedAt={step.key} />}
     </li>
   );
 }

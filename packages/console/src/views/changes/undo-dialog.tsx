@@ -1,5 +1,12 @@
 /** Shows the plan of an undo, asks what the user has to decide, and writes it. */
-import { applyPlan, planLines, touchesLiveLease, type Bytes, type LeftStep } from '@kv/ctl/browser';
+import {
+  applyPlan,
+  findChanged,
+  planLines,
+  touchesLiveLease,
+  type Bytes,
+  type LeftStep,
+} from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { counted, countText } from '../../data/format.js';
@@ -13,7 +20,7 @@ import {
   type Undo,
 } from '../../member/undo.js';
 import { requireComplete, writeSteps } from '../../member/writes.js';
-import { Key } from '../../ui/code.js';
+import { Key, keyText } from '../../ui/code.js';
 import { Button, Checkbox, Meter } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
 import { download } from '../../ui/download.js';
@@ -118,12 +125,17 @@ function Review(props: {
     session.refresh();
     requireComplete(outcome);
   };
+  const writeAtomically = async (): Promise<void> => {
+    if (await writeSteps(session, steps)) return;
+    const changed = await findChanged(session.store, steps);
+    const name = changed === undefined ? '' : `: ${keyText(changed.key)}`;
+    throw new Error(`A key changed after the plan was made${name}. Nothing was written.`);
+  };
   const write = async (): Promise<void> => {
     props.onWriting(true);
     try {
       if (!isAtomic) await writeInBatches();
-      else if (!(await writeSteps(session, steps)))
-        throw new Error('A key changed after the plan was made. Nothing was written.');
+      else await writeAtomically();
     } finally {
       props.onWriting(false);
     }
@@ -223,11 +235,18 @@ function Review(props: {
           </ul>
         )}
       </Problem>
+      {isAtomic && error !== undefined && (
+        <Notice tone="warning">
+          <strong>Download the plan before you free space or repair the cluster.</strong> A
+          compaction discards the old values. The file keeps them, and{' '}
+          <code>kvctl undo --resume {fileName}</code> writes them.
+        </Notice>
+      )}
       <div class="actions end">
         <Button isDisabled={isBusy} onClick={onClose}>
           Cancel
         </Button>
-        {!isAtomic && (
+        {(!isAtomic || error !== undefined) && (
           <Button
             icon="download"
             onClick={() => {

@@ -110,7 +110,11 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
                 : 'deleted this key'}
               . This is its change, and your text is below.
             </Notice>
-            <Diff before={base?.value} after={conflict.theirs?.value} />
+            <Diff
+              before={base?.value}
+              after={conflict.theirs?.value}
+              storedAt={(base ?? conflict.theirs)?.key}
+            />
           </>
         )}
         <DraftField

@@ -19,6 +19,8 @@ addEventListener('beforeunload', (event) => {
   if (edits.value.size > 0) event.preventDefault();
 });
 
+export const hasEdits = (): boolean => edits.value.size > 0;
+
 export function discardEdits(): void {
   edits.set(new Map());
 }

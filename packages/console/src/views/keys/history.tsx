@@ -172,7 +172,9 @@ function VersionDiff({ name, change, older }: VersionProps): JSX.Element {
               The version before this one was compacted, so the whole value is shown.
             </p>
           )}
-          {(before ?? after) && <Diff before={before?.value} after={after?.value} />}
+          {(before ?? after) && (
+            <Diff before={before?.value} after={after?.value} storedAt={(before ?? after)?.key} />
+          )}
         </>
       )}
     </Loaded>

@@ -33,8 +33,8 @@ function Decoded(props: {
   const { pair, decoder } = props;
   const [showsSecrets, setShowsSecrets] = useState(false);
   const value = useMemo(
-    () => inspect(pair.value, { decoder, showsSecrets }),
-    [pair.value, decoder, showsSecrets],
+    () => inspect(pair.value, { decoder, showsSecrets, storedAt: pair.key }),
+    [pair.key, pair.value, decoder, showsSecrets],
   );
   const [chosen, setChosen] = useState<Format>();
   const { error, run } = useAction();
@@ -66,7 +66,7 @@ function Decoded(props: {
           <span class="muted">{value.type}</span>
         </p>
         <div class="actions">
-          {isSecret(pair.value) && (
+          {isSecret(pair.value, pair.key) && (
             <SecretSwitch isShown={showsSecrets} onChange={setShowsSecrets} />
           )}
           {/* Browsers offer the clipboard only to pages on HTTPS or on localhost. */}

@@ -186,8 +186,8 @@ function printSteps(
     }
     return lineOf({
       ...bytesMember('key', step.key),
-      before: step.before && contentJson(step.before),
-      after: step.after && contentJson(step.after),
+      before: step.before && contentJson(step.key, step.before),
+      after: step.after && contentJson(step.key, step.after),
       write: isMade,
       notes,
     });
@@ -198,8 +198,8 @@ function printSteps(
 }
 
 /** A plan shows values without being asked to, and its output often ends up in the log of a script. */
-const contentJson = (content: Content): JsonRecord =>
-  isSecret(content.value) ? { hidden: true } : contentMembers(content);
+const contentJson = (key: ByteString, content: Content): JsonRecord =>
+  isSecret(content.value, key) ? { hidden: true } : contentMembers(content);
 
 function printSummary(context: CommandContext, made: readonly Step[]): void {
   const created = made.filter(({ before }) => before === undefined).length;

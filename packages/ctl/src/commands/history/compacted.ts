@@ -21,25 +21,26 @@ export async function readableRevision(
 ): Promise<bigint> {
   const oldest = await cluster.oldestRevision(scopes[0]?.span.start ?? '', wanted);
   if (oldest === wanted) return wanted;
+  const isExcluded = (key: ByteString): boolean => excluded.some((each) => key.startsWith(each));
   let hasSurvivor = false;
   let lost: ByteString | undefined;
   for (const { span, isKey } of scopes) {
     let isEmpty = true;
     for await (const { key, modRevision } of scan(cluster, span, oldest, true)) {
       isEmpty = false;
-      if (excluded.some((prefix) => key.startsWith(prefix))) continue;
+      if (isExcluded(key)) continue;
       if (modRevision <= wanted) hasSurvivor = true;
       else lost ??= key;
       if (hasSurvivor && lost !== undefined) break;
     }
     // The key may have been deleted between the two revisions.
-    if (isKey && isEmpty) lost ??= span.start;
+    if (isKey && isEmpty && !isExcluded(span.start)) lost ??= span.start;
   }
   if (!hasSurvivor) return wanted;
   if (lost !== undefined) {
     throw new ExitError(
       ExitCode.error,
-      `revision ${wanted} was compacted, and the version that ${quote(lost)} had then is gone. Give revision ${oldest} instead, which has the oldest versions that are left`,
+      `revision ${wanted} was compacted, so it is unknown whether ${quote(lost)} existed then, and with which value. Give revision ${oldest} instead, which has the oldest versions that are left\nHint: --exclude ${quote(lost)} leaves the keys with that prefix as they are.`,
     );
   }
   if (!scopes.every(({ isKey }) => isKey)) {

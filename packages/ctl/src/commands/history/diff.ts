@@ -19,7 +19,9 @@ export const diff: Command = reportingFailures(async (context) => {
   const isJson = yaml === undefined && wantsJson(session);
   const cluster = new Cluster(session);
   const first = await revisionOf(from, session, io);
-  const last = to ? await revisionOf(to, session, io) : (await cluster.head(prefix)).revision;
+  const last = to
+    ? await revisionOf(to, session, io)
+    : (await cluster.head(spanOfPrefix(prefix))).revision;
   for await (const step of stepsBetween(cluster, spanOfPrefix(prefix), first, last)) {
     if (yaml) io.stdout(yaml.stepYaml(step, context.flags.bool('show-secrets')));
     else io.stdout(isJson ? jsonOf(step) : `${stepText(step)}\n`);

@@ -15,7 +15,9 @@ export const exportKeys: Command = reportingFailures(async (context) => {
   const at = pointOf(context, 'at');
   const session = await openQuietly(context);
   const cluster = new Cluster(session);
-  const revision = at ? await revisionOf(at, session, io) : (await cluster.head(prefix)).revision;
+  const revision = at
+    ? await revisionOf(at, session, io)
+    : (await cluster.head(spanOfPrefix(prefix))).revision;
   await writeExport(prefix, revision, scan(cluster, spanOfPrefix(prefix), revision), (bytes) => {
     io.stdout(bytes);
   });

@@ -23,6 +23,8 @@ export function parseFile<T>(
   try {
     return parse(limited(path === '-' ? inputLines(io) : fileLines(path), bytesMax));
   } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EISDIR')
+      throw new ExitError(ExitCode.error, `${quote(path)} is a folder, not a file`);
     if (!(error instanceof LineError)) throw error;
     const message = `${quote(path)}: ${error.message}. Nothing was written`;
     throw new ExitError(ExitCode.invalidInput, message);

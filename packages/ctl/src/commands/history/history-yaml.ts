@@ -12,6 +12,7 @@ interface Version {
 }
 
 export async function* historyYaml(
+  key: ByteString,
   versions: AsyncIterator<Version, undefined>,
   showsSecrets: boolean,
 ): AsyncGenerator<ByteString, undefined> {
@@ -24,7 +25,7 @@ export async function* historyYaml(
       revision,
       time: timeMs === 0n ? undefined : timeText(timeMs),
       ...(pair
-        ? { version: pair.version, ...contentRecord(pair, showsSecrets, older?.value?.pair) }
+        ? { version: pair.version, ...contentRecord(key, pair, showsSecrets, older?.value?.pair) }
         : { deleted: true }),
     });
     version = (older ?? (await versions.next())).value;

@@ -6,6 +6,7 @@ import type { Pair } from '../../changes/store.js';
 import type { Command } from '../../context.js';
 import { badArgs, ExitCode, ExitError } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
+import { shellWord } from '../shared/permission-words.js';
 import { Cluster, hasCode, openQuietly } from './cluster.js';
 import { contentText, reportingFailures, wantsJson } from './output.js';
 import { isUnimplemented, timeText } from './revision.js';
@@ -31,7 +32,7 @@ export const history: Command = reportingFailures(async (context) => {
   };
   const all = versions(new Cluster(session), key, note);
   const yaml = isYaml ? await import('./history-yaml.js') : undefined;
-  for await (const each of yaml?.historyYaml(all, flags.bool('show-secrets')) ?? all) {
+  for await (const each of yaml?.historyYaml(key, all, flags.bool('show-secrets')) ?? all) {
     io.stdout(typeof each === 'string' ? each : print(each));
     if (--wanted === 0n) break;
   }
@@ -102,7 +103,7 @@ async function* versionsByRange(
       return;
     }
     if (pair === undefined) {
-      const message = `the list may be incomplete: the key did not exist at revision ${at}, and this server cannot list versions before a deletion. Use \`watch --rev\` to find them`;
+      const message = `the list may be incomplete: the key did not exist at revision ${at}, and this server cannot tell whether it existed earlier. \`kvctl log ${shellWord(key)}\` lists any earlier changes`;
       throw new ExitError(ExitCode.error, message);
     }
     yield { revision: pair.modRevision, pair, timeMs: 0n };

@@ -36,10 +36,13 @@ export const log: Command = reportingFailures(async (context) => {
   const session = await openQuietly(context);
   const lineFor = wantsJson(session) ? jsonOf : textOf;
   const cluster = new Cluster(session);
-  // The revision of a time was written before that time, so the list begins after it.
-  const first = from ? (await revisionOf(from, session, io)) + ('timeMs' in from ? 1n : 0n) : 1n;
+  const start = from && (await revisionOf(from, session, io));
   const end = to && (await revisionOf(to, session, io));
-  const { revision: now } = await cluster.head(prefix);
+  if (start !== undefined && end !== undefined && start > end)
+    throw badArgs(`--from is revision ${start}, which is after revision ${end} of --to`);
+  // The revision of a time was written before that time, so the list begins after it.
+  const first = (start ?? 1n) + (from && 'timeMs' in from ? 1n : 0n);
+  const { revision: now } = await cluster.head(spanOfPrefix(prefix));
   const query = {
     span: spanOfPrefix(prefix),
     first,
@@ -62,7 +65,7 @@ export const log: Command = reportingFailures(async (context) => {
       io.stdout(lineFor(summary, { seen: timeText(Date.now()) }));
     }
   }
-  if (isEmpty) io.stderr(`No revision to list changed a key with the prefix ${quote(prefix)}.\n`);
+  if (isEmpty) io.stderr(`Found no change of a key with the prefix ${quote(prefix)}.\n`);
   return ExitCode.success;
 });
 

@@ -13,6 +13,9 @@ import { hasCode } from './cluster.js';
 const COMPACTED_HINT =
   'Hint: The cluster no longer has that revision. `kvutl snapshot dump` reads older keys from a snapshot or a backup, and `kvctl import` writes them back.';
 
+const NO_SPACE_HINT =
+  'Hint: The store is full. Freeing space takes a compaction, which discards the old values, so first save them with `kvctl snapshot save FILE`.';
+
 export const keysText = (count: number): ByteString => `${count} ${count === 1 ? 'key' : 'keys'}`;
 
 export function contentText({ value, lease }: Content, bytesMax: number = Infinity): ByteString {
@@ -25,7 +28,7 @@ export function contentText({ value, lease }: Content, bytesMax: number = Infini
 export function stepText({ key, before, after }: Step, bytesMax: number = Infinity): ByteString {
   const mark = before === undefined ? '+' : after === undefined ? '-' : '~';
   // A plan shortens values, and shows them without being asked to. `diff` prints them exactly.
-  if (bytesMax < Infinity && [before, after].some((each) => each && isSecret(each.value))) {
+  if (bytesMax < Infinity && [before, after].some((each) => each && isSecret(each.value, key))) {
     const hidden = [before, after].flatMap((each) => (each ? [hiddenText(each.value)] : []));
     const isChanged = mark === '~' && before?.value !== after?.value;
     return `${mark} ${quote(key)} ${hidden.join(' -> ')}${isChanged ? ' [the values differ]' : ''}`;
@@ -61,6 +64,9 @@ export function reportingFailures(command: Command): Command {
       // The usual hint names --rev, which these commands lack.
       if (hasCode(error, 'compacted'))
         throw new ExitError(ExitCode.error, `${errorText(error)}\n${COMPACTED_HINT}`);
+      // The usual hint advises a compaction, and no plan has been saved yet.
+      if (hasCode(error, 'noSpace'))
+        throw new ExitError(ExitCode.error, `${errorText(error)}\n${NO_SPACE_HINT}`);
       throw new ExitError(ExitCode.error, errorText(error), { cause: error });
     }
   };

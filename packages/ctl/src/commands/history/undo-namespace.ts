@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { quote, toText } from '@kv/cli';
 import { applyPlan } from '../../changes/apply.js';
 import type { Point } from '../../changes/point.js';
-import type { Step } from '../../changes/store.js';
+import { spanOfPrefix, type Step } from '../../changes/store.js';
 import { errorText } from '../../connect/error-text.js';
 import type { Session } from '../../connect/session.js';
 import type { CommandContext } from '../../context.js';
@@ -60,12 +60,12 @@ export async function undoNamespace(context: CommandContext): Promise<ExitCode> 
   const target = { store: new Cluster(session), prefix: kubernetesPrefixIn(context), namespace };
   await checkRegistry(target);
   try {
-    const past =
+    const { past, revision: source } =
       point === undefined || context.flags.isSet('backup')
-        ? await fromBackup(context, target, point)
+        ? { past: await fromBackup(context, target, point), revision: undefined }
         : await fromHistory(context, session, target, point);
     const plan = async (): Promise<Plan> => {
-      const { revision } = await target.store.head(target.prefix);
+      const { revision } = await target.store.head(spanOfPrefix(target.prefix));
       return planNamespace(
         past,
         await readPresent(target, namespace, revision, past),
@@ -73,7 +73,7 @@ export async function undoNamespace(context: CommandContext): Promise<ExitCode> 
         Date.now(),
       );
     };
-    return await carryOut(context, target, plan);
+    return await carryOut(context, target, plan, source);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     throw failure(`${printable(error.message)}. Nothing was written`);
@@ -121,7 +121,7 @@ async function fromHistory(
   session: Session,
   target: Target,
   point: Point,
-): Promise<State> {
+): Promise<{ readonly past: State; readonly revision: bigint }> {
   const { namespace } = target;
   const { revision } = await revisionsOf(point, session, context.io).catch((error: unknown) => {
     if (!(error instanceof ExitError) || error.message.includes('future')) throw error;
@@ -141,7 +141,7 @@ async function fromHistory(
     if (!hasCode(error, 'compacted')) throw error;
     throw failure(`${errorText(error)}\n${BACKUP_HINT}`);
   }
-  if (past.has(`${NAMESPACES}/${namespace}`)) return past;
+  if (past.has(`${NAMESPACES}/${namespace}`)) return { past, revision };
   throw new Refusal(
     `the namespace ${namespace} did not exist at revision ${revision}. \`kvctl log ${target.prefix}${NAMESPACES}/${namespace}\` lists its revisions`,
   );
@@ -175,10 +175,12 @@ async function fromBackup(
   });
 }
 
+/** `source` is the revision of the history from which the objects come. It is undefined if they come from a backup. */
 async function carryOut(
   context: CommandContext,
   { store, prefix }: Target,
   plan: () => Promise<Plan>,
+  source: bigint | undefined,
 ): Promise<ExitCode> {
   const approved = await plan();
   if (isJson(context)) sayJson(context, planRecord(approved));
@@ -213,13 +215,21 @@ async function carryOut(
     return conclude(
       quiet,
       await writeApproved(approved, { plan, write, wait: () => delay(CONTROLLER_DELAY_MS) }),
+      source,
     );
   });
 }
 
+/** No plan is saved for a namespace. The API server compacts the history every few minutes, and so does the remedy for a full store. */
+export const howToContinue = (source: bigint | undefined): string =>
+  source === undefined
+    ? 'Run the command again to continue'
+    : `A compaction would discard the remaining objects, so before you do anything else, run \`kvctl snapshot save FILE\`. To continue afterwards, run the command again with --backup FILE --to ${source}`;
+
 function conclude(
   context: CommandContext,
   { written, missed, remaining, stopped }: Outcome,
+  source: bigint | undefined,
 ): ExitCode {
   for (const { label, reason } of missed)
     say(context, printable(`Not restored: ${label}: ${reason}.`));
@@ -229,10 +239,8 @@ function conclude(
     not_written: missed.length + remaining,
   });
   if (stopped !== undefined) {
-    throw failure(
-      `${printable(errorText(stopped.error))}. Stopped after ${objectsText(written)}. Run the command again to continue`,
-      stopped.error,
-    );
+    const problem = `${printable(errorText(stopped.error))}. Stopped after ${objectsText(written)}`;
+    throw failure(`${problem}. ${howToContinue(source)}`, stopped.error);
   }
   if (!isDone)
     throw failure(

@@ -15,7 +15,8 @@ import { failure, kubernetesPrefixIn, planCommand } from './plan-command.js';
 import { pointOf, revisionsOf } from './revision.js';
 import { scopeOfPrefix, scopesOf, type Scope } from './scope.js';
 
-const USAGE = 'undo command needs either a revision above 1, or --prefix and --to';
+const USAGE =
+  'undo command needs either a revision above 1, or --prefix and --to. For one key, give --exact-key KEY and --to';
 const NAMESPACE_FLAGS = [
   'namespace',
   'backup',
@@ -52,7 +53,7 @@ async function rollBack(context: CommandContext, to: Point): Promise<ExitCode> {
   const session = await openQuietly(context);
   const cluster = new Cluster(session);
   const { revision: wanted, revisionMax } = await revisionsOf(to, session, io);
-  const head = await cluster.head(first.span.start);
+  const head = await cluster.head(first.span);
   const revision = await readableRevision(cluster, scopes, wanted, {
     excluded: flags.strings('exclude'),
     io,
@@ -94,7 +95,7 @@ async function revert(context: CommandContext): Promise<ExitCode> {
       'etcdserver: permission denied: a revision can change any key. Give --prefix to revert only the keys that you may read',
     );
   });
-  const head = await cluster.head(first.span.start);
+  const head = await cluster.head(first.span);
   const changed: Span[] = [];
   const untouched: Scope[] = [];
   for (const scope of [first, ...others]) {

@@ -1,13 +1,14 @@
 /** Writes a plan that the user has seen: checks the permissions, asks, writes it in one revision or in many, and reports what happened. */
 import { quote, type ByteString } from '@kv/cli';
-import { applyAtomically, applyPlan, type LeftStep, type Outcome } from '../../changes/apply.js';
+import { applyAtomically, applyPlan, findChanged } from '../../changes/apply.js';
+import type { LeftStep, Outcome } from '../../changes/apply.js';
 import { bytesMember, type JsonRecord } from '../../changes/json-lines.js';
 import { needsSeveralRevisions } from '../../changes/kubernetes.js';
 import { progressLine, type SavedPlan } from '../../changes/plan-format.js';
 import type { Step } from '../../changes/store.js';
 import { errorText } from '../../connect/error-text.js';
 import type { CommandContext } from '../../context.js';
-import { ExitCode } from '../../exit.js';
+import { ExitCode, type ExitError } from '../../exit.js';
 import { Progress } from '../../print/progress.js';
 import { interruption } from '../shared/processes.js';
 import type { Cluster } from './cluster.js';
@@ -61,10 +62,10 @@ export async function writePlan(
     return afterConsent(context, (quiet, stop) =>
       flags.bool('skip-changed')
         ? writeSteps(quiet, cluster, plan, { path: undefined, stop, wording })
-        : writeAtomically(quiet, cluster, steps, wording),
+        : writeAtomically(quiet, cluster, plan, wording),
     );
   }
-  const path = flags.string('plan-file') || `kvctl-${head.revision}-${Date.now()}.plan`;
+  const path = pathFor(context, plan);
   const reason = hasObjects
     ? 'Kubernetes needs a revision for each object'
     : 'it does not fit one request';
@@ -103,17 +104,56 @@ export function reportResult(
   return ExitCode.success;
 }
 
-function save(path: ByteString, plan: SavedPlan): void {
+const pathFor = ({ flags }: CommandContext, { revision }: SavedPlan): ByteString =>
+  flags.string('plan-file') || `kvctl-${revision}-${Date.now()}.plan`;
+
+/** Returns why the plan is not in the file, with a remedy, or undefined if it is. */
+function trySaving(path: ByteString, plan: SavedPlan): ByteString | undefined {
   try {
     savePlan(path, plan);
+    return undefined;
   } catch (error) {
     const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
-    if (exists && continuesSavedPlan(path, plan)) return;
-    const reason = exists
+    if (exists && continuesSavedPlan(path, plan)) return undefined;
+    return exists
       ? 'the file exists. Continue its plan with --resume, or give another --plan-file'
       : `${errorText(error)}. Name a file that you can create with --plan-file`;
-    throw failure(`cannot save the plan in ${quote(path)}: ${reason}. Nothing was written`);
   }
+}
+
+function save(path: ByteString, plan: SavedPlan): void {
+  const reason = trySaving(path, plan);
+  if (reason === undefined) return;
+  throw failure(`cannot save the plan in ${quote(path)}: ${reason}. Nothing was written`);
+}
+
+/**
+ * Saves an atomic plan whose write has failed, prints the result, and returns the error to throw. The history may be the only other copy
+ * of the old values, and the remedy for the failure may discard it, as a compaction does for a full store.
+ */
+function rescue(
+  context: CommandContext,
+  plan: SavedPlan,
+  counts: JsonRecord,
+  problem: ByteString,
+  cause?: unknown,
+): ExitError {
+  const path = pathFor(context, plan);
+  const reason = trySaving(path, plan);
+  reportResult(context, 'incomplete', {
+    ...counts,
+    ...(reason === undefined && bytesMember('plan_file', path)),
+  });
+  // Without its cause the error gets no hint, which could advise a compaction.
+  if (reason !== undefined) {
+    return failure(
+      `${problem}. Do not compact the history, because the plan could not be saved in ${quote(path)}: ${reason}`,
+    );
+  }
+  return failure(
+    `${problem}. The plan is saved with the old values, so a compaction cannot lose them. When the cluster accepts writes, continue with --resume ${quote(path)}`,
+    cause,
+  );
 }
 
 /** Returns false for a dry run. Checks all permissions first, so that a missing one does not leave the plan half written. */
@@ -158,39 +198,35 @@ export function afterConsent(
 async function writeAtomically(
   context: CommandContext,
   cluster: Cluster,
-  steps: readonly Step[],
+  plan: SavedPlan,
   wording: Wording,
 ): Promise<ExitCode> {
+  const { steps } = plan;
   const result = await applyAtomically(cluster, steps).catch((error: unknown) => {
-    reportResult(context, 'incomplete', { not_written: steps.length });
-    throw failure(`${errorText(error)}. ${AGAIN}`, error);
+    throw rescue(context, plan, { not_written: steps.length }, errorText(error), error);
   });
   if (result.type === 'written') {
     say(context, `Done: ${wording.count(steps.length)}.`);
     return reportResult(context, 'done', { written: steps.length });
   }
-  const isUnknown = result.type === 'unknown' || result.type === 'undecided';
-  reportResult(context, 'incomplete', { [isUnknown ? 'unknown' : 'not_written']: steps.length });
-  switch (result.type) {
-    case 'conflict':
-      throw failure(
-        `a key changed after the plan was made. Nothing was written. ${AGAIN}\nHint: If a key changes all the time, --skip-changed writes the others.`,
-      );
-    case 'leaseGone':
-    case 'tooLarge':
-      throw failure(`${errorText(result.error)}. Nothing was written. ${AGAIN}`);
-    case 'unknown':
-      throw failure(
-        `${errorText(result.error)}: either all of the plan was written or none. ${AGAIN}`,
-        result.error,
-      );
-    case 'undecided':
-      throw failure(`a response was lost: either all of the plan was written or none. ${AGAIN}`);
+  if (result.type === 'unknown' || result.type === 'undecided') {
+    const cause = result.type === 'unknown' ? result.error : undefined;
+    const reason = result.type === 'unknown' ? errorText(cause) : 'a response was lost';
+    const problem = `${reason}: either all of the plan was written or none`;
+    throw rescue(context, plan, { unknown: steps.length }, problem, cause);
   }
+  // The cluster works, and has refused this very plan, so only a new one can succeed.
+  reportResult(context, 'incomplete', { not_written: steps.length });
+  if ('error' in result) throw failure(`${errorText(result.error)}. Nothing was written. ${AGAIN}`);
+  const changed = await findChanged(cluster, steps);
+  const name = changed === undefined ? '' : `: ${wording.name(changed)}`;
+  throw failure(
+    `a key changed after the plan was made${name}. Nothing was written. ${AGAIN}\nHint: If a key changes all the time, --skip-changed writes the others.`,
+  );
 }
 
 interface Run {
-  /** The file that records the progress. Without one, the steps are written in one transaction. */
+  /** The file that records the progress. Without one, the steps are written in one transaction, and saved only if that fails. */
   readonly path: ByteString | undefined;
   readonly stop: AbortSignal;
   readonly wording: Wording;
@@ -240,10 +276,11 @@ function printLeft(context: CommandContext, left: LeftStep, wording: Wording): v
 
 function conclude(
   context: CommandContext,
-  { steps, policy }: SavedPlan,
+  plan: SavedPlan,
   { written, left, uncertain, remaining, failure: stopped }: Outcome,
   { path, wording }: Run,
 ): ExitCode {
+  const { steps, policy } = plan;
   const isAccepted = ({ reason }: LeftStep): boolean =>
     reason === 'changed'
       ? context.flags.bool('skip-changed')
@@ -251,23 +288,29 @@ function conclude(
   const isStopped = stopped !== undefined || remaining > 0;
   const unknown = uncertain.length + left.filter((each) => each.mayBeWritten === true).length;
   const unwritten = steps.length - written - unknown;
-  reportResult(context, isStopped || !left.every(isAccepted) ? 'incomplete' : 'done', {
-    written,
-    not_written: unwritten,
-    unknown,
-    ...(path !== undefined && bytesMember('plan_file', path)),
-  });
+  const counts = { written, not_written: unwritten, unknown };
+  const report = (result: 'done' | 'incomplete'): ExitCode =>
+    reportResult(context, result, {
+      ...counts,
+      ...(path !== undefined && bytesMember('plan_file', path)),
+    });
   const share = `${written} of ${wording.count(steps.length)}`;
   if (isStopped) {
     const reason = stopped === undefined ? 'interrupted' : errorText(stopped.error);
     const doubt = unknown > 0 ? ` (${unknown} more may have been written, ${unwritten} not)` : '';
-    const next = path === undefined ? `. ${AGAIN}` : `: continue with --resume ${quote(path)}`;
-    throw failure(`${reason}. Stopped after ${share}${doubt}${next}`, stopped?.error);
+    const problem = `${reason}. Stopped after ${share}${doubt}`;
+    if (path === undefined) throw rescue(context, plan, counts, problem, stopped?.error);
+    report('incomplete');
+    throw failure(`${problem}: continue with --resume ${quote(path)}`, stopped?.error);
   }
   if (!left.every(isAccepted)) {
     const next = path === undefined ? AGAIN : `The plan is in ${quote(path)}`;
-    throw failure(`only ${share} were written. ${next}`);
+    const none = unknown > 0 ? 'no write is known to have succeeded' : 'nothing was written';
+    const some = `only ${share} ${written === 1 ? 'was' : 'were'} written`;
+    report('incomplete');
+    throw failure(`${written === 0 ? none : some}. ${next}`);
   }
+  report('done');
   const file = path === undefined ? '' : ` Delete ${quote(path)} when you no longer need it.`;
   say(context, `Done: ${wording.count(written)}.${file}`);
   return ExitCode.success;
