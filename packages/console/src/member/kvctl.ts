@@ -45,8 +45,7 @@ export function takeToken(): void {
     token = given;
     history.replaceState(null, '', oldURL);
   };
-  // Capturing puts the old address back before the router reads it, so the view and its unsaved text stay.
-  addEventListener('hashchange', takeNewToken, { capture: true });
+  addEventListener('hashchange', takeNewToken);
 }
 
 async function ask(method: string, secret: string): Promise<Response> {

@@ -20,7 +20,8 @@ function parse(): Route {
 export const route = new Cell(parse());
 
 addEventListener('hashchange', () => {
-  route.set(parse());
+  // The address of a restarted kvctl names no view. `takeToken` puts the old address back, and the view keeps its unsaved text.
+  if (!location.hash.startsWith('#token=')) route.set(parse());
 });
 
 export function hrefOf(view: string, parameters: Readonly<Record<string, Bytes>> = {}): string {
