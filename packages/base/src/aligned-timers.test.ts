@@ -9,6 +9,7 @@ function open() {
   const timers = new AlignedTimers({
     monotonicMs: () => nowMs,
     after: (delayMs, callback) => {
+      expect(delayMs).toBeGreaterThanOrEqual(0);
       pending = { atMs: nowMs + delayMs, callback };
       return { cancel: () => (pending = undefined) };
     },
@@ -29,7 +30,10 @@ function open() {
     timers.every(periodMs, () => calls.push(nowMs));
     return calls;
   };
-  return { timers, wakeUps, runUntil, record, isArmed: () => pending !== undefined };
+  const work = (ms: number): void => {
+    nowMs += ms;
+  };
+  return { timers, work, wakeUps, runUntil, record, isArmed: () => pending !== undefined };
 }
 
 it('wakes only for the fastest timer, whenever the others were started and however late each wake-up is', () => {
@@ -68,6 +72,15 @@ it('does not call a timer that an earlier one of the same wake-up has cancelled,
   const second = timers.every(100, () => expect.fail('it was cancelled'));
   runUntil(1000);
   expect(isArmed()).toBe(false);
+});
+
+it('runs again at once after a callback that outlasted the period', () => {
+  const { timers, work, wakeUps, runUntil } = open();
+  timers.every(100, () => {
+    work(130);
+  });
+  runUntil(250);
+  expect(wakeUps).toEqual([100, 230]);
 });
 
 it('continues after a callback has thrown', () => {

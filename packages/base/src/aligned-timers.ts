@@ -56,7 +56,9 @@ export class AlignedTimers {
     if (atMs >= (this.#wakeUp?.atMs ?? Infinity)) return;
     const { after, monotonicMs } = this.#parts;
     this.#wakeUp?.timer.cancel();
-    this.#wakeUp = { atMs, timer: after(Math.ceil(atMs - monotonicMs()), this.#run) };
+    // Slow callbacks can outlast the next due time, and Node prints a warning for a negative delay.
+    const delayMs = Math.max(0, Math.ceil(atMs - monotonicMs()));
+    this.#wakeUp = { atMs, timer: after(delayMs, this.#run) };
   }
 
   readonly #run = (): void => {

@@ -36,15 +36,10 @@ export interface Clock {
   every(periodMs: number, callback: () => void): Timer;
   /** Calls `callback` after the event loop has processed pending I/O, like `setImmediate`. */
   soon(callback: () => void): void;
-  /** Calls `callback` as soon as the current callback has returned, before any further I/O. It must not throw. */
-  next?(callback: () => void): void;
 }
 
 /** Nothing notifies this cell, so a wait on it lasts until its timeout. */
 const NEVER = new Int32Array(new SharedArrayBuffer(4));
-
-/** `queueMicrotask` would create an async resource for each call. */
-const RESOLVED: Promise<void> = Promise.resolve();
 
 const monotonicMs = (): number => performance.now();
 
@@ -80,8 +75,5 @@ export const systemClock: Clock = Object.freeze({
   },
   soon(callback: () => void): void {
     setImmediate(callback);
-  },
-  next(callback: () => void): void {
-    void RESOLVED.then(callback);
   },
 });

@@ -60,9 +60,6 @@ const NO_WORK: StorageAppend = {
 
 const NO_WRITES: Waiting = { count: 0, bytes: 0 };
 
-/** After the thread has been idle for this long, the loop runs as soon as it gets work. */
-const RESTED_MS = 2;
-
 /** A leader repeats a refused heartbeat many times a second, so each kind of refusal is logged at most this often. */
 const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
@@ -87,8 +84,6 @@ export class ReplicaLoop {
   readonly #applying: ApplyQueue;
   #state: State = 'running';
   #scheduled = false;
-  /** The thread's total idle time at the last iteration. */
-  #idleAtIterationMs = Infinity;
   #tickDue = false;
   /** Whether Raft has been ticked since the current WAL sync began. */
   #tickedInSync = false;
@@ -160,24 +155,11 @@ export class ReplicaLoop {
   wake(): void {
     if (this.#scheduled || this.#state !== 'running') return;
     this.#scheduled = true;
-    const { clock } = this.#parts;
-    // Waiting for the other sockets makes batches larger. After a pause they are unlikely to have input, and the wait costs more than it saves.
-    const isRested = (clock.idleMs?.() ?? 0) - this.#idleAtIterationMs >= RESTED_MS;
-    if (isRested && clock.next !== undefined) clock.next(this.#runAtOnce);
-    else clock.soon(this.#runScheduled);
+    this.#parts.clock.soon(() => {
+      this.#scheduled = false;
+      this.#iterate();
+    });
   }
-
-  readonly #runAtOnce = (): void => {
-    // A follower must read the heartbeats that arrived during a stall before it counts a tick.
-    if (this.#tickDue && this.#parts.node.role !== 'leader')
-      this.#parts.clock.soon(this.#runScheduled);
-    else this.#runScheduled();
-  };
-
-  readonly #runScheduled = (): void => {
-    this.#scheduled = false;
-    this.#iterate();
-  };
 
   /**
    * Called once per heartbeat interval. Ticks that accumulate while the loop is stalled count as one. Otherwise a
@@ -255,7 +237,6 @@ export class ReplicaLoop {
 
   #iterate(): void {
     if (this.#state !== 'running') return;
-    this.#idleAtIterationMs = this.#parts.clock.idleMs?.() ?? 0;
     this.#tickIfOverdue();
     this.#guarded(() => {
       const gate = this.#applying.isBusy ? undefined : this.#parts.store.gate();
