@@ -54,3 +54,8 @@ it.each([
   expect(hint).toContain(problem);
   expect(hint).not.toContain('--endpoints');
 });
+
+it('names the argument of the compaction that frees space', () => {
+  const error = new KvError('noSpace', 'failed', { outcome: 'definite' });
+  expect(remedyOf(error)).toContain('`kvctl compaction REVISION`');
+});

@@ -31,7 +31,7 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
   permissionDenied:
     "None of the user's roles covers this key: see `kvctl user get NAME --detail`; root may grant with `kvctl role grant-permission`.",
   noSpace:
-    'The store has reached its quota, or a member its memory limit: free space with `kvctl compaction` and `kvctl defrag`, then `kvctl alarm disarm`.',
+    'The store has reached its quota, or a member its memory limit: free space with `kvctl compaction REVISION` and `kvctl defrag`, then `kvctl alarm disarm`. `kvctl endpoint status -w json` shows the current revision.',
   requestTooLarge: 'Split the request, or raise --max-request-bytes of the members.',
   noLeader:
     'The cluster has no leader: `kvctl endpoint status`, with all members in --endpoints, shows which are unreachable.',

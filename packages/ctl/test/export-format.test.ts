@@ -127,7 +127,10 @@ test('the output of consul kv export is read, with a note about its flags', () =
 
 test.each([
   ['{"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}', 'without --limit'],
-  ['{"kvs":[{"key":"YQ==","value":"YQ=="}],"count":"2"}', 'without --limit'],
+  [
+    '{"kvs":[{"key":"YQ==","value":"YQ=="}],"count":"2"}',
+    'the response is incomplete: it has 1 of 2 keys. Run',
+  ],
   ['{"header":{},"count":5}', '--count-only'],
   ['{"format":"kv-plan/1"}', 'Give it to --resume'],
   ['{"header":{},"kvs":[{"key":"YQ=="}]}', '--keys-only'],

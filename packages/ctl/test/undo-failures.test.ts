@@ -11,6 +11,7 @@ import { importKeys } from '../src/commands/history/import.js';
 import { log } from '../src/commands/history/log.js';
 import { howToContinue } from '../src/commands/history/undo-namespace.js';
 import { undo } from '../src/commands/history/undo.js';
+import { howToWriteLeft, uncertainLines } from '../src/commands/history/write-plan.js';
 import { commandTree } from '../src/commands/table.js';
 import type { CommandContext } from '../src/context.js';
 import { ExitError } from '../src/exit.js';
@@ -30,6 +31,8 @@ class Server {
   readonly store = new ModelStore();
   readonly good: bigint;
   readonly ranges: string[][] = [];
+  output = '';
+  readError: KvError | undefined;
   /** Runs before a transaction that has a put. */
   beforePut: (() => void) | undefined;
 
@@ -42,6 +45,7 @@ class Server {
   readonly call = async (method: unknown, request: RangeRequest & TxnRequest): Promise<unknown> => {
     const { store } = this;
     if (method === kvService.range) {
+      if (this.readError !== undefined) throw this.readError;
       const [start, end] = [fromBytes(request.key), fromBytes(request.rangeEnd)];
       this.ranges.push([start, end]);
       const span = { start, end: end === '\0' ? undefined : end || keyAfter(start) };
@@ -74,7 +78,7 @@ class Server {
     const flags = flagSetOf(path);
     flags.parse(args);
     const ignore = (): undefined => undefined;
-    const io = { stdout: ignore, stderr: ignore, onStop: ignore };
+    const io = { stdout: (text: string) => (this.output += text), stderr: ignore, onStop: ignore };
     const configuration = {
       config: { requestBytesMax: Infinity },
       connect: () => this,
@@ -112,6 +116,57 @@ it.each([
   },
 );
 
+it('keeps the plan of a key that was created again, and says how to write that key', async () => {
+  const [server, file] = [new Server(), join(dir, 'created-again')];
+  server.failWith(FULL);
+  await server.rollBack(`--plan-file=${file}`);
+  server.beforePut = undefined;
+  server.store.commit([['/a/k', { value: 'new', lease: 0n }]]);
+  server.store.compact();
+  const resume = ['undo', '-y', `--resume=${file}`];
+  const advice =
+    /Keep ".*": it holds the old values.*delete the key, and then continue with --resume/;
+  expect((await server.run(...resume))?.message).toMatch(advice);
+  expect(await server.run(...resume, '--skip-changed')).toBeUndefined();
+  expect(server.output).toMatch(advice);
+  expect(server.output).not.toContain('Delete "');
+  server.store.commit([['/a/k', undefined]]);
+  expect(await server.run(...resume)).toBeUndefined();
+  expect(server.store.at().get('/a/k')?.value).toBe('old');
+  expect(server.output).toContain('Delete "');
+});
+
+const STEP = {
+  key: 'k',
+  guard: 5n,
+  before: { value: 'b', lease: 0n },
+  after: { value: 'a', lease: 0n },
+};
+
+it('advises no deletion of a key that --resume would still not write', () => {
+  expect(howToWriteLeft('p', [{ step: STEP, reason: 'changed' }])).not.toContain('delete');
+});
+
+it('cuts a long list of keys whose outcome is unknown', () => {
+  const linesOf = (length: number): readonly string[] =>
+    uncertainLines(Array.from({ length }, () => STEP));
+  expect(linesOf(10)).toHaveLength(10);
+  expect(linesOf(128).slice(10)).toEqual(['Perhaps written: 118 more, 128 keys in all.']);
+});
+
+it('points to a saved plan after a compaction', async () => {
+  const server = new Server();
+  server.readError = new KvError('compacted', 'compacted', { outcome: 'definite' });
+  expect((await server.rollBack())?.message).toContain('`kvctl undo --resume FILE`');
+});
+
+it('names the permission for all keys of Kubernetes', async () => {
+  const server = new Server();
+  server.readError = new KvError('permissionDenied', 'denied', { outcome: 'definite' });
+  const failure = await server.run('undo', '--namespace=shop', '--to=2');
+  expect(failure?.message).toContain('ROLE readwrite --prefix /registry/`');
+});
+
 it('gives no hint to compact if the plan cannot be saved', async () => {
   const server = new Server();
   server.failWith(FULL);
@@ -121,7 +176,9 @@ it('gives no hint to compact if the plan cannot be saved', async () => {
 });
 
 it('advises a snapshot when a namespace is restored from the history', () => {
-  expect(howToContinue(7n)).toMatch(/snapshot save FILE.*--backup FILE --to 7$/);
+  expect(howToContinue(7n)).toMatch(
+    /snapshot save FILE.*one member in --endpoints.*--backup FILE --to 7$/,
+  );
   expect(howToContinue(undefined)).not.toContain('snapshot');
 });
 

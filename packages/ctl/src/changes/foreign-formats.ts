@@ -51,10 +51,12 @@ function addResponse(contents: Map<Bytes, Content>, text: Bytes): void {
     );
   }
   if (more === true || Number(count) > kvs.length) {
+    const share =
+      Number(count) > kvs.length ? `: it has ${kvs.length} of ${Number(count)} keys` : '';
     throw new LineError(
       kvs.length === 0
         ? 'it has a count but no keys, like the output of `etcdctl get --count-only`'
-        : 'it has only some of the keys that it counts. Run `etcdctl get` again without --limit or a filter',
+        : `the response is incomplete${share}. Run \`etcdctl get\` again without --limit or a filter`,
     );
   }
   // etcdctl leaves out an empty value, so the output of --keys-only would empty every key.

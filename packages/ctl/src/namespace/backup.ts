@@ -5,11 +5,13 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { readExport } from '../changes/export-format.js';
 import { parseLine, readBytes, type JsonRecord } from '../changes/json-lines.js';
-import { refusalOfPoint, type Window } from './deletion.js';
+import { ExitCode, ExitError } from '../exit.js';
+import { refusalOfPoint, revisionOfPredecessor, type Window } from './deletion.js';
 import { objectOf, Refusal, type KubeObject, type State } from './objects.js';
 import { belongsTo, NAMESPACES, SYSTEM_NAMESPACE_PATH } from './paths.js';
 import { isIntact } from './plan.js';
 
+const ERROR_START = 'Error: ';
 const POINT_TEXT = 'The restore point is revision';
 
 /** Where kvutl is, seen from this file: in the archive, the image or an npm install, and in the workspace. */
@@ -44,9 +46,14 @@ export interface BackupRequest {
 
 /** Throws `Refusal` unless the backup has the namespace at that point, and its deletion had not begun. */
 export async function readBackup(request: BackupRequest): Promise<State> {
-  const { namespace, prefix, log } = request;
+  const { namespace, prefix, at, log } = request;
+  const logged: string[] = [];
+  const record = (line: string): void => {
+    logged.push(line);
+    log(line);
+  };
   // The dump has the whole cluster, so the other namespaces are dropped as they arrive.
-  const lines = await dump(request, `--prefix=${prefix}`, (line) =>
+  const lines = await dump({ ...request, log: record }, `--prefix=${prefix}`, (line) =>
     isWanted(line, prefix, namespace),
   );
   const past = new Map<string, KubeObject>();
@@ -54,17 +61,53 @@ export async function readBackup(request: BackupRequest): Promise<State> {
     const object = objectOf(key.slice(prefix.length), value, 0n);
     if (object !== undefined) past.set(object.path, object);
   }
-  if (isIntact(past, namespace)) return past;
-  log('Searching the backup for the deletion of the namespace.\n');
-  throw await refusalOfPoint(namespace, (revision) =>
+  const read = (revision?: bigint): Promise<Window> =>
     readWindow({
       ...request,
-      at: revision?.toString() ?? request.at,
+      at: revision?.toString() ?? at,
       log: (line) => {
         if (!line.startsWith(POINT_TEXT)) log(line);
       },
-    }),
-  );
+    });
+  if (!isIntact(past, namespace)) {
+    log('Searching the backup for the deletion of the namespace.\n');
+    throw await refusalOfPoint(namespace, read, at === undefined);
+  }
+  if (at !== undefined) return past;
+  const revision = BigInt(readBytes(parseLine(lines[0] ?? ''), 'revision'));
+  // kvutl names the point only for a continuous backup.
+  if (!logged.some((line) => line.startsWith(POINT_TEXT)))
+    log(`${POINT_TEXT} ${revision}, the newest of the backup.\n`);
+  const uid = past.get(`${NAMESPACES}/${namespace}`)?.body?.metadata?.uid;
+  log(await predecessorWarning(namespace, uid, revision, read));
+  return past;
+}
+
+/**
+ * If the namespace was deleted and created again before the backup's newest state, that state has the new namespace, and a restore
+ * from it would silently lack the lost objects. Returns a line that says so, or ''.
+ */
+export async function predecessorWarning(
+  namespace: string,
+  uid: string | undefined,
+  revision: bigint,
+  read: () => Promise<Window>,
+): Promise<string> {
+  try {
+    const earlier = revisionOfPredecessor(namespace, uid, revision, await read());
+    if (earlier === undefined) return '';
+    return `Warning: The namespace ${namespace} was deleted and created again before revision ${revision}. To restore the objects of the earlier one, which has another UID, give --to ${earlier}, the last revision before its deletion began.\n`;
+  } catch (error) {
+    // The objects have been read, so this failure must not prevent the restore.
+    if (!(error instanceof Refusal || error instanceof ExitError)) throw error;
+    return `Warning: The backup could not be searched for an earlier namespace ${namespace}.\n`;
+  }
+}
+
+/** Makes kvutl's own error that of kvctl. `lines` are its `Error:` line and the hints that follow. */
+export function errorOfKvutl([first = '', ...hints]: readonly string[]): ExitError {
+  const problem = first.slice(ERROR_START.length).replace(/\.$/, '');
+  return new ExitError(ExitCode.error, [`${problem}. Nothing was written`, ...hints].join('\n'));
 }
 
 async function readWindow(request: BackupRequest): Promise<Window> {
@@ -103,8 +146,10 @@ async function dump(
   const point = at === undefined ? [] : [`--at=${at}`];
   const args = [...first, 'snapshot', 'dump', selection, ...point, ...flags, '--', place];
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  const errorLines: string[] = [];
   createInterface({ input: child.stderr.setEncoding('latin1') }).on('line', (line) => {
-    log(`${reworded(line)}\n`);
+    if (errorLines.length > 0 || line.startsWith(ERROR_START)) errorLines.push(reworded(line));
+    else log(`${reworded(line)}\n`);
   });
   const failure = new Promise<string | undefined>((resolve) => {
     child.on('error', (error) => {
@@ -119,8 +164,8 @@ async function dump(
     if (keeps(line)) lines.push(line);
   }
   const message = await failure;
-  if (message !== undefined) throw new Refusal(message);
-  return lines;
+  if (message === undefined) return lines;
+  throw errorLines.length > 0 ? errorOfKvutl(errorLines) : new Refusal(message);
 }
 
 /** Keeps every line that is no key too, so that `readExport` notices a dump that was cut off. */

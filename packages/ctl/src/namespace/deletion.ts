@@ -17,9 +17,14 @@ export type ReadWindow = (revision?: bigint) => Promise<Window>;
 
 /**
  * Returns the refusal for a point at which the namespace is missing or terminating. A snapshot has only one window. In a continuous backup,
- * each window costs a replay, so the search doubles its distance until it finds the namespace, and then bisects.
+ * each window costs a replay, so the search doubles its distance until it finds the namespace, and then bisects. It only goes
+ * back in time, so `isNewest` says whether the backup may have later revisions than the point.
  */
-export async function refusalOfPoint(namespace: string, read: ReadWindow): Promise<Refusal> {
+export async function refusalOfPoint(
+  namespace: string,
+  read: ReadWindow,
+  isNewest = true,
+): Promise<Refusal> {
   const isTerminating = ({ value }: { readonly value: string }): boolean => {
     const object = objectOf(`${NAMESPACES}/${namespace}`, value, 0n);
     return object !== undefined && isBeingDeleted(object);
@@ -34,9 +39,11 @@ export async function refusalOfPoint(namespace: string, read: ReadWindow): Promi
   let low: bigint | undefined;
   let high = start + 1n;
   let hasSkipped = false;
+  let hasExisted = false;
   for (;;) {
     const intact = window.versions.find((version) => !isTerminating(version));
     const oldest = window.versions.at(-1);
+    hasExisted ||= oldest !== undefined;
     if (intact === undefined)
       high = oldest && oldest.from < window.from ? oldest.from : window.from;
     else low = intact.to;
@@ -52,9 +59,33 @@ export async function refusalOfPoint(namespace: string, read: ReadWindow): Promi
     hasSkipped ||= skip > 0n;
     window = await read(next < first ? first : next);
   }
+  if (!isNewest && !hasExisted) {
+    return new Refusal(
+      `${problem}, and was not found at an earlier one. It may have been created later, so run the command with --dry-run and without --to, which searches from the backup's newest state`,
+    );
+  }
+  if (hasSkipped) {
+    return new Refusal(
+      `${problem}, nor at the revisions that were sampled back to ${first}. If its name is right and it existed only briefly, give --to a revision or time at which it existed`,
+    );
+  }
   return new Refusal(
-    hasSkipped
-      ? `${problem}, nor at the revisions that were sampled back to ${first}. If its name is right and it existed only briefly, give --to a revision or time at which it existed`
+    first <= 1n && !hasExisted
+      ? `${problem}, nor at any earlier one back to revision 1. Check the name in --namespace`
       : `${problem}. The backup begins at revision ${first}, and does not reach back to a revision at which the namespace was intact. If its name is right, use an older backup`,
   );
+}
+
+/** Returns the last revision before `before` at which the namespace was intact with another UID than `uid`, if the window has one. */
+export function revisionOfPredecessor(
+  namespace: string,
+  uid: string | undefined,
+  before: bigint,
+  { versions }: Window,
+): bigint | undefined {
+  return versions.find(({ to, value }) => {
+    const object = objectOf(`${NAMESPACES}/${namespace}`, value, 0n);
+    if (to >= before || object?.body === undefined) return false;
+    return object.body.metadata?.uid !== uid && !isBeingDeleted(object);
+  })?.to;
 }

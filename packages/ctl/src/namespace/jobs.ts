@@ -43,5 +43,5 @@ export function deadlineChanges(object: KubeObject): readonly FieldChange[] {
 export function lostRunOf(job: KubeObject): string {
   if (hasEnded(job)) return 'it is a finished run of a CronJob';
   const name = ownersOf(job).find(({ controller }) => controller)?.name ?? '';
-  return `it had not finished at that point, and its CronJob does not start it again. If the run is still needed, start it after the restore with \`kubectl create job NAME --namespace ${job.namespace ?? ''} --from=cronjob/${name}\``;
+  return `it had not finished at that point, and its CronJob does not start it again. If the run is still needed, first check after the restore that no other run is active, because a manual Job ignores concurrencyPolicy. Then start it with \`kubectl create job NAME --namespace ${job.namespace ?? ''} --from=cronjob/${name}\``;
 }

@@ -7,6 +7,7 @@ it.each([
   ['--namespace= --to=5', '"" is not the name of a namespace'],
   ['--namespace=shop/web --to=5', 'is not the name of a namespace'],
   ['--namespace=shop', '--namespace needs --to'],
+  ['--namespace=shop', '`kvctl log /registry/namespaces/shop`'],
   ['--namespace=shop --to=5 7', 'takes no arguments'],
   ['--namespace=shop --to=soon', '--to must be a revision'],
   ['--namespace=shop --to=5 --prefix=/a', 'cannot be combined with --prefix'],

@@ -186,7 +186,7 @@ describe('Jobs', () => {
     const plan = await planOf(past);
     expect([labelsOf(plan), plan.recreated.size]).toEqual([['CronJob c'], 0]);
     expect(textOf(plan)).toMatch(
-      /Not restored: Job running: it had not finished.*--from=cronjob\/c/,
+      /Not restored: Job running: it had not finished.*no other run is active.*concurrencyPolicy.*--from=cronjob\/c/,
     );
     expect(textOf(plan)).toContain('Not restored: Job done: it is a finished run');
     expect((await planOf(past, [SHOP, ...past])).omissions).toEqual([]);

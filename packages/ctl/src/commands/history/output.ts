@@ -14,7 +14,10 @@ const COMPACTED_HINT =
   'Hint: The cluster no longer has that revision. `kvutl snapshot dump` reads older keys from a snapshot or a backup, and `kvctl import` writes them back.';
 
 const NO_SPACE_HINT =
-  'Hint: The store is full. Freeing space takes a compaction, which discards the old values, so first save them with `kvctl snapshot save FILE`.';
+  'Hint: The store is full. Freeing space takes a compaction, which discards the old values, so first save them with `kvctl snapshot save FILE`, with one member in --endpoints.';
+
+export const RESUME_HINT =
+  'If an earlier run has saved a plan, `kvctl undo --resume FILE` still writes it.';
 
 export const keysText = (count: number): ByteString => `${count} ${count === 1 ? 'key' : 'keys'}`;
 
@@ -54,8 +57,8 @@ export function wantsJson({ printer: { format } }: Session): boolean {
   return format === 'json';
 }
 
-/** Reports a failed request of the command as other commands do, with etcd's text and a hint. */
-export function reportingFailures(command: Command): Command {
+/** Reports a failed request of the command as other commands do, with etcd's text and a hint. `ifCompacted` adds sentences to that of a compaction. */
+export function reportingFailures(command: Command, ...ifCompacted: readonly string[]): Command {
   return async (context) => {
     try {
       return await command(context);
@@ -63,7 +66,10 @@ export function reportingFailures(command: Command): Command {
       if (error instanceof ExitError || error instanceof OutputClosed) throw error;
       // The usual hint names --rev, which these commands lack.
       if (hasCode(error, 'compacted'))
-        throw new ExitError(ExitCode.error, `${errorText(error)}\n${COMPACTED_HINT}`);
+        throw new ExitError(
+          ExitCode.error,
+          `${errorText(error)}\n${[COMPACTED_HINT, ...ifCompacted].join(' ')}`,
+        );
       // The usual hint advises a compaction, and no plan has been saved yet.
       if (hasCode(error, 'noSpace'))
         throw new ExitError(ExitCode.error, `${errorText(error)}\n${NO_SPACE_HINT}`);

@@ -7,7 +7,7 @@ import { kubernetesPrefixOf } from '../../changes/kubernetes.js';
 import type { Command, CommandContext } from '../../context.js';
 import { badArgs, ExitCode, ExitError } from '../../exit.js';
 import { OutputClosed, type Io } from '../../io.js';
-import { reportingFailures } from './output.js';
+import { reportingFailures, RESUME_HINT } from './output.js';
 
 export const failure = (message: ByteString, cause?: unknown): ExitError =>
   new ExitError(ExitCode.error, message, { cause });
@@ -22,7 +22,7 @@ export function planCommand(command: Command): Command {
       if (!(error instanceof OutputClosed)) throw error;
       throw failure('the output was closed before the whole plan was shown. Nothing was written');
     });
-  });
+  }, RESUME_HINT);
 }
 
 function checkFlags(context: CommandContext): void {

@@ -18,6 +18,7 @@ import { readPast, readPresent, revisionBeforeDeletion } from '../../namespace/r
 import type { Registry } from '../../namespace/read.js';
 import { planLines, planRecord, printable } from '../../namespace/report.js';
 import { writeApproved, type Outcome } from '../../namespace/write.js';
+import { shellWord } from '../shared/permission-words.js';
 import { Cluster, hasCode, openQuietly } from './cluster.js';
 import { failure, isJson, kubernetesPrefixIn, say, sayJson } from './plan-command.js';
 import { pointOf, revisionsOf, timeText } from './revision.js';
@@ -44,6 +45,9 @@ const BACKUP_HINT =
 
 const TIME_HINT =
   'Hint: If you have a continuous backup, add --backup with its folder or URL. It records times.';
+
+const permissionHint = (prefix: string): string =>
+  `Hint: --namespace needs permission to read and write all keys of Kubernetes. Root can grant it to a role of the user: \`kvctl role grant-permission ROLE readwrite --prefix ${shellWord(prefix)}\`.`;
 
 const objectsText = (count: number): string => `${count} ${count === 1 ? 'object' : 'objects'}`;
 
@@ -90,16 +94,18 @@ function optionsOf(context: CommandContext): PlanOptions {
   if (!NAME.test(namespace)) throw badArgs(`${quote(namespace)} is not the name of a namespace`);
   const other = FLAGS_FOR_KEYS.find((name) => flags.isSet(name));
   if (other !== undefined) throw badArgs(`--namespace cannot be combined with --${other}`);
+  const prefix = kubernetesPrefixIn(context);
+  if (prefix === '') throw badArgs('--namespace cannot be combined with --kubernetes-prefix=none');
   if (args.length > 0 || !(flags.isSet('to') || flags.isSet('backup'))) {
-    throw badArgs('--namespace needs --to with a revision or a time, and takes no arguments');
+    throw badArgs(
+      `--namespace needs --to with a revision or a time, and takes no arguments. \`kvctl log ${prefix}${NAMESPACES}/${namespace}\` lists the revisions of the namespace`,
+    );
   }
   if (flags.isSet('backup') && flags.string('backup') === '')
     throw badArgs('--backup cannot be empty');
   const forBackup = FLAGS_FOR_BACKUPS.find((name) => flags.isSet(name));
   if (forBackup !== undefined && !flags.isSet('backup'))
     throw badArgs(`--${forBackup} needs --backup`);
-  if (kubernetesPrefixIn(context) === '')
-    throw badArgs('--namespace cannot be combined with --kubernetes-prefix=none');
   return {
     namespace,
     exclusions: flags.strings('exclude'),
@@ -110,6 +116,11 @@ function optionsOf(context: CommandContext): PlanOptions {
 
 /** With the wrong endpoint, a restore from a backup would copy the namespace's Secrets into a store that no API server reads. */
 async function checkRegistry({ store, prefix }: Target): Promise<void> {
+  // The usual hint would name only the key that was refused, and only for reading.
+  await store.head(spanOfPrefix(prefix)).catch((error: unknown) => {
+    if (!hasCode(error, 'permissionDenied')) throw error;
+    throw failure(`${errorText(error)}\n${permissionHint(prefix)}`);
+  });
   if ((await store.get(prefix + SYSTEM_NAMESPACE_PATH, 0n)) !== undefined) return;
   throw failure(
     `this cluster has no Kubernetes objects below ${quote(prefix)}. If the API server has another --etcd-prefix, give that with --kubernetes-prefix`,
@@ -196,6 +207,7 @@ async function carryOut(
     name: ({ key }) =>
       printable(approved.steps.find(({ path }) => prefix + path === key)?.label ?? key),
     count: objectsText,
+    permissionHint: permissionHint(prefix),
   };
   if (!(await mayWrite(context, store, approved.steps.map(stepOf), wording)))
     return reportResult(context, 'dry_run');
@@ -224,7 +236,7 @@ async function carryOut(
 export const howToContinue = (source: bigint | undefined): string =>
   source === undefined
     ? 'Run the command again to continue'
-    : `A compaction would discard the remaining objects, so before you do anything else, run \`kvctl snapshot save FILE\`. To continue afterwards, run the command again with --backup FILE --to ${source}`;
+    : `A compaction would discard the remaining objects, so before you do anything else, run \`kvctl snapshot save FILE\` with one member in --endpoints. To continue afterwards, run the command again with --backup FILE --to ${source}`;
 
 function conclude(
   context: CommandContext,

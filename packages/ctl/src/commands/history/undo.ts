@@ -11,6 +11,7 @@ import { oneArgument } from '../shared/calls.js';
 import { carryOut, resume } from './carry-out.js';
 import { Cluster, hasCode, openQuietly } from './cluster.js';
 import { readableRevision } from './compacted.js';
+import { RESUME_HINT } from './output.js';
 import { failure, kubernetesPrefixIn, planCommand } from './plan-command.js';
 import { pointOf, revisionsOf } from './revision.js';
 import { scopeOfPrefix, scopesOf, type Scope } from './scope.js';
@@ -76,7 +77,7 @@ async function rollBack(context: CommandContext, to: Point): Promise<ExitCode> {
     // A script that would turn to a backup next must not take "nothing to change" for proof that no key is missing.
     if (chosen.length === 0 && revision !== wanted && !scopes.every(({ isKey }) => isKey)) {
       throw failure(
-        `revision ${wanted} was compacted, and the history that is left has nothing to restore\nHint: \`kvutl snapshot dump\` reads older keys from a snapshot or a backup.`,
+        `revision ${wanted} was compacted, and the history that is left has nothing to restore\nHint: \`kvutl snapshot dump\` reads older keys from a snapshot or a backup. ${RESUME_HINT}`,
       );
     }
     warnOfKubernetes(context, chosen);

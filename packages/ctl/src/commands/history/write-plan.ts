@@ -27,9 +27,14 @@ import {
 export interface Wording {
   name(step: Step): ByteString;
   count(steps: number): ByteString;
+  /** A line that follows the error for a step that the user may not write. */
+  readonly permissionHint?: ByteString;
 }
 
 const KEYS: Wording = { name: ({ key }) => quote(key), count: keysText };
+
+/** A transaction has up to 128 keys, and that many lines would push the error's context off the screen. */
+const UNCERTAIN_LISTED = 10;
 
 const AGAIN = 'Run the command again to see what remains to do';
 
@@ -176,8 +181,9 @@ export async function mayWrite(
     return false;
   }
   if (forbidden === undefined) return true;
+  const hint = wording.permissionHint === undefined ? '' : `\n${wording.permissionHint}`;
   throw failure(
-    `etcdserver: permission denied: cannot write ${wording.name(forbidden)}. Nothing was written`,
+    `etcdserver: permission denied: cannot write ${wording.name(forbidden)}. Nothing was written${hint}`,
   );
 }
 
@@ -254,11 +260,33 @@ async function writeSteps(
     },
   });
   progress.clear();
-  for (const step of outcome.uncertain) {
-    say(context, `Perhaps written: ${wording.name(step)}. The outcome of its write is unknown.`);
-    sayJson(context, { ...bytesMember('key', step.key), outcome: 'unknown' });
-  }
+  for (const line of uncertainLines(outcome.uncertain, wording)) say(context, line);
+  for (const { key } of outcome.uncertain)
+    sayJson(context, { ...bytesMember('key', key), outcome: 'unknown' });
   return conclude(context, plan, outcome, run);
+}
+
+export function uncertainLines(
+  steps: readonly Step[],
+  wording: Wording = KEYS,
+): readonly ByteString[] {
+  const lines = steps
+    .slice(0, UNCERTAIN_LISTED)
+    .map((step) => `Perhaps written: ${wording.name(step)}. The outcome of its write is unknown.`);
+  const rest = steps.length - lines.length;
+  return rest === 0
+    ? lines
+    : [...lines, `Perhaps written: ${rest} more, ${wording.count(steps.length)} in all.`];
+}
+
+/** After a compaction, the file is the only copy of the values that were not written. */
+export function howToWriteLeft(path: ByteString, left: readonly LeftStep[]): ByteString {
+  const keep = `Keep ${quote(path)}: it holds the old values of the keys that were not written, and may be their only copy`;
+  // A deletion makes the guard hold again only if the key was absent when the plan was made.
+  if (left.every(({ reason, step }) => reason === 'changed' && step.guard === 0n)) {
+    return `${keep}. To replace the present value of such a key, delete the key, and then continue with --resume ${quote(path)}`;
+  }
+  return `${keep}. To write such a key yourself, take the value from "after" in its line of that file`;
 }
 
 function printLeft(context: CommandContext, left: LeftStep, wording: Wording): void {
@@ -304,14 +332,20 @@ function conclude(
     throw failure(`${problem}: continue with --resume ${quote(path)}`, stopped?.error);
   }
   if (!left.every(isAccepted)) {
-    const next = path === undefined ? AGAIN : `The plan is in ${quote(path)}`;
+    const next = path === undefined ? AGAIN : howToWriteLeft(path, left);
     const none = unknown > 0 ? 'no write is known to have succeeded' : 'nothing was written';
     const some = `only ${share} ${written === 1 ? 'was' : 'were'} written`;
     report('incomplete');
     throw failure(`${written === 0 ? none : some}. ${next}`);
   }
   report('done');
-  const file = path === undefined ? '' : ` Delete ${quote(path)} when you no longer need it.`;
+  let file = '';
+  if (path !== undefined) {
+    file =
+      left.length > 0
+        ? ` ${howToWriteLeft(path, left)}.`
+        : ` Delete ${quote(path)} when you no longer need it.`;
+  }
   say(context, `Done: ${wording.count(written)}.${file}`);
   return ExitCode.success;
 }
