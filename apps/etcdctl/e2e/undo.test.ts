@@ -171,7 +171,7 @@ describe.each([ourServer, etcd, oldEtcd].filter(existsSync))('on %s', (binary) =
         keys: [{ key: 'o/0', change: 'deleted' }],
       },
     ]);
-    expect((await run('log nothing/')).stderr).toContain('No revision');
+    expect((await run('log nothing/')).stderr).toContain('Found no change');
     await fails('undo --prefix o/ --to 1h-ago', 'Hint: `kvctl log PREFIX`');
 
     const child = start('log o/ --limit 1 --follow');

@@ -1,6 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { editDistance, formatDuration, parseBool, parseDuration, parseInteger, quote, toMs } from './go-values.js';
+import {
+  editDistance,
+  formatDuration,
+  parseBool,
+  parseDuration,
+  parseInteger,
+  quote,
+  toMs,
+} from './go-values.js';
 
 const valueOf = <T>(
   parsed:
