@@ -97,7 +97,7 @@ function benchCommand(): Command {
     new Option(flags, description).default(DEFAULTS[name], DEFAULTS[name]);
   const cluster =
     'three local members on each side, for shapes, new-shapes, kubernetes and control-plane';
-  const markdown = 'between the marks of docs/benchmarks.md, or as a new file';
+  const markdown = 'between the marks of an existing page, or as a new file';
   return new Command('npm run bench --')
     .description('Measures this store and etcd 3.7.1 side by side, in one run.')
     .option(
