@@ -29,7 +29,7 @@ import { featureOfField } from './features/lookup.js';
 import { decodeIdentitySet } from './identity-codec.js';
 import { decodeKeyedWrite } from './keyed-write.js';
 import { decodeDeleteRange, decodePut, decodeTxn } from './kv-codec.js';
-import { RequestField } from './request-field.js';
+import { HEADER_FIELD, RequestField } from './request-field.js';
 import {
   decodeAlarm,
   decodeClusterVersionSet,
@@ -51,7 +51,6 @@ export { RequestField };
 const FIELDS_WITHOUT_EFFECT: ReadonlySet<number> = new Set([3, 1102, 1107, 1106, 1202, 9900]);
 
 const LEGACY_ID_FIELD = 1;
-const HEADER_FIELD = 100;
 /** The field numbers of `RequestHeader`. */
 const Header = { id: 1, user: 2, authRevision: 3 } as const;
 const HEADER_ID_TAG = 0x08;
@@ -181,20 +180,6 @@ function isPlainHeader(entry: Buffer, from: number, to: number): boolean {
   if (!header.next() || !header.is(Header.user, WireType.length)) return false;
   for (let at = header.from; at < header.to; at++) if ((entry[at] ?? 0) > 0x7f) return false;
   return header.next() && header.is(Header.authRevision, WireType.varint) && header.done;
-}
-
-/**
- * Returns the field number and the bytes of the request in an entry that starts with its header, as ours do. The bytes
- * are a view into the entry, and can be proposed again.
- */
-export function requestIn(entry: Buffer): {
-  readonly field: RequestField;
-  readonly request: Buffer;
-} {
-  const reader = new WireReader(entry);
-  while (reader.next() && reader.field === HEADER_FIELD);
-  const { field, from, to } = reader;
-  return { field: field as RequestField, request: entry.subarray(from, to) };
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   type MvccStore,
 } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
-import { requestIn } from './entry-codec.js';
+import { requestIn } from './request-field.js';
 import { featureSet, featureSwitches } from './features/feature-switches.js';
 import type { Feature, StoreTraits, SwitchableFeature } from './feature.js';
 import { FEATURES } from './features/list.js';

@@ -4,7 +4,8 @@
  * the same user at the current auth revision. A client that still has permission notices nothing.
  */
 import type { Proposer } from '../../replication/proposer.js';
-import { callerOf, requestIn } from '../../requests/entry-codec.js';
+import { callerOf } from '../../requests/entry-codec.js';
+import { requestIn } from '../../requests/request-field.js';
 import type { Waiter } from '../../requests/proposal.js';
 import type { UnaryCall } from '@kv/rpc';
 import { rpcErrorOf } from '../status.js';
