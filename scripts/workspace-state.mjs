@@ -4,7 +4,12 @@ import { existsSync, lstatSync, readFileSync, readdirSync, rmSync } from 'node:f
 import { join, relative } from 'node:path';
 
 /** The files outside of the packages that a build depends on. turbo.json lists the same under `globalDependencies`. */
-const SHARED_INPUTS = ['tsconfig.base.json', 'scripts/commonjs.mjs', 'scripts/re-export.mjs'];
+const SHARED_INPUTS = [
+  'tsconfig.base.json',
+  'scripts/bundle-daemon.mjs',
+  'scripts/commonjs.mjs',
+  'scripts/re-export.mjs',
+];
 const RESULT_FOLDERS = new Set(['node_modules', 'dist', 'test-results', '.turbo']);
 
 function* filesBelow(dir) {

@@ -3,15 +3,17 @@
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
-import { root } from '../toolchain.mjs';
+import { nodeBin, root } from '../toolchain.mjs';
 import { packageDirs } from '../workspace-state.mjs';
+import { run } from './run.mjs';
 
 /** No package depends on these: a member loads them by name. */
 const ENGINES = ['@kv/engine-leveldb', '@kv/engine-rocksdb'];
 /** Its built files are for browsers, and import nothing, so they are packed as they are. */
 const CONSOLE = '@kv/console';
+const DAEMON = '@kv/etcd';
 /** What is packed: the programs, the client library, the embedded store, the storage engines, and the packages below them. */
-const ALL = ['@kv/etcd', '@kv/etcdctl', '@kv/etcdutl', '@kv/client', '@kv/embedded', ...ENGINES];
+const ALL = [DAEMON, '@kv/etcdctl', '@kv/etcdutl', '@kv/client', '@kv/embedded', ...ENGINES];
 
 function readManifest(dir) {
   return JSON.parse(readFileSync(join(root, dir, 'package.json'), 'utf8'));
@@ -108,13 +110,19 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
       continue;
     }
     for (const file of readdirSync(dist, { recursive: true })) {
-      // The entry points `./sim` re-export the simulator, which is not packed.
-      if (!wanted.test(file) || file.startsWith('sim/')) continue;
+      // The entry points `./sim` re-export the simulator, which is not packed. The daemon's bundle is made anew for this layout.
+      if (!wanted.test(file) || /^(sim|bundle)\//.test(file)) continue;
       const path = join(shortName(name), 'dist', file);
       const text = relocate(readFileSync(join(dist, file), 'utf8'), path, packages, external);
       mkdirSync(dirname(join(target, path)), { recursive: true });
       writeFileSync(join(target, path), text.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
     }
+  }
+  if (packages.has(DAEMON)) {
+    run(nodeBin, [
+      join(root, 'scripts', 'bundle-daemon.mjs'),
+      join(target, shortName(DAEMON), 'dist'),
+    ]);
   }
   for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
   return Object.assign({}, ...[...packages.values()].map(bindingsOf));

@@ -109,6 +109,6 @@ describe.skipIf(!existsSync('/proc/self/io'))('three members with --autopilot', 
   it('load few modules', async () => {
     const { modules } = await countsOf(await cluster.leader());
     expect(modules).toBeGreaterThan(0);
-    expect(modules).toBeLessThan(1350);
+    expect(modules).toBeLessThan(150);
   });
 });

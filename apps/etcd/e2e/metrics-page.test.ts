@@ -12,7 +12,10 @@ import { familiesOf, familiesOfEtcd } from './metric-families.js';
 import { freePorts } from '@kv/rpc/testing';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const env = { NODE_OPTIONS: `--import=${new URL('show-all-metrics.mjs', import.meta.url).href}` };
+const env = {
+  NODE_OPTIONS: `--import=${new URL('show-all-metrics.mjs', import.meta.url).href}`,
+  KV_BUNDLE: 'off',
+};
 
 /** The metrics that prom-client collects. Which of them have samples depends on timing, so a test of `@kv/server` lists them. */
 const OF_NODE = /^(nodejs_|process_(?!network_|virtual_memory_max))/;

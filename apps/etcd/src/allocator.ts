@@ -13,6 +13,9 @@ const CHECKS_PER_TRIM = 20;
 
 const CHECK_INTERVAL_MS = 50;
 
+/** With the usual heap limit, freed memory is returned this often. Every second would cost a busy member a tenth of its CPU time. */
+const RETURN_INTERVAL_MS = 10_000;
+
 /** The numbers of two parameters of mallopt(3). */
 const M_TRIM_THRESHOLD = -1;
 const M_MMAP_THRESHOLD = -3;
@@ -86,4 +89,11 @@ export function limitFreedMemory(allocator: Allocator, thresholdBytes: number): 
     allocator.trim();
     floorBytes = allocator.residentBytes();
   }, CHECK_INTERVAL_MS).unref();
+}
+
+/** Returns freed memory from time to time, until the process exits. Otherwise the compilers' and a burst's peaks would stay resident for good. */
+export function returnFreedMemory(allocator: Pick<Allocator, 'trim'>): void {
+  setInterval(() => {
+    allocator.trim();
+  }, RETURN_INTERVAL_MS).unref();
 }

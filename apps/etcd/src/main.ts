@@ -19,7 +19,7 @@ if (word === 'gateway' || word === 'grpc-proxy') {
   // The heap flags need their own import. Node loads all modules of an import graph, which fills the heap, before it
   // runs any of them.
   await import('./heap.js');
-  const { loadOwnModules } = await import('./own-modules.js');
-  const { serveMember } = await loadOwnModules(() => import('./serve.js'));
+  const { loadMember } = await import('./own-modules.js');
+  const { serveMember } = await loadMember(process.env);
   await serveMember();
 }

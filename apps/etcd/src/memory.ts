@@ -10,7 +10,12 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { limitDeadBuffers, type MemoryGauge } from '@kv/server';
 import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
-import { findAllocator, keepSpareMemory, limitFreedMemory } from './allocator.js';
+import {
+  findAllocator,
+  keepSpareMemory,
+  limitFreedMemory,
+  returnFreedMemory,
+} from './allocator.js';
 import {
   countBuffers,
   HAS_LITTLE_MEMORY,
@@ -93,10 +98,12 @@ export function memoryGauge(): MemoryGauge {
   );
   if (HAS_LITTLE_MEMORY) {
     limitDeadBuffers({ residentBytes: COLLECT_ABOVE_HEAP_LIMITS * heapLimitBytes });
-    void findAllocator().then((allocator) => {
-      if (allocator) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
-    });
   } else void keepSpareMemory(process.env);
+  void findAllocator().then((allocator) => {
+    if (allocator === undefined) return;
+    returnFreedMemory(allocator);
+    if (HAS_LITTLE_MEMORY) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
+  });
   const bufferBytes = bufferMeter();
   let collectedAtMs = 0;
   return () => {

@@ -1,14 +1,15 @@
-/**
- * Loads the daemon's several hundred modules without Node's resolution of each import, which takes a quarter of the
- * loading time.
- */
+/** Loads the code of a member: the bundle that the build has made, or else its thousand modules. */
+import { existsSync } from 'node:fs';
+import type * as Serve from './serve.js';
+
+const BUNDLE = new URL('bundle/serve.js', import.meta.url);
 
 /** In older versions of Node, registering a hook changes how CommonJS packages are loaded. */
 const NODE_WITH_HOOKS = 26;
 
 /**
  * While `load` runs, each relative import is treated as the exact path of an ES module: no symbolic link is followed,
- * and no package.json is read. That is correct for our modules, and `load` must not load a third-party ES module that
+ * and no package.json is read, which saves a quarter of the loading time. That is correct for our modules, and `load` must not load a third-party ES module that
  * has relative imports.
  */
 export async function loadOwnModules<T>(load: () => Promise<T>): Promise<T> {
@@ -26,4 +27,11 @@ export async function loadOwnModules<T>(load: () => Promise<T>): Promise<T> {
   } finally {
     hooks.deregister();
   }
+}
+
+/** The npm package `@kv/etcd` has no bundle. `KV_BUNDLE=off` gives stack traces with the names of our modules, and lets a preload change them. */
+export function loadMember(env: NodeJS.ProcessEnv): Promise<typeof Serve> {
+  if (env['KV_BUNDLE'] === 'off' || !existsSync(BUNDLE))
+    return loadOwnModules(() => import('./serve.js'));
+  return import(BUNDLE.href) as Promise<typeof Serve>;
 }

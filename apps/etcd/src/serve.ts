@@ -2,10 +2,11 @@
  * Runs a member as a process: parses the configuration, starts the daemon, and turns a signal or a failure into an exit
  * code.
  */
-import { fileURLToPath } from 'node:url';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
 import { collectYoungGarbage, parseConfig, flagListing, goArchOf, usage } from '@kv/server';
 import type { Logger, ParsedConfig } from '@kv/server';
-import { Daemon, isRepairable, type DaemonOptions } from '@kv/server/daemon';
+import { Daemon, isRepairable, provokeCollection, type DaemonOptions } from '@kv/server/daemon';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
 import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
@@ -102,8 +103,9 @@ async function run({
     budgetBytes: processBudgetBytes(),
     memory: memoryGauge(),
     collectYoungGarbage,
+    collectGarbage: provokeCollection,
     findConsole: () =>
-      fileURLToPath(new URL('dist', import.meta.resolve('@kv/console/package.json'))),
+      join(dirname(createRequire(import.meta.url).resolve('@kv/console/package.json')), 'dist'),
     // Only the owner may read the member's files. Some libraries create files without asking for a mode, so the umask
     // enforces it.
     beforeWriting: () => {

@@ -81,6 +81,12 @@ const FULL_BACKUP_LOG_BYTES_MIN: number = 64 * 1024 * 1024;
  * A failed full backup is retried only after this many backup intervals, because each attempt copies the whole store.
  */
 const FULL_BACKUP_RETRY_INTERVALS = 5;
+/**
+ * Every member keeps in memory the entries that the backup lacks. After this much log, rounds therefore follow each other within
+ * `BUSY_ROUND_MS`. The log of two rounds is counted, because a follower sees the leader's file only in its next round.
+ */
+const BUSY_LOG_BYTES: number = 4 * 1024 * 1024;
+const BUSY_ROUND_MS = 6000;
 /** `finish` needs one round to start a full backup and one to write the log after it. The others allow for a failure. */
 const FINISH_ROUNDS_MAX = 4;
 /** How long `close` waits for running tasks after it has aborted them. */
@@ -116,7 +122,7 @@ export class ContinuousBackup {
   #needsFullBackup = false;
   #wasLeader = false;
   #isFinishing = false;
-  #logBytesAtLastRound = 0;
+  #lastRound = { atMs: 0, logBytes: 0, logBytesBefore: 0 };
   #timer: { cancel(): void } | undefined;
   #closing: Promise<void> | undefined;
 
@@ -263,12 +269,15 @@ export class ContinuousBackup {
     const limitMs = settings.intervalMs + Math.max(settings.intervalMs / 2, OUTDATED_GRACE_MS);
     this.#reports.outdated(clock.monotonicMs() - this.#progress.atMs > limitMs, source.isLeader());
     const isLeader = source.isLeader();
-    const written = source.position().logBytes - this.#logBytesAtLastRound;
-    const isUrgent = written > LOG_FILE_BYTES || isLeader !== this.#wasLeader;
+    const [{ logBytes }, atMs, last] = [source.position(), clock.monotonicMs(), this.#lastRound];
+    const isUrgent =
+      logBytes - last.logBytes > LOG_FILE_BYTES ||
+      (logBytes - last.logBytesBefore > BUSY_LOG_BYTES && atMs - last.atMs >= BUSY_ROUND_MS) ||
+      isLeader !== this.#wasLeader;
     if (this.#rounds.isBusy || !(this.#rounds.isDue || isUrgent)) return;
     if (isLeader !== this.#wasLeader) this.#isAdvancing = false;
     this.#wasLeader = isLeader;
-    this.#logBytesAtLastRound = source.position().logBytes;
+    this.#lastRound = { atMs, logBytes, logBytesBefore: last.logBytes };
     // A backup round starts every half backup interval. The other half leaves time for the writing itself, and for one
     // failed round.
     this.#rounds.postponeBy(settings.intervalMs / 2);

@@ -2,6 +2,7 @@
  * The order in which the parts of a member are built, started and closed. A folder with several parts builds them in
  * its own `assemble.ts`. Building a part does not start it; `member.ts` does that.
  */
+import { MvccStore } from '@kv/mvcc';
 import { assembleCore } from './assemble-core.js';
 import { assembleMetrics, type MemberMetrics } from './member-metrics.js';
 import type { StateFollower } from './replication/state-follower.js';
@@ -113,6 +114,19 @@ export interface Lifecycle {
   close(): void | Promise<void>;
 }
 
+function memoryTrimmerOf({ storage, replica, ports }: MemberParts): MemoryTrimmer {
+  return new MemoryTrimmer({
+    clock: ports.clock,
+    trim: () => {
+      MvccStore.trimMemory(storage.store);
+      const discardTo = replica.retention.trimOld();
+      if (discardTo !== undefined) storage.log.compact(discardTo);
+    },
+    logBytes: () => replica.retention.bytes,
+    collectGarbage: ports.collectGarbage,
+  });
+}
+
 /** Lists the parts in the order in which they start. They are closed in reverse order. */
 export function lifecyclesOf(parts: MemberParts, follower: StateFollower): readonly Lifecycle[] {
   const { storage, replica, compaction, features, cluster } = parts;
@@ -120,7 +134,7 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     storage.store,
     // It closes last before the store, so that it saves the index of the store's final state.
     parts.indexKeeper,
-    new MemoryTrimmer(storage.store, parts.ports.clock),
+    memoryTrimmerOf(parts),
     {
       close: () => {
         storage.logLock.release();

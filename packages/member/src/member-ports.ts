@@ -45,6 +45,8 @@ export interface MemberPorts {
    * default does nothing.
    */
   readonly collectYoungGarbage?: () => void;
+  /** Starts a full garbage collection. It is called when a burst of writes has left much garbage. */
+  readonly collectGarbage?: () => void;
   /**
    * Limits the memory that is held on behalf of clients. The transports share the same budget. The default has no
    * limit.
@@ -93,7 +95,7 @@ export interface Witness {
   applied(entries: readonly Entry[], changes: readonly RequestResult[]): void;
 }
 
-type OptionalPorts = 'audit' | 'memory' | 'signedTokens' | 'witness';
+type OptionalPorts = 'audit' | 'collectGarbage' | 'memory' | 'signedTokens' | 'witness';
 
 /** The member's injected dependencies after defaults have been filled in. The optional ones have no default. */
 export type ResolvedPorts = Required<Omit<MemberPorts, OptionalPorts>> &
@@ -118,6 +120,7 @@ export function withDefaults(ports: MemberPorts): ResolvedPorts {
     collectYoungGarbage: ports.collectYoungGarbage ?? (() => undefined),
     ...(ports.signedTokens === undefined ? {} : { signedTokens: ports.signedTokens }),
     ...(ports.audit === undefined ? {} : { audit: ports.audit }),
+    ...(ports.collectGarbage === undefined ? {} : { collectGarbage: ports.collectGarbage }),
     ...(ports.memory === undefined ? {} : { memory: ports.memory }),
     ...(ports.witness === undefined ? {} : { witness: ports.witness }),
   };

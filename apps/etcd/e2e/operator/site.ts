@@ -249,7 +249,7 @@ export class Site implements AsyncDisposable {
     const program = { current: undefined, previous, etcd: ETCD }[machine.program];
     const isPlanted = program === undefined && defect !== undefined;
     const env = isPlanted
-      ? { NODE_OPTIONS: `--import=${plantingModule(defect)}` }
+      ? { NODE_OPTIONS: `--import=${plantingModule(defect)}`, KV_BUNDLE: 'off' }
       : { NODE_COMPILE_CACHE: COMPILE_CACHE };
     machine.startedEmpty = !machine.hasLog;
     machine.gateway.forgetToken();

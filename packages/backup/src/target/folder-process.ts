@@ -53,14 +53,19 @@ function known<T>(transfer: T | undefined): T {
 
 /** V8 would let some 70 MiB of dead chunks pile up, which count towards the memory limit of the member's cgroup. */
 const COLLECT_EVERY_BYTES: number = 8 * 1024 * 1024;
+/** Between transfers, less garbage is worth a collection, because it would otherwise stay for long. */
+const IDLE_GARBAGE_BYTES_MAX: number = 512 * 1024;
 let uncollectedBytes = 0;
+
+function collectFrom(bytes: number): void {
+  if (uncollectedBytes < bytes) return;
+  uncollectedBytes = 0;
+  globalThis.gc?.();
+}
 
 function counted<T extends Uint8Array | undefined>(chunk: T): T {
   uncollectedBytes += chunk?.length ?? 0;
-  if (uncollectedBytes >= COLLECT_EVERY_BYTES) {
-    uncollectedBytes = 0;
-    globalThis.gc?.();
-  }
+  collectFrom(COLLECT_EVERY_BYTES);
   return chunk;
 }
 
@@ -94,6 +99,7 @@ async function handle(request: FolderRequest): Promise<unknown> {
       await uploads.get(request.transfer)?.release();
       readers.delete(request.transfer);
       uploads.delete(request.transfer);
+      collectFrom(IDLE_GARBAGE_BYTES_MAX);
       return undefined;
   }
 }

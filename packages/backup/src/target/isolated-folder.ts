@@ -14,7 +14,11 @@ const NODE_FLAGS = [
   '--expose-gc',
   '--max-semi-space-size=1',
   '--v8-pool-size=1',
+  '--max-opt=1',
 ];
+
+/** With these settings, glibc returns the memory of a chunk to the system as soon as it is freed. */
+const ALLOCATOR_ENV = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '32768' };
 
 export class IsolatedFolder implements BackupTarget {
   readonly address: string;
@@ -108,7 +112,7 @@ export class IsolatedFolder implements BackupTarget {
     const module = createRequire(import.meta.url).resolve('@kv/backup/folder-process');
     const helper = fork(module, [this.address], {
       execArgv: NODE_FLAGS,
-      env: { ...process.env, NODE_OPTIONS: '' },
+      env: { ...process.env, ...ALLOCATOR_ENV, NODE_OPTIONS: '' },
       serialization: 'advanced',
       // A helper that hangs must not keep the pipes of the member's output open.
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],

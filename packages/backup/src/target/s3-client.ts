@@ -4,6 +4,7 @@
  * that embeds this library must install it itself.
  */
 import { BackupError } from '../errors.js';
+import { importPackage } from './import-package.js';
 
 /** The fields that this package reads from S3 responses, merged over all commands. */
 export interface S3Response {
@@ -55,7 +56,7 @@ export type LoadPackage = (name: string) => Promise<unknown>;
 const NAME = '@aws-sdk/client-s3';
 
 /** Imports the S3 client. If that fails, throws BackupError `notInstalled`, whose message says what to install. */
-export async function loadS3(load: LoadPackage = (name) => import(name)): Promise<S3Package> {
+export async function loadS3(load: LoadPackage = importPackage): Promise<S3Package> {
   try {
     return (await load(NAME)) as S3Package;
   } catch (error) {

@@ -64,6 +64,49 @@ class Fixture {
   }
 }
 
+describe('old entries', () => {
+  /** Applies two batches of 2 MiB, which are within the usual limits. */
+  function withTwoBatches(): Fixture {
+    const f = new Fixture();
+    f.ours = new Set([a, b]);
+    f.apply(2 * MIB);
+    f.apply(2 * MIB);
+    return f;
+  }
+
+  it('go after a whole period, except for the newest 2 MiB', () => {
+    const { retention } = withTwoBatches();
+    expect([1, 2, 3].map(() => retention.trimOld())).toEqual([undefined, 10, undefined]);
+    expect(retention.bytes).toBe(2 * MIB);
+  });
+
+  it('stay until an absent member has been back for a whole period', () => {
+    const f = withTwoBatches();
+    f.retention.trimOld();
+    f.connected.delete(b);
+    f.retention.tick();
+    f.connected.add(b);
+    f.retention.tick();
+    expect([1, 2].map(() => f.retention.trimOld())).toEqual([undefined, 10]);
+  });
+
+  it('stay while the leader knows that a follower lacks them', () => {
+    const f = withTwoBatches();
+    f.progress.set(b, at(9));
+    expect([1, 2].map(() => f.retention.trimOld())).toEqual([undefined, undefined]);
+    f.progress.set(b, at(10));
+    expect(f.retention.trimOld()).toBe(10);
+  });
+
+  it('stay while the backup lacks them', () => {
+    const { retention } = withTwoBatches();
+    retention.keepForBackup(toIndex(10));
+    expect([1, 2].map(() => retention.trimOld())).toEqual([undefined, undefined]);
+    retention.keepForBackup(toIndex(11));
+    expect(retention.trimOld()).toBe(10);
+  });
+});
+
 describe('the log in memory', () => {
   it('keeps on a leader what the follower furthest behind lacks, until it has it', () => {
     const f = new Fixture();

@@ -11,6 +11,8 @@
  * A follower that can receive snapshots needs no old entries, since it can catch up from a snapshot and the entries
  * after it. For a follower that may be unable to, and for a backup that has not saved them yet, entries are kept up to
  * a higher limit.
+ *
+ * While all members are connected, none needs old entries, so `trimOld` frees their memory. The WAL keeps them all the same.
  */
 import { toIndex, type ConfState, type LogIndex, type ProgressStatus, type Term } from '@kv/raft';
 import type { MemberId } from '../ports/ids.js';
@@ -26,6 +28,9 @@ const KEPT_BYTES_MAX: number = 64 * 1024 * 1024;
  */
 const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const HELD_ENTRIES_MAX = 1_000_000;
+
+/** `trimOld` leaves this much, so that a new member of a small cluster can be sent the log instead of a snapshot. */
+const KEPT_BYTES_MIN: number = 2 * 1024 * 1024;
 
 /** A snapshot mark, a remembered point at which the log can be cut, is set after this many entries or bytes. */
 const MARK_ENTRIES = 500;
@@ -105,6 +110,8 @@ export class LogRetention {
   #head = 0;
   #entries = 0;
   #bytes = 0;
+  /** The entry after the last one that had been applied at the previous `trimOld`, or the first entry if a member has been absent since. */
+  #youngFrom: LogIndex = EVERY_ENTRY;
 
   constructor(parts: LogRetentionParts, applied: AppliedPoint) {
     this.#parts = parts;
@@ -134,6 +141,11 @@ export class LogRetention {
     return this.#isAlone;
   }
 
+  /** The size of the applied entries in memory. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Recomputes which entries lagging members still need. Called once per heartbeat interval. */
   tick(): void {
     const { others, takesSnapshots, isConnected } = this.#parts;
@@ -141,9 +153,11 @@ export class LogRetention {
     this.#isAlone = ids.length === 0 && this.#backupFrom === undefined;
     this.#laggingFrom = NO_ENTRY;
     if (this.#isAlone) return;
-    const progress = this.#parts.progress();
+    let progress: ReadonlyMap<MemberId, ProgressStatus> | undefined;
     for (const id of ids) {
+      if (!isConnected(id)) this.#youngFrom = EVERY_ENTRY;
       if (takesSnapshots(id) === true) continue;
+      progress ??= this.#parts.progress();
       const match = progress.get(id)?.match;
       // Only the leader knows the progress of other members. Without that knowledge, assume that a connected member is
       // up to date and that a disconnected one may need any entry.
@@ -173,6 +187,19 @@ export class LogRetention {
     this.#entries += entries;
     this.#bytes += bytes;
     return this.#isOverBound() ? this.#trim(this.#neededFrom()) : undefined;
+  }
+
+  /**
+   * Gives up the entries that were applied before the previous call, unless a member has been disconnected since, or the leader knows that one
+   * lacks them. Returns the same as `applied`.
+   */
+  trimOld(): LogIndex | undefined {
+    const matches = [...this.#parts.progress().values()].map(({ match }) => match + 1);
+    const keepFrom = Math.min(this.#youngFrom, this.#neededFrom(), ...matches);
+    this.#youngFrom = toIndex(this.#applied.index + 1);
+    return this.#dropWhile(
+      ({ lastIndex, bytes }) => lastIndex < keepFrom && this.#bytes - bytes >= KEPT_BYTES_MIN,
+    );
   }
 
   /** Records that a snapshot from the leader, whose last entry is `last`, has replaced the log. */
@@ -218,12 +245,18 @@ export class LogRetention {
 
   #trim(neededFrom: LogIndex): LogIndex | undefined {
     const heldBytesMax = Math.min(HELD_BYTES_MAX, this.#parts.budgetBytes ?? Infinity);
-    let discardTo: LogIndex | undefined;
-    while (this.#isOverBound()) {
-      const oldest = this.#batches[this.#head];
-      if (oldest === undefined) break;
+    return this.#dropWhile(({ lastIndex }) => {
       const fits = this.#bytes <= heldBytesMax && this.#entries <= HELD_ENTRIES_MAX;
-      if (fits && oldest.lastIndex >= neededFrom) break;
+      return this.#isOverBound() && !(fits && lastIndex >= neededFrom);
+    });
+  }
+
+  /** Forgets the oldest batches, and returns the last index of the newest of them. */
+  #dropWhile(isDropped: (oldest: RetainedBatch) => boolean): LogIndex | undefined {
+    let discardTo: LogIndex | undefined;
+    for (;;) {
+      const oldest = this.#batches[this.#head];
+      if (oldest === undefined || !isDropped(oldest)) break;
       this.#head += 1;
       this.#entries -= oldest.entries;
       this.#bytes -= oldest.bytes;

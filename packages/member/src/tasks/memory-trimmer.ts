@@ -1,29 +1,52 @@
-/** Lets the store's caches and its writer thread go when the load that needed them is over. */
+/** Lets the log's old entries, the store's caches and its writer thread go when the load that needed them is over. */
 import { PeriodicTask, type Clock } from '@kv/base';
-import { MvccStore } from '@kv/mvcc';
 
 /**
  * A record stays cached for one to two periods. That covers the previous version of a Kubernetes lease, which is renewed every ten seconds
  * and which watchers get as `prev_kv`.
  */
-const PERIOD_MS = 20_000;
+const PERIOD_MS = 12_000;
+
+/** A full garbage collection is worth its time once the log has shrunk by this much, and to this fraction of its peak. */
+const FREED_BYTES_MIN: number = 4 * 1024 * 1024;
+const KEPT_FRACTION_MAX = 1 / 3;
+
+export interface TrimmerParts {
+  readonly clock: Clock;
+  readonly trim: () => void;
+  /** Returns the size of the applied entries that the log holds in memory. */
+  readonly logBytes: () => number;
+  /** The log's blocks are in V8's old generation, which a quiet member may not collect for hours. */
+  readonly collectGarbage: (() => void) | undefined;
+}
 
 export class MemoryTrimmer {
-  readonly #store: MvccStore;
+  readonly #parts: TrimmerParts;
   readonly #task: PeriodicTask;
+  #peakBytes = 0;
 
-  constructor(store: MvccStore, clock: Clock) {
-    this.#store = store;
-    this.#task = new PeriodicTask(clock);
+  constructor(parts: TrimmerParts) {
+    this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
   }
 
   start(): void {
     this.#task.every(PERIOD_MS, () => {
-      MvccStore.trimMemory(this.#store);
+      this.#trim();
     });
   }
 
   close(): void {
     this.#task.close();
+  }
+
+  #trim(): void {
+    const { trim, logBytes, collectGarbage } = this.#parts;
+    const peak = (this.#peakBytes = Math.max(this.#peakBytes, logBytes()));
+    trim();
+    const kept = logBytes();
+    if (peak - kept < FREED_BYTES_MIN || kept > KEPT_FRACTION_MAX * peak) return;
+    this.#peakBytes = kept;
+    collectGarbage?.();
   }
 }

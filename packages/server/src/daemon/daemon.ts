@@ -77,6 +77,8 @@ export interface DaemonOptions {
   readonly memory: MemoryGauge;
   /** See `MemberPorts.collectYoungGarbage`. */
   readonly collectYoungGarbage?: () => void;
+  /** See `MemberPorts.collectGarbage`. */
+  readonly collectGarbage?: () => void;
   /** Whether the member must be, and stay, the only one of its cluster. See `standalone.ts`. */
   readonly isStandalone?: boolean;
   /** The error with which the previous daemon of this process has failed, if it `isRepairable`. The start then repairs the member first. */
@@ -214,6 +216,7 @@ export class Daemon {
         memory: options.memory,
         budget,
         ...(collectYoungGarbage && { collectYoungGarbage }),
+        ...(options.collectGarbage && { collectGarbage: options.collectGarbage }),
         openBackend: (path) =>
           openStore(path, {
             engine: engineFor(path, options),

@@ -6,6 +6,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Service } from '@kv/rpc';
 import { CollectorExporter } from './collector-exporter.js';
 import { collectorSettings } from './collector-settings.js';
+import { importPackage } from './import-package.js';
 import { loadOpenTelemetry } from './opentelemetry.js';
 import type { LoadPackage, OpenTelemetry, Span, TraceContext } from './opentelemetry.js';
 import { tracedService } from './traced-service.js';
@@ -38,7 +39,7 @@ const SPAN_KIND_SERVER = 1;
 /** Starts tracing. Rejects if the OpenTelemetry packages are not installed, or if a TLS file cannot be read. */
 export async function openTracing(
   settings: TracingSettings,
-  load: LoadPackage = (name) => import(name),
+  load: LoadPackage = importPackage,
 ): Promise<Tracing> {
   const telemetry = await loadOpenTelemetry(load);
   const exporter = new CollectorExporter(

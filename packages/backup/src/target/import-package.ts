@@ -1,0 +1,4 @@
+/** This file stays outside of the daemon's bundle, so that the S3 client is looked for among the dependencies of this package. */
+export function importPackage(name: string): Promise<unknown> {
+  return import(name);
+}
