@@ -1,9 +1,10 @@
 // npm run package: packs the built workspace. For each processor it makes an archive and a container image, which run without Node.
-// It also makes the tarballs for npm. options.mjs describes the arguments.
+// It also makes the tarballs for npm, and the Helm chart. options.mjs describes the arguments.
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { root } from '../toolchain.mjs';
+import { packChart } from './chart.mjs';
 import { unpackLibraries } from './debian.mjs';
 import { packEmbedded } from './embedded.mjs';
 import { writeImage } from './image.mjs';
@@ -76,6 +77,7 @@ function main() {
   mkdirSync(out, { recursive: true });
   if (options.only.includes('tarball')) packForNpm();
   if (options.only.includes('embedded')) packEmbedded(out).forEach(report);
+  if (options.only.includes('chart')) report(packChart(out, version, commitSeconds()));
   if (needsDebian) for (const arch of options.arch) packForProcessor(arch, commitSeconds());
 }
 

@@ -7,8 +7,8 @@ const PACKAGE_USAGE = `Usage: npm run package [-- OPTION...]
 
 Builds the workspace and packs it. The archive and the image need apt-get and dpkg-deb of Debian 12 or 13.
 
-  --only=KIND     Pack only the archive, the image, the tarball (for npm) or embedded (the npm tarballs of the embedded store and the
-                  client). Repeatable. Default: all four.
+  --only=KIND     Pack only the archive, the image, the tarball (for npm), embedded (the npm tarballs of the embedded store and the
+                  client) or the chart (for Helm). Repeatable. Default: all five.
   --arch=ARCH     Pack only for x64 or arm64. Repeatable. Default: both.
   --out=FOLDER    Write the files to this folder. Default: release.
   --no-compress   Write the archive as .tar instead of .tar.gz, which is faster.
@@ -102,7 +102,7 @@ const anyOf = (...choices) => ({ type: 'string', multiple: true, choices });
 
 export function packageOptions(args) {
   return parse(args, PACKAGE_USAGE, {
-    only: anyOf('archive', 'image', 'tarball', 'embedded'),
+    only: anyOf('archive', 'image', 'tarball', 'embedded', 'chart'),
     arch: anyOf(...Object.keys(architectures)),
     out: { type: 'string' },
     'no-compress': { type: 'boolean' },

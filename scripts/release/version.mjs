@@ -14,7 +14,9 @@ const CURRENT_VERSION = [
   // The name of a release file.
   /(?<=\bkv-(?:[a-z]+-)*)\d+\.\d+\.\d+(?=-linux-|\.tgz)/g,
   // The tag of the image, which begins with the version of etcd.
-  /(?<=(?:\betcd:|\bimageTag: )\d+\.\d+\.\d+-)\d+\.\d+\.\d+/g,
+  /(?<=(?:\betcd:|\bimageTag: |\bappVersion: )\d+\.\d+\.\d+-)\d+\.\d+\.\d+/g,
+  // The version of the Helm chart.
+  /(?<=^version: )\d+\.\d+\.\d+(?=\nappVersion: )/gm,
   // A constant in code that cannot read its package.json, because applications bundle it.
   /(?<=\bPACKAGE_VERSION = ')\d+\.\d+\.\d+/g,
 ];

@@ -2,7 +2,7 @@
 // entry's condition holds on this machine. The runner checks the condition itself, so a test cannot go missing through a mistake in
 // its own skip condition.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmdirSync, statfsSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, statfsSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { join, matchesGlob } from 'node:path';
 import { RELEASES } from '../releases.mjs';
@@ -21,6 +21,8 @@ const REFERENCE = env['REF'] ?? join(homedir(), 'ref');
 const GUIDES = 'apps/etcd/e2e/guides/guides.test.ts';
 const REHEARSAL = 'tidy/src/release.test.ts';
 const IN_CONTAINER = ['apps/etcd/e2e/fixed-faults/offline-commands.test.ts', /in a container/];
+const ON_THE_RIG = 'apps/etcd/e2e/chart/scenarios.test.ts';
+const DEFINITIONS = join(root, '.toolchain', 'definitions');
 const EXT4 = 0xef53;
 /** The exit code of released.mjs when this machine cannot build a release. */
 const NOT_AVAILABLE = 3;
@@ -36,6 +38,13 @@ function canMountSmallDisk() {
   if (isMounted) succeeds('umount', folder);
   rmdirSync(folder);
   return isMounted && hasSmallPages;
+}
+
+function canRunPods() {
+  const probe =
+    'ip link add pods type bridge && ip link add one type veth peer name two && grep -qw overlay /proc/filesystems && test -e /proc/1/task/1/children';
+  const namespaces = ['--net', '--mount', '--pid', '--fork', '--mount-proc'];
+  return process.getuid?.() === 0 && succeeds('unshare', ...namespaces, 'sh', '-c', probe);
 }
 
 function hasReleases() {
@@ -178,12 +187,20 @@ export const SKIP_REASONS = [
       ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'].every(isOnPath),
     'bench/src/control-plane/round.test.ts',
     'apps/etcd/e2e/namespace/restore.test.ts',
+    'apps/etcd/e2e/chart/{admission,scenarios}.test.ts',
+  ),
+  missing('helm', () => isOnPath('helm'), guidesNeeding('helm'), 'apps/etcd/e2e/chart/*.test.ts'),
+  missing(
+    'a definition of cert-manager or the Prometheus operator',
+    () => existsSync(DEFINITIONS) && readdirSync(DEFINITIONS).length === 4,
+    ['apps/etcd/e2e/chart/admission.test.ts', /custom resources/],
   ),
   missing(
     'apt-get or dpkg-deb',
     () => isOnPath('apt-get') && isOnPath('dpkg-deb'),
     GUIDES,
     REHEARSAL,
+    ON_THE_RIG,
   ),
   missing('minisign, for the rehearsal of a release,', () => isOnPath('minisign'), REHEARSAL),
   missing('verdaccio, for the rehearsal of a release,', () => isOnPath('verdaccio'), REHEARSAL),
@@ -210,7 +227,12 @@ export const SKIP_REASONS = [
       new RegExp(`^behind ${program}`),
     ]),
   ),
-  missing('openssl', () => succeeds('openssl', 'version'), 'packages/client/test/options.test.ts'),
+  missing(
+    'openssl',
+    () => succeeds('openssl', 'version'),
+    'packages/client/test/options.test.ts',
+    ON_THE_RIG,
+  ),
   ...[
     ['script', /terminal/],
     ['bash', /bash completes/],
@@ -237,6 +259,11 @@ export const SKIP_REASONS = [
     text: 'a PID namespace cannot be created',
     holds: () => !succeeds('unshare', '--pid', '--fork', '--mount-proc', '--kill-child', 'true'),
     tests: [IN_CONTAINER],
+  },
+  {
+    text: 'namespaces, bridges or overlays for pods cannot be created',
+    holds: () => !canRunPods(),
+    tests: [ON_THE_RIG],
   },
   {
     text: 'the tests do not run as root',

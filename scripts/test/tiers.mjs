@@ -8,6 +8,8 @@ import { matchesGlob } from 'node:path';
 
 /** @type {readonly (readonly [glob: string, tier: 'quick' | 'slow' | 'release', seconds: number])[]} */
 export const TIERS = [
+  ['apps/etcd/e2e/chart/admission.test.ts', 'release', 40],
+  ['apps/etcd/e2e/chart/scenarios.test.ts', 'release', 150],
   ['apps/etcd/e2e/discovery.test.ts', 'release', 20],
   ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 140],
   ['apps/etcd/e2e/feature-switches.test.ts', 'release', 90],
@@ -62,6 +64,7 @@ export const TIERS = [
   ['apps/etcd/e2e/{crash,failover}.test.ts', 'quick', 12],
 
   ['apps/etcd/e2e/guides/guides.test.ts', 'slow', 240],
+  ['apps/etcd/e2e/chart/templates.test.ts', 'slow', 6],
   ['apps/etcd/e2e/operator/operator.test.ts', 'slow', 70],
   ['apps/etcd/conformance/{access,conformance,gateway}.test.ts', 'slow', 75],
   ['apps/etcd/e2e/{auth,ending}.test.ts', 'slow', 65],

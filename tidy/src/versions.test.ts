@@ -53,6 +53,7 @@ describe('a new version', () => {
     const paths = outdatedFiles('99.0.0');
     expect(paths).toEqual(
       expect.arrayContaining([
+        'deploy/chart/Chart.yaml',
         'deploy/compose.yaml',
         'deploy/kubernetes.yaml',
         'docs/guides/install.md',
@@ -67,6 +68,7 @@ describe('a new version', () => {
     ['./kv-1.2.3.tgz ./kv-client-1.2.3.tgz', './kv-1.10.0.tgz ./kv-client-1.10.0.tgz'],
     ['localhost/etcd:3.7.1-1.2.3', 'localhost/etcd:3.7.1-1.10.0'],
     ['imageTag: 3.7.1-1.2.3', 'imageTag: 3.7.1-1.10.0'],
+    ['version: 1.2.3\nappVersion: 3.7.1-1.2.3', 'version: 1.10.0\nappVersion: 3.7.1-1.10.0'],
     ['Release 1.2.3 in /opt/kv-1.2.3/bin', 'Release 1.2.3 in /opt/kv-1.2.3/bin'],
   ])('turns "%s" into "%s"', (before, after) => {
     expect(withVersion(before, '1.10.0')).toBe(after);

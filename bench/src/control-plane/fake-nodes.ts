@@ -20,6 +20,8 @@ export interface FakeNodesOptions {
   readonly nodes: number;
   /** Whether to report every stage of a pod's life, with events, as a kubelet does. By default, a pod becomes ready with one write. */
   readonly reportsEveryStage?: boolean | undefined;
+  /** Whether to leave the pods to the caller, which then plays their kubelet. */
+  readonly ignoresPods?: boolean | undefined;
   /** Each node lists some of these images in its status. */
   readonly images?: readonly string[] | undefined;
 }
@@ -52,7 +54,7 @@ export class FakeNodes {
     this.names = Array.from({ length: options.nodes }, (_, number) => nodeNameOf(number));
     setMaxListeners(0, this.#stop.signal);
     this.#spawn(this.#keepNodes());
-    this.#spawn(this.#watchPods());
+    if (options.ignoresPods !== true) this.#spawn(this.#watchPods());
   }
 
   get areRegistered(): boolean {

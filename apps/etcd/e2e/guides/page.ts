@@ -4,6 +4,7 @@ export const NEEDS = [
   'archive',
   'embedded',
   'etcd',
+  'helm',
   'kube-apiserver',
   'moto',
   'previous',

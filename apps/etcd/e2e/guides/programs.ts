@@ -19,7 +19,8 @@ export const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 /** A folder with `bin/`, such as the checkout, that replaces the packed archive. */
 const PROGRAMS = process.env['KV_GUIDE_PROGRAMS'];
 /** A reader may lack these programs, so a guide must not find them by accident. */
-const HIDDEN = /^(node|nodejs|npm|npx|jq|etcd|etcdctl|etcdutl|promtool|kube-apiserver|kubectl)$/;
+const HIDDEN =
+  /^(node|nodejs|npm|npx|jq|etcd|etcdctl|etcdutl|promtool|helm|kube-apiserver|kubectl)$/;
 
 const run = promisify(execFile);
 
@@ -100,9 +101,10 @@ export async function provide(need: Need, folder: string): Promise<Provision | u
       const isThere = MOTO_SERVER !== undefined && spawnSync(MOTO_SERVER, ['--help']).status === 0;
       return isThere ? { env: { MOTO_SERVER } } : undefined;
     }
+    case 'helm':
     case 'promtool':
     case 'kube-apiserver': {
-      const programs = (need === 'promtool' ? [need] : [need, 'kubectl']).map(find);
+      const programs = (need === 'kube-apiserver' ? [need, 'kubectl'] : [need]).map(find);
       return programs.every((path) => path !== undefined) ? { programs } : undefined;
     }
   }

@@ -1,0 +1,154 @@
+/** What happens to a release in its life. Each scenario throws if a check fails. */
+import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Release, type Setting } from './release.js';
+
+/** Several times as long as a member would need to found a cluster, once it has asked its peers in vain. */
+const TEMPTATION_MS = 8000;
+
+/** The tags of the two builds. */
+export const TAGS = { previous: 'previous', current: 'current' } as const;
+
+async function install(release: Release): Promise<void> {
+  const { rig, namespace, name } = release;
+  await rig.until('the Service for clients leads to all members', () => {
+    return rig.kubelet.dns.addressesOf(`${name}.${namespace}.svc.cluster.local`).length === 3;
+  });
+  await rig.until('the budget allows one disruption', async () => {
+    const allowed = '--output=jsonpath={.status.disruptionsAllowed}';
+    return (await release.kubectl('get', 'poddisruptionbudget', name, allowed)) === '1';
+  });
+  await rig.until('kvctl in a pod finds all members healthy', async () => {
+    const health = await release.kvctl('endpoint', 'health', '--cluster');
+    return health.match(/is healthy/g)?.length === 3;
+  });
+}
+
+async function upgrade(release: Release): Promise<void> {
+  const members = await release.members();
+  await release.deploy('upgrade', { image: { tag: TAGS.current } });
+  await release.check(3);
+  const images = '--output=jsonpath={.items[*].spec.containers[0].image}';
+  assert.match(await release.kubectl('get', 'pods', images), /^(\S+:current ?){3}$/);
+  assert.deepEqual(await release.members(), members);
+}
+
+async function loseVolume(release: Release, number = 2): Promise<void> {
+  await release.untilRepairable();
+  const before = await release.members();
+  await release.loseVolume(number);
+  await release.check(3);
+  assert.notEqual((await release.members())[number]?.ID, before[number]?.ID);
+}
+
+async function deleteAllPods(release: Release): Promise<void> {
+  const members = await release.members();
+  await release.deletePods(0, 1, 2);
+  await release.check(3);
+  assert.deepEqual(await release.members(), members);
+}
+
+async function loseFirstVolume(release: Release): Promise<void> {
+  const { rig, namespace, writer } = release;
+  await release.untilRepairable();
+  const resumes = await Promise.all([1, 2].map((n) => rig.kubelet.hold(namespace, release.pod(n))));
+  await release.loseVolume(0);
+  const isWaiting = async (): Promise<boolean> => {
+    const address = rig.kubelet.addresses(namespace).get(release.pod(0));
+    if (address === undefined) return false;
+    const response = await fetch(`http://${address}:2381/_kv/waiting`);
+    return ((await response.json()) as { isWaiting: boolean }).isWaiting;
+  };
+  await rig.until('the empty member waits', isWaiting);
+  const acknowledged = writer.count;
+  await delay(TEMPTATION_MS);
+  assert.equal(writer.count, acknowledged, 'the empty member has accepted a write');
+  await rig.until('the empty member still waits', isWaiting);
+  for (const resume of resumes) resume();
+  await release.check(3);
+}
+
+async function reinstall(release: Release): Promise<void> {
+  const members = await release.members();
+  const claims = await release.uids('persistentvolumeclaims');
+  await release.uninstall();
+  assert.deepEqual(await release.uids('persistentvolumeclaims'), claims);
+  await assert.rejects(release.deploy('install', { replicaCount: 1 }), /replicaCount=3/);
+  await assert.rejects(release.deploy('install', { memberDomain: 'other' }), /memberDomain/);
+  await release.deploy('install');
+  // The writer still has the password that the first install generated.
+  await release.check(3);
+  assert.deepEqual(await release.members(), members);
+}
+
+async function restore(release: Release): Promise<void> {
+  const { rig, writer } = release;
+  await release.deploy('upgrade', { backup: { enabled: true, interval: '1s' } });
+  await release.check(3);
+  // A backup lags behind, so only a pause lets it hold every acknowledged write.
+  await writer.stop();
+  await rig.until('the backup has the last write', async () => {
+    const status = await release.kvctl('backup', 'status', '--cluster', '--write-out=json');
+    const revisions = [...status.matchAll(/"backup":\{"revision":(\d+)/g)];
+    return revisions.some(([, revision]) => Number(revision) >= writer.revision);
+  });
+  await writer.verify();
+  await release.uninstall();
+  const selector = '--selector=app.kubernetes.io/instance=shop,app.kubernetes.io/name=etcd';
+  await release.kubectl('delete', 'persistentvolumeclaim', selector);
+  const claims = await release.uids('persistentvolumeclaims');
+  assert.deepEqual([...claims.keys()], [`${release.name}-backup`]);
+  writer.expectNewIdentity();
+  writer.resume();
+  await release.deploy('install', { restore: { enabled: true } });
+  await release.check(3);
+  // The value is still set, but this member must get the newer writes from the others.
+  await loseVolume(release, 1);
+}
+
+async function kubectlScale(release: Release): Promise<void> {
+  const { rig, namespace, name } = release;
+  const members = await release.members();
+  const scale = (size: number): Promise<string> =>
+    release.kubectl('scale', `statefulset/${name}`, `--replicas=${size}`);
+  await scale(4);
+  await rig.until('the fourth pod has exited', async () => {
+    const restarts = '--output=jsonpath={.status.containerStatuses[0].restartCount}';
+    return Number(await release.kubectl('get', 'pod', release.pod(3), restarts)) > 0;
+  });
+  await scale(2);
+  await rig.untilRolledOut(namespace, name);
+  assert.deepEqual(await release.members(), members);
+  await scale(3);
+  await release.check(3);
+  assert.deepEqual(await release.members(), members);
+}
+
+/** These begin and end with three members, so they can follow each other on one release. */
+export const ON_THREE_MEMBERS: Readonly<Record<string, (release: Release) => Promise<void>>> = {
+  install,
+  upgrade,
+  'lose-volume': loseVolume,
+  'delete-all-pods': deleteAllPods,
+  'lose-first-volume': loseFirstVolume,
+  reinstall,
+  restore,
+  'kubectl-scale': kubectlScale,
+};
+
+/** Founds a cluster of one member, gives it each of the `sizes`, and ends with a rollback to the first release. */
+export async function scale(setting: Setting, sizes: readonly number[]): Promise<void> {
+  await using release = await Release.install(setting, {
+    image: { tag: TAGS.current },
+    replicaCount: 1,
+  });
+  await release.check(1);
+  const first = (await release.uids('pods')).get(release.pod(0));
+  for (const replicaCount of sizes) {
+    await release.deploy('upgrade', { replicaCount });
+    await release.check(replicaCount);
+  }
+  await release.helm('rollback', '1', '--timeout=10m');
+  await release.check(1);
+  assert.equal((await release.uids('pods')).get(release.pod(0)), first, 'a pod was restarted');
+}

@@ -1,0 +1,126 @@
+/**
+ * Goal: the chart renders what its values say, refuses wrong ones by name, and the files that derive from it are current. Method: helm
+ * without a cluster. With `KV_UPDATE_DOCS=1`, the derived files are rewritten.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execute } from '@kv/bench/command';
+import { afterAll, describe, expect, it } from 'vitest';
+import { temporaryDirectory } from '../daemon-process.js';
+import { generateManifest, MANIFEST } from './manifest.js';
+import { CHART, hasHelm, helm, ROOT, textOf } from './rig/helm.js';
+import { RECIPIENT, VARIANTS } from './variants.js';
+
+const folder = temporaryDirectory();
+afterAll(() => {
+  folder.remove();
+});
+
+const read = (...path: readonly string[]): string => readFileSync(join(...path), 'utf8');
+
+function expectFile(path: string, text: string): void {
+  if (process.env['KV_UPDATE_DOCS'] === '1') writeFileSync(path, text);
+  expect(read(path), 'run this test with KV_UPDATE_DOCS=1 to update the file').toBe(text);
+}
+
+function valuesOf(variant: string): string {
+  const file = join(folder.path, `${variant}.json`);
+  writeFileSync(file, JSON.stringify(VARIANTS[variant]));
+  return `--values=${file}`;
+}
+
+const render = (...args: readonly string[]): Promise<string> =>
+  textOf(helm('template', 'shop', CHART, '--namespace=north', ...args));
+
+// A chart can read only files inside its own folder.
+it.each(['alerts.yaml', 'dashboard.json'])('the chart has a copy of %s', (name) => {
+  expectFile(join(CHART, 'files', name), read(ROOT, 'deploy', 'monitoring', name));
+});
+
+it('the reference describes every value', () => {
+  interface Schema {
+    readonly properties?: Readonly<Record<string, Schema>>;
+  }
+  const namesOf = ({ properties = {} }: Schema): string[] =>
+    Object.entries(properties).flatMap(([name, schema]) => {
+      const below = ['issuerRef', 'updateStrategy'].includes(name) ? [] : namesOf(schema);
+      return below.length === 0 ? [name] : below.map((rest) => `${name}.${rest}`);
+    });
+  const page = read(ROOT, 'docs', 'reference', 'chart.md');
+  const names = namesOf(JSON.parse(read(CHART, 'values.schema.json')) as Schema);
+  expect(names).toContain('tls.peer.autoTls');
+  expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+});
+
+describe.skipIf(!hasHelm())('helm', { timeout: 120_000 }, () => {
+  it('finds nothing to criticize in the packed chart', async () => {
+    const pack = [join(ROOT, 'scripts/package/main.mjs'), '--only=chart', `--out=${folder.path}`];
+    await textOf(execute(process.execPath, pack));
+    const { version } = JSON.parse(read(ROOT, 'package.json')) as { version: string };
+    const chart = join(folder.path, `kv-chart-${version}.tgz`);
+    for (const variant of ['defaults', 'all-on-s3']) {
+      expect(await textOf(helm('lint', '--strict', chart, valuesOf(variant)))).toContain(
+        '0 chart(s) failed',
+      );
+    }
+  });
+
+  it('generates the plain manifest', async () => {
+    expectFile(MANIFEST, await generateManifest());
+  });
+
+  it('gives the pods the same template at an install, at an upgrade and for any size', async () => {
+    const only = '--show-only=templates/statefulset.yaml';
+    const installed = await render(only);
+    expect(installed).toContain('- --strict-founding\n');
+    const upgraded = await render(only, '--is-upgrade', '--set=replicaCount=5');
+    expect(upgraded).toBe(installed.replace('replicas: 3', 'replicas: 5'));
+  });
+
+  it('passes only flags that a member has, and writes large numbers in full', async () => {
+    const text = await render('--show-only=templates/statefulset.yaml', valuesOf('all-on-volumes'));
+    const flags = [...text.matchAll(/- "?(--[a-z-]+)/g)].map(([, flag = '']) => flag);
+    const known = read(ROOT, 'docs', 'reference', 'etcd.md');
+    expect(flags.filter((flag) => !known.includes(`| \`${flag}\``))).toEqual([]);
+    expect(text).toContain('--initial-restore-at=12000000\n');
+    expect(text).toContain('--initial-restore-bump-revision=1000000000\n');
+    expect(text).toContain(`--backup-recipient=${RECIPIENT},${RECIPIENT}\n`);
+  });
+
+  it("limits the alerts to the release's job, and links them to the manual", async () => {
+    const text = await render('--show-only=templates/monitoring.yaml', valuesOf('all-on-s3'));
+    expect(text).toContain('replacement: "north/shop-etcd"');
+    expect(text).toContain('up{job="north/shop-etcd"} == 0');
+    expect(text).not.toContain('.*etcd.*');
+    expect(text).toContain('runbook_url: https://manual.example.test/docs/reference/alerts.md#');
+  });
+
+  it('opens no port for an empty list of the network policy', async () => {
+    const closed = 'networkPolicy={"enabled":true,"clients":[],"scrapers":[]}';
+    const text = await render('--show-only=templates/network-policy.yaml', `--set-json=${closed}`);
+    expect(text).not.toContain('2381');
+    expect(text.match(/from:\n +- podSelector:\n +matchLabels:/g)).toHaveLength(2);
+  });
+
+  it.each([
+    ['replicaCount=0', 'replicaCount'],
+    ['replicas=5', 'replicas'],
+    ['persistence.size=10GB', 'persistence.size'],
+    ['backup.enabled=true,backup.interval=often', 'backup.interval'],
+    ['backup.enabled=true,backup.recipients={secret}', 'backup.recipients'],
+    ['backup.s3Url=s3://bucket', 'backup.enabled'],
+    ['backup.enabled=true,backup.s3Url=s3://bucket,backup.existingClaim=a', 'backup.s3Url'],
+    ['restore.enabled=true', 'restore.existingClaim'],
+    ['restore.enabled=true,backup.enabled=true,auth.enabled=true', 'auth.existingSecret'],
+    ['auth.existingSecret=root', 'auth.enabled'],
+    ['tls.client.enabled=true', 'tls.client.secretName'],
+    ['tls.peer.secretName=peer', 'tls.peer.enabled'],
+    ['compaction.mode=revision', 'compaction.retention'],
+    ['extraFlags={--force-new-cluster}', 'extraFlags'],
+  ])('refuses to install with %s, and names %s', async (values, name) => {
+    const { ok, text } = await helm('install', 'shop', CHART, '--dry-run=client', '--set', values);
+    expect(ok).toBe(false);
+    // Some versions of helm write the path of a value with slashes.
+    expect(text.replaceAll('/', '.')).toContain(name);
+  });
+});

@@ -1,0 +1,166 @@
+# Prometheus alert rules. They select jobs whose name contains "etcd", and take each such job for one cluster.
+# docs/guides/monitor.md says how to install them, and docs/reference/alerts.md says what to do about each alert.
+groups:
+  - name: etcd
+    rules:
+      - alert: EtcdMemberDown
+        expr: up{job=~".*etcd.*"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A member does not respond to scrapes.
+          runbook_url: docs/reference/alerts.md#etcdmemberdown
+      - alert: EtcdQuorumLost
+        # A member that waits responds to scrapes, but does not count towards the quorum.
+        expr: sum without (instance, pod) (0 * max without (phase) (kv_server_waiting{job=~".*etcd.*"} == 1) or up{job=~".*etcd.*"}) <= count without (instance, pod) (up{job=~".*etcd.*"}) / 2
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No majority of the members is up.
+          runbook_url: docs/reference/alerts.md#etcdquorumlost
+      - alert: EtcdNoLeader
+        expr: etcd_server_has_leader{job=~".*etcd.*"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A member has no leader.
+          runbook_url: docs/reference/alerts.md#etcdnoleader
+      - alert: EtcdMemberWaiting
+        expr: max without (phase) (kv_server_waiting{job=~".*etcd.*", phase!="withdrawn"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A member has been starting, joining or in repair for 15 minutes.
+          runbook_url: docs/reference/alerts.md#etcdmemberwaiting
+      - alert: EtcdMemberNeedsOperator
+        expr: kv_server_waiting_for_operator{job=~".*etcd.*"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A member cannot start or be repaired until the operator acts.
+          runbook_url: docs/reference/alerts.md#etcdmemberneedsoperator
+      - alert: EtcdFrequentElections
+        expr: max without (instance, pod) (increase(etcd_server_leader_changes_seen_total{job=~".*etcd.*"}[15m])) > 4
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The leader changes often.
+          runbook_url: docs/reference/alerts.md#etcdfrequentelections
+      - alert: EtcdCorruptAlarm
+        expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="CORRUPT"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The data of a member differs from that of the others, and writes are refused.
+          runbook_url: docs/reference/alerts.md#etcdcorruptalarm
+      - alert: EtcdMemberDamaged
+        expr: max without (instance, pod) (kv_integrity_finding{job=~".*etcd.*", kind!="conflict"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A member has found its data damaged, rolled back, or different from that of the others.
+          runbook_url: docs/reference/alerts.md#etcdmemberdamaged
+      - alert: EtcdWritesLost
+        expr: max without (instance, pod) (kv_integrity_finding{job=~".*etcd.*", kind="conflict"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A member holds committed writes that other members have lost. Do not delete its data.
+          runbook_url: docs/reference/alerts.md#etcdwriteslost
+      - alert: EtcdWalDeleted
+        expr: kv_server_waiting{job=~".*etcd.*", phase="withdrawn"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The WAL of a running member was deleted. Do not stop that member.
+          runbook_url: docs/reference/alerts.md#etcdwaldeleted
+      - alert: EtcdClusterForked
+        expr: max without (instance, pod) (kv_cluster_identity_refused_peers{job=~".*etcd.*"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A member refuses a peer of another founding or restore of its cluster.
+          runbook_url: docs/reference/alerts.md#etcdclusterforked
+      - alert: EtcdIdentitiesDiffer
+        expr: count without (identity) (max without (instance, pod) (kv_cluster_identity{job=~".*etcd.*"}) > 0) > 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The members belong to different foundings or restores of a cluster.
+          runbook_url: docs/reference/alerts.md#etcdidentitiesdiffer
+      - alert: EtcdNoSpaceAlarm
+        expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="NOSPACE"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Writes that add data are refused.
+          runbook_url: docs/reference/alerts.md#etcdnospacealarm
+      - alert: EtcdQuotaNearlyUsed
+        expr: etcd_mvcc_db_total_size_in_bytes{job=~".*etcd.*"} > 0.8 * etcd_server_quota_backend_bytes{job=~".*etcd.*"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The store has used 80 % of its quota.
+          runbook_url: docs/reference/alerts.md#etcdquotanearlyused
+      - alert: EtcdDiskSpaceLow
+        expr: kv_disk_free_bytes{job=~".*etcd.*", disk="data"} < ignoring (disk) group_left 2 * etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"} + 128 * 1024 * 1024 or ignoring (disk) kv_disk_free_bytes{job=~".*etcd.*", disk="wal"} < 128 * 1024 * 1024
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A member has too little free disk space for a snapshot or a repair.
+          runbook_url: docs/reference/alerts.md#etcddiskspacelow
+      - alert: EtcdMemoryFull
+        expr: kv_server_memory_full{job=~".*etcd.*"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: A member refuses data because its memory is nearly full.
+          runbook_url: docs/reference/alerts.md#etcdmemoryfull
+      - alert: EtcdClientsShed
+        expr: increase(kv_client_memory_shed_total{job=~".*etcd.*"}[10m]) + increase(kv_client_memory_refused_total{job=~".*etcd.*"}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A member has ended or refused clients to stay within its memory budget.
+          runbook_url: docs/reference/alerts.md#etcdclientsshed
+      - alert: EtcdSaturated
+        expr: kv_server_requests_waiting{job=~".*etcd.*"} > 100
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Requests have been waiting for their turn for 15 minutes.
+          runbook_url: docs/reference/alerts.md#etcdsaturated
+      - alert: EtcdSlowDisk
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*etcd.*"}[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Syncs of the WAL are slow.
+          runbook_url: docs/reference/alerts.md#etcdslowdisk
+      - alert: EtcdProposalsFailing
+        expr: rate(etcd_server_proposals_failed_total{job=~".*etcd.*"}[5m]) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Writes fail or time out.
+          runbook_url: docs/reference/alerts.md#etcdproposalsfailing
+      - alert: EtcdFileDescriptorsNearlyUsed
+        expr: process_open_fds{job=~".*etcd.*"} > 0.8 * process_max_fds{job=~".*etcd.*"}
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A member has used 80 % of its file descriptors.
+          runbook_url: docs/reference/alerts.md#etcdfiledescriptorsnearlyused
+      - alert: EtcdBackupOutdated
+        expr: time() - max without (instance, pod, work) (kv_backup_last_success_timestamp_seconds{job=~".*etcd.*", work="backup"}) > 600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The continuous backup is more than 10 minutes old.
+          runbook_url: docs/reference/alerts.md#etcdbackupoutdated
+      - alert: EtcdBackupVerificationFailed
+        expr: increase(kv_backup_failures_total{job=~".*etcd.*", work="trial"}[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The continuous backup could not be restored.
+          runbook_url: docs/reference/alerts.md#etcdbackupverificationfailed
+      - alert: EtcdBackupHasOtherHistories
+        expr: kv_backup_other_histories{job=~".*etcd.*"} * etcd_server_is_leader{job=~".*etcd.*"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The backup holds a history that this cluster does not write.
+          runbook_url: docs/reference/alerts.md#etcdbackuphasotherhistories

@@ -1,0 +1,92 @@
+{{/* The flags of a member. They are the same for every pod and at every start, so nothing here depends on whether this is an install. */}}
+{{- define "etcd.flags" -}}
+{{- $host := printf "$(POD_NAME).%s" (include "etcd.memberDomain" .) -}}
+{{- $client := include "etcd.tls" (list . "client") | fromYaml -}}
+{{- $peer := include "etcd.tls" (list . "peer") | fromYaml -}}
+- --name=$(POD_NAME)
+- --data-dir={{ .Values.persistence.mountPath }}/data
+- --initial-cluster=$(MEMBERS)
+- {{ printf "--initial-cluster-token=%s" (.Values.clusterToken | default (include "etcd.job" .)) | quote }}
+- --initial-advertise-peer-urls={{ include "etcd.peerScheme" . }}://{{ $host }}:2380
+- --advertise-client-urls={{ include "etcd.clientScheme" . }}://{{ $host }}:2379
+- --listen-peer-urls={{ include "etcd.peerScheme" . }}://0.0.0.0:2380
+- --listen-client-urls={{ include "etcd.clientScheme" . }}://0.0.0.0:2379
+- --listen-metrics-urls=http://0.0.0.0:2381
+- --auto-compaction-mode={{ .Values.compaction.mode }}
+- --auto-compaction-retention={{ include "etcd.text" .Values.compaction.retention }}
+{{- if $client.enabled }}
+- --cert-file=/tls/client/tls.crt
+- --key-file=/tls/client/tls.key
+{{- if $client.requireCertificate }}
+- --trusted-ca-file=/tls/client/ca.crt
+- --client-cert-auth
+{{- end }}
+{{- end }}
+{{- if and $peer.enabled $peer.autoTls }}
+- --peer-auto-tls
+{{- else if $peer.enabled }}
+- --peer-cert-file=/tls/peer/tls.crt
+- --peer-key-file=/tls/peer/tls.key
+{{- if $peer.caKey }}
+- --peer-trusted-ca-file=/tls/peer/ca.crt
+- --peer-client-cert-auth
+{{- end }}
+{{- with $peer.allowedCommonName }}
+- {{ printf "--peer-cert-allowed-cn=%s" . | quote }}
+{{- end }}
+{{- end }}
+{{- with .Values.backup }}
+{{- if .enabled }}
+- {{ printf "--backup-dir=%s" (include "etcd.backupTarget" $) | quote }}
+- --backup-interval={{ .interval }}
+- --backup-keep={{ int64 .keep }}
+{{- with .recipients }}
+- --backup-recipient={{ join "," . }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if .Values.takeover.enabled }}
+- --initial-cluster-state=existing
+{{- else }}
+{{- include "etcd.autonomyFlags" . }}
+{{- end }}
+{{- range .Values.extraFlags }}
+- {{ quote . }}
+{{- end }}
+{{- end -}}
+
+{{/* The flags with which the members found, join and repair the cluster themselves. etcd cannot follow once they are in use. */}}
+{{- define "etcd.autonomyFlags" }}
+{{- $client := include "etcd.tls" (list . "client") | fromYaml }}
+- --autopilot
+- --strict-founding
+- --join=$(CLIENT_URLS)
+- --instance-id=$(POD_UID)
+{{- if and $client.enabled $client.caKey }}
+- --join-cacert=/tls/client/ca.crt
+{{- end }}
+{{- if .Values.auth.enabled }}
+- --initial-root-password-file=/auth/password
+- --join-user=root
+- --join-password-file=/auth/password
+{{- end }}
+{{- if .Values.compression }}
+- --compression
+{{- end }}
+{{- with .Values.restore }}
+{{- if .enabled }}
+{{- $source := .existingClaim | empty | ternary (include "etcd.backupTarget" $) "/restore" }}
+- {{ printf "--initial-restore-from=%s" (.s3Url | default $source) | quote }}
+- --initial-restore-bump-revision={{ int64 .bumpRevision }}
+{{- with .history }}
+- --initial-restore-history={{ . }}
+{{- end }}
+{{- with .at }}
+- --initial-restore-at={{ include "etcd.text" . }}
+{{- end }}
+{{- if .identitySecret }}
+- --initial-restore-identity=/identity/identity
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end -}}

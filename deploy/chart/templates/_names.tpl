@@ -1,0 +1,92 @@
+{{/* The name of the StatefulSet and of the Service for clients. Kubernetes appends a hash to it in a label, which leaves 52 characters. */}}
+{{- define "etcd.fullname" -}}
+{{- $default := ternary .Release.Name (printf "%s-etcd" .Release.Name) (contains "etcd" .Release.Name) -}}
+{{- .Values.fullnameOverride | default $default | trunc 52 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "etcd.headlessName" -}}
+{{- .Values.headlessServiceName | default (printf "%s-headless" (include "etcd.fullname" .)) -}}
+{{- end -}}
+
+{{- define "etcd.namespaceDomain" -}}
+{{- .Release.Namespace }}.svc.{{ .Values.clusterDomain -}}
+{{- end -}}
+
+{{/* What follows the name of a pod in its host name. */}}
+{{- define "etcd.memberDomain" -}}
+{{- .Values.memberDomain | default (printf "%s.%s" (include "etcd.headlessName" .) (include "etcd.namespaceDomain" .)) -}}
+{{- end -}}
+
+{{- define "etcd.selectorLabels" -}}
+{{- .Values.selectorLabels | default (dict "app.kubernetes.io/name" "etcd" "app.kubernetes.io/instance" .Release.Name) | toYaml -}}
+{{- end -}}
+
+{{/* The pod of the Job must match neither the Services nor the disruption budget. */}}
+{{- define "etcd.pruneLabels" -}}
+app.kubernetes.io/name: etcd-prune
+app.kubernetes.io/instance: {{ include "etcd.fullname" . }}
+{{- end -}}
+
+{{/* The metadata of an object. Arguments: the chart's context, the object's name, and further labels. */}}
+{{- define "etcd.metadata" -}}
+{{- $root := index . 0 -}}
+name: {{ index . 1 }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels: {{- merge (dict) (index . 2 | default dict) (include "etcd.selectorLabels" $root | fromYaml) | toYaml | nindent 2 }}
+{{- end -}}
+
+{{- define "etcd.image" -}}
+{{- .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion -}}
+{{- end -}}
+
+{{- define "etcd.clientScheme" -}}
+{{- or .Values.tls.client.enabled .Values.tls.certManager.enabled | ternary "https" "http" -}}
+{{- end -}}
+
+{{- define "etcd.peerScheme" -}}
+{{- or .Values.tls.peer.enabled .Values.tls.certManager.enabled | ternary "https" "http" -}}
+{{- end -}}
+
+{{/* The value of --initial-cluster. */}}
+{{- define "etcd.members" -}}
+{{- range $number := until (int .Values.replicaCount) -}}
+{{- $pod := printf "%s-%d" (include "etcd.fullname" $) $number -}}
+{{- if $number }},{{ end }}{{ $pod }}={{ include "etcd.peerScheme" $ }}://{{ $pod }}.{{ include "etcd.memberDomain" $ }}:2380
+{{- end -}}
+{{- end -}}
+
+{{- define "etcd.clientUrls" -}}
+{{- range $number := until (int .Values.replicaCount) -}}
+{{- if $number }},{{ end }}{{ include "etcd.clientScheme" $ }}://{{ include "etcd.fullname" $ }}-{{ $number }}.{{ include "etcd.memberDomain" $ }}:2379
+{{- end -}}
+{{- end -}}
+
+{{/* The data of the members' ConfigMap as it is before this install or upgrade. It is empty under `helm template`. */}}
+{{- define "etcd.installed" -}}
+{{- (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-members" (include "etcd.fullname" .))).data | default dict | toYaml -}}
+{{- end -}}
+
+{{- define "etcd.rootSecret" -}}
+{{- .Values.auth.existingSecret | default (printf "%s-root" (include "etcd.fullname" .)) -}}
+{{- end -}}
+
+{{- define "etcd.backupTarget" -}}
+{{- .Values.backup.s3Url | default "/backup" -}}
+{{- end -}}
+
+{{/* The label job of the metrics. The alerts and the dashboard take each job for one cluster. */}}
+{{- define "etcd.job" -}}
+{{- .Release.Namespace }}/{{ include "etcd.fullname" . -}}
+{{- end -}}
+
+{{/* Helm reads every number in a file of values as a float, and would print a million as 1e+06. */}}
+{{- define "etcd.text" -}}
+{{- if kindIs "string" . }}{{ . }}{{ else }}{{ int64 . }}{{ end -}}
+{{- end -}}
+
+{{/* Not empty if a member's claim exists, so that the cluster has probably been founded. */}}
+{{- define "etcd.hasData" -}}
+{{- range $number := until 9 -}}
+{{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" (include "etcd.fullname" $) $number) }}true{{ break }}{{ end -}}
+{{- end -}}
+{{- end -}}

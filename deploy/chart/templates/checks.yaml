@@ -1,0 +1,78 @@
+{{- /* Refuses values that the schema accepts one by one, but that contradict each other or the existing cluster. It renders no object. */ -}}
+{{- $name := include "etcd.fullname" . -}}
+
+{{- if and .Values.service.enabled (eq $name (include "etcd.headlessName" .)) -}}
+{{- fail "headlessServiceName: the Service for clients has this name. Choose another one." -}}
+{{- end -}}
+
+{{- with .Values.tls -}}
+{{- range $port := list "client" "peer" -}}
+{{- $tls := index $.Values.tls $port -}}
+{{- $hasOwn := or $tls.secretName $tls.autoTls -}}
+{{- if and $.Values.tls.certManager.enabled $hasOwn -}}
+{{- fail (printf "tls.certManager.enabled: tls.%s has a certificate of its own. Use only one of the two." $port) -}}
+{{- else if and $hasOwn (not $tls.enabled) -}}
+{{- fail (printf "tls.%s.enabled: the certificate would not be used. Set it to true." $port) -}}
+{{- else if and $tls.enabled (not $hasOwn) (not $.Values.tls.certManager.enabled) -}}
+{{- fail (printf "tls.%s.secretName: TLS needs a certificate. Name the Secret that holds it." $port) -}}
+{{- end -}}
+{{- end -}}
+{{- if and .peer.autoTls .peer.secretName -}}
+{{- fail "tls.peer.autoTls: tls.peer.secretName is set too. Use only one of the two." -}}
+{{- else if and .client.secretName .client.requireCertificate (not .client.caKey) -}}
+{{- fail "tls.client.caKey: tls.client.requireCertificate needs a CA. Name its key in the Secret." -}}
+{{- else if and .peer.allowedCommonName (or (not .peer.secretName) (not .peer.caKey)) -}}
+{{- fail "tls.peer.allowedCommonName: it applies only to tls.peer.secretName with a CA. Remove it." -}}
+{{- else if and .certManager.issuerRef (not .certManager.enabled) -}}
+{{- fail "tls.certManager.enabled: the issuer would not be used. Set it to true." -}}
+{{- end -}}
+{{- end -}}
+
+{{- if and .Values.auth.existingSecret (not .Values.auth.enabled) -}}
+{{- fail "auth.enabled: auth.existingSecret would not be used, and the cluster would need no login. Set it to true." -}}
+{{- end -}}
+
+{{- range $part := list "backup" "restore" -}}
+{{- with index $.Values $part -}}
+{{- if and .s3Url .existingClaim -}}
+{{- fail (printf "%s.s3Url: %s.existingClaim is set too. Use only one of the two." $part $part) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- with .Values.backup -}}
+{{- if and (not .enabled) (or .s3Url .existingClaim .recipients) -}}
+{{- fail "backup.enabled: a target or a recipient is set, but no backup would be written. Set it to true." -}}
+{{- else if and .enabled (not .s3Url) (not .existingClaim) (has "ReadWriteOncePod" .accessModes) (gt (int $.Values.replicaCount) 1) -}}
+{{- fail "backup.accessModes: all members mount the backup's volume. Use ReadWriteMany." -}}
+{{- end -}}
+{{- end -}}
+{{- with .Values.restore -}}
+{{- if and .enabled (not (or .s3Url .existingClaim $.Values.backup.enabled)) -}}
+{{- fail "restore.enabled: there is no backup to restore. Name it in restore.s3Url or restore.existingClaim." -}}
+{{- else if and .enabled $.Values.takeover.enabled -}}
+{{- fail "restore.enabled: a takeover keeps the data of the running cluster. Set it to false." -}}
+{{- end -}}
+{{- end -}}
+
+{{- if and (eq .Values.compaction.mode "revision") (not (regexMatch "^[0-9]+$" (include "etcd.text" .Values.compaction.retention))) -}}
+{{- fail "compaction.retention: with the mode revision, it must be a number of revisions." -}}
+{{- end -}}
+
+{{- /* The last of two flags wins, so one of these could make a pod found a second cluster, or lose its data. */ -}}
+{{- range .Values.extraFlags -}}
+{{- if regexMatch "^--(name|data-dir|initial-cluster(-state|-token)?|initial-advertise-peer-urls|strict-founding|force-new-cluster|config-file|join|instance-id)(=|$)" . -}}
+{{- fail (printf "extraFlags: the chart decides how a member finds its cluster. Remove %s." .) -}}
+{{- end -}}
+{{- end -}}
+
+{{- $before := (include "etcd.installed" . | fromYaml).members -}}
+{{- if and $before (include "etcd.hasData" .) -}}
+{{- $members := splitList "," $before -}}
+{{- $first := include "etcd.members" . | splitList "," | first -}}
+{{- if ne (first $members) $first -}}
+{{- fail (printf "tls.peer, tls.certManager, headlessServiceName, clusterDomain or memberDomain: the existing cluster has the member %s, but these values give %s. Set them back." (first $members) $first) -}}
+{{- end -}}
+{{- if and (lt (int .Values.replicaCount) (len $members)) (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) -}}
+{{- fail (printf "replicaCount: the existing volumes hold a cluster of %d members, which must run before it can shrink. Install with replicaCount=%d." (len $members) (len $members)) -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,9 @@
+{{- if .Values.podDisruptionBudget.enabled -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "etcd.metadata" (list . (include "etcd.fullname" .) nil) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "etcd.selectorLabels" . | nindent 6 }}
+{{- end }}

@@ -1,0 +1,161 @@
+# docs/guides/helm.md in the manual shows how to use these values, and docs/reference/chart.md describes each of them.
+
+# The number of members. Change it with `helm upgrade`, never with `kubectl scale`.
+replicaCount: 3
+
+image:
+  repository: localhost/etcd
+  # If empty, the chart's appVersion is used.
+  tag: ''
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The volume of each member. Kubernetes does not let you change the claims' settings after the install.
+persistence:
+  size: 10Gi
+  storageClass: ''
+  accessModes: [ReadWriteOnce]
+  labels: {}
+  annotations: {}
+  selector: {}
+  # The data directory is the folder `data` below this path.
+  mountPath: /var/lib/etcd
+
+# How much history is kept. With the retention '0', history is only compacted when the store nears its quota.
+compaction:
+  mode: periodic
+  retention: 1h
+compression: false
+
+# The user root is created when the cluster is founded. Without existingSecret, the chart generates its password.
+auth:
+  enabled: false
+  existingSecret: ''
+  passwordKey: password
+
+tls:
+  client:
+    enabled: false
+    secretName: ''
+    certKey: tls.crt
+    keyKey: tls.key
+    caKey: ca.crt
+    requireCertificate: true
+  peer:
+    enabled: false
+    secretName: ''
+    certKey: tls.crt
+    keyKey: tls.key
+    caKey: ca.crt
+    allowedCommonName: ''
+    # Encrypts without a Secret, but does not verify the other members.
+    autoTls: false
+  # Turns on TLS for clients and between members, with certificates from cert-manager. Without issuerRef, the chart creates a CA.
+  certManager:
+    enabled: false
+    issuerRef: {}
+
+# A continuous backup, to s3Url, to existingClaim, or else to a new claim that all members mount.
+backup:
+  enabled: false
+  s3Url: ''
+  existingClaim: ''
+  size: 20Gi
+  storageClass: ''
+  accessModes: [ReadWriteMany]
+  interval: 1m
+  keep: 7
+  # Public keys of age. With any, the backup is encrypted.
+  recipients: []
+
+# Founds the cluster from a continuous backup: that in s3Url, that in existingClaim, or else this release's own.
+restore:
+  enabled: false
+  s3Url: ''
+  existingClaim: ''
+  history: ''
+  # A revision or a time. If empty, the newest state is restored.
+  at: ''
+  bumpRevision: 1000000000
+  # For an encrypted backup: a Secret with a file of age-keygen.
+  identitySecret: ''
+  identityKey: identity
+
+# Access to the buckets of backup and restore. Each key of the Secret becomes a variable, such as AWS_ACCESS_KEY_ID.
+s3:
+  existingSecret: ''
+  region: ''
+
+monitoring:
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    labels: {}
+  alerts:
+    enabled: false
+    labels: {}
+    # The URL at which you serve the manual's folder docs, for the alerts' links.
+    manualUrl: ''
+  dashboard:
+    enabled: false
+    # Grafana's sidecar finds the ConfigMap by this label.
+    labels: { grafana_dashboard: '1' }
+
+# Only members may reach the peer port. The two lists have the form of `from` in a NetworkPolicy.
+networkPolicy:
+  enabled: false
+  clients: [{ podSelector: {} }]
+  scrapers: [{ namespaceSelector: {} }]
+
+# The Service for clients. It leads only to members that are ready.
+service:
+  enabled: true
+  type: ClusterIP
+  annotations: {}
+
+podDisruptionBudget:
+  enabled: true
+
+# With required, two members never share a node, and a member waits until a node is free.
+spreadOverNodes: preferred
+nodeAffinity: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ''
+serviceAccountName: ''
+resources:
+  requests: { cpu: 500m, memory: 512Mi }
+podLabels: {}
+podAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65534
+  runAsGroup: 65534
+  fsGroup: 65534
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+updateStrategy:
+  type: RollingUpdate
+
+# How long the Job that removes surplus members may wait for the cluster. Keep it below helm's --timeout.
+pruneTimeoutSeconds: 240
+
+extraFlags: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# The names by which the members know each other. Do not change them after the install.
+fullnameOverride: ''
+headlessServiceName: ''
+clusterDomain: cluster.local
+# What follows a pod's name in its host name. If empty, it is the full name of the headless Service.
+memberDomain: ''
+# If empty, it is NAMESPACE/FULLNAME.
+clusterToken: ''
+# Replaces the labels by which the StatefulSet selects its pods.
+selectorLabels: {}
+
+# Runs on the volumes of a cluster of etcd, and turns on nothing that would prevent the way back.
+takeover:
+  enabled: false
