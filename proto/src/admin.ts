@@ -3,6 +3,7 @@
  * etcd adds later. They are not exported from the index, which holds only etcd's API.
  */
 import { featuresService } from './gen/services/features.js';
+import { followService } from './gen/services/follow.js';
 import { historyService } from './gen/services/history.js';
 import { idempotencyService } from './idempotency.js';
 import { identityService } from './gen/services/identity.js';
@@ -12,6 +13,7 @@ import { topService } from './gen/services/top.js';
 /** Our own services by subject, as `services` lists etcd's. A member serves every service that is listed here. */
 export const adminServices: {
   readonly features: typeof featuresService;
+  readonly follow: typeof followService;
   readonly history: typeof historyService;
   readonly idempotency: typeof idempotencyService;
   readonly identity: typeof identityService;
@@ -19,6 +21,7 @@ export const adminServices: {
   readonly top: typeof topService;
 } = {
   features: featuresService,
+  follow: followService,
   history: historyService,
   idempotency: idempotencyService,
   identity: identityService,

@@ -97,6 +97,7 @@ export const SKIP_REASONS = [
     'apps/etcd/e2e/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
     'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
     ['apps/etcd/e2e/join/releases.test.ts', /^joins etcd/],
+    ['apps/etcd/e2e/following/sources.test.ts', /^follows etcd/],
     ['apps/etcd/e2e/identity.test.ts', /^a cluster of the last release/],
     'apps/etcd/e2e/{integrity/mixed,starting-state,tls,migration/*}.test.ts',
     ['apps/etcd/e2e/doctor/*.test.ts', /with etcd/],
@@ -117,6 +118,7 @@ export const SKIP_REASONS = [
     'etcd 3.5.17',
     () => hasReference('v3.5.17/etcd'),
     ['packages/console/test/kvctl.test.ts', /^on etcd 3\.5/],
+    ['apps/etcd/e2e/following/sources.test.ts', /^follows etcd 3\.5/],
     'apps/etcd/e2e/migration/*.test.ts',
     'packages/server/src/config/former-settings.test.ts',
   ),
@@ -253,6 +255,7 @@ export const SKIP_REASONS = [
       ['apps/etcd/e2e/operator/defects.test.ts', /no-room-check/],
       'packages/mvcc/src/**/sqlite-errors.test.ts',
       'packages/utl/src/**/small-disk.test.ts',
+      ['apps/etcd/e2e/following/refusals.test.ts', /disk is full/],
     ],
   },
   {

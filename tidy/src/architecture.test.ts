@@ -223,6 +223,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'housekeeping.ts',
     'member-services.ts',
     'member.ts',
+    'follow',
     'scratch-member.ts',
     'take-over.ts',
     'testing',
@@ -244,7 +245,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/member/services': [
     ...['kv', 'watch', 'lease', 'cluster', 'maintenance', 'auth', 'features', 'history'],
-    ...['idempotency', 'identity', 'top', 'health-service.ts', 'lock', 'election'],
+    ...['follow', 'idempotency', 'identity', 'top', 'health-service.ts', 'lock', 'election'],
   ],
   '@kv/member/autopilot': ['space', 'founding-and-repair'],
   '@kv/member/autopilot/founding-and-repair': [
@@ -259,6 +260,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'grpc-client.ts',
       'discovery',
       'join',
+      'follow',
       'config',
       'http',
       'gateway',

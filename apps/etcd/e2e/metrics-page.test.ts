@@ -80,7 +80,19 @@ it('lists the metrics of a member and of a proxy', { timeout: 200_000 }, async (
     '--advertise-client-url=',
   ];
   await start(['grpc-proxy', 'start', ...flags]).line('started gRPC proxy');
-  const ofMember = await scrape(`http://${address}/metrics`);
+  const asFollower = memberArgs(
+    join(folder.path, 'follower'),
+    `--follow=http://${address}`,
+    '--storage-engine=sqlite',
+  );
+  const follower = await start(
+    asFollower.filter((flag) => !flag.startsWith('--initial-cluster=')),
+  ).ready();
+  const ofFollower = [...(await scrape(`http://${follower}/metrics`))];
+  const ofMember = new Map([
+    ...(await scrape(`http://${address}/metrics`)),
+    ...ofFollower.filter(([name]) => name.startsWith('kv_follow_')),
+  ]);
   const ofProxy = await scrape(`http://127.0.0.1:${port}/proxy/metrics`);
 
   expect(namesInSource().filter((name) => !ofMember.has(name) && !ofProxy.has(name))).toEqual([]);

@@ -6,7 +6,13 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { collectYoungGarbage, parseConfig, flagListing, goArchOf, usage } from '@kv/server';
 import type { Logger, ParsedConfig } from '@kv/server';
-import { Daemon, isRepairable, provokeCollection, type DaemonOptions } from '@kv/server/daemon';
+import {
+  Daemon,
+  isRepairable,
+  provokeCollection,
+  StoreReplaced,
+  type DaemonOptions,
+} from '@kv/server/daemon';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
 import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
@@ -115,15 +121,19 @@ async function run({
       signals.stop(started);
     },
   };
-  // With --autopilot, a member that fails because of damage is repaired and started again in this process.
+  // With --autopilot, a member that fails because of damage is repaired and started again in this process. So is a follower that
+  // has built a new store.
   for (let previous: Ended | undefined; ;) {
-    if (config.join !== undefined || member.autopilot === true) signals.stop(undefined);
+    if ((config.join ?? config.follow) !== undefined || member.autopilot === true) {
+      signals.stop(undefined);
+    }
     const ended = await serve({
       ...options,
       failure: previous?.error,
       previousClosed: previous && closedOrExit(previous, logger),
     });
-    if (ended.error === previous?.error || !isRepairable(member, ended.error)) {
+    const startsAgain = ended.error instanceof StoreReplaced || isRepairable(member, ended.error);
+    if (ended.error === previous?.error || !startsAgain) {
       await ended.isClosed;
       fail(logger, ended.error, ended.title);
     }
@@ -152,7 +162,8 @@ async function serve(options: DaemonOptions): Promise<Ended> {
   try {
     daemon = await Daemon.start(options);
   } catch (error) {
-    const title = options.failure && 'failed to repair the member';
+    const isRepair = options.failure !== undefined && !(options.failure instanceof StoreReplaced);
+    const title = isRepair ? 'failed to repair the member' : undefined;
     return {
       error: error instanceof Error ? error : new Error(String(error)),
       ...(title && { title }),

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { argv, exit, stdout } from 'node:process';
 import { simulatorCommand, type Options } from './options.js';
 import { runClusters } from './run-clusters.js';
+import { runFollowing } from './run-following.js';
 import { runLifecycles } from './run-lifecycles.js';
 import { runOutcomes } from './run-outcomes.js';
 import { runRetries } from './run-retries.js';
@@ -20,6 +21,7 @@ const options = command.parse(words, { from: 'user' }).opts<Options>();
 let run = runClusters;
 if (options.lifecycle === true) run = runLifecycles;
 else if (options.retries === true) run = runRetries;
+else if (options.following === true) run = runFollowing;
 else if (options.outcomes === true) run = runOutcomes;
 // Unlike `exit`, this lets a pipe take all of the output first.
 process.exitCode = await run(seedsOf(options), options);

@@ -4,6 +4,7 @@ import {
   damageKinds,
   faultKinds,
   findDefect,
+  followingDefects,
   retryDefects,
   type Defect,
   type DamageKind,
@@ -27,6 +28,8 @@ export interface Options {
   readonly retries?: true;
   /** Runs the outcome simulation instead of the cluster simulator. */
   readonly outcomes?: true;
+  /** Runs the following simulation instead of the cluster simulator. */
+  readonly following?: true;
   /** Runs the members with `--autopilot`, damages their disks often, and adds the careless operator. */
   readonly autopilot?: true;
   /** A defect of the simulation that is run. */
@@ -50,6 +53,7 @@ Faults:  ${FAULTS.join(', ')}
 Defects: ${namesOf(defects)}
 Defects with --lifecycle: ${namesOf(lifecycleDefects)}
 Defects with --retries: ${namesOf(retryDefects)}
+Defects with --following: ${namesOf(followingDefects)}
 Defects with --outcomes: ${namesOf(outcomeDefects)}`;
 
 /** Its `parse` ends the process for `--help` and for mistakes, unless `exitOverride` says otherwise. */
@@ -104,6 +108,12 @@ export function simulatorCommand(): Command {
         'damages disks often, lets the clusters repair themselves, and adds a careless operator',
       ).conflicts(['engine', 'lifecycle', 'retries', 'outcomes']),
     )
+    .addOption(
+      new Option(
+        '--following',
+        'simulates a member that follows another cluster instead',
+      ).conflicts(['fault', 'engine', 'lifecycle', 'retries', 'outcomes', 'autopilot']),
+    )
     .option('--all', 'goes on after a seed that fails')
     .option('--verbose', 'prints what happens, line by line')
     .addHelpText('after', EXIT_CODES_HELP)
@@ -114,6 +124,7 @@ export function simulatorCommand(): Command {
         ['lifecycle', lifecycleDefects],
         ['retries', retryDefects],
         ['outcomes', outcomeDefects],
+        ['following', followingDefects],
       ] as const) {
         const isOwn = own.some((each) => each === defect);
         if (isOwn === (options[mode] === true)) continue;
@@ -147,7 +158,7 @@ function numberOf(text: string): number {
 }
 
 function defectOf(name: string): Pick<Defect, 'name'> {
-  const others = [...lifecycleDefects, ...retryDefects, ...outcomeDefects];
+  const others = [...lifecycleDefects, ...retryDefects, ...outcomeDefects, ...followingDefects];
   const defect = findDefect(name) ?? others.find((each) => each.name === name);
   if (defect !== undefined) return defect;
   const known = namesOf([...defects, ...others]);

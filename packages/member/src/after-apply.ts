@@ -10,6 +10,7 @@
 import type { Entry } from '@kv/raft';
 import { assertNever } from '@kv/wire';
 import type { MemberParts } from './assemble.js';
+import { lockedError } from './pipeline/follower-rules.js';
 import { featuresUsedIn, storedFeatures } from './requests/features.js';
 import { REVISION_MARK } from './requests/features/revision-times.js';
 import { logAuthChange } from './services/auth/change-log.js';
@@ -151,6 +152,18 @@ export class AfterApply {
         logAuthChange(this.#parts.ports.logger, effect.operation);
         auth.simpleTokens.authChanged(effect.operation);
         auth.access.changed();
+        return;
+      case 'usersReplaced':
+        auth.simpleTokens.restored();
+        auth.access.changed();
+        if (state.following.record?.isLocked === true) {
+          this.#parts.admission.abortStreams(lockedError());
+        }
+        return;
+      case 'promoted':
+        // The leases begin to expire, each with its full TTL.
+        leases.engine.demote();
+        if (replica.leaderTerm !== undefined) leases.engine.promote(replica.leaderTerm);
         return;
       case 'loggedIn':
         auth.simpleTokens.loggedIn(effect.login);

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { Replica } from './replication/replica.js';
 import { RequestMetrics } from './replication/request-metrics.js';
 import type { MemberContext, MemberEnvironment } from './context/context.js';
+import { FollowerLink } from './context/follower-link.js';
 import { ResponseHeaders } from './context/header.js';
 import { SpaceAlarm } from './context/space-alarm.js';
 import { Snapshotter } from './snapshots/snapshotter.js';
@@ -42,6 +43,7 @@ export function assembleCore(environment: MemberEnvironment, deposed: () => void
     quota,
     replica,
     snapshotter,
+    follower: new FollowerLink(state.following, replica.readIndex),
     spaceAlarm: new SpaceAlarm(memberId, replica.proposer, logger, quota, isAutopilot),
     headers: new ResponseHeaders(clusterId, memberId, replica.appliedIndex),
     requestMetrics,

@@ -169,5 +169,9 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     parts.integrity.scrubber,
     cluster.publisher,
     cluster.reconfiguration,
+    {
+      start: () => parts.follower.driver?.start(),
+      close: () => parts.follower.driver?.close(),
+    },
   ];
 }

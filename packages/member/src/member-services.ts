@@ -8,6 +8,7 @@ import { CLUSTER_SERVICE } from './services/cluster/rpcs.js';
 import type { DeclaredRpc, DeclaredService } from './pipeline/declare-service.js';
 import { ELECTION_SERVICE } from './services/election/rpcs.js';
 import { FEATURES_SERVICE } from './services/features/rpcs.js';
+import { FOLLOW_SERVICE } from './services/follow/rpcs.js';
 import { HEALTH_SERVICE } from './services/health-service.js';
 import { HISTORY_SERVICE } from './services/history/rpcs.js';
 import { IDEMPOTENCY_SERVICE } from './services/idempotency/rpcs.js';
@@ -35,6 +36,7 @@ const BASE_SERVICES: Record<Exclude<ServiceName, ComposedName>, DeclaredService<
   maintenance: MAINTENANCE_SERVICE,
   auth: AUTH_SERVICE,
   features: FEATURES_SERVICE,
+  follow: FOLLOW_SERVICE,
   history: HISTORY_SERVICE,
   idempotency: IDEMPOTENCY_SERVICE,
   identity: IDENTITY_SERVICE,

@@ -10,6 +10,7 @@ import { sealFounding } from './autopilot/founding-and-repair/founding-file.js';
 import { bootstrap } from './autopilot/founding-and-repair/member-io/bootstrap.js';
 import { REMOVED_LINGER_MS } from './tasks/membership/limits.js';
 import { backupSource } from './backup-source.js';
+import type { MemberContext } from './context/context.js';
 import { initialCheck } from './tasks/integrity/hashes/initial-check.js';
 import { MemberError, removedError, type DamageError } from './ports/errors.js';
 import type { MemberConfig } from './ports/member-config.js';
@@ -190,7 +191,9 @@ export class Member implements MemberHandle, RevisionSource {
     await this.linearizableRead(signal);
     if (isDisabledIn(store, revisionTimes)) return { type: 'off' };
     if (!isReadyFor(store, revisionTimes)) return { type: 'waiting' };
-    return lookUpRevision(store, timeMs, this.#ports.clock.wallMs());
+    const found = lookUpRevision(store, timeMs, this.#ports.clock.wallMs());
+    const lags = found.type === 'known' && this.#parts.follower.lagsAt(timeMs);
+    return lags ? { type: 'unknown' } : found;
   }
 
   /**
@@ -230,6 +233,16 @@ export class Member implements MemberHandle, RevisionSource {
   /** See `LeaseEngine.resume`. */
   static resumeLeases(member: Member, times: LeaseTimes): Promise<void> {
     return member.#parts.leases.engine.resume(times);
+  }
+
+  /** Returns the parts with which `@kv/member/follow` makes this member follow another cluster. */
+  static contextOf(member: Member): MemberContext {
+    return member.#parts;
+  }
+
+  /** Whether the member follows another cluster and has not been promoted, according to the entries that it has applied. */
+  static isFollower(member: Member): boolean {
+    return member.#parts.state.following.isOn;
   }
 
   /** Returns what keeps the member from serving, or undefined if it follows a leader and is up to date. */

@@ -25,7 +25,7 @@ import type { CompactProgress } from './maintenance/compaction.js';
 import type { ContentSummary } from './state/content-digest.js';
 import { MvccError } from './errors.js';
 import { FixedView } from './reads/fixed-view.js';
-import { hashAllTask, hashKvTask } from './maintenance/hash.js';
+import { foreignHashTask, hashAllTask, hashKvTask, type ForeignHash } from './maintenance/hash.js';
 import { newerFormatError } from './formats/formats.js';
 import { RecordHistory } from './reads/history.js';
 import { compactionMark, removeIndexFile, writeIndexFile } from './recovery/index-file.js';
@@ -378,6 +378,25 @@ export class MvccStore {
     if (at === undefined || at === 0) return hashKvTask(this.#core, this.revision);
     const problem = at > 0 ? this.#core.revisionProblem(at) : undefined;
     return problem ?? hashKvTask(this.#core, at);
+  }
+
+  /** Starts the `HashKV` of a store with the same history that has compacted at least as much. Returns undefined if this store cannot compute it. */
+  static hashLike(store: MvccStore, hash: ForeignHash): SlicedTask<KeyValueHash> | undefined {
+    store.#core.guard();
+    const isKnown =
+      hash.compactRevision >= store.compactRevision && hash.revision <= store.revision;
+    return isKnown ? foreignHashTask(store.#core, hash) : undefined;
+  }
+
+  /** Returns the create revision and the version of a key that exists now. It reads only the index. */
+  static generationOf(
+    store: MvccStore,
+    key: Key,
+  ): { readonly createRevision: number; readonly version: number } | undefined {
+    const { index } = store.#core;
+    const entry = index.find(key);
+    if (entry === 0 || index.seqAt(entry, Infinity) === 0) return undefined;
+    return { createRevision: index.created(entry), version: index.version(entry) };
   }
 
   /**

@@ -1,5 +1,5 @@
 /**
- * The client with which a member calls another cluster over gRPC: to join it, to log in for a repair, or to use it as a discovery service.
+ * The client with which a member calls another cluster over gRPC: to join or follow it, to log in for a repair, or to use it as a discovery service.
  * It uses the transport of `@kv/rpc` directly, because the package order does not allow this package to import `@kv/client`. Most members
  * never need it, so it must be reached only through dynamic imports.
  */
@@ -7,7 +7,7 @@ import type { Clock } from '@kv/base';
 import { AuthenticateRequest, authService, type UnaryMethod } from '@kv/proto';
 import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
 import { StatusError, proxyAwareTransport } from '@kv/rpc/client';
-import type { CallOptions, Channel, Endpoint, TlsOptions } from '@kv/rpc/client';
+import type { CallOptions, Channel, Endpoint, StreamCall, TlsOptions } from '@kv/rpc/client';
 
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
 /** The longest delay of a timer, which stands for never. */
@@ -28,6 +28,8 @@ export interface GrpcClientOptions {
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
   readonly clock: Pick<Clock, 'after'>;
+  /** The default is 4 MiB. */
+  readonly responseBytesMax?: number;
 }
 
 /** One of the client's own timeouts has expired. */
@@ -67,7 +69,7 @@ export class GrpcClient {
       tls,
       keepAliveMs: keepaliveTimeMs || NEVER_MS,
       keepAliveTimeoutMs: keepaliveTimeoutMs || NEVER_MS,
-      receiveBytesMax: RESPONSE_BYTES_MAX,
+      receiveBytesMax: this.#options.responseBytesMax ?? RESPONSE_BYTES_MAX,
       onState: (state) => {
         if (state.kind === 'failed') failed.abort(state.error);
       },
@@ -94,13 +96,28 @@ export class GrpcClient {
     return this.token;
   }
 
-  async call<Q, R>(method: UnaryMethod<Q, R>, request: Q): Promise<R> {
-    return this.#unary(method, request, await this.logIn(), this.#options.requestTimeoutMs);
+  async call<Q, R>(
+    method: UnaryMethod<Q, R>,
+    request: Q,
+    timeoutMs: number = this.#options.requestTimeoutMs,
+  ): Promise<R> {
+    return this.#unary(method, request, await this.logIn(), timeoutMs);
+  }
+
+  /** Opens a stream without a timeout. */
+  async stream(path: string, signal: AbortSignal): Promise<StreamCall> {
+    const metadata = this.#metadataWith(await this.logIn());
+    return (await this.connect(signal)).stream(path, { metadata, signal });
   }
 
   close(): void {
     this.#isClosed = true;
     this.#channel?.close();
+  }
+
+  #metadataWith(token: string): CallOptions['metadata'] {
+    const common = this.#options.metadata;
+    return token === '' ? common : [...common, ['token', token] as const];
   }
 
   #unary<Q, R>(
@@ -109,8 +126,7 @@ export class GrpcClient {
     token: string,
     timeoutMs: number,
   ): Promise<R> {
-    const common = this.#options.metadata;
-    const metadata = token === '' ? common : [...common, ['token', token] as const];
+    const metadata = this.#metadataWith(token);
     return this.#within(timeoutMs, 'no response from', async (signal) => {
       const channel = await this.connect(signal);
       const bytes = method.request.encode(request);

@@ -3,7 +3,14 @@
  * process, which runs a real member. A process ends when power fails, when it is killed, or when it exits. A new one
  * can then be started.
  */
-import { errorOf, noMetrics, type LogFields, type LogLevel } from '@kv/base';
+import {
+  errorOf,
+  noMetrics,
+  type Clock,
+  type LogFields,
+  type Logger,
+  type LogLevel,
+} from '@kv/base';
 import type { Backend } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import type { FileSystem } from '@kv/wal';
@@ -35,7 +42,7 @@ import type { OpenSimulatedStore, SimulatedStore } from './stores.js';
 import type { Timeline } from './timeline.js';
 
 /** The size of a WAL segment. It is small, so that segments are often created and deleted. */
-const WAL_SEGMENT_BYTES: number = 16 * 1024;
+export const WAL_SEGMENT_BYTES: number = 16 * 1024;
 
 /** The scrub runs often, so that it meets the other faults. */
 const SCRUB_INTERVAL_MS = 2500;
@@ -75,6 +82,11 @@ export interface MachineParts {
   /** Returns the current members, as the `--initial-cluster` for joining. */
   readonly toJoin: () => readonly InitialMember[];
   readonly witness: (process: Process) => Witness;
+  /** Opens the member in place of `Member.open`. */
+  readonly open?: (
+    process: Process,
+    ports: MemberPorts & { clock: Clock; logger: Logger },
+  ) => Promise<Member>;
 }
 
 /**
@@ -318,6 +330,15 @@ export class Machine {
     this.#memory = memory;
   }
 
+  /** Gives the running process other files, while it has no member open. */
+  install({ disk, memory }: MachineImage, { actor }: Process): void {
+    const { chance, timeline } = this.#parts;
+    this.disk = disk;
+    this.disk.delaySyncs(() => timeline.wait(chance.between(...this.syncMs), actor));
+    this.#memory = memory;
+    this.#opened = undefined;
+  }
+
   /** Ends the process, and replaces the disk and the store with a founding member of a new cluster that starts from this backup. */
   async restore(backup: Buffer, initialClusterToken: string): Promise<void> {
     this.wipe();
@@ -434,6 +455,7 @@ export class Machine {
       witness: this.#parts.witness(process),
     } satisfies MemberPorts;
     const { config } = this;
+    if (this.#parts.open !== undefined) return this.#parts.open(process, ports);
     if (config.autopilot !== true) return Member.open(config, ports);
     const host = repairHostOf(process, fileSystem, (lost) => {
       if (actor.hasEnded) return;

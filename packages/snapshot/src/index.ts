@@ -3,7 +3,7 @@ export type { ByteSource } from '@kv/bolt';
 export { databaseImage } from './to-etcd/database-image.js';
 export { importedBytes, measureDatabase } from './from-etcd/measure-database.js';
 export { importDatabase } from './from-etcd/import-database.js';
-export { readDatabase } from './from-etcd/read-database.js';
+export { readDatabase, readRows, readRowsOfFile } from './from-etcd/read-database.js';
 export type { Row, StoreChanges } from './from-etcd/read-database.js';
 export { streamContents } from './to-etcd/stream-database.js';
 export { writeDatabase } from './to-etcd/write-database.js';

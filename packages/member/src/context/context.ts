@@ -10,6 +10,7 @@ import type { Snapshotter } from '../snapshots/snapshotter.js';
 import type { Storage } from '../startup/storage.js';
 import type { ReplicatedState } from '../state/applier.js';
 import type { Quota } from '../state/quota.js';
+import type { FollowerLink } from './follower-link.js';
 import type { ResponseHeaders } from './header.js';
 import type { SpaceAlarm } from './space-alarm.js';
 
@@ -30,6 +31,7 @@ export interface MemberContext extends MemberEnvironment {
   readonly quota: Quota;
   readonly replica: Replica;
   readonly snapshotter: Snapshotter;
+  readonly follower: FollowerLink;
   readonly spaceAlarm: SpaceAlarm;
   readonly headers: ResponseHeaders;
   readonly requestMetrics: RequestMetrics;

@@ -37,6 +37,7 @@ import type { MemberContext } from '../context/context.js';
 import type { BoundRpc, BoundService } from './declare-service.js';
 import { scheduled, type HandlerFailed } from './fairness/scheduled-call.js';
 import { ScheduledStream } from './fairness/scheduled-stream.js';
+import { followerRefusal } from './follower-rules.js';
 import type { GuardedStream } from './guarded-stream.js';
 import { rpcErrorOf } from './status.js';
 
@@ -75,6 +76,8 @@ export interface AdmissionParts {
   readonly membership: Pick<Membership, 'hasLearners' | 'isLearner'>;
   readonly auth: Pick<AuthState, 'isEnabled'>;
   readonly access: Access;
+  /** Returns the error for a call that the member does not serve because it follows another cluster. */
+  readonly followerRefusal?: (rpc: BoundRpc, call: UnaryCall | StreamCall) => RpcError | undefined;
   readonly audit: AuditLog | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
@@ -117,6 +120,8 @@ export function assembleAdmission(
     signal: context.signal,
     auth: state.auth,
     access,
+    followerRefusal: ({ descriptor }, call) =>
+      state.following.isOn ? followerRefusal(context, descriptor, call) : undefined,
     audit: ports.audit,
   });
 }
@@ -167,7 +172,11 @@ export class Admission {
   /** Aborts all open streams with `server stopped`. */
   close(): void {
     this.#task.close();
-    for (const stream of this.#streams.values()) stream.abort(rpcErrorOf('stopped'));
+    this.abortStreams(rpcErrorOf('stopped'));
+  }
+
+  abortStreams(error: RpcError): void {
+    for (const stream of this.#streams.values()) stream.abort(error);
   }
 
   /** Returns the service in the form that transports serve, with each handler wrapped in its checks. */
@@ -272,7 +281,7 @@ export class Admission {
       return rpcErrorOf('invalidClientApiVersion');
     }
     if (call.metadata.get('hasleader') === 'true' && !hasLeader()) return rpcErrorOf('noLeader');
-    return undefined;
+    return this.#parts.followerRefusal?.(rpc, call);
   }
 
   #guardStream(

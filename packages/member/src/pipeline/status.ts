@@ -116,7 +116,13 @@ const WIRE_KEYS = {
   invalidDowngradeTargetVersion: 'invalidDowngradeTargetVersion',
   clusterVersionUnavailable: 'clusterVersionUnavailable',
   downgradeInProcess: 'downgradeInProcess',
-} as const satisfies Record<CallProblem, WireErrorKey>;
+} as const satisfies Record<Exclude<CallProblem, 'sourceUnknown'>, WireErrorKey>;
+
+/** etcd has no such error. */
+const SOURCE_UNKNOWN = {
+  code: RpcCode.unavailable,
+  message: 'etcdserver: this follower cannot confirm that it is current: use a serializable read',
+};
 
 /**
  * Caches one error object per problem. Creating an error captures a stack trace, and an overloaded member sends some of
@@ -131,7 +137,8 @@ const cachedErrors = new Map<CallProblem, RpcError>();
 export function rpcErrorOf(problem: CallProblem): RpcError {
   const known = cachedErrors.get(problem);
   if (known !== undefined) return known;
-  const { code, message } = wireErrorOf(WIRE_KEYS[problem]);
+  const { code, message } =
+    problem === 'sourceUnknown' ? SOURCE_UNKNOWN : wireErrorOf(WIRE_KEYS[problem]);
   const error = new RpcError(code, message);
   cachedErrors.set(problem, error);
   return error;

@@ -36,7 +36,7 @@ export class Inbox {
   /** Queues a proposal. Returns false if the queue is full. */
   addProposal(proposal: Proposal): boolean {
     if (this.#proposals.length - this.#next >= INBOX_PROPOSALS_MAX) return false;
-    if (this.#bytes + proposal.data.length > INBOX_BYTES_MAX) return false;
+    if (this.#bytes > 0 && this.#bytes + proposal.data.length > INBOX_BYTES_MAX) return false;
     this.#proposals.push(proposal);
     this.#bytes += proposal.data.length;
     this.#wake();

@@ -145,6 +145,9 @@ export class Proposer {
   #refusal(draft: Draft): ProposalFailure | undefined {
     if (this.#stopped) return 'stopped';
     if (this.isBacklogged) return 'tooManyRequests';
+    // The source has accepted what a follower copies, and one revision can exceed every request limit, as when a lease expires.
+    const { type } = draft.command;
+    if (type === 'followedRevisions' || type === 'followChange') return undefined;
     // A request that is accepted without an idempotency key is also accepted with one.
     const keyBytes = draft.command.type === 'keyedWrite' ? draft.command.overheadBytes : 0;
     if (draft.data.length - keyBytes > this.#parts.maxRequestBytes) return 'requestTooLarge';

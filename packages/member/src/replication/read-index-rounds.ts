@@ -14,7 +14,9 @@ import type { LogIndex } from '@kv/raft';
 import { invariant, LinkedList } from '@kv/wire';
 import { READ_INDEX_RETRY_MS, WAITING_READS_MAX } from '../ports/request-limits.js';
 
-export type ReadFailure = 'timedOut' | 'leaderChanged' | 'stopped' | 'tooManyRequests';
+/** `sourceUnknown` is the failure of a member that follows another cluster, and cannot learn or reach that cluster's revision. */
+export type ReadFailure =
+  'timedOut' | 'leaderChanged' | 'stopped' | 'tooManyRequests' | 'sourceUnknown';
 
 /**
  * A linearizable read that is waiting. Exactly one of the two methods is called. `ready` is called as soon as the read

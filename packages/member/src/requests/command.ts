@@ -9,6 +9,7 @@ import type { AuthOperation } from '@kv/auth';
 import type { Key, KeyRange, LeaseId, RangeQuery } from '@kv/mvcc';
 import type { MemberId } from '../ports/ids.js';
 import type { FeatureEntry, SwitchableFeature } from './feature.js';
+import type { FollowChange } from './features/following.js';
 
 export interface PutCommand {
   readonly type: 'put';
@@ -231,6 +232,17 @@ export interface ResultsTickCommand {
   readonly bytesMax: number;
 }
 
+/** Whole, consecutive revisions of the cluster that this member follows. `followed-events.ts` reads them. */
+export interface FollowedRevisionsCommand {
+  readonly type: 'followedRevisions';
+  readonly events: Buffer;
+}
+
+export interface FollowChangeCommand {
+  readonly type: 'followChange';
+  readonly change: FollowChange;
+}
+
 /** Changes users, roles or permissions, or enables or disables access control. */
 export interface AuthCommand {
   readonly type: 'auth';
@@ -285,6 +297,8 @@ export type Command =
   | FeatureCommand
   | KeyedWriteCommand
   | ResultsTickCommand
+  | FollowedRevisionsCommand
+  | FollowChangeCommand
   | AuthCommand
   | AuthenticateCommand
   | NoEffectCommand
@@ -321,6 +335,8 @@ const COMMAND_NAMES: Readonly<
   featureSwitch: 'FeatureSwitch',
   featuresPurged: 'FeaturesPurged',
   resultsTick: 'IdempotencyTick',
+  followedRevisions: 'FollowedRevisions',
+  followChange: 'FollowChange',
   authenticate: 'Authenticate',
   noEffect: 'Unknown',
   unsupported: 'Unknown',

@@ -5,7 +5,7 @@
 import { MvccStore, usersFormat, type Backend } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
 import { toIndex } from '@kv/raft';
-import { Applier } from '../state/applier.js';
+import { Applier, type ReplicatedState } from '../state/applier.js';
 import type { ApplyObserver } from '../state/apply-observer.js';
 import { confStateOf } from '../state/conf-state.js';
 import { loadReplicatedState } from '../state/replicated-state.js';
@@ -25,8 +25,8 @@ const unobserved: ApplyObserver = {
   committed: () => undefined,
 };
 
-function applierOf(store: MvccStore, config: MemberConfig): Applier {
-  const state = loadReplicatedState(store, config);
+function applierOf(state: ReplicatedState): Applier {
+  const { store } = state;
   return new Applier(
     state,
     {
@@ -45,16 +45,18 @@ function applierOf(store: MvccStore, config: MemberConfig): Applier {
  * them. All changes are rolled back, and afterwards the store can only be closed.
  */
 export function rehearse(store: MvccStore, entries: readonly Entry[], config: MemberConfig): void {
-  applierOf(store, config).rehearse(entries);
+  applierOf(loadReplicatedState(store, config)).rehearse(entries);
 }
 
 export class Replay implements AsyncDisposable {
   readonly store: MvccStore;
+  readonly #state: ReplicatedState;
   readonly #applier: Applier;
 
   private constructor(store: MvccStore) {
     this.store = store;
-    this.#applier = applierOf(store, defaultMemberConfig);
+    this.#state = loadReplicatedState(store, defaultMemberConfig);
+    this.#applier = applierOf(this.#state);
   }
 
   /**
@@ -77,11 +79,13 @@ export class Replay implements AsyncDisposable {
    */
   apply(entries: readonly Entry[], revision: number = Infinity): boolean {
     const fresh = entries.filter(({ index }) => index > this.store.consistentIndex.index);
+    const { following } = this.#state;
+    following.revisionMax = revision;
     for (let at = 0; at < fresh.length;) {
       const missing = revision - this.store.revision;
       if (missing <= 0) break;
-      // An entry creates at most one revision, so a batch of this size cannot overshoot the target revision.
-      const count = Math.min(missing, BATCH_ENTRIES_MAX);
+      // Except on a follower, an entry creates at most one revision, so a batch of this size cannot overshoot the target revision.
+      const count = following.isOn ? 1 : Math.min(missing, BATCH_ENTRIES_MAX);
       this.#applier.apply(fresh.slice(at, at + count));
       at += count;
     }

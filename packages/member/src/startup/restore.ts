@@ -5,12 +5,13 @@
  */
 import { hexOf, utf8 } from '@kv/base';
 import { SqliteBackend, type Backend, type KvHashBuilder } from '@kv/mvcc';
-import { readDatabase, type ByteSource, type Row } from '@kv/snapshot';
+import { readDatabase, type ByteSource, type Row, type StoreChanges } from '@kv/snapshot';
 import { nodeFileSystem, saveSnapshotFile, Wal, type FileSystem, type WalOptions } from '@kv/wal';
 import { MemberError } from '../ports/errors.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import { memberToJson, type MemberRecord } from '../ports/member-record.js';
 import { switchableFeatures } from '../requests/features.js';
+import { following } from '../requests/features/following.js';
 import { FEATURES } from '../requests/features/list.js';
 import { confStateOf, confStateToJson } from '../state/conf-state.js';
 import { dataDirOf } from './data-dir.js';
@@ -69,6 +70,30 @@ export async function restoreOn(
   database: ByteSource,
   { config, finalWalDir, bumpRevision = 0, hash, whenRead, onMember }: RestoreOptions,
 ): Promise<void> {
+  await foundOn(walOptions, { config, finalWalDir, onMember }, async (path, founded) => {
+    const backend = await openBackend(path);
+    try {
+      const omittedTables = switchableFeatures.flatMap((each) => each.tablesNotRestored ?? []);
+      const kept = { keepsTables: true, omittedTables, omittedFeatures: [following.name] };
+      await readDatabase(database, backend, { ...founded, ...kept, bumpRevision }, hash);
+      refuseUnknownFeatures(backend);
+    } finally {
+      await backend.close();
+    }
+    await whenRead?.();
+  });
+}
+
+interface FoundingOptions extends Pick<RestoreOptions, 'config' | 'finalWalDir'> {
+  readonly onMember?: RestoreOptions['onMember'] | undefined;
+}
+
+/** Writes the data directory of a founding member. `build` must create its store at `path`, with the given changes. */
+export async function foundOn(
+  walOptions: Omit<RestorePorts, 'openBackend'>,
+  { config, finalWalDir, onMember }: FoundingOptions,
+  build: (path: string, changes: StoreChanges) => Promise<void>,
+): Promise<void> {
   const { fileSystem } = walOptions;
   const founding = foundingOf(config);
   const { founders, entries, hardState } = founding;
@@ -79,30 +104,13 @@ export async function restoreOn(
   for (const member of founders) onMember?.(member, founding);
   const last = { index: hardState.commit, term: hardState.term };
   const confState = confStateOf(founders);
-  const backend = await openBackend(dirs.databasePath);
-  try {
-    await readDatabase(
-      database,
-      backend,
-      {
-        buckets: { members: founders.map(rowOf), members_removed: [] },
-        confState: utf8(confStateToJson(confState)),
-        consistentIndex: last.index,
-        term: last.term,
-        bumpRevision,
-        isStartingState: true,
-        keepsTables: true,
-        omittedTables: switchableFeatures.flatMap(
-          ({ tablesNotRestored = [] }) => tablesNotRestored,
-        ),
-      },
-      hash,
-    );
-    refuseUnknownFeatures(backend);
-  } finally {
-    await backend.close();
-  }
-  await whenRead?.();
+  await build(dirs.databasePath, {
+    buckets: { members: founders.map(rowOf), members_removed: [] },
+    confState: utf8(confStateToJson(confState)),
+    consistentIndex: last.index,
+    term: last.term,
+    isStartingState: true,
+  });
   const wal = await Wal.create(dirs.walDir, encodeIdentity(founding), walOptions);
   try {
     wal.append({ entries, hardState });

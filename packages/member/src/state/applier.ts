@@ -40,6 +40,7 @@ import type {
   AuthCommand,
   AuthenticateCommand,
   Command,
+  FollowedRevisionsCommand,
   KeyedWriteCommand,
   PutCommand,
 } from '../requests/command.js';
@@ -52,6 +53,13 @@ import {
   type FeatureEffect,
   type FeatureScope,
 } from './features.js';
+import {
+  refusedWith,
+  SHORT_FOLLOWED_BYTES_MAX,
+  type CheckedRevision,
+  type FollowEffect,
+  type Following,
+} from './following.js';
 import { guard } from './guards.js';
 import { notExecuted, type KeptResults } from './kept-results.js';
 import { checkPut, executeDeleteRange, executePut, type KvState } from './kv.js';
@@ -77,6 +85,7 @@ export interface ReplicatedState {
   readonly membership: Membership;
   readonly identity: ClusterIdentity;
   readonly results: KeptResults;
+  readonly following: Following;
 }
 
 export interface ApplierPorts {
@@ -147,6 +156,7 @@ export type Effect =
   | { readonly type: 'authChanged'; readonly operation: AuthOperation }
   | { readonly type: 'loggedIn'; readonly login: Login }
   | FeatureEffect
+  | FollowEffect
   | {
       readonly type: 'membershipChanged';
       readonly changeId: bigint;
@@ -243,6 +253,13 @@ export class Applier {
           const command = proposal?.command ?? decodeCommand(data);
           if (mayTakeLong(command, this.#state.lessor)) {
             long = this.#applyLong(entry, proposal, command, meter);
+            break;
+          }
+          if (
+            command.type === 'followedRevisions' &&
+            command.events.length > SHORT_FOLLOWED_BYTES_MAX
+          ) {
+            long = this.#applyLongFollowed(entry, proposal, command, meter);
             break;
           }
           if (command.type === 'keyedWrite') {
@@ -508,6 +525,41 @@ export class Applier {
     );
   }
 
+  /** Applies one large revision of a follower's source. It is checked before the transaction is opened, as the compares of a Txn are. */
+  *#applyLongFollowed(
+    entry: Entry,
+    proposal: Proposal | undefined,
+    command: FollowedRevisionsCommand,
+    meter: WorkMeter,
+  ): Steps<AppliedBatch> {
+    this.#ports.observer.started();
+    const first = yield* this.#state.following.check(command.events, 0, meter);
+    return yield* this.#longBatch(
+      entry,
+      (txn) => this.#follow(txn, command.events, first, meter),
+      (_, outcome) => {
+        this.#recordOutcome(command, proposal, outcome, true);
+      },
+    );
+  }
+
+  /** Writes each revision as one request, up to the first that does not continue the store. */
+  *#follow(
+    txn: PausableTxn,
+    events: Buffer,
+    first: CheckedRevision | string,
+    meter: WorkMeter,
+  ): Steps<Outcome> {
+    const { store, following } = this.#state;
+    for (let next = first; ; next = finishSteps(following.check(events, next.end, UNLIMITED))) {
+      if (typeof next === 'string') return refusedWith(store, next);
+      txn.beginRequest();
+      yield* following.write(txn, events, next, meter, this.#effects);
+      this.#endRequest(txn);
+      if (next.end === events.length) return DONE;
+    }
+  }
+
   /** Runs `write` as a batch of its own, whose transaction pauses between the steps, and passes its outcome to `record`. */
   *#longBatch(
     entry: Entry,
@@ -605,7 +657,7 @@ export class Applier {
     withReads: boolean,
     meter: WorkMeter,
   ): Outcome {
-    const { store, lessor, alarms, membership, results } = this.#state;
+    const { store, lessor, alarms, membership, results, following } = this.#state;
     switch (command.type) {
       case 'put':
         return this.#put(txn, command, withReads, meter);
@@ -657,12 +709,19 @@ export class Applier {
       case 'featuresPurged': {
         const outcome = applyFeatureCommand(this.#featureScope(txn), command);
         results.featuresChanged();
+        if (command.type === 'featureSwitch') following.load();
         return outcome;
       }
       case 'resultsTick':
         if (results.isOn) results.tick(txn, command);
         else ignoreCommand(this.#featureScope(txn));
         return DONE;
+      case 'followedRevisions': {
+        const first = finishSteps(following.check(command.events, 0, meter));
+        return finishSteps(this.#follow(txn, command.events, first, meter));
+      }
+      case 'followChange':
+        return following.change(txn, command.change, this.#effects);
       case 'auth':
       case 'authenticate':
         return this.#applyAuth(txn, command);

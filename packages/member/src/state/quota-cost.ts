@@ -19,6 +19,9 @@ export function costBytesOf(command: Command): number {
       return costBytesOf(command.write);
     case 'featureEntry':
       return command.entry.costBytes?.(command.request) ?? 0;
+    // A follower checks its space itself, before it proposes these.
+    case 'followedRevisions':
+    case 'followChange':
     case 'deleteRange':
     case 'compact':
     case 'leaseRevoke':

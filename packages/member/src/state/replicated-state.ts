@@ -9,6 +9,7 @@ import { Alarms } from './alarms.js';
 import type { ReplicatedState } from './applier.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import { refuseUnknownFeatures } from './features.js';
+import { Following } from './following.js';
 import { KeptResults } from './kept-results.js';
 import { Membership } from './membership.js';
 import type { MemberConfig } from '../ports/member-config.js';
@@ -34,7 +35,9 @@ export function loadReplicatedState(
   const results = new KeptResults(store, hashSeed);
   const alarms = new Alarms((id) => membership.find(id) !== undefined || membership.isRemoved(id));
   const identity = new ClusterIdentity(store, membership);
-  const state = { store, lessor, membership, identity, results, alarms, auth: new AuthState() };
+  const auth = new AuthState();
+  const following = new Following(store, lessor, auth);
+  const state = { store, lessor, membership, identity, results, alarms, auth, following };
   reloadReplicatedState(state);
   return state;
 }
@@ -51,6 +54,7 @@ export function reloadReplicatedState({
   membership,
   identity,
   results,
+  following,
 }: ReplicatedState): void {
   refuseUnknownFeatures(store);
   loadLeases(store, lessor);
@@ -59,6 +63,7 @@ export function reloadReplicatedState({
   membership.load((name) => store.bucket(name));
   identity.load();
   results.load();
+  following.load();
 }
 
 function loadLeases(store: MvccStore, lessor: Lessor): void {

@@ -121,17 +121,37 @@ export function hashKvTask(core: StoreCore, revision: number): SlicedTask<KeyVal
   return new GeneratorTask(hashKvSteps(core, revision, compactRevision), core.pin(compactRevision));
 }
 
+/** Describes the hash that another store has computed. That store may have compacted more of its history than this one. */
+export interface ForeignHash {
+  readonly revision: number;
+  /** The other store's compact revision, or -1. */
+  readonly compactRevision: number;
+  /**
+   * Whether a compaction at `revision` computed the hash. That matters only if no key exists at `revision`: a compaction keeps the
+   * tombstones of that revision, so its keep set is not empty.
+   */
+  readonly isOfCompaction: boolean;
+}
+
+/** Like `hashKvTask`, but leaves out the records that the other store has removed. This store must still have `compactRevision`. */
+export function foreignHashTask(core: StoreCore, hash: ForeignHash): SlicedTask<KeyValueHash> {
+  const steps = hashKvSteps(core, hash.revision, hash.compactRevision, hash.isOfCompaction);
+  return new GeneratorTask(steps, core.pin(hash.compactRevision));
+}
+
 function* hashKvSteps(
   core: StoreCore,
   revision: number,
   compactRevision: number,
+  keepsAny = false,
 ): Generator<undefined, KeyValueHash> {
   const hasher = new RecordHasher();
   hasher.name('key');
   // Of the records at or below the compact revision, etcd hashes only those in its "keep set": those that a compaction
   // at `revision` would retain. If that set is empty, etcd skips nothing, and so hashes all that the compaction at
   // `compactRevision` has left. We hash those same records, whether or not our removal has finished.
-  const keepAt = compactRevision >= 0 && anyKeyAt(core, revision) ? revision : compactRevision;
+  const keepAt =
+    compactRevision >= 0 && (keepsAny || anyKeyAt(core, revision)) ? revision : compactRevision;
   for (let after = 0; ;) {
     const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
     if (bytes.length === 0) break;

@@ -11,6 +11,7 @@ import type { DaemonConfig } from './daemon-config.js';
 import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
 import type { ConfigFields } from './fields.js';
+import { followConfig, FOLLOWER_TIMES_MS } from './follow.js';
 import { joinSettings, repairLogin } from './join.js';
 import type { Settings } from './settings.js';
 import { startFields } from './start-fields.js';
@@ -30,6 +31,8 @@ export function memberConfig(
     advertiseClientUrls: derived.advertiseClientUrls.map((url) => url.text),
     initialCluster: members.ok ? members.value : [],
     ...(settings.given('join') && { initialClusterState: 'existing' }),
+    ...(settings.given('follow') &&
+      !settings.given('revision-times') && { revisionTimesIntervalMs: FOLLOWER_TIMES_MS }),
     requestTimeoutMs: 5000 + 2 * fields.member.electionTimeoutMs,
     watchRestMsMax: defaultMemberConfig.watchRestMsMax,
     leaseCheckpoint: gates.get('LeaseCheckpoint') === true,
@@ -53,6 +56,7 @@ export function daemonConfig(
 ): DaemonConfig {
   const address = settings.text('backup-dir');
   const join = joinSettings(settings);
+  const follow = followConfig(settings);
   const login = repairLogin(settings);
   const config: DaemonConfig = {
     ...fields.daemon,
@@ -68,6 +72,7 @@ export function daemonConfig(
     effectiveGates: effectiveGates(settings.gates),
     discovery: discovery(fields),
     ...(join && { join }),
+    ...(follow && { follow }),
     ...(login && { repairLogin: login }),
     startFields: startFields(settings),
     initialClusterText: derived.initialCluster,

@@ -7,6 +7,7 @@ import type { MemberConfig } from '@kv/member';
 import type { TokenOptions } from '../auth/token-options.js';
 import type { Discovery } from '../discovery/discover.js';
 import type { JoinSettings } from '../join/credentials.js';
+import type { FollowConfig } from './follow.js';
 import type { LoggingConfig } from '../logging/logging-settings.js';
 import type { AutoTls, TlsSettings } from '../tls/tls-settings.js';
 import type { TracingSettings } from '../tracing/tracing.js';
@@ -67,6 +68,8 @@ export interface DaemonConfig
   readonly discovery: Discovery;
   /** Present if a member without data must add itself to a running cluster. */
   readonly join?: JoinSettings;
+  /** The settings of `--follow`, if it is set. */
+  readonly follow?: FollowConfig;
   /** Present if the member can log in when it asks its cluster for a new ID. */
   readonly repairLogin?: JoinSettings;
   /** Additional fields for the log line `starting an etcd server`. Nothing else uses them. */

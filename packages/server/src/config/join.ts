@@ -7,14 +7,20 @@ import { invalid } from './report.js';
 import type { Problem } from './report.js';
 import type { Settings } from './settings.js';
 
-const addressesOf = (settings: Settings): readonly string[] =>
-  settings.list('join').map((text) => text.trim());
+/** `--follow` has the same flags for addresses and credentials as `--join`. */
+type Flag = 'join' | 'follow';
+
+const addressesOf = (settings: Settings, flag: Flag): readonly string[] =>
+  settings.list(flag).map((text) => text.trim());
 
 /** Splits `--join-user` as kvctl splits `--user`: at the first colon, unless another flag gives the password. */
-function loginOf(settings: Settings): Pick<JoinSettings, 'user' | 'password' | 'passwordFile'> {
-  const user = settings.text('join-user');
-  const password = settings.text('join-password');
-  const passwordFile = settings.text('join-password-file');
+function loginOf(
+  settings: Settings,
+  flag: Flag,
+): Pick<JoinSettings, 'user' | 'password' | 'passwordFile'> {
+  const user = settings.text(`${flag}-user`);
+  const password = settings.text(`${flag}-password`);
+  const passwordFile = settings.text(`${flag}-password-file`);
   const colon = password === '' && passwordFile === '' ? user.indexOf(':') : -1;
   if (colon < 0) return { user, password, passwordFile };
   return { user: user.slice(0, colon), password: user.slice(colon + 1), passwordFile };
@@ -31,11 +37,20 @@ export function repairLogin(settings: Settings): JoinSettings | undefined {
   return hasUser ? settingsOf(settings) : undefined;
 }
 
+export function addressesAndLogin(
+  settings: Settings,
+  flag: Flag,
+): Omit<JoinSettings, 'caFile' | 'certFile' | 'keyFile'> {
+  return {
+    addresses: addressesOf(settings, flag).map((text) => urlOf(text)?.text ?? text),
+    ...loginOf(settings, flag),
+  };
+}
+
 function settingsOf(settings: Settings): JoinSettings {
   const hasOwnPair = settings.text('join-cert') !== '';
   return {
-    addresses: addressesOf(settings).map((text) => urlOf(text)?.text ?? text),
-    ...loginOf(settings),
+    ...addressesAndLogin(settings, 'join'),
     caFile: settings.text('join-cacert') || settings.text('trusted-ca-file'),
     certFile: settings.text(hasOwnPair ? 'join-cert' : 'cert-file'),
     keyFile: settings.text(hasOwnPair ? 'join-key' : 'key-file'),
@@ -45,12 +60,15 @@ function settingsOf(settings: Settings): JoinSettings {
 export function checkJoin(settings: Settings, problems: Problem[]): void {
   const errors = settings.given('join')
     ? [
-        ...addressErrors(settings),
+        ...addressErrors(settings, 'join'),
         ...conflictErrors(settings),
         ...peerUrlErrors(settings),
-        ...credentialErrors(settings),
+        ...credentialErrors(settings, 'join'),
       ]
-    : [...strayErrors(settings), ...(settings.isOn('autopilot') ? credentialErrors(settings) : [])];
+    : [
+        ...strayErrors(settings),
+        ...(settings.isOn('autopilot') ? credentialErrors(settings, 'join') : []),
+      ];
   problems.push(...errors.map((error) => invalid(error)));
 }
 
@@ -63,16 +81,16 @@ const strayErrors = (settings: Settings): readonly string[] =>
     ({ name }) => !settings.isOn('autopilot') && (settings.written(name) ?? '') !== '',
   ).map(({ name }) => `--${name} needs --join`);
 
-function* addressErrors(settings: Settings): Iterable<string> {
-  const addresses = addressesOf(settings);
+export function* addressErrors(settings: Settings, flag: Flag): Iterable<string> {
+  const addresses = addressesOf(settings, flag);
   // An unset shell variable must not turn a member that was meant to join into a founder.
-  if (addresses.length === 0) yield '--join must not be empty';
+  if (addresses.length === 0) yield `--${flag} must not be empty`;
   for (const text of addresses) {
     const url = urlOf(text);
     if (text.includes('@')) {
-      yield '--join must not contain a user or password: use --join-user and --join-password-file';
+      yield `--${flag} must not contain a user or password: use --${flag}-user and --${flag}-password-file`;
     } else if (url === undefined || !isPort(url.port) || url.host + url.socketPath === '') {
-      yield `--join needs client URLs such as https://10.0.0.1:2379, not ${quote(text)}`;
+      yield `--${flag} needs client URLs such as https://10.0.0.1:2379, not ${quote(text)}`;
     }
   }
 }
@@ -109,16 +127,16 @@ function* peerUrlErrors(settings: Settings): Iterable<string> {
   }
 }
 
-function* credentialErrors(settings: Settings): Iterable<string> {
-  const { user, password, passwordFile } = loginOf(settings);
+export function* credentialErrors(settings: Settings, flag: Flag): Iterable<string> {
+  const { user, password, passwordFile } = loginOf(settings, flag);
   const hasPassword = password !== '' || passwordFile !== '';
   if (password !== '' && passwordFile !== '') {
-    yield 'set only one of --join-password and --join-password-file';
+    yield `set only one of --${flag}-password and --${flag}-password-file`;
   }
-  if (user === '' && hasPassword) yield 'a password for --join needs --join-user';
+  if (user === '' && hasPassword) yield `a password for --${flag} needs --${flag}-user`;
   if (user !== '' && !hasPassword)
-    yield '--join-user needs --join-password-file or --join-password';
-  if ((settings.text('join-cert') === '') !== (settings.text('join-key') === '')) {
-    yield '--join-cert and --join-key must be set together';
+    yield `--${flag}-user needs --${flag}-password-file or --${flag}-password`;
+  if ((settings.text(`${flag}-cert`) === '') !== (settings.text(`${flag}-key`) === '')) {
+    yield `--${flag}-cert and --${flag}-key must be set together`;
   }
 }

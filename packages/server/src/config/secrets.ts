@@ -9,7 +9,7 @@ const HIDDEN = '***';
 export function shown(flag: FlagSpec, value: string): string {
   if (flag.isSecret === true && value !== '') return HIDDEN;
   // These flags take `name[:password]`.
-  const isUser = flag.name === 'discovery-user' || flag.name === 'join-user';
+  const isUser = ['discovery-user', 'join-user', 'follow-user'].includes(flag.name);
   return isUser ? value.replace(/:.*/s, `:${HIDDEN}`) : redactUrls(value);
 }
 

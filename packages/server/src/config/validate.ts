@@ -12,6 +12,7 @@ import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
 import type { FlagSpec } from './flags/flag-spec.js';
 import { ALL_FLAGS } from './flags/table.js';
+import { checkFollow } from './follow.js';
 import { checkJoin } from './join.js';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
@@ -46,6 +47,7 @@ export function validate(settings: Settings, derived: Derived, findings: Finding
   checkName(settings, findings);
   checkTls(settings, findings.problems);
   checkJoin(settings, findings.problems);
+  checkFollow(settings, findings.problems);
 }
 
 /** Applies the `min` and the `check` of each flag's declaration. */

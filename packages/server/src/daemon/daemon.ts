@@ -39,6 +39,7 @@ import {
   writeHolder,
 } from './data-dir.js';
 import { DataDirClaim } from './data-dir-claim.js';
+import type { Following } from './following.js';
 import type { Joiner } from './joiner.js';
 import { LateRoutes } from './late-routes.js';
 import { resumeLeaseTimes, saveLeaseTimes } from './lease-times.js';
@@ -54,6 +55,7 @@ import { guardFounding, refuseMarkedDataDir } from './second-founding.js';
 import { readyAlone, refuseCluster, refuseEtcdData, withoutNewMembers } from './standalone.js';
 import { StartError, codesOf } from './start-error.js';
 import { describeStart } from './start-log.js';
+import { StoreReplaced } from './store-replaced.js';
 import { tracingPort } from './tracing.js';
 import { warmUp } from './warm-up.js';
 import { afterWithdrawal } from './withdrawal.js';
@@ -169,7 +171,9 @@ export class Daemon {
       processMetrics(metrics, daemon.effectiveGates);
       const probes = serveProbes(options, listeners, metrics, budget);
       const { report } = probes.waiting;
-      if (options.failure !== undefined) {
+      const replaced = options.failure instanceof StoreReplaced ? options.failure : undefined;
+      const failure = replaced === undefined ? options.failure : undefined;
+      if (failure !== undefined) {
         report({ phase: 'repairing', reason: 'it closes its damaged data' });
       }
       if (first === undefined) await options.previousClosed;
@@ -179,13 +183,14 @@ export class Daemon {
       // Read the key files of `--auth-token` before an etcd data directory is converted to our format, so that a
       // mistake in the flags stops the start while that directory is still unchanged.
       const users = userPorts(daemon, logger);
+      const following = await openFollowing(options, replaced, report);
       claim.take();
       refuseMarkedDataDir(config.dataDir);
       if (isStandalone) refuseEtcdData(config.dataDir);
-      const state = await adoptEtcd(options, before, report);
+      const state = await adoptEtcd(options, following ? FOLLOWER_STATE : before, report);
       prepareDataDir(config.dataDir, config.walDir, logger);
       const phase = phaseOf(options, state);
-      if (options.failure === undefined) report({ phase, reason: FIRST_STEPS[phase] });
+      if (failure === undefined) report({ phase, reason: FIRST_STEPS[phase] });
       const { toPeers: tls } = listeners;
       const ports = { clock: systemClock, logger, metrics, ...(tls === undefined ? {} : { tls }) };
       const peers = new HttpTransport(ports);
@@ -202,7 +207,7 @@ export class Daemon {
       if (serverName !== undefined && !state.hasLog) tls?.expectServerName(serverName);
       const host = { ...repairHost(found, daemon, peerHttp), report };
       const repair = new SelfRepair(found, { logger, bootstrap: network, host });
-      await repair.prepare(options.failure);
+      await repair.prepare(failure);
       const bootstrap = { ...network, decide: () => repair.decide(joiner) };
       const audit = auditPort(daemon, logger);
       const tracing = await tracingPort(daemon, logger);
@@ -224,6 +229,8 @@ export class Daemon {
           }),
       });
       if (isStandalone) await refuseCluster(member, config.dataDir);
+      if (following === undefined) await refuseFollower(member, config.dataDir);
+      const outdated = following?.attach(member).then((handed) => new StoreReplaced(handed));
       const cluster = clusterRoutes(member.peerApi);
       const routes = peerRoutes({ member, raft: peers.routes, cluster });
       const guard =
@@ -238,7 +245,9 @@ export class Daemon {
       const granted = withdrawn.then((withdrawal) =>
         afterWithdrawal(withdrawal, { ...parts, signal: closing.signal }),
       );
-      const failed = Promise.race([member.failed, granted, ...(guard ? [guard.failed] : [])]);
+      const failed = Promise.race(
+        [member.failed, granted, guard?.failed, outdated].flatMap((each) => (each ? [each] : [])),
+      );
       const running = { member, metrics, tracing, backup, clients, probes, closing, failed };
       const started = new Daemon(options, listeners, { ...running, withdrawn });
       try {
@@ -529,6 +538,38 @@ function engineFor(path: string, { member, daemon }: DaemonOptions): DaemonConfi
   if (daemon.storageEngine !== undefined || findEngine(path) !== undefined)
     return daemon.storageEngine;
   return engineSetAside(member.dataDir);
+}
+
+/** The state of a data directory once `openFollowing` has prepared it. */
+const FOLLOWER_STATE: DataDirState = { initialized: true, hasLog: true };
+
+/** The code for `--follow` is loaded only if the flag is set. */
+async function openFollowing(
+  { member: config, daemon: { follow, listenClientUrls }, logger, budgetBytes }: DaemonOptions,
+  replaced: StoreReplaced | undefined,
+  report: Report,
+): Promise<Following | undefined> {
+  if (follow === undefined) return undefined;
+  const { Following } = await import('./following.js');
+  const following = new Following({
+    config,
+    follow,
+    listenClientUrls,
+    logger,
+    budgetBytes,
+    report,
+  });
+  await following.prepare(replaced?.handed);
+  return following;
+}
+
+/** Without its source, a follower would serve ever older data. */
+async function refuseFollower(member: Member, dataDir: string): Promise<void> {
+  if (!Member.isFollower(member)) return;
+  await member.close();
+  throw new StartError('discovery failed', `data directory ${dataDir} belongs to a follower`, {
+    hint: 'start it with --follow, even if the source is gone. It then serves reads, and can be promoted',
+  });
 }
 
 /** The code for `--join` is loaded only if the flag is set. */

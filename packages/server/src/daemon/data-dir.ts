@@ -33,6 +33,8 @@ export interface DataDirState {
 }
 
 const PRIVATE = 0o700;
+/** The last two are a follower's. */
+const OWN_NAMES: readonly string[] = ['member', 'kept', 'follow.tmp'];
 
 /** Lists the names in a directory. Returns undefined if the directory does not exist. */
 function list(directory: string): readonly string[] | undefined {
@@ -62,7 +64,7 @@ export function inspectDataDir(dataDir: string, walDir: string, logger: Logger):
   const names = list(dataDir) ?? [];
   refuseMisplacedStore(dataDir, logger);
   for (const name of names) {
-    if (name === 'member' || isKeptOriginal(name)) continue;
+    if (OWN_NAMES.includes(name) || isKeptOriginal(name)) continue;
     if (name === 'proxy') {
       throw new StartError('discovery failed', 'v2 http proxy has already been deprecated in 3.6', {
         hint: `${dataDir} belongs to an etcd 2 proxy; use another directory`,

@@ -10,4 +10,5 @@ export {
   provokeCollection,
 } from './memory-limits.js';
 export { codesOf, hintFor, StartError } from './start-error.js';
+export { StoreReplaced } from './store-replaced.js';
 export { isRepairable } from '@kv/member';

@@ -165,7 +165,7 @@ export class ClusterClient implements ClusterApi {
   }
 }
 
-function endpointOf(text: string): Endpoint {
+export function endpointOf(text: string): Endpoint {
   const url = urlOf(text);
   invariant(url !== undefined, 'only valid URLs are dialled');
   const { host, port, socketPath: path } = url;

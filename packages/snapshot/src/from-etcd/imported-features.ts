@@ -17,11 +17,14 @@ export function importedFeatures(
   isNewCluster: boolean,
   where: string,
   keepsTables = false,
+  omitted: readonly string[] = [],
 ): Uint8Array | undefined {
   if (row === undefined) return undefined;
   const stored = decodeFeatureSet(row, where);
   const set: FeatureSet = {
-    enabled: keepsTables ? stored.enabled.filter((name) => name !== REVISION_TIMES) : [],
+    enabled: keepsTables
+      ? stored.enabled.filter((name) => name !== REVISION_TIMES && !omitted.includes(name))
+      : [],
     disabled: stored.disabled,
     purgeIndex: 0,
   };

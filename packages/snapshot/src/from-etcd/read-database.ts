@@ -1,7 +1,9 @@
 /** Converts from etcd's file format: builds a store from an etcd database, or from a snapshot, which is a database followed by a digest. */
-import { BoltError, BoltReader, type BoltBucket, type BoltCursor, type ByteSource } from '@kv/bolt';
+import { BoltError, BoltReader, FileSource } from '@kv/bolt';
+import type { BoltBucket, BoltCursor, ByteSource } from '@kv/bolt';
 import { buildStore, formatForFeatures, featureSetKey, firstFormat, usersFormat } from '@kv/mvcc';
 import type { Backend, BucketName, KvHashBuilder, RecordCursor, StorePosition } from '@kv/mvcc';
+import { encodeFeatureSet, type TableName } from '@kv/mvcc';
 import { WireError } from '@kv/wire';
 import { importedFeatures } from './imported-features.js';
 import {
@@ -38,6 +40,14 @@ export interface StoreChanges {
   readonly keepsTables?: boolean;
   /** The replicated tables that stay empty in spite of `keepsTables`. */
   readonly omittedTables?: readonly string[];
+  /** The features that do not stay enabled in spite of `keepsTables`. */
+  readonly omittedFeatures?: readonly string[];
+  /** The only feature of the store, with the rows of its table. It replaces all features and tables of the database. */
+  readonly onlyFeature?: {
+    readonly name: string;
+    readonly table: TableName;
+    readonly rows: readonly Row[];
+  };
 }
 
 /**
@@ -54,15 +64,18 @@ export function readDatabase(
   const bucketOf = (name: string): BoltBucket => requireBucket(database, source.name, name);
   const { records, position } = openRecords(database, source.name, changes);
   const isNewCluster = changes.consistentIndex !== undefined;
-  const { keepsTables = false } = changes;
+  const { keepsTables = false, omittedFeatures, onlyFeature } = changes;
   const featureRow = bucketOf('meta').get(featureSetKey);
-  const features = importedFeatures(featureRow, isNewCluster, source.name, keepsTables);
+  const features = onlyFeature
+    ? encodeFeatureSet({ enabled: [onlyFeature.name], disabled: [], purgeIndex: 0 })
+    : importedFeatures(featureRow, isNewCluster, source.name, keepsTables, omittedFeatures);
   const impliedFormat = hasUsers(bucketOf) ? usersFormat : firstFormat;
   return buildStore(backend, {
     format: features === undefined ? impliedFormat : formatForFeatures(features, source.name),
     rows: rowsOf(bucketOf, changes, features),
     tableRows:
-      keepsTables && features !== undefined ? keptRows(database, source.name, changes) : [],
+      onlyFeature?.rows.map((row) => [onlyFeature.table, row] as const) ??
+      (keepsTables && features !== undefined ? keptRows(database, source.name, changes) : []),
     records,
     position,
     hash,
@@ -72,6 +85,21 @@ export function readDatabase(
     const problem = `${source.name}: a record or row cannot be decoded: ${cause.message}`;
     throw new BoltError('damaged', problem, { cause });
   });
+}
+
+/** Returns copies of all rows of one bucket. Throws BoltError. */
+export function readRows(source: ByteSource, name: BucketName): readonly Row[] {
+  const bucket = requireBucket(new BoltReader(source), source.name, name);
+  return Array.from(bucket.entries(), ({ key, value }) => [
+    Uint8Array.from(key),
+    Uint8Array.from(value),
+  ]);
+}
+
+/** Like `readRows`, for the database or snapshot in the file `path`. */
+export function readRowsOfFile(path: string, name: BucketName): readonly Row[] {
+  using source = new FileSource(path);
+  return readRows(source, name);
 }
 
 function* keptRows(

@@ -21,6 +21,8 @@ export function assembleSpace(context: MemberContext, scheduler: Scheduler): Spa
   const tasks = isAutopilot ? [warning, keeper, clearer] : [warning];
   return {
     tick: (nowMs) => {
+      // A member that follows another cluster makes room itself, and must keep everything once it has stopped.
+      if (context.state.following.isOn) return;
       for (const task of tasks) task.tick(nowMs);
     },
   };

@@ -13,6 +13,7 @@ import { NOTHING_TO_CANCEL, type Cancel } from './tokens.js';
 
 export interface AccessView extends PermissionView {
   readonly auth: PermissionView['auth'] & Pick<AuthState, 'isEnabled'>;
+  readonly following?: { readonly isOn: boolean };
 }
 
 /** The reason why the access check refuses a request before it reaches its handler. */
@@ -48,8 +49,11 @@ export class Access {
   }
 
   /** Returns the reason why this caller does not meet a method's requirement, or undefined if the caller does. */
-  problem(identity: Identity, requirement: Requirement): AccessProblem | undefined {
-    if (requirement === 'nothing' || requirement === 'noted') return undefined;
+  problem(identity: Identity, declared: Requirement): AccessProblem | undefined {
+    if (declared === 'nothing') return undefined;
+    // A follower serves only root. Its permissions come from a snapshot, so the source may have revoked any of them since.
+    const requirement = this.#view.following?.isOn === true ? 'root' : declared;
+    if (requirement === 'noted') return undefined;
     if (identity === 'invalidAuthToken') return identity;
     if (identity === 'userEmpty') return requirement === 'valid' ? undefined : identity;
     // Only a signed token can carry an older auth revision than the member's. The token does not show whether a later

@@ -108,6 +108,16 @@ function contradicted(
   return isLasting ? { fromMs } : { ...open, behind: { sinceMs, fromMs } };
 }
 
+/** Returns the doubtful times with one more period. A period that continues the last one is merged into it. */
+export function withPeriod(doubts: DoubtfulTimes, [fromMs, toMs]: Period): DoubtfulTimes {
+  const { periods } = doubts;
+  const last = periods.at(-1);
+  if (last === undefined || fromMs > last[1] || fromMs < last[0]) {
+    return { ...doubts, periods: including(periods, [fromMs, toMs]) };
+  }
+  return { ...doubts, periods: periods.with(-1, [last[0], Math.max(last[1], toMs)]) };
+}
+
 function including(periods: readonly Period[], period: Period): readonly Period[] {
   const all = [...periods, period].sort((a, b) => a[0] - b[0]);
   const [first, second, ...rest] = all;

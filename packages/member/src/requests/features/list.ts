@@ -3,6 +3,7 @@ import { compression, compressionDictionary } from './compression.js';
 import { featureSet, featureSwitches } from './feature-switches.js';
 import type { Feature } from '../feature.js';
 import type { Decoders } from './define.js';
+import { following } from './following.js';
 import { idempotencyKeys } from './idempotency-keys.js';
 import { repair } from './repair.js';
 import { revisionTimes } from './revision-times.js';
@@ -17,5 +18,6 @@ export const FEATURES: readonly (Feature & Decoders)[] = [
   idempotencyKeys,
   repair,
   compression,
+  following,
   compressionDictionary,
 ];

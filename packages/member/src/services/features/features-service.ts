@@ -25,6 +25,7 @@ import {
   usersAndRoles,
   type Feature,
 } from '../../requests/features.js';
+import { following } from '../../requests/features/following.js';
 import { FEATURE_SWITCH_FIELD } from '../../requests/features/feature-switches.js';
 import { CallWaiter } from '../../pipeline/call-waiter.js';
 import type { ResponseHeaders } from '../../context/header.js';
@@ -100,7 +101,11 @@ export class FeaturesService {
         if (!disabled.includes(name)) return used.includes(name) ? State.ENABLED : State.UNUSED;
         return waitsFor.length > 0 ? State.DISABLING : State.DISABLED;
       };
-      const own = switchableFeatures.map(({ name }) => ({
+      // No flag turns `following` on in an existing cluster, so only a follower's own cluster lists it.
+      const listed = switchableFeatures.filter(
+        (each) => each !== following || stateOf(each.name) !== State.UNUSED,
+      );
+      const own = listed.map(({ name }) => ({
         name,
         state: stateOf(name),
         inEtcd: false,

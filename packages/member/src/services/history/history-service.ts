@@ -20,6 +20,8 @@ const NO_TIMES_YET =
   'no time has been recorded yet: the first record comes up to one interval of --revision-times after `kvctl feature list` shows that feature as enabled';
 const CLOCK_IN_DOUBT =
   "the revision of that time is unknown, because a member's clock jumped or was wrong. Give a revision instead";
+const FOLLOWER_IN_DOUBT =
+  'the revision of that time is unknown, because the follower lagged behind its source or its clock jumped. Give a revision instead';
 const REFUSALS = {
   future: 'that time is in the future',
   unknown: 'that time is before the first one that --revision-times recorded',
@@ -79,7 +81,11 @@ export class HistoryService {
         return refusal((config.revisionTimesIntervalMs ?? 0) > 0 ? NO_TIMES_YET : NO_TIMES);
       }
       const found = lookUpRevision(store, timeMs, ports.clock.wallMs());
-      if (found.type === 'unknown' && found.isClockInDoubt) return refusal(CLOCK_IN_DOUBT);
+      const { state, follower } = this.#parts;
+      if (found.type === 'unknown' && found.isClockInDoubt) {
+        return refusal(state.following.record ? FOLLOWER_IN_DOUBT : CLOCK_IN_DOUBT);
+      }
+      if (found.type === 'known' && follower.lagsAt(timeMs)) return refusal(FOLLOWER_IN_DOUBT);
       if (found.type !== 'known') return refusal(REFUSALS[found.type]);
       const { revision } = found;
       const nextMs = timeOf(times, revision + 1);

@@ -41,7 +41,7 @@ import {
 export interface KvServiceParts extends LongReadPorts {
   readonly proposer: Proposer;
   readonly writes: KeyedWrites;
-  readonly readIndex: ReadIndexRounds;
+  readonly readIndex: Pick<ReadIndexRounds, 'join'>;
   readonly scheduler: Scheduler;
   readonly costlyWrites: CostlyWrites;
   readonly headers: ResponseHeaders;

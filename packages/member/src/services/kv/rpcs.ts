@@ -30,12 +30,12 @@ interface Dependencies extends MemberContext {
 function create(parts: Dependencies): KvService {
   const { config, ports, headers, state, auth } = parts;
   const { store } = parts.storage;
-  const { proposer, readIndex } = parts.replica;
+  const { proposer } = parts.replica;
   const { scheduler, proposals } = parts.fairness;
   return new KvService({
     store,
     proposer,
-    readIndex,
+    readIndex: parts.follower,
     scheduler,
     costlyWrites: new CostlyWrites({ store, proposer, scheduler, window: proposals }),
     headers,

@@ -27,7 +27,8 @@ export function assembleCompaction(context: MemberContext): CompactionTasks {
       proposer: replica.proposer,
       currentRevision: () => store.revision,
       compactRevision: () => store.compactRevision,
-      isLeader: () => replica.leadership.isLeader,
+      // A member that follows another cluster has its own rules for its history.
+      isLeader: () => replica.leadership.isLeader && !context.state.following.isOn,
     }),
   };
 }

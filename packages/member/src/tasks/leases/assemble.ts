@@ -29,6 +29,7 @@ export function assembleLeases(context: MemberContext): LeaseParts {
     checkpoint: config.leaseCheckpoint,
     checkpointIntervalMs: config.leaseCheckpointIntervalMs,
     lastTickMs: () => replica.lastTickMs,
+    isFrozen: () => state.following.isOn,
   });
   const primary = new PrimaryAnswers({
     engine,

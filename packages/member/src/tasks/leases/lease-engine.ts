@@ -39,6 +39,8 @@ export interface LeaseEngineParts {
   readonly checkpointIntervalMs: number;
   /** Returns the monotonic time of Raft's last tick. */
   readonly lastTickMs: () => number;
+  /** While this returns true, no time passes for leases. On a member that follows another cluster, only that cluster ends them. */
+  readonly isFrozen?: () => boolean;
 }
 
 /** The time that each lease had left, as measured by the leader of `term`. */
@@ -269,6 +271,6 @@ export class LeaseEngine {
   }
 
   #now(): number {
-    return this.#parts.clock.monotonicMs();
+    return this.#parts.isFrozen?.() === true ? 0 : this.#parts.clock.monotonicMs();
   }
 }

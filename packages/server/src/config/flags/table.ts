@@ -3,6 +3,7 @@ import { BACKUP_FLAGS } from './backup.js';
 import { CLUSTERING_FLAGS } from './clustering.js';
 import { FILE_ONLY_FLAGS } from './file-only.js';
 import type { FlagSpec, FlagType } from './flag-spec.js';
+import { FOLLOW_FLAGS } from './follow.js';
 import { JOIN_FLAGS } from './join.js';
 import { MEMBER_FLAGS } from './member.js';
 import {
@@ -20,6 +21,7 @@ export type KnownFlag =
   | (typeof MEMBER_FLAGS)[number]
   | (typeof CLUSTERING_FLAGS)[number]
   | (typeof JOIN_FLAGS)[number]
+  | (typeof FOLLOW_FLAGS)[number]
   | (typeof SECURITY_FLAGS)[number]
   | (typeof AUTH_FLAGS)[number]
   | (typeof MONITORING_FLAGS)[number]
@@ -61,6 +63,7 @@ export const FLAG_GROUPS: readonly FlagGroup[] = [
   { heading: 'Logging', flags: checked(LOGGING_FLAGS) },
   { heading: 'Distributed tracing', flags: checked(TRACING_FLAGS) },
   { heading: 'Backup', flags: checked(BACKUP_FLAGS) },
+  { heading: 'Following another cluster', flags: checked(FOLLOW_FLAGS) },
   { heading: 'Features', flags: checked(FEATURE_FLAGS) },
   { heading: 'Unsafe feature', flags: checked(UNSAFE_FLAGS) },
 ];

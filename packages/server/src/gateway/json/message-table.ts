@@ -50,7 +50,9 @@ export function messageTable(name: string): MessageTable {
   if (known !== undefined) return known;
   const descriptors = messageFields[name];
   invariant(descriptors !== undefined, 'the message has descriptors', { name });
-  invariant(descriptors.length <= 31, 'a set of fields fits into a number', { name });
+  // Only the parser of requests keeps sets of fields.
+  const fits = descriptors.length <= 31 || name.endsWith('Response');
+  invariant(fits, 'a set of fields fits into a number', { name });
   const byName = new Map<string, FieldTable>();
   const byNumber: (FieldTable | undefined)[] = [];
   for (const [index, descriptor] of descriptors.entries()) {

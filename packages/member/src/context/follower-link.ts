@@ -1,0 +1,69 @@
+/**
+ * Connects the parts of a member to the task that follows another cluster. That task is in `follow/`, and is loaded only with `--follow`.
+ * The rules for a follower depend on the replicated state, so they hold even where no such task runs.
+ */
+import type { FollowStatusResponse } from '@kv/proto/follow';
+import type { Reader, ReadIndexRounds } from '../replication/read-index-rounds.js';
+import type { Difference, FollowChange, FollowRecord } from '../requests/features/following.js';
+import type { Following } from '../state/following.js';
+
+export interface Comparison {
+  readonly revision: number;
+  /** The follower's hash. */
+  readonly hash: number;
+  readonly difference?: Difference;
+}
+
+/** What the task knows beyond the replicated state. */
+export type DriverStatus = Partial<Omit<FollowStatusResponse, 'header'>>;
+
+export interface FollowDriver {
+  readonly endpoints: readonly string[];
+  start(): void;
+  close(): void;
+  status(): DriverStatus;
+  /** Whether the times of arrival can tell the source's revision at this time, as far as the newest lag is concerned. */
+  knowsTime(timeMs: number): boolean;
+  /** Reads the source's revision linearizably, and resolves with it once it is applied. Rejects if that fails or takes too long. */
+  catchUp(): Promise<number>;
+  /** Replaces the users, roles and leases by those of a new snapshot. */
+  takeLastSnapshot(): Promise<void>;
+  /** Compares the hashes at the source's current revision. A member of the source scans its store for that. */
+  compareNow(): Promise<Comparison>;
+  /** Resolves with those endpoints, and those of the further client URLs, at which anything responds. */
+  answering(urls?: readonly string[]): Promise<readonly string[]>;
+  /** Changes fields of the record, and resolves when that is applied. */
+  note(fields: Partial<FollowRecord>): Promise<void>;
+  /** Applies what has arrived, and ends following for good. `extra` is applied in the same log entry. */
+  promote(extra?: FollowChange): Promise<void>;
+}
+
+export class FollowerLink {
+  driver: FollowDriver | undefined;
+  readonly #following: Pick<Following, 'isOn'>;
+  readonly #readIndex: Pick<ReadIndexRounds, 'join'>;
+
+  constructor(following: Pick<Following, 'isOn'>, readIndex: Pick<ReadIndexRounds, 'join'>) {
+    this.#following = following;
+    this.#readIndex = readIndex;
+  }
+
+  /** Waits until a linearizable read of keys may be served. A follower must have reached its source's revision for that. */
+  join(reader: Reader): void {
+    if (!this.#following.isOn) this.#readIndex.join(reader);
+    else if (this.driver === undefined) reader.failed('sourceUnknown');
+    else {
+      this.driver.catchUp().then(
+        () => reader.ready(),
+        () => {
+          reader.failed('sourceUnknown');
+        },
+      );
+    }
+  }
+
+  /** Whether a lookup of this time must be refused, because the follower is lagging. Earlier lags are among the doubtful times. */
+  lagsAt(timeMs: number): boolean {
+    return this.#following.isOn && this.driver?.knowsTime(timeMs) !== true;
+  }
+}

@@ -1,0 +1,449 @@
+/**
+ * Goal: each rule of a follower holds in isolation. Method: a source and a follower in memory, on a simulated clock.
+ * Promise: mirrored, unguessed, gentle
+ */
+import {
+  AuthUserAddRequest,
+  authService,
+  clusterService,
+  kvService,
+  leaseService,
+} from '@kv/proto';
+import {
+  maintenanceService,
+  MemberAddRequest,
+  TxnRequest,
+  WatchRequest,
+  watchService,
+} from '@kv/proto';
+import type { HashKVRequest, HashKVResponse, StatusResponse } from '@kv/proto';
+import { followService } from '@kv/proto/follow';
+import { historyService } from '@kv/proto/history';
+import { describe, expect, it } from 'vitest';
+import { FollowerBench } from '../../test/follower-bench.js';
+import type { MemoryMember } from '../testing/memory-member.js';
+import { bytes, deletion, pairs, put, putOp, range, rangeOp } from '../testing/requests.js';
+
+const ALL = range('\0', '\0', { serializable: true });
+const WATCH_ALL = WatchRequest.create({
+  requestUnion: { $case: 'createRequest', value: { key: bytes('\0'), rangeEnd: bytes('\0') } },
+});
+
+async function write(source: MemoryMember, ...values: readonly string[]): Promise<void> {
+  for (const value of values) await source.call(kvService.put, put('key', value));
+}
+
+async function compact(source: MemoryMember, revision: number): Promise<void> {
+  await source.call(kvService.compact, { revision: BigInt(revision), physical: false });
+}
+
+/** Returns a follower that has followed the revisions 2 to 4. */
+async function following(
+  ...settings: Parameters<typeof FollowerBench.open>
+): Promise<FollowerBench> {
+  const bench = await FollowerBench.open(...settings);
+  await write(bench.source, 'a');
+  await bench.follow();
+  await write(bench.source, 'b', 'c');
+  await bench.clock.advance(1000);
+  return bench;
+}
+
+async function expectEqual(bench: FollowerBench): Promise<void> {
+  const theirs = await bench.source.call(kvService.range, ALL);
+  const ours = await bench.call(kvService.range, { ...ALL, serializable: false });
+  expect({ ...ours, header: ours.header?.revision }).toEqual({
+    ...theirs,
+    header: theirs.header?.revision,
+  });
+}
+
+/** Puts a cluster with another history in the place of the source, as a restore does. */
+async function replaceSource(
+  bench: FollowerBench,
+  token: string,
+  ...values: readonly string[]
+): Promise<void> {
+  bench.cut(true);
+  await bench.clock.settle();
+  bench.source = await FollowerBench.openSource(bench.clock, token);
+  await write(bench.source, ...values);
+  bench.cut(false);
+  await bench.clock.advance(5000);
+}
+
+const hashRequests = ({ requests }: FollowerBench): readonly number[] =>
+  requests
+    .filter(({ name }) => name === 'HashKV')
+    .map(({ request }) => Number((request as HashKVRequest).revision));
+
+describe('following', () => {
+  it('resumes after a power failure without a new snapshot, as a cluster of its own', async () => {
+    const bench = await following();
+    bench.crash();
+    await write(bench.source, 'd');
+    await bench.follow();
+    await expectEqual(bench);
+    expect(bench.files.snapshots).toBe(1);
+    expect(bench.member.view().clusterId).not.toBe(bench.source.member.view().clusterId);
+    expect(await bench.status()).toMatchObject({
+      state: 'following',
+      snapshotRevision: 2n,
+      revisionsFollowed: 3n,
+    });
+  });
+
+  it('applies a revision that exceeds the limit of a request, and watchers get it whole', async () => {
+    const bench = await FollowerBench.open();
+    bench.config = { ...bench.config, maxRequestBytes: 10_000 };
+    await bench.follow();
+    for (let n = 0; n < 40; n++) {
+      const success = Array.from({ length: 100 }, (_, k) =>
+        putOp(`${n}/${k}/`.padEnd(100, 'x'), 'v'),
+      );
+      await bench.source.call(kvService.txn, TxnRequest.create({ success }));
+    }
+    const watch = bench.stream(watchService.watch, WATCH_ALL);
+    await bench.source.call(kvService.deleteRange, deletion('\0', '\0'));
+    await bench.clock.advance(1000);
+    const sizes = watch
+      .take()
+      .map((each) => watchService.watch.response.decode(each).events.length);
+    expect(sizes).toEqual([0, 4000]);
+    expect((await bench.call(followService.compare, {})).difference).toBeUndefined();
+  });
+
+  it('learns the TTLs of leases, never expires one, and forgets those that the source has ended', async () => {
+    const bench = await following();
+    const ttlOf = async (ID: bigint): Promise<bigint> =>
+      (await bench.call(leaseService.leaseTimeToLive, { ID, keys: false })).grantedTTL;
+    await bench.source.call(leaseService.leaseGrant, { ID: 7n, TTL: 20n });
+    await bench.source.call(leaseService.leaseGrant, { ID: 8n, TTL: 25n });
+    await bench.source.call(kvService.put, put('held', 'v', { lease: 7n }));
+    await bench.clock.advance(7000);
+    expect([await ttlOf(7n), await ttlOf(8n)]).toEqual([20n, 25n]);
+    bench.cut(true);
+    await bench.clock.advance(40_000);
+    expect(pairs((await bench.call(kvService.range, ALL)).kvs)).toContain('held=v');
+    bench.cut(false);
+    await bench.clock.advance(12_000);
+    await expectEqual(bench);
+    expect((await bench.call(leaseService.leaseLeases, {})).leases).toEqual([]);
+  });
+
+  it('keeps history that the source has compacted, up to its own time limit, and removes none during an outage', async () => {
+    const bench = await following({ historyMs: 20_000 });
+    await bench.clock.advance(2000);
+    await write(bench.source, 'd', 'e');
+    await compact(bench.source, 6);
+    await bench.clock.advance(2000);
+    const old = range('key', '', { revision: 2n, serializable: true });
+    bench.cut(true);
+    await bench.clock.advance(40_000);
+    expect(pairs((await bench.call(kvService.range, old)).kvs)).toEqual(['key=a']);
+    bench.cut(false);
+    await bench.clock.advance(6000);
+    await expect(bench.call(kvService.range, old)).rejects.toThrow('compacted');
+    expect((await bench.status()).oldestRevision).toBe(5n);
+  });
+
+  it('gives up history before its quota, and waits if the live keys alone exceed it', async () => {
+    const bench = await FollowerBench.open();
+    bench.config = { ...bench.config, quotaBackendBytes: 300_000 };
+    await bench.follow();
+    const value = 'x'.repeat(20_000);
+    for (let n = 0; n < 20; n++) {
+      await write(bench.source, value);
+      await bench.clock.advance(1000);
+      expect((await bench.status()).state).toBe('following');
+    }
+    expect((await bench.status()).oldestRevision).toBeGreaterThan(5n);
+    for (let n = 0; n < 20; n++) await bench.source.call(kvService.put, put(`live/${n}`, value));
+    await bench.clock.advance(15_000);
+    await write(bench.source, 'late');
+    expect(await bench.status()).toMatchObject({
+      state: 'full',
+      hint: expect.stringContaining('--quota-backend-bytes') as unknown,
+    });
+    bench.crash();
+    bench.config = { ...bench.config, quotaBackendBytes: 0 };
+    await bench.follow();
+    await expectEqual(bench);
+  });
+
+  it('refuses the times at which it lagged, also after a restart, but not an outage in which nothing changed', async () => {
+    const bench = await following();
+    const at = (timeMs: number): Promise<bigint> =>
+      bench
+        .call(historyService.revisionAt, { timeMs: BigInt(timeMs) })
+        .then(({ revision }) => revision);
+    const outage = async (...values: readonly string[]): Promise<number> => {
+      bench.cut(true);
+      await write(bench.source, ...values);
+      await bench.clock.advance(8000);
+      const timeMs = bench.clock.wallMs();
+      await expect(at(timeMs)).rejects.toThrow('lagged');
+      bench.cut(false);
+      await bench.clock.advance(8000);
+      return timeMs;
+    };
+    await bench.clock.advance(3000);
+    const quietMs = await outage();
+    const missedMs = await outage('d');
+    bench.crash();
+    await bench.follow();
+    await bench.clock.advance(1000);
+    expect(await at(quietMs)).toBe(4n);
+    await expect(at(missedMs)).rejects.toThrow('lagged');
+    expect(await at(bench.clock.wallMs())).toBe(5n);
+  });
+});
+
+describe('a source that does not continue the history', () => {
+  it.each([
+    ['went backwards', 'source', ['a', 'x'], 'the source is at revision 3'],
+    ['has other events', 'source', ['a', 'b', 'x', 'y'], 'revision 4 has other events'],
+    ['is another cluster', 'other', ['a', 'b', 'c', 'd'], 'belongs to cluster'],
+  ])('stops the follower if it %s', async (_, token, values, problem) => {
+    const bench = await following({ historyMs: 10_000 });
+    await replaceSource(bench, token, ...values);
+    for (let starts = 0; starts < 2; starts++) {
+      await bench.clock.advance(15_000);
+      const status = await bench.status();
+      expect(status).toMatchObject({
+        state: 'stopped',
+        oldestRevision: 1n,
+        header: { revision: 4n },
+      });
+      expect(status.problem).toContain(problem);
+      expect(pairs((await bench.call(kvService.range, ALL)).kvs)).toEqual(['key=c']);
+      bench.crash();
+      await bench.follow();
+    }
+  });
+
+  it('stops the follower if a later version contradicts its keys', async () => {
+    const bench = await following();
+    bench.cut(true);
+    bench.source = await FollowerBench.openSource(bench.clock);
+    await bench.source.call(kvService.put, put('key', 'a'));
+    await bench.source.call(
+      kvService.txn,
+      TxnRequest.create({ success: [putOp('key', 'b'), putOp('lost', 'x')] }),
+    );
+    await write(bench.source, 'c');
+    await bench.source.call(kvService.deleteRange, deletion('lost'));
+    bench.cut(false);
+    await bench.clock.advance(5000);
+    const { state, problem } = await bench.status();
+    expect([state, problem]).toEqual([
+      'stopped',
+      'revision 5 of the source deletes "lost", which the follower does not have',
+    ]);
+  });
+
+  it('makes the follower save its store before it begins a new one, if it has compacted past it', async () => {
+    const bench = await following();
+    const { clusterId } = bench.member.view();
+    bench.cut(true);
+    await write(bench.source, 'd', 'e');
+    await compact(bench.source, 5);
+    bench.files.failure = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    bench.cut(false);
+    await bench.clock.advance(5000);
+    expect(await bench.status()).toMatchObject({
+      state: 'rebuilding',
+      header: { revision: 4n },
+      hint: expect.stringContaining('free some space') as unknown,
+    });
+    bench.files.failure = undefined;
+    await bench.clock.advance(10_000);
+    await expectEqual(bench);
+    const keptFiles = [`revision-4-${clusterId.toString(16)}.db`];
+    expect(await bench.status()).toMatchObject({
+      keptFiles,
+      snapshotRevision: 6n,
+      revisionsFollowed: 2n,
+    });
+    expect(bench.member.view().clusterId).not.toBe(clusterId);
+  });
+});
+
+describe('hashes', () => {
+  /** Three endpoints that look like three members, of which the first leads. The endpoints in `wrong` report a wrong hash. */
+  function asMembers(bench: FollowerBench, wrong: readonly number[], asked: number[] = []): void {
+    bench.rewrite = (name, response, endpoint) => {
+      if (name === 'HashKV') asked.push(endpoint);
+      if (name === 'HashKV' && wrong.includes(endpoint))
+        return { ...response, hash: (response as HashKVResponse).hash + 1 };
+      if (name !== 'Status') return response;
+      const { header } = response as StatusResponse;
+      return { ...response, leader: 1n, header: { ...header, memberId: BigInt(endpoint + 1) } };
+    };
+  }
+
+  it('are asked for only at the compactions of the source, even if no key is left', async () => {
+    const bench = await following();
+    await compact(bench.source, 3);
+    await bench.clock.advance(10_000);
+    await bench.source.call(kvService.deleteRange, deletion('key'));
+    await compact(bench.source, 5);
+    await bench.clock.advance(70_000);
+    expect(hashRequests(bench)).toEqual([3, 5]);
+    expect(await bench.status()).toMatchObject({
+      hashesCompared: 2n,
+      hashRevision: 5n,
+      differences: [],
+      oldestRevision: 1n,
+    });
+  });
+
+  it('need one scan per interval if the source never compacts, whatever the follower restarts', async () => {
+    const bench = await following();
+    for (let starts = 0; starts < 2; starts++) {
+      await bench.clock.advance(70_000);
+      bench.crash();
+      await bench.follow();
+    }
+    expect(hashRequests(bench)).toEqual([4]);
+  });
+
+  it.each([
+    { wrong: [1], blame: 'source-member', state: 'following' },
+    { wrong: [1, 2], blame: 'follower', state: 'stopped' },
+  ])('blame $blame after a second member was asked', async ({ wrong, blame, state }) => {
+    const bench = await following({}, 3);
+    const asked: number[] = [];
+    asMembers(bench, wrong, asked);
+    expect((await bench.call(followService.compare, {})).difference?.blame).toBe(blame);
+    expect(asked).toEqual([1, 2]);
+    expect(await bench.status()).toMatchObject({ state, differences: [{ blame, revision: 4n }] });
+  });
+});
+
+describe('the first snapshot', () => {
+  it('is given up if it stalls', async () => {
+    const bench = await FollowerBench.open();
+    bench.isSlow = true;
+    await expect(bench.follow()).rejects.toThrow('has stalled');
+  });
+
+  it.each(['3.4.35', '3.5.16', '3.8.0'])('is not taken from etcd %s', async (version) => {
+    const bench = await FollowerBench.open();
+    bench.rewrite = (name, response) => (name === 'Status' ? { ...response, version } : response);
+    await expect(bench.follow()).rejects.toThrow(
+      `runs etcd ${version}, but only 3.5.17 to 3.7 can be followed`,
+    );
+    expect(bench.requests.map(({ name }) => name)).toEqual(['Status']);
+  });
+});
+
+describe('serving', () => {
+  it('refuses every change with the address of the source, and serves a transaction that only reads', async () => {
+    const bench = await following();
+    const refusal = 'read-only follower of http://source-0:2379';
+    await expect(bench.call(kvService.put, put('a', 'b'))).rejects.toThrow(refusal);
+    await expect(
+      bench.call(kvService.txn, TxnRequest.create({ failure: [putOp('a', 'b')] })),
+    ).rejects.toThrow(refusal);
+    await expect(bench.call(kvService.compact, { revision: 3n, physical: false })).rejects.toThrow(
+      refusal,
+    );
+    await expect(bench.call(leaseService.leaseGrant, { ID: 0n, TTL: 5n })).rejects.toThrow(refusal);
+    await expect(bench.call(authService.authEnable, {})).rejects.toThrow(refusal);
+    await expect(bench.call(clusterService.memberAdd, MemberAddRequest.create())).rejects.toThrow(
+      refusal,
+    );
+    const { responses } = await bench.call(
+      kvService.txn,
+      TxnRequest.create({ success: [rangeOp('key')] }),
+    );
+    expect(responses).toHaveLength(1);
+  });
+
+  it("waits with a linearizable read for the source's revision, and fails it while the source is down", async () => {
+    const bench = await following();
+    bench.isSlow = true;
+    await write(bench.source, 'd');
+    bench.clock.after(2000, () => {
+      bench.release();
+    });
+    expect(pairs((await bench.call(kvService.range, range('key'))).kvs)).toEqual(['key=d']);
+    expect((await bench.status()).lagMaxMs).toBe(2000n);
+    bench.cut(true);
+    await bench.clock.advance(10_000);
+    await expect(bench.call(kvService.range, range('key'))).rejects.toThrow(
+      'use a serializable read',
+    );
+    expect(pairs((await bench.call(kvService.range, ALL)).kvs)).toEqual(['key=d']);
+    const { state, lagMs } = await bench.status();
+    expect(state).toBe('connecting');
+    expect(lagMs).toBeGreaterThanOrEqual(10_000n);
+    expect((await bench.call(maintenanceService.status, {})).errors).toEqual([]);
+  });
+
+  it('serves no client once the source enables authentication, and then only root, also while the source is down', async () => {
+    const bench = await following();
+    const { source } = bench;
+    const watch = bench.stream(watchService.watch, WATCH_ALL);
+    for (const name of ['root', 'reader']) {
+      await source.call(authService.userAdd, AuthUserAddRequest.create({ name, password: name }));
+      await source.call(authService.roleAdd, { name });
+      await source.call(authService.userGrantRole, { user: name, role: name });
+    }
+    const perm = { permType: 0, key: bytes('key'), rangeEnd: bytes('') };
+    await source.call(authService.roleGrantPermission, { name: 'reader', perm });
+    await source.call(authService.authEnable, {});
+    await bench.clock.advance(3000);
+    expect(watch.finished?.type).toBe('failed');
+    await expect(bench.call(kvService.range, ALL)).rejects.toThrow('does not have its users yet');
+
+    bench.login = {
+      token: (await source.call(authService.authenticate, { name: 'root', password: 'root' }))
+        .token,
+    };
+    await bench.clock.advance(5000);
+    bench.cut(true);
+    bench.crash();
+    await bench.follow();
+    const key = range('key', '', { serializable: true });
+    const [root, reader] = [
+      await bench.tokenOf('root', 'root'),
+      await bench.tokenOf('reader', 'reader'),
+    ];
+    expect(pairs((await bench.call(kvService.range, key, root)).kvs)).toEqual(['key=c']);
+    await expect(bench.call(kvService.range, key, reader)).rejects.toThrow('permission denied');
+    await expect(bench.call(kvService.range, key)).rejects.toThrow('user name is empty');
+    const denied = bench.stream(
+      watchService.watch,
+      WatchRequest.create({
+        requestUnion: { $case: 'createRequest', value: { key: bytes('key') } },
+      }),
+      reader,
+    );
+    await bench.clock.settle();
+    expect(denied.finished?.type).toBe('failed');
+    expect(await bench.status(root)).toMatchObject({
+      users: ['reader', 'root'],
+      sourceAuthEnabled: true,
+    });
+  });
+
+  it('accepts writes after a promotion, expires leases after their full TTL, and never follows again', async () => {
+    const bench = await following();
+    await bench.source.call(leaseService.leaseGrant, { ID: 7n, TTL: 20n });
+    await bench.source.call(kvService.put, put('held', 'v', { lease: 7n }));
+    await bench.clock.advance(15_000);
+    await bench.outcome(bench.driver.takeLastSnapshot());
+    await bench.outcome(bench.driver.promote());
+    await write(bench.source, 'late');
+    expect((await bench.call(kvService.put, put('key', 'own'))).header?.revision).toBe(6n);
+    await bench.clock.advance(19_000);
+    expect(pairs((await bench.call(kvService.range, ALL)).kvs)).toEqual(['held=v', 'key=own']);
+    await bench.clock.advance(8000);
+    bench.crash();
+    await bench.follow();
+    expect(pairs((await bench.call(kvService.range, range('\0', '\0'))).kvs)).toEqual(['key=own']);
+    expect(await bench.status()).toMatchObject({ state: 'promoted', revisionsFollowed: 3n });
+  });
+});

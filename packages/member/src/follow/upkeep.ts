@@ -1,0 +1,119 @@
+/** Schedules what a follower does beside applying revisions. The tasks run independently, so that a long hash or snapshot delays no other. */
+import { errorOf, PeriodicTask } from '@kv/base';
+import type { HashChecks } from './hash-checks.js';
+import type { Lag } from './lag.js';
+import type { Leases, Users } from './leases-and-users.js';
+import { snapshotBackoffMs } from './new-store.js';
+import { change, recordOf, type FollowerParts } from './parts.js';
+import type { SourceEndpoint } from './ports.js';
+import type { Retention } from './retention.js';
+
+/** The lists of leases and members are read at every sixth check. */
+const LIST_CHECKS = 6;
+/** Changes of users cause at most one snapshot in this many checks. */
+const USERS_CHECKS = 60;
+
+export interface UpkeepTasks {
+  readonly lag: Lag;
+  readonly leases: Leases;
+  readonly users: Users;
+  readonly hashes: HashChecks;
+  readonly retention: Retention;
+}
+
+type TaskName = 'history' | 'record' | 'new leases' | 'lists' | 'users' | 'snapshot' | 'hashes';
+
+export class Upkeep {
+  readonly #parts: FollowerParts;
+  readonly #tasks: UpkeepTasks;
+  readonly #failed: (error: unknown) => void;
+  readonly #running = new Map<TaskName, PeriodicTask>();
+  readonly #lastErrors = new Map<TaskName, string>();
+  #snapshotFailures = 0;
+  #snapshotDueMs = 0;
+
+  /** `failed` receives the error of every task that fails. The task runs again when it is next due. */
+  constructor(parts: FollowerParts, tasks: UpkeepTasks, failed: (error: unknown) => void) {
+    this.#parts = parts;
+    this.#tasks = tasks;
+    this.#failed = failed;
+  }
+
+  /** Starts the tasks that are due. `watched` is undefined while the follower is not connected. */
+  tick(watched: SourceEndpoint | undefined): void {
+    const { lag, leases, users, hashes, retention } = this.#tasks;
+    const { members, settings } = this.#parts;
+    const checkMs = settings.checkIntervalMs;
+    this.#run('history', 0, () => retention.check(lag.current.timeMs));
+    if (this.#isRecordOld()) this.#run('record', 0, () => this.#saveRecord());
+    if (watched === undefined) return;
+    this.#run('new leases', 0, () => leases.confirmNew(watched));
+    this.#run('users', checkMs, () => users.check(watched));
+    this.#run('hashes', checkMs, () => hashes.check(watched));
+    this.#run('lists', LIST_CHECKS * checkMs, async () => {
+      await Promise.all([
+        members.survey(),
+        members.refreshList(watched),
+        leases.compareLists(watched),
+      ]);
+    });
+    const isUrgent = recordOf(this.#parts).isLocked && this.#snapshotFailures === 0;
+    const isDue = isUrgent || this.#parts.clock.monotonicMs() >= this.#snapshotDueMs;
+    if (users.areStale && isDue) this.#run('snapshot', checkMs, () => this.#refreshUsers());
+  }
+
+  /** After a crash, all times since the saved one count as lag if the source has changed. So it is saved more often while that happens. */
+  #isRecordOld(): boolean {
+    const { lag } = this.#tasks;
+    const saved = recordOf(this.#parts).current;
+    const checks = lag.current.revision === saved.revision ? LIST_CHECKS : 1;
+    const ageMs = Math.abs(lag.current.timeMs - saved.timeMs);
+    return lag.hasUnsavedLag || ageMs >= checks * this.#parts.settings.checkIntervalMs;
+  }
+
+  #saveRecord(): Promise<void> {
+    const { lag, users } = this.#tasks;
+    return lag.save((saved) =>
+      change(this.#parts, { ...saved, set: { ...saved.set, usersMs: users.equalAtMs } }),
+    );
+  }
+
+  async #refreshUsers(): Promise<void> {
+    const { clock, settings } = this.#parts;
+    try {
+      await this.#tasks.users.refresh(false);
+      this.#snapshotFailures = 0;
+      this.#snapshotDueMs = clock.monotonicMs() + USERS_CHECKS * settings.checkIntervalMs;
+    } catch (error) {
+      const pauseMs = snapshotBackoffMs(settings, ++this.#snapshotFailures);
+      this.#snapshotDueMs = clock.monotonicMs() + pauseMs;
+      throw error;
+    }
+  }
+
+  #run(name: TaskName, pauseMs: number, work: () => Promise<void>): void {
+    const { clock, logger, signal } = this.#parts;
+    const task = this.#running.get(name) ?? new PeriodicTask(clock);
+    this.#running.set(name, task);
+    if (!task.isDue) return;
+    // Ticks come late by varying amounts, so a task that is due a little early does not miss its tick.
+    task.postponeBy(0.95 * pauseMs);
+    void task.run(async () => {
+      try {
+        await work();
+        this.#lastErrors.delete(name);
+      } catch (cause) {
+        if (signal.aborted) return;
+        const error = errorOf(cause);
+        if (this.#lastErrors.get(name) !== error.message) {
+          logger.log('warn', 'a task of the follower failed, and will be repeated', {
+            task: name,
+            error,
+          });
+        }
+        this.#lastErrors.set(name, error.message);
+        this.#failed(error);
+      }
+    });
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Runs a few seeds of the following simulation, and checks that it finds its planted defects. `npm run sim -- --following` runs more.
+ * Promise: mirrored
+ */
+import { expect, it } from 'vitest';
+import { sumOfFollowingCounts } from './counts.js';
+import { followingDefects } from './defects.js';
+import { simulateFollowing } from './simulation.js';
+
+const TEST_MS = 300_000;
+
+it(
+  'follows exactly one history, and every kind of fault occurs',
+  async () => {
+    let total = sumOfFollowingCounts();
+    for (let seed = 1; seed <= 12; seed++) {
+      const { violation, counts } = await simulateFollowing(seed);
+      expect(violation?.message, `seed ${seed}`).toBeUndefined();
+      total = sumOfFollowingCounts(total, counts);
+    }
+    expect(Object.entries(total).filter(([, count]) => count === 0)).toEqual([]);
+  },
+  TEST_MS,
+);
+
+it(
+  'repeats a run exactly from its seed',
+  async () => {
+    expect((await simulateFollowing(3)).traceHash).toBe((await simulateFollowing(3)).traceHash);
+  },
+  TEST_MS,
+);
+
+it.each(followingDefects)(
+  'finds the defect $name',
+  async (defect) => {
+    let check: string | undefined;
+    for (let seed = 1; seed <= 100 && check === undefined; seed++) {
+      check = (await simulateFollowing(seed, { defect })).violation?.check;
+    }
+    expect(check).toBe(defect.name.startsWith('restored') ? 'log-matching' : 'state-machine');
+  },
+  TEST_MS,
+);
