@@ -27,6 +27,7 @@ catalog:
   '@types/ws': 8.18.2
   '@typescript/native': npm:typescript@7.1.2
   '@vitest/expect': 5.1.1
+  age-encryption: 0.3.1
   axe-core: 4.14.1
   better-sqlite3: 13.2.0
   classic-level: 3.0.0

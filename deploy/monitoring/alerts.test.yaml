@@ -544,6 +544,33 @@ tests:
             exp_annotations:
               summary: The continuous backup could not be restored.
               runbook_url: docs/reference/alerts.md#etcdbackupverificationfailed
+  - name: EtcdEncryptedBackupUnverified is silent
+    interval: 5m
+    input_series:
+      - series: kv_backup_last_success_timestamp_seconds{job="etcd",instance="a",work="trial"}
+        values: 0+300x620
+      - series: kv_backup_plain_files{job="etcd",instance="a"}
+        values: 0+0x620
+      - series: kv_backup_last_success_timestamp_seconds{job="plain-etcd",instance="b",work="trial"}
+        values: 0+0x620
+    alert_rule_test:
+      - eval_time: 50h
+        alertname: EtcdEncryptedBackupUnverified
+  - name: EtcdEncryptedBackupUnverified fires
+    interval: 5m
+    input_series:
+      - series: kv_backup_last_success_timestamp_seconds{job="etcd",instance="a",work="trial"}
+        values: 0+0x620
+      - series: kv_backup_plain_files{job="etcd",instance="a"}
+        values: 0+0x620
+    alert_rule_test:
+      - eval_time: 50h
+        alertname: EtcdEncryptedBackupUnverified
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd }
+            exp_annotations:
+              summary: No key has been shown to open the encrypted backup for two days.
+              runbook_url: docs/reference/alerts.md#etcdencryptedbackupunverified
   - name: EtcdBackupHasOtherHistories is silent
     interval: 1m
     input_series:

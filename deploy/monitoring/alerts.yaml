@@ -152,11 +152,19 @@ groups:
           summary: The continuous backup is more than 10 minutes old.
           runbook_url: docs/reference/alerts.md#etcdbackupoutdated
       - alert: EtcdBackupVerificationFailed
-        expr: increase(kv_backup_failures_total{job=~".*etcd.*", work="trial"}[1h]) > 0
+        expr: increase(kv_backup_failures_total{job=~".*etcd.*", work=~"trial|check"}[1h]) > 0
         labels: { severity: critical }
         annotations:
           summary: The continuous backup could not be restored.
           runbook_url: docs/reference/alerts.md#etcdbackupverificationfailed
+      - alert: EtcdEncryptedBackupUnverified
+        # Only members with recipients export kv_backup_plain_files.
+        expr: time() - max without (instance, pod, work) (kv_backup_last_success_timestamp_seconds{job=~".*etcd.*", work="trial"} and ignoring (work) kv_backup_plain_files{job=~".*etcd.*"}) > 2 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: No key has been shown to open the encrypted backup for two days.
+          runbook_url: docs/reference/alerts.md#etcdencryptedbackupunverified
       - alert: EtcdBackupHasOtherHistories
         expr: kv_backup_other_histories{job=~".*etcd.*"} * etcd_server_is_leader{job=~".*etcd.*"} > 0
         for: 10m

@@ -143,6 +143,10 @@ export const SKIP_REASONS = [
     () => existsSync(env['ORACLE'] ?? ''),
     'packages/raft/test/oracle.test.ts',
   ),
+  missing('age', () => isOnPath('age'), guidesNeeding('age'), [
+    'apps/etcd/e2e/encrypted-backup.test.ts',
+    /the age program/,
+  ]),
   missing(
     'moto',
     () => succeeds(env['MOTO_SERVER'] ?? 'moto_server', '--help'),

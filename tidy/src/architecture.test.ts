@@ -21,6 +21,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/lease': [],
   '@kv/auth': [],
   '@kv/bolt': [],
+  '@kv/age': [],
   '@kv/load': ['@kv/base'],
   '@kv/rpc': ['@kv/load'],
   '@kv/wal': ['@kv/base/files', '@kv/raft'],
@@ -53,6 +54,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/wal',
   ],
   '@kv/backup': [
+    '@kv/age',
     '@kv/base',
     '@kv/threads',
     '@kv/member',
@@ -78,6 +80,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/cli': ['@kv/base/go'],
   '@kv/kubernetes': [],
   '@kv/ctl': [
+    '@kv/age',
     '@kv/kubernetes',
     '@kv/base/files',
     '@kv/base/sizes',
@@ -105,6 +108,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/server/gateway',
   ],
   '@kv/utl': [
+    '@kv/age',
     '@kv/base',
     '@kv/threads',
     '@kv/backup',
@@ -123,6 +127,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/etcd': ['@kv/cli/signals', '@kv/console', '@kv/server', '@kv/proxy'],
   '@kv/etcdctl': ['@kv/cli/signals', '@kv/console', '@kv/ctl', '@kv/proxy/console'],
   '@kv/sim': [
+    '@kv/age',
     '@kv/base',
     '@kv/backup',
     '@kv/client',
@@ -145,6 +150,7 @@ const outside: Readonly<Record<string, readonly string[]>> = {
   'classic-level': ['@kv/engine-leveldb'],
   '@grpc/grpc-js': ['@kv/client', '@kv/server', '@kv/rpc'],
   'prom-client': ['@kv/server'],
+  'age-encryption': ['@kv/age'],
   jose: ['@kv/server'],
   '@node-rs/bcrypt': ['@kv/server'],
   commander: ['@kv/sim', '@kv/bench'],

@@ -5,6 +5,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { newKeyPair } from '@kv/age';
 import { expect, it, onTestFinished } from 'vitest';
 import { checkPart, code, prose, section, table } from '../../../scripts/test/reference-page.mjs';
 import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
@@ -71,6 +72,7 @@ it('lists the metrics of a member and of a proxy', { timeout: 200_000 }, async (
     '--metrics=extensive',
     '--revision-times=10s',
     `--backup-dir=${folder.path}/backup`,
+    `--backup-recipient=${(await newKeyPair()).recipient}`,
   ];
   const address = await start(memberArgs(join(folder.path, 'data'), ...options)).ready();
   const [port = 0] = await freePorts(1);

@@ -71,6 +71,11 @@ export class Ancestry {
     if (this.#forcedAt === 'pending') this.#forcedAt = index;
   }
 
+  /** Whether the member's data was restored from encrypted files, and has not been backed up since. */
+  get isRestoredFromEncrypted(): boolean {
+    return this.#fork?.parent?.wasEncrypted === true;
+  }
+
   /** Marks a backup history that must not be continued, because restoring it gave other data than the member has. */
   reject({ id }: BackupHistory): void {
     this.#fork = { cause: 'verification', rejected: id };

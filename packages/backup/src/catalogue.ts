@@ -5,7 +5,7 @@
 import { chooseHistory, notInHistory } from './choose-history.js';
 import { describeGap, describeHistories, describeSpans } from './describe.js';
 import { BackupError } from './errors.js';
-import { isBackupFile, parseName, type BackupFile, type Note } from './file-name.js';
+import { isBackupFile, parseNames, type BackupFile, type AnyNote } from './file-name.js';
 import { historiesOf, type BackupHistory } from './history.js';
 import type { Run } from './runs.js';
 import type { StoredFile } from './target/target.js';
@@ -26,10 +26,8 @@ export class Catalogue {
 
   constructor(stored: readonly StoredFile[]) {
     const files: BackupFile[] = [];
-    const notes: Note[] = [];
-    for (const { name, bytes } of stored) {
-      const parsed = parseName(name, bytes);
-      if (parsed === undefined) continue;
+    const notes: AnyNote[] = [];
+    for (const parsed of parseNames(stored)) {
       if (isBackupFile(parsed)) files.push(parsed);
       else notes.push(parsed);
     }

@@ -1,13 +1,21 @@
 /**
  * Checks the files of a backup without restoring them: reads each file, and compares its contents with its SHA-256 and
- * its name.
+ * its name. An encrypted file that no identity opens is compared with its digest file instead.
  */
 import { errorOf } from '@kv/base';
 import type { Catalogue } from './catalogue.js';
 import { describeGap } from './describe.js';
 import { verified } from './digest.js';
-import { DamagedFile } from './errors.js';
-import type { BackupFile, Note } from './file-name.js';
+import { checkCiphertext, readData } from './encrypted-files.js';
+import { allNotesOf } from './encryption-state.js';
+import { DamagedFile, LockedFile } from './errors.js';
+import {
+  digestNamesOf,
+  isBackupFile,
+  storedNamesOf,
+  type BackupFile,
+  type AnyNote,
+} from './file-name.js';
 import type { BackupHistory, Gap, Span } from './history.js';
 import { readLogFile } from './log-file.js';
 import type { BackupTarget } from './target/target.js';
@@ -26,6 +34,8 @@ export interface HistoryCheck {
    * intact.
    */
   readonly problems: readonly string[];
+  /** The names of the encrypted files that match their digests, but that no identity opened. */
+  readonly unopened?: readonly string[];
 }
 
 /** Reads all files, and returns one message for each that is damaged or unreadable. */
@@ -33,14 +43,15 @@ export async function checkFiles(
   target: BackupTarget,
   { files }: Pick<Catalogue, 'files'>,
 ): Promise<readonly string[]> {
-  return Array.from((await findErrors(target, files)).values(), ({ message }) => message);
+  return Array.from((await findErrors(target, files)).damaged.values(), ({ message }) => message);
 }
 
 export async function checkHistory(
   target: BackupTarget,
   history: BackupHistory,
 ): Promise<HistoryCheck> {
-  const damaged = await findErrors(target, [...history.files, ...history.notes]);
+  const notes = allNotesOf(history).filter(({ kind }) => kind !== 'unfinished');
+  const { damaged, unopened } = await findErrors(target, [...history.files, ...notes]);
   // An error such as a missing permission or a lost connection is thrown, and not reported as damage. An operator might
   // delete an intact backup history that is reported as damaged.
   const unread = [...damaged.values()].find((error) => !isDamage(error));
@@ -53,7 +64,7 @@ export async function checkHistory(
     end === undefined
       ? []
       : gaps.filter(({ isLoss }) => isLoss).map((gap) => describeGap(gap, end));
-  return { spans: usable.spans(), gaps, damage, problems: [...damage, ...losses] };
+  return { spans: usable.spans(), gaps, damage, problems: [...damage, ...losses], unopened };
 }
 
 const isDamage = (error: Error): boolean =>
@@ -62,19 +73,48 @@ const isDamage = (error: Error): boolean =>
 /** Reads each file, and returns the errors by file name. */
 async function findErrors(
   target: BackupTarget,
-  files: readonly (BackupFile | Note)[],
-): Promise<ReadonlyMap<string, Error>> {
-  const damage = new Map<string, Error>();
+  files: readonly (BackupFile | AnyNote)[],
+): Promise<{ readonly damaged: ReadonlyMap<string, Error>; readonly unopened: readonly string[] }> {
+  const errors: { readonly name: string; readonly listedAs: string; readonly error: Error }[] = [];
+  const unopened: string[] = [];
   for (const file of files) {
-    try {
-      if (file.kind === 'log') await readLogFile(target, file);
-      else for await (const _ of verified(file.name, target.read(file.name)));
-    } catch (error) {
-      damage.set(file.name, errorOf(error));
+    const [listedAs = file.name] = storedNamesOf(file);
+    const record = (name: string) => (error: unknown) => {
+      errors.push({ name, listedAs, error: errorOf(error) });
+    };
+    if ((await readWhole(target, file).catch(record(file.name))) === 'unopened') {
+      unopened.push(file.name);
     }
+    for (const name of digestNamesOf(file)) await readMarker(target, name).catch(record(name));
   }
-  if (damage.size === 0) return damage;
   // Ignore the errors of files that no longer exist: the leader may have expired or replaced them during the check.
-  const present = new Set((await target.list()).map(({ name }) => name));
-  return new Map([...damage].filter(([name]) => present.has(name)));
+  const present = new Set(errors.length === 0 ? [] : (await target.list()).map(({ name }) => name));
+  const lasting = errors.filter(({ listedAs }) => present.has(listedAs));
+  return { damaged: new Map(lasting.map(({ name, error }) => [name, error])), unopened };
+}
+
+async function readMarker(target: BackupTarget, name: string): Promise<void> {
+  for await (const _ of verified(name, target.read(name)));
+}
+
+async function readWhole(
+  target: BackupTarget,
+  file: BackupFile | AnyNote,
+): Promise<'read' | 'unopened'> {
+  if (!isBackupFile(file)) {
+    await readMarker(target, file.name);
+    return 'read';
+  }
+  if (file.encryption !== undefined && target.identities === undefined) {
+    await checkCiphertext(target, file.name, file.encryption);
+    return 'unopened';
+  }
+  try {
+    if (file.kind === 'log') await readLogFile(target, file);
+    else for await (const _ of readData(target, file));
+    return 'read';
+  } catch (error) {
+    if (!(error instanceof LockedFile)) throw error;
+    return 'unopened';
+  }
 }

@@ -10,6 +10,7 @@
  * Four periodic tasks run independently, and none overlaps with itself: time samples (which record the newest log entry
  * at the current time), rounds that write the log, full backups, and restore verification.
  */
+import type { Recipients } from '@kv/age';
 import {
   errorOf,
   PeriodicTask,
@@ -22,6 +23,13 @@ import type { BackupSource } from '@kv/member';
 import { randomInt } from 'node:crypto';
 import { Ancestry } from './ancestry.js';
 import { AppliedMarks } from './applied-marks.js';
+import {
+  hasEncryptedFiles,
+  isWrittenFor,
+  lastCheckOf,
+  lastKeyedVerificationOf,
+  plainFilesOf,
+} from './encryption-state.js';
 import { FullBackupSchedule, type Due } from './full-backup-schedule.js';
 import type { BackupHistory } from './history.js';
 import { HistoryWriter, LOG_FILE_BYTES } from './history-writer.js';
@@ -46,6 +54,8 @@ export interface BackupSettings {
   readonly keep: number;
   /** The time between two restore verifications, in milliseconds. 0 turns them off. */
   readonly verifyIntervalMs: number;
+  /** Whether a leader without recipients may write to a backup that has encrypted files. The default is false. */
+  readonly allowsPlaintext?: boolean;
 }
 
 export interface BackupParts {
@@ -65,6 +75,8 @@ export interface BackupParts {
   readonly isForced?: boolean;
   /** The random number generator for the ids of new backup histories. */
   readonly random?: Random;
+  /** The public keys for which every file with data is encrypted. Without them, the files are plain. */
+  readonly recipients?: Recipients | undefined;
 }
 
 /**
@@ -135,7 +147,7 @@ export class ContinuousBackup {
     } = parts;
     const { signal } = this.#ending;
     this.#parts = parts;
-    this.#reports = new BackupReports(logger, metrics);
+    this.#reports = new BackupReports(logger, metrics, parts.recipients !== undefined);
     this.#ownLog = new OwnLog(source);
     this.#marks = new AppliedMarks(source, this.#ownLog, clock);
     this.#ancestry = new Ancestry(this.#ownLog, lineage, logger, isForced);
@@ -183,6 +195,7 @@ export class ContinuousBackup {
   status(): BackupStatus {
     const history = this.#history;
     const newest = history?.runs[0];
+    const { histories } = this.#listing.catalogue;
     return {
       target: this.#parts.target.address,
       isWriter: this.#parts.source.isLeader(),
@@ -190,6 +203,12 @@ export class ContinuousBackup {
       trial: restorePointStatus(history && lastVerificationOf(history)),
       error: this.#reports.error,
       history: history?.id ?? null,
+      encryption: {
+        recipients: this.#parts.recipients?.id ?? null,
+        isInUse: histories.some(hasEncryptedFiles),
+        plainFiles: plainFilesOf(histories).length,
+        check: restorePointStatus(history && lastCheckOf(history)),
+      },
     };
   }
 
@@ -323,6 +342,13 @@ export class ContinuousBackup {
     const before = this.#history;
     this.#history = this.#ancestry.ownHistory(histories, this.#parts.source.isLeader());
     this.#schedule.observe(this.#history);
+    if (this.#parts.recipients !== undefined) {
+      this.#reports.listedEncrypted(
+        plainFilesOf(histories).length,
+        (this.#history && lastKeyedVerificationOf(this.#history))?.timeMs ?? 0,
+        (this.#history && lastCheckOf(this.#history))?.timeMs ?? 0,
+      );
+    }
     if (before?.isLegacy === false && !histories.some(({ id }) => id === before.id)) {
       this.#parts.logger.log('warn', "this cluster's history has disappeared from the backup", {
         target: this.#parts.target.address,
@@ -353,8 +379,27 @@ export class ContinuousBackup {
     this.#reports.succeeded('backup', history?.runs[0]?.untilMs ?? 0);
   }
 
+  /** Throws if this leader would put data into the target as plain text that the operator has had encrypted. */
+  #assertMayWrite(): void {
+    const { recipients, settings, source } = this.#parts;
+    if (recipients !== undefined || settings.allowsPlaintext === true) return;
+    // A restore with a new token gives the cluster a new and empty folder, so the listing alone would not protect its data.
+    const isListed = this.#listing.catalogue.histories.some(hasEncryptedFiles);
+    if (!isListed && !this.#ancestry.isRestoredFromEncrypted) return;
+    const tip = this.#history && this.#writer.tipOf(this.#history);
+    this.#writer.keepFrom(tip?.entry.index ?? source.position().index);
+    this.#isAdvancing = false;
+    const cause = isListed
+      ? 'the backup has encrypted files'
+      : 'its data was restored from an encrypted backup';
+    throw new Error(
+      `this member has no --backup-recipient and writes no plain text, because ${cause}. Restart it with --backup-recipient`,
+    );
+  }
+
   async #write(wasUploading: boolean): Promise<void> {
     const { source, clock } = this.#parts;
+    this.#assertMayWrite();
     const { opening } = this.#writer;
     if (opening !== undefined) {
       await this.#writer.appendLog(opening, undefined);
@@ -390,6 +435,8 @@ export class ContinuousBackup {
   #fullBackupIsDue(history: BackupHistory): Due {
     const [run] = history.runs;
     if (run === undefined || !history.reachesEnd || this.#needsFullBackup) return 'yes';
+    // After a change of recipients, the new keys alone must soon be enough for a restore.
+    if (!isWrittenFor(run, this.#parts.recipients)) return 'yes';
     if (run.logs.length === 0) return 'no';
     const logBytes = run.logs.reduce((sum, { bytes }) => sum + bytes, 0);
     if (logBytes > Math.max(run.image.bytes, FULL_BACKUP_LOG_BYTES_MIN)) return 'yes';

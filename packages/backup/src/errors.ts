@@ -30,3 +30,10 @@ export class DamagedFile extends BackupError {
     this.file = file;
   }
 }
+
+/** The error for an encrypted file that no identity opens. Its code is `missing`, because it is the key that is missing. */
+export class LockedFile extends BackupError {
+  constructor(message: string, options?: ErrorOptions) {
+    super('missing', message, options);
+  }
+}

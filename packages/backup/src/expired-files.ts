@@ -2,7 +2,8 @@
  * The retention policy: decides which files of a backup history (one sequence of Raft log entries) can be deleted. Files
  * expire by their number and their log indexes. A date can only keep a file longer.
  */
-import type { BackupFile } from './file-name.js';
+import { allNotesOf, lastCheckOf, lastKeyedVerificationOf } from './encryption-state.js';
+import { storedNamesOf, type BackupFile } from './file-name.js';
 import type { BackupHistory } from './history.js';
 
 /**
@@ -37,10 +38,12 @@ function earliestAfter(files: readonly BackupFile[], { index }: BackupFile): num
  * any whose date contradicts those of the other files.
  */
 export function expiredFiles(
-  { files, notes }: BackupHistory,
+  history: BackupHistory,
   { keep, isDueByDate }: Retention,
   written: string,
 ): readonly string[] {
+  const { files } = history;
+  const notes = allNotesOf(history);
   const fullBackups = files
     .filter(({ kind }) => kind === 'db')
     .reverse()
@@ -56,11 +59,19 @@ export function expiredFiles(
   }
   const oldest = fullBackups[kept - 1];
   if (oldest === undefined) return [];
+  // The newest records of a check and of a verification stay, so that an old one is not mistaken for none.
+  const records = [lastCheckOf(history), lastKeyedVerificationOf(history)];
   const others = [
     ...files.filter(({ kind }) => kind !== 'db'),
     ...notes.filter(({ kind }) => kind === 'resumed'),
-  ];
-  return [...fullBackups.slice(kept), ...others.filter(({ index }) => index < oldest.index)].map(
-    ({ name }) => name,
+    ...notes.filter(
+      (note) => ['checked', 'verified'].includes(note.kind) && !records.includes(note),
+    ),
+  ].filter(({ index }) => index < oldest.index);
+  // The digest of a recent log file may be on its way. So an unfinished file must also be as old as a full backup that expires.
+  const expiredIndex = fullBackups[kept]?.index ?? 0;
+  const unfinished = notes.filter(
+    ({ kind, index }) => kind === 'unfinished' && index <= expiredIndex,
   );
+  return [...fullBackups.slice(kept), ...others, ...unfinished].flatMap(storedNamesOf);
 }

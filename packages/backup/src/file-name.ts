@@ -10,12 +10,18 @@
  *     INDEX-TERM-CHECKSUM-REVISION-TIME-CAUSE-PARENT.origin   the history forked from this entry of PARENT
  *     INDEX-TERM-CHECKSUM-REVISION-TIME-OTHER.contains     the history includes the history OTHER, which ends with this entry
  *     INDEX-TERM-CHECKSUM-REVISION-TIME.resumed            the log resumes here, because the leader no longer had the entries before
+ *
+ *     NAME.db.age, NAME.log.age                            the file NAME.db or NAME.log, encrypted
+ *     NAME.age.RECIPIENTS-SHA256.digest                    NAME.age is complete, has this SHA-256, and is for the recipients with this id
+ *     INDEX-TERM-CHECKSUM-REVISION-TIME.checked            at TIME, all encrypted files matched their digests
+ *     INDEX-TERM-CHECKSUM-REVISION-TIME-RECIPIENTS.verified   a restore verification with a key succeeded at TIME
  * ```
  *
- * INDEX, TERM and CHECKSUM identify the last log entry, and REVISION is the store's revision after it. Only `.db` and `.log` files have
+ * INDEX, TERM and CHECKSUM identify the last log entry, and REVISION is the store's revision after it. Only `.db`, `.log` and `.age` files have
  * content. Release 0.2.0 wrote the first four kinds, without SINCE, into folders named `STARTED-MEMBER`. It does not recognize the folder
  * of a history, so its retention cannot delete one.
  */
+import type { StoredFile } from './target/target.js';
 
 /** Identifies a log entry across clusters whose ids, indexes and terms may all be equal. */
 export interface EntryId {
@@ -54,6 +60,18 @@ export interface BackupFile extends Moment, Place {
   readonly first: number;
   /** The earliest time that a log file or an idle file covers. Release 0.2.0 did not record it. */
   readonly sinceMs?: number;
+  /** Absent for a plain file. */
+  readonly encryption?: Encryption;
+}
+
+/** What the digest files of an encrypted file say about it. */
+export interface Encryption {
+  /** The id of the set of recipients. */
+  readonly recipients: string;
+  /** The digest files. There are several only if a leader wrote the file again, not knowing that its first attempt had succeeded. */
+  readonly digests: readonly { readonly name: string; readonly sha256: string }[];
+  /** Whether the encrypted file itself is gone. Retention deletes the digest first, so this is always a loss. */
+  readonly isMissing: boolean;
 }
 
 /**
@@ -82,10 +100,26 @@ export type NoteSubject =
 /** A note is a file without contents whose name records a fact about its backup history, such as its origin. */
 export type Note = Moment & Place & NoteSubject;
 
+/** The record of a check of the digests, or of a restore verification with a key of these recipients. */
+type CheckSubject =
+  { readonly kind: 'checked' } | { readonly kind: 'verified'; readonly recipients: string };
+
+/**
+ * The notes that only an encrypted backup has. An encrypted file without a digest file is listed among them as `unfinished`, so that it is
+ * deleted in time but never read.
+ */
+export type EncryptionNote = Moment & Place & (CheckSubject | { readonly kind: 'unfinished' });
+
+export type AnyNote = Note | EncryptionNote;
+
+export const isEncryptionNote = (note: AnyNote): note is EncryptionNote =>
+  note.kind === 'checked' || note.kind === 'verified' || note.kind === 'unfinished';
+
 const INDEX_DIGITS = 16;
 const TIME = String.raw`\d{8}T\d{9}Z`;
 const ID = String.raw`[\da-f]{8}|legacy-${TIME}`;
 const NO_PARENT = 'none';
+const ENCRYPTED = '.age';
 
 const placePattern = new RegExp(
   String.raw`^(?<chain>(?:(?<cluster>.*)/)?(?:history-${TIME}-[\da-f]{8}|${TIME}-[\da-f]+))/` +
@@ -95,6 +129,8 @@ const originPattern = new RegExp(
   String.raw`^-(${FORK_CAUSES.join('|')})-(${ID}|${NO_PARENT})\.origin$`,
 );
 const containsPattern = new RegExp(String.raw`^-(${ID})\.contains$`);
+const verifiedPattern = /^-([\da-f]{8})\.verified$/;
+const digestPattern = /^(.*\.age)\.([\da-f]{8})-([\da-f]{64})\.digest$/;
 const folderPattern = new RegExp(String.raw`(?:history-${TIME}-([\da-f]{8})|(${TIME})-[\da-f]+)$`);
 
 export const indexText = (index: number): string => index.toString().padStart(INDEX_DIGITS, '0');
@@ -139,7 +175,16 @@ export const idleName = (folder: string, state: Moment, sinceMs: number): string
 export const logName = (folder: string, state: Moment, sinceMs: number, first: number): string =>
   `${stem(folder, state, sinceMs)}-${indexText(first)}.log`;
 
-export function noteName(folder: string, state: Moment, subject: NoteSubject): string {
+export const encryptedName = (plainName: string): string => plainName + ENCRYPTED;
+
+export const digestName = (name: string, recipients: string, sha256: string): string =>
+  `${name}.${recipients}-${sha256}.digest`;
+
+export function noteName(
+  folder: string,
+  state: Moment,
+  subject: NoteSubject | CheckSubject,
+): string {
   const start = stem(folder, state);
   switch (subject.kind) {
     case 'origin':
@@ -147,12 +192,50 @@ export function noteName(folder: string, state: Moment, subject: NoteSubject): s
     case 'contains':
       return `${start}-${subject.other}.contains`;
     case 'resumed':
-      return `${start}.resumed`;
+    case 'checked':
+      return `${start}.${subject.kind}`;
+    case 'verified':
+      return `${start}-${subject.recipients}.verified`;
   }
 }
 
-/** Parses the name of a backup file or note. Returns undefined for any other name. */
-export function parseName(name: string, bytes: number): BackupFile | Note | undefined {
+/** Parses the names of a listing, and joins each encrypted file with its digest files. Other names are left out. */
+export function parseNames(stored: readonly StoredFile[]): readonly (BackupFile | AnyNote)[] {
+  const parsed: (BackupFile | AnyNote | undefined)[] = [];
+  const sizes = new Map<string, number>();
+  const digested = new Map<string, Omit<Encryption, 'isMissing'>>();
+  for (const { name, bytes } of stored) {
+    const [, subject, recipients = '', sha256 = ''] = digestPattern.exec(name) ?? [];
+    if (subject !== undefined) {
+      const digests = [...(digested.get(subject)?.digests ?? []), { name, sha256 }];
+      digested.set(subject, { recipients, digests });
+    } else if (name.endsWith(ENCRYPTED)) sizes.set(name, bytes);
+    else parsed.push(parseName(name, bytes));
+  }
+  for (const name of new Set([...sizes.keys(), ...digested.keys()])) {
+    const file = parseName(name.slice(0, -ENCRYPTED.length), sizes.get(name) ?? 0);
+    if (file?.kind !== 'db' && file?.kind !== 'log') continue;
+    const digest = digested.get(name);
+    parsed.push(
+      digest === undefined
+        ? { ...file, name, kind: 'unfinished' }
+        : { ...file, name, encryption: { ...digest, isMissing: !sizes.has(name) } },
+    );
+  }
+  return parsed.filter((each) => each !== undefined);
+}
+
+/** Returns the names to delete for a file, in this order. An interruption then leaves an unfinished file, which is no sign of a loss. */
+export const storedNamesOf = (file: BackupFile | AnyNote): readonly string[] => [
+  ...digestNamesOf(file),
+  file.name,
+];
+
+export const digestNamesOf = (file: BackupFile | AnyNote): readonly string[] =>
+  (isBackupFile(file) ? file.encryption?.digests : undefined)?.map(({ name }) => name) ?? [];
+
+/** Parses the name of a plain backup file or of a note. Returns undefined for any other name. */
+export function parseName(name: string, bytes: number): BackupFile | AnyNote | undefined {
   const parts = placePattern.exec(name)?.groups;
   if (parts === undefined) return undefined;
   const { chain = '', cluster = '', since, checksum = '', time = '', rest = '' } = parts;
@@ -180,8 +263,11 @@ export function parseName(name: string, bytes: number): BackupFile | Note | unde
   return subject && { ...common, ...subject };
 }
 
-function parseSubject(rest: string): NoteSubject | undefined {
+function parseSubject(rest: string): NoteSubject | CheckSubject | undefined {
   if (rest === '.resumed') return { kind: 'resumed' };
+  if (rest === '.checked') return { kind: 'checked' };
+  const [, recipients] = verifiedPattern.exec(rest) ?? [];
+  if (recipients !== undefined) return { kind: 'verified', recipients };
   const [, other] = containsPattern.exec(rest) ?? [];
   if (other !== undefined) return { kind: 'contains', other };
   const [, cause, parent] = originPattern.exec(rest) ?? [];
@@ -193,7 +279,8 @@ function parseSubject(rest: string): NoteSubject | undefined {
   };
 }
 
-export const isBackupFile = (parsed: BackupFile | Note): parsed is BackupFile => 'first' in parsed;
+export const isBackupFile = (parsed: BackupFile | AnyNote): parsed is BackupFile =>
+  parsed.kind !== 'unfinished' && 'first' in parsed;
 
 /**
  * Whether two entry ids (index, term and checksum) may denote the same log entry. An unknown checksum (0) matches any

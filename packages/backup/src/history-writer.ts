@@ -8,7 +8,7 @@ import type { BackupSource } from '@kv/member';
 import type { Ancestry } from './ancestry.js';
 import type { AppliedMarks } from './applied-marks.js';
 import { describeOrigin } from './describe.js';
-import { withDigest } from './digest.js';
+import { writeData, writeEmpty, type DataWriterParts } from './encrypted-files.js';
 import { expiredFiles, type Retention } from './expired-files.js';
 import {
   historyFolder,
@@ -23,8 +23,7 @@ import {
 import type { BackupHistory } from './history.js';
 import type { Listing } from './listing.js';
 import type { OwnLog } from './own-log.js';
-import type { BackupTarget } from './target/target.js';
-import { writeEmpty, writeLog } from './write-files.js';
+import { writeLog } from './write-files.js';
 
 /**
  * The size limit of a backup log file. A file ends at an entry with a time mark, so it exceeds the limit only if more
@@ -35,9 +34,8 @@ export const LOG_FILE_BYTES: number = 32 * 1024 * 1024;
 /** An upload that is still incomplete after this time is considered abandoned, and its remains are deleted. */
 const ABANDONED_AFTER_MS: number = 24 * 60 * 60 * 1000;
 
-export interface WriterParts {
+export interface WriterParts extends DataWriterParts {
   readonly source: BackupSource;
-  readonly target: BackupTarget;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
@@ -161,6 +159,7 @@ export class HistoryWriter {
     // after it was requested.
     const state = { ...consistentIndex, checksum, revision, timeMs: clock.wallMs() };
     let folder: string;
+    let written: string;
     try {
       await this.#remember(state);
       folder = history?.folder ?? (await this.#beginHistory(state));
@@ -168,12 +167,8 @@ export class HistoryWriter {
         await this.#writeNote(folder, state, { kind: 'resumed' });
       }
       if (isOpening) this.#opening = { folder, entry: state };
-      await target.write(
-        fullBackupName(folder, state),
-        withDigest(fullBackup.chunks),
-        signal,
-        fullBackup.bytes,
-      );
+      const name = fullBackupName(folder, state);
+      written = await writeData(this.#parts, name, fullBackup.chunks, signal, fullBackup.bytes);
     } finally {
       this.#opening = undefined;
       await fullBackup.close();
@@ -184,7 +179,7 @@ export class HistoryWriter {
       history: historyIdOf(folder),
       revision,
     });
-    await this.#removeExpired(folder, retention, fullBackupName(folder, state));
+    await this.#removeExpired(folder, retention, written);
   }
 
   /**

@@ -5,9 +5,12 @@
  */
 import {
   historyIdOf,
+  isEncryptionNote,
   isLegacyFolder,
   isSameEntry,
+  type AnyNote,
   type BackupFile,
+  type EncryptionNote,
   type ForkCause,
   type Moment,
   type Note,
@@ -63,15 +66,18 @@ export class BackupHistory {
   /** The files of this backup history, sorted by the index of their last log entry. */
   readonly files: readonly BackupFile[];
   readonly notes: readonly Note[];
+  /** These are apart from `notes`, whose kinds were released as a closed type. */
+  readonly encryptionNotes?: readonly EncryptionNote[];
   readonly runs: readonly Run[];
 
-  constructor(folder: string, files: readonly BackupFile[], notes: readonly Note[]) {
+  constructor(folder: string, files: readonly BackupFile[], notes: readonly AnyNote[]) {
     this.id = historyIdOf(folder);
     this.folder = folder;
     this.cluster = (files[0] ?? notes[0])?.cluster ?? '';
     this.isLegacy = isLegacyFolder(folder);
     this.files = files.toSorted((a, b) => a.index - b.index || a.timeMs - b.timeMs);
-    this.notes = notes;
+    this.notes = notes.filter((note) => !isEncryptionNote(note));
+    this.encryptionNotes = notes.filter(isEncryptionNote);
     this.runs = runsOf(this.files);
   }
 
@@ -126,7 +132,7 @@ export class BackupHistory {
   /** Returns a view of this backup history without the named files, for example because they are damaged. */
   without(names: ReadonlySet<string>): BackupHistory {
     const files = this.files.filter(({ name }) => !names.has(name));
-    return new BackupHistory(this.folder, files, this.notes);
+    return new BackupHistory(this.folder, files, [...this.notes, ...(this.encryptionNotes ?? [])]);
   }
 
   /**
@@ -182,7 +188,7 @@ export class BackupHistory {
 /** Groups files into backup histories, sorted by the names of their folders. */
 export function historiesOf(
   files: readonly BackupFile[],
-  notes: readonly Note[],
+  notes: readonly AnyNote[],
 ): readonly BackupHistory[] {
   const filesIn = byFolder(files);
   const notesIn = byFolder(notes);
@@ -201,7 +207,7 @@ export function historiesOf(
   return histories;
 }
 
-function byFolder<T extends BackupFile | Note>(all: readonly T[]): ReadonlyMap<string, T[]> {
+function byFolder<T extends BackupFile | AnyNote>(all: readonly T[]): ReadonlyMap<string, T[]> {
   const folders = new Map<string, T[]>();
   for (const each of all) {
     const folder = folders.get(each.chain);

@@ -1,4 +1,6 @@
 /** `@kv/backup`: keeps a continuous backup of a cluster, and restores any revision or time from it. */
+export { AgeError, parseRecipients, readIdentities } from '@kv/age';
+export type { Identities, Recipients } from '@kv/age';
 export { Catalogue } from './catalogue.js';
 export type { MomentQuery } from './catalogue.js';
 export type { RestoreQuery } from './choose-history.js';
@@ -6,7 +8,9 @@ export { ContinuousBackup } from './continuous-backup.js';
 export type { BackupParts, BackupSettings } from './continuous-backup.js';
 export { deleteHistory } from './delete-history.js';
 export { describeGap, describeOrigin, describeSpans } from './describe.js';
-export { BackupError } from './errors.js';
+export { withIdentities } from './encrypted-files.js';
+export { encryptionSpansOf } from './encryption-state.js';
+export { BackupError, LockedFile } from './errors.js';
 export type { BackupErrorCode } from './errors.js';
 export type { BackupFile, Moment } from './file-name.js';
 export type { BackupHistory } from './history.js';
@@ -18,6 +22,7 @@ export type { Run } from './runs.js';
 export type { BackupStatus, MomentStatus } from './status.js';
 export { openPlace, openTarget } from './target/open-target.js';
 export type { BackupTarget, StoredFile } from './target/target.js';
+export { recordVerification } from './verification/record.js';
 export { runTrial } from './verification/restore-and-hash.js';
 export type { TrialResult, TrialTask } from './verification/restore-and-hash.js';
 export { tryOutInThread } from './verification/run-in-thread.js';

@@ -12,7 +12,7 @@
 import { decodeEntry, encodeEntry } from '@kv/raft/codec';
 import type { Entry } from '@kv/raft';
 import { CodedError, WireReader, WireWriter } from '@kv/wire';
-import { verified } from './digest.js';
+import { readData } from './encrypted-files.js';
 import { DamagedFile } from './errors.js';
 import type { BackupFile, EntryId } from './file-name.js';
 import type { BackupTarget } from './target/target.js';
@@ -74,11 +74,11 @@ function writeNumbers(writer: WireWriter, tag: number, numbers: readonly number[
 
 /**
  * Reads and decodes a whole log file. Throws BackupError `damaged` if its checksum is wrong, or if it holds other
- * entries than its name says.
+ * entries than its name says, and LockedFile if no identity opens it.
  */
 export async function readLogFile(target: BackupTarget, file: BackupFile): Promise<LogFile> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of verified(file.name, target.read(file.name))) chunks.push(chunk);
+  for await (const chunk of readData(target, file)) chunks.push(chunk);
   let log: LogFile;
   try {
     log = decode(Buffer.concat(chunks));

@@ -11,7 +11,7 @@ import { Replay } from '@kv/member';
 import { MvccError, SqliteBackend, type Backend } from '@kv/mvcc';
 import { readDatabase } from '@kv/snapshot';
 import { describeQuery, type RestoreQuery } from './choose-history.js';
-import { verified } from './digest.js';
+import { readData } from './encrypted-files.js';
 import { BackupError, DamagedFile } from './errors.js';
 import { isSameEntry, type BackupFile } from './file-name.js';
 import type { Goal } from './history.js';
@@ -34,7 +34,7 @@ const STORE = 'store';
  * in `folder`, which must be empty and which the caller removes.
  *
  * This blocks the event loop for a long time, so it is meant for commands and worker threads. Throws BackupError
- * `damaged`, BackupError `missing` for a time that cannot be resolved to within a second, BoltError or MvccError.
+ * `damaged`, LockedFile, BackupError `missing` for a time that cannot be resolved to within a second, BoltError or MvccError.
  */
 export async function restoreMoment(
   target: BackupTarget,
@@ -105,14 +105,14 @@ function assertContinues(previous: BackupFile, file: BackupFile, log: LogFile): 
 
 async function readFullBackup(
   target: BackupTarget,
-  { name }: BackupFile,
+  fullBackup: BackupFile,
   folder: string,
   openStore: OpenStore,
 ): Promise<Backend> {
   const path = join(folder, FULL_BACKUP);
   const file = await open(path, 'wx', 0o600);
   try {
-    for await (const chunk of verified(name, target.read(name))) await file.writeFile(chunk);
+    for await (const chunk of readData(target, fullBackup)) await file.writeFile(chunk);
   } finally {
     await file.close();
   }
@@ -124,7 +124,7 @@ async function readFullBackup(
     await backend.close();
     // A full or failing local disk must not be reported as damage to the backup.
     if (!isDamage(error)) throw error;
-    throw new DamagedFile(name, error.message, { cause: error });
+    throw new DamagedFile(fullBackup.name, error.message, { cause: error });
   } finally {
     source.close();
     rmSync(path);

@@ -16,6 +16,7 @@ import {
   type RestoreQuery,
 } from './choose-history.js';
 import { describeGap, describeHistories, describeSpans } from './describe.js';
+import { isEncrypted } from './encryption-state.js';
 import { BackupError, DamagedFile } from './errors.js';
 import type { BackupFile } from './file-name.js';
 import { counterOf, type BackupHistory, type Goal } from './history.js';
@@ -40,6 +41,8 @@ export interface RestorePoint {
   readonly index: number;
   readonly term: number;
   readonly revision: number;
+  /** Present if the state was read from encrypted files. */
+  readonly wasEncrypted?: true;
 }
 
 export interface Restored {
@@ -89,7 +92,8 @@ export async function restorePoint(
       await assertOneWriter(target, usable, run, goal);
       const replay = await restoreMoment(target, run, folder, goal, openStore);
       const { consistentIndex, revision } = replay.store;
-      const point = { history: history.id, ...consistentIndex, revision };
+      const source = isEncrypted(run) ? { wasEncrypted: true as const } : {};
+      const point = { history: history.id, ...consistentIndex, revision, ...source };
       return { replay, point, bypassed: [...damaged.values()] };
     } catch (error) {
       if (!(error instanceof DamagedFile)) throw error;

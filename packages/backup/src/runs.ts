@@ -32,9 +32,10 @@ export interface Run {
  * index come first, and among them the one with the least log to apply.
  */
 export function runsOf(files: readonly BackupFile[]): readonly Run[] {
-  const logs = files.filter(({ kind }) => kind === 'log').sort((a, b) => a.first - b.first);
+  const present = files.filter(({ encryption }) => encryption?.isMissing !== true);
+  const logs = present.filter(({ kind }) => kind === 'log').sort((a, b) => a.first - b.first);
   const idle = files.filter(({ kind }) => kind === 'idle');
-  return files
+  return present
     .filter(({ kind }) => kind === 'db')
     .map((fullBackup): Run => {
       const path = longestPath(

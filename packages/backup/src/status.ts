@@ -27,11 +27,31 @@ export interface BackupStatus {
   readonly error: string;
   /** The id of the backup history that this member's log continues; null if there is none. */
   readonly history?: string | null;
+  /** Every release that can encrypt sends this, also without recipients. */
+  readonly encryption?: EncryptionStatus;
+}
+
+export interface EncryptionStatus {
+  /** The id of this member's set of recipients; null if it has none. */
+  readonly recipients: string | null;
+  /** Whether the backup has encrypted files. */
+  readonly isInUse: boolean;
+  /** The number of full backups and log files that are not encrypted, in all histories of this cluster. */
+  readonly plainFiles: number;
+  /** The last time that the encrypted files matched their digests; null if they were never checked. This is no restore verification. */
+  readonly check: MomentStatus | null;
 }
 
 const OUTDATED = 'the backup is older than --backup-interval';
 
-export type Work = 'backup' | 'trial';
+/** `trial` is a restore verification, and `check` is the comparison of encrypted files with their digests. */
+export type Work = 'backup' | 'trial' | 'check';
+
+const FAILURES: Readonly<Record<Work, string>> = {
+  backup: '',
+  trial: 'the last restore verification failed: ',
+  check: 'the last check of the encrypted files failed: ',
+};
 
 export const restorePointStatus = (state: Moment | undefined): MomentStatus | null =>
   state === undefined
@@ -47,22 +67,24 @@ export class BackupReports {
   readonly #failures: ReturnType<Metrics['counter']>;
   readonly #succeeded: ReturnType<Metrics['gauge']>;
   readonly #otherCount: ReturnType<Metrics['gauge']>;
+  readonly #plainFiles: ReturnType<Metrics['gauge']> | undefined;
   #outdated = '';
   #others = '';
 
-  constructor(logger: Logger, metrics: Metrics) {
+  constructor(logger: Logger, metrics: Metrics, encrypts: boolean = false) {
     this.#logger = logger;
     this.#failures = metrics.counter(
       'kv_backup_failures_total',
-      'Failed attempts to write the backup or to verify a restore.',
+      'Failed attempts to write the backup, to verify a restore, or to check encrypted files.',
       ['work'],
     );
     // Start the failure counters of backups and of verifications at 0. Prometheus would see no increase in a counter
     // that first appears with the value 1.
     for (const work of ['backup', 'trial'] satisfies Work[]) this.#failures.inc(0, work);
+    if (encrypts) this.#failures.inc(0, 'check');
     this.#succeeded = metrics.gauge(
       'kv_backup_last_success_timestamp_seconds',
-      'Unix time at which the backup was last up to date, and of the last successful restore verification, as far as this member knows.',
+      'Unix time at which the backup was last up to date, of the last successful restore verification, and of the last successful check of encrypted files, as far as this member knows.',
       ['work'],
     );
     this.#otherCount = metrics.gauge(
@@ -70,12 +92,27 @@ export class BackupReports {
       'Histories in the backup that this cluster does not write and that never expire, as of when this member last led.',
       [],
     );
+    this.#plainFiles = encrypts
+      ? metrics.gauge(
+          'kv_backup_plain_files',
+          'Full backups and log files of this cluster that are not encrypted, although this member has --backup-recipient.',
+          [],
+        )
+      : undefined;
+  }
+
+  /**
+   * Publishes what a listing shows of an encrypted backup. Another program makes its restore verifications, so the listing is the only
+   * place where a member learns of them. Each time is 0 if there was none.
+   */
+  listedEncrypted(plainFiles: number, verifiedMs: number, checkedMs: number): void {
+    this.#plainFiles?.set(plainFiles);
+    this.#succeeded.set(verifiedMs / 1000, 'trial');
+    this.#succeeded.set(checkedMs / 1000, 'check');
   }
 
   get error(): string {
-    const texts = Array.from(this.#errors, ([work, text]) =>
-      work === 'trial' ? `the last restore verification failed: ${text}` : text,
-    );
+    const texts = Array.from(this.#errors, ([work, text]) => FAILURES[work] + text);
     return [...texts, this.#outdated]
       .filter((text) => text !== '')
       .join('; ')
@@ -127,6 +164,6 @@ export class BackupReports {
     const previous = this.#errors.get(work);
     this.#errors.set(work, error.message);
     if (previous !== undefined && withoutPaths(previous) === withoutPaths(error.message)) return;
-    this.#logger.log(work === 'trial' ? 'error' : 'warn', `the ${work} failed`, { error });
+    this.#logger.log(work === 'backup' ? 'warn' : 'error', `the ${work} failed`, { error });
   }
 }

@@ -1,18 +1,16 @@
-/** Writes log files and empty marker files to the backup target. A file becomes visible only when it is complete. */
+/** Writes log files to the backup target. A file becomes visible only when it is complete. */
 import type { Clock } from '@kv/base';
 import type { BackupSource } from '@kv/member';
 import type { AppliedMark } from './applied-marks.js';
-import { withDigest } from './digest.js';
+import { writeData, type DataWriterParts } from './encrypted-files.js';
 import { logName, type EntryId } from './file-name.js';
 import { encodeEntries, encodeTrailer } from './log-file.js';
-import type { BackupTarget } from './target/target.js';
 
 /** How many bytes of log entries are copied and hashed in one event-loop iteration. */
 const SLICE_BYTES: number = 256 * 1024;
 
-export interface LogWriterParts {
+export interface LogWriterParts extends DataWriterParts {
   readonly source: BackupSource;
-  readonly target: BackupTarget;
   readonly clock: Pick<Clock, 'soon'>;
 }
 
@@ -37,7 +35,7 @@ export async function writeLog(
   const sinceMs = marks.reduce((min, { timeMs }) => Math.min(min, timeMs), Infinity);
   const timeMs = marks.reduce((max, mark) => Math.max(max, mark.timeMs, mark.untilMs), 0);
   const name = logName(folder, { ...end, timeMs }, sinceMs, base.index + 1);
-  await parts.target.write(name, withDigest(logContent(parts, part)), signal);
+  await writeData(parts, name, logContent(parts, part), signal);
 }
 
 async function* logContent(
@@ -54,17 +52,4 @@ async function* logContent(
     });
   }
   yield encodeTrailer(marks, base);
-}
-
-/**
- * Writes a marker file, whose information is all in its name. It holds only the SHA-256 that ends every backup file.
- */
-export const writeEmpty = (
-  target: BackupTarget,
-  name: string,
-  signal: AbortSignal,
-): Promise<void> => target.write(name, withDigest(nothing()), signal);
-
-async function* nothing(): AsyncGenerator<Uint8Array> {
-  // No chunks are yielded, so the file consists of its trailing SHA-256 alone.
 }

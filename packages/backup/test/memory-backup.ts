@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parseRecipients, type Recipients } from '@kv/age';
 import { noMetrics, silentLogger, type Logger } from '@kv/base';
 import type { Replay } from '@kv/member';
 import type { FakeClock, MemoryMember } from '@kv/member/testing';
@@ -70,6 +71,22 @@ export function backUp(
   return backup;
 }
 
+/** Settles when the header that was last asked for has been made. That happens in libuv's pool, which does not follow the fake clock. */
+let headers: Promise<unknown> = Promise.resolve();
+
+/** Returns recipients for whose headers `until` waits, so that the fake clock cannot run ahead of them. */
+export async function fakeClockRecipients(...keys: readonly string[]): Promise<Recipients> {
+  const recipients = await parseRecipients(keys);
+  return {
+    id: recipients.id,
+    newHeader: (label) => {
+      const header = headers.then(() => recipients.newHeader(label));
+      headers = header;
+      return header;
+    },
+  };
+}
+
 /**
  * Advances the fake clock until `holds` returns true. Real time passes as well, because disk I/O does not follow the
  * fake clock.
@@ -78,6 +95,7 @@ export async function until(clock: FakeClock, holds: () => boolean, what: string
   for (let n = 0; n < 2000; n++) {
     if (holds()) return;
     await clock.advance(100);
+    await headers;
   }
   throw new Error(`it never came to this: ${what}`);
 }

@@ -9,6 +9,7 @@ import { Catalogue } from '../src/catalogue.js';
 import type { BackupParts, BackupSettings, ContinuousBackup } from '../src/continuous-backup.js';
 import type { Lineage, LineageStore } from '../src/lineage.js';
 import { restorePoint, type RestoreRequest } from '../src/restore-point.js';
+import type { BackupTarget } from '../src/target/target.js';
 import type { MemoryTarget } from '../src/testing/memory-target.js';
 import { checkHistory } from '../src/check-files.js';
 import { stateOf } from './history.js';
@@ -147,17 +148,17 @@ export class Site {
   }
 }
 
-export const catalogueOf = async (target: MemoryTarget): Promise<Catalogue> =>
+export const catalogueOf = async (target: BackupTarget): Promise<Catalogue> =>
   new Catalogue(await target.list());
 
-export async function restore(target: MemoryTarget, request: RestoreRequest = {}) {
+export async function restore(target: BackupTarget, request: RestoreRequest = {}) {
   const catalogue = await catalogueOf(target);
   const restored = await restorePoint(target, catalogue, request, newFolder(), inMemory);
   await using replay = restored.replay;
   return { ...restored.point, bypassed: restored.bypassed, state: stateOf(replay.store) };
 }
 
-export async function problemsOf(target: MemoryTarget): Promise<readonly string[]> {
+export async function problemsOf(target: BackupTarget): Promise<readonly string[]> {
   const problems: string[] = [];
   for (const history of (await catalogueOf(target)).histories) {
     problems.push(...(await checkHistory(target, history)).problems);

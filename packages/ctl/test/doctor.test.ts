@@ -119,6 +119,57 @@ it.each<[string, Change]>([
   ]);
 });
 
+describe('an encrypted backup', () => {
+  const encryption = { recipients: '0000002a', isInUse: true, plainFiles: 0, checkedAtMs: NOW_MS };
+  const having = (
+    more: Partial<Backup['encryption']> = {},
+    backup: Partial<Backup> = {},
+  ): Change => ({
+    backup: { encryption: { ...encryption, ...more }, ...backup },
+  });
+  const usual = having();
+  const justStarted = { state: { startedAtMs: NOW_MS - 1000 } };
+  const refusal = 'this member has no --backup-recipient and writes no plain text';
+
+  it.each<[string, Readonly<Record<string, string>>, readonly Change[]]>([
+    ['is in order', {}, [usual]],
+    ['has plain files', { 'backup-plain-files': 'snapshot list' }, [having({ plainFiles: 3 })]],
+    [
+      'has other recipients on one member',
+      { 'backup-recipients-differ': 'same --backup-recipient' },
+      [usual, having({ recipients: '0000002b' })],
+    ],
+    ['has a member of an older release', { 'backup-older-release': 'Upgrade' }, [usual, {}]],
+    [
+      'has a leader without recipients',
+      {
+        'backup-outdated': 'same --backup-recipient',
+        'backup-recipients-differ': 'same --backup-recipient',
+      },
+      [having({ recipients: undefined }, { error: refusal })],
+    ],
+    [
+      'was only checked against its digests',
+      { 'backup-unverified': 'verify --identity' },
+      [{ ...having({}, { verifiedAtMs: undefined }), ...justStarted }],
+    ],
+    [
+      'was verified long ago',
+      { 'backup-unverified': 'verify --identity' },
+      [having({}, { verifiedAtMs: NOW_MS - 50 * HOUR_MS })],
+    ],
+    [
+      'is damaged',
+      { 'backup-verification-failed': 'snapshot save --recipient' },
+      [having({}, { error: 'the last check of the encrypted files failed: x' })],
+    ],
+  ])('that %s gets the right advice', (_, expected, [first = usual, second = usual]) => {
+    const { findings } = judge(first, second, usual);
+    expect(findings.map(({ id }) => id).sort()).toEqual(Object.keys(expected));
+    for (const { id, advice } of findings) expect(advice).toContain(expected[id]);
+  });
+});
+
 describe('two clusters with one ID', () => {
   const listing = (...ids: readonly string[]): Partial<EndpointFacts> => ({
     members: {

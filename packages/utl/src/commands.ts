@@ -43,6 +43,14 @@ const assumeStopped: FlagSpec = {
   group: BEYOND,
 };
 
+const identity: FlagSpec = {
+  name: 'identity',
+  usage: 'File with a secret key of age, for an encrypted snapshot or backup (may be repeated)',
+  type: 'strings',
+  default: [],
+  isLiteral: true,
+};
+
 const restoreFlags: readonly FlagSpec[] = [
   text('data-dir', 'Path to the output data directory'),
   text('wal-dir', 'Path to the WAL directory (use --data-dir if none given)'),
@@ -97,6 +105,7 @@ const restoreFlags: readonly FlagSpec[] = [
     ),
     group: BEYOND,
   },
+  { ...identity, group: BEYOND },
   {
     ...text(
       'storage-engine',
@@ -142,6 +151,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
       flags: [
         yes('skip-hash-check', 'Accept a file without an integrity hash'),
         text('history', 'In a continuous backup, check only this history'),
+        identity,
       ],
       checkArgs: exactlyOne,
       load: async () => (await import('./commands/verify.js')).verify,
@@ -161,6 +171,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
           'Instead of an export, list the versions of this key from --at back to the last compaction, each with its first and last revision',
         ),
         text('history', 'From a continuous backup with several histories, read this one'),
+        identity,
         yes('skip-hash-check', 'Accept a file without an integrity hash'),
       ],
       checkArgs: exactlyOne,

@@ -1,11 +1,14 @@
 /** Reads what a member's `--backup-dir` writes: a folder or bucket with full backups and the log, in one or more histories. */
 import { existsSync, statSync } from 'node:fs';
+import type { Identities } from '@kv/age';
 import {
   BackupError,
   Catalogue,
+  LockedFile,
   openTarget,
   restorePoint,
   storeIn,
+  withIdentities,
   type BackupTarget,
   type RestorePoint,
   type RestoreQuery,
@@ -18,6 +21,7 @@ import type { Io } from '@kv/ctl';
 import { toText } from '@kv/ctl/grammar';
 import { refuseFolderAroundStore } from './copied-store.js';
 import { isStore, withDatabase } from './database-file.js';
+import { GIVE_IDENTITY } from './identity.js';
 import { ReadingTarget } from './reading-target.js';
 import { withScratch } from './scratch.js';
 import { failure, Hint, logTo, type Utility } from './utility.js';
@@ -74,7 +78,7 @@ export function parseRestoreQuery(text: string): RestoreQuery | undefined {
 
 /** The name of a history's folder is part of the backup, so the folder cannot be read from inside. */
 function noBackup({ address }: BackupTarget, stored: readonly StoredFile[]): Error {
-  const isHistory = stored.some(({ name }) => /^\d{16}-.*\.(db|log)$/.test(name));
+  const isHistory = stored.some(({ name }) => /^\d{16}-.*\.(db|log)(\.age)?$/.test(name));
   const hint = isHistory
     ? `${address} holds the files of one history. Keep the name that the backup gave this folder, and pass the folder above it.`
     : `${address} holds no files of a continuous backup. Pass the folder or bucket that --backup-dir names.`;
@@ -85,6 +89,7 @@ function noBackup({ address }: BackupTarget, stored: readonly StoredFile[]): Err
 async function withListing<T>(
   target: BackupTarget,
   work: (backup: OpenBackup) => Promise<T>,
+  identities: Identities | undefined,
 ): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     const stored = await target.list();
@@ -95,7 +100,8 @@ async function withListing<T>(
     }
     const reading = new ReadingTarget(target);
     try {
-      return await work({ target: reading, catalogue });
+      const keyed = identities === undefined ? reading : withIdentities(reading, identities);
+      return await work({ target: keyed, catalogue });
     } catch (error) {
       const { unfinished } = reading;
       if (unfinished === undefined) throw error;
@@ -106,19 +112,22 @@ async function withListing<T>(
   }
 }
 
+/** `identities` are needed only to read the contents of encrypted files. */
 export async function withBackup<T>(
   place: string,
   work: (backup: OpenBackup) => Promise<T>,
+  identities?: Identities,
 ): Promise<T> {
   try {
     const target = await openTarget(place);
     try {
-      return await withListing(target, work);
+      return await withListing(target, work, identities);
     } finally {
       target.close();
     }
   } catch (error) {
-    throw error instanceof BackupError ? failure(error.message, error) : error;
+    if (!(error instanceof BackupError)) throw error;
+    throw failure(error.message, error instanceof LockedFile ? new Hint(GIVE_IDENTITY) : error);
   }
 }
 

@@ -1,6 +1,7 @@
 /** A restore as an offline operation: the member is built in a staging folder inside the data directory, and appears with one rename. */
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import type { Identities } from '@kv/age';
 import { lineageOfRestore, type RestorePoint } from '@kv/backup';
 import { hexOf } from '@kv/base';
 import { FileSource, type ByteSource } from '@kv/bolt';
@@ -27,7 +28,7 @@ import { DIGEST_BYTES, isStore, storeBytes, withDatabase } from './database-file
 import { withDigest } from './digest.js';
 import { takeTo } from './storage-engine.js';
 import { checkTarget } from './target-folder.js';
-import { unpackedBytes, withUnpacked } from './unpack.js';
+import { unpackedBytes, withDecrypted } from './unpack.js';
 import { failure, logTo, type Utility } from './utility.js';
 
 export interface RestoreRequest {
@@ -37,6 +38,7 @@ export interface RestoreRequest {
   readonly source: string;
   /** The value of `--at`. */
   readonly at: string;
+  readonly identities: Identities | undefined;
   readonly config: MemberConfig;
   readonly engine: EngineName;
   readonly bumpRevision: number;
@@ -76,7 +78,14 @@ export function restoreOperation(request: RestoreRequest): Operation<StagedMembe
 
 /** Every argument that has an effect on the result. A bucket's address may hold a password, which is left out. */
 function commandOf({ utility: { flags }, source, config }: RestoreRequest): string {
-  const unimportant = ['data-dir', 'wal-dir', 'timeout', 'write-out', 'skip-hash-check'];
+  const unimportant = [
+    'data-dir',
+    'wal-dir',
+    'timeout',
+    'write-out',
+    'skip-hash-check',
+    'identity',
+  ];
   const given = flags.specs
     .filter(({ name }) => flags.isSet(name) && !unimportant.includes(name))
     .map(({ name, type }) => {
@@ -124,7 +133,7 @@ function bytesNeeded({ source, config }: RestoreRequest): number {
 }
 
 async function build(request: RestoreRequest, stage: Stage): Promise<StagedMember> {
-  const { utility, progress, source, at, config } = request;
+  const { utility, progress, source, at, identities, config } = request;
   request.onBuild();
   const memberDir = join(stage.path, 'member');
   makeDirectory(memberDir);
@@ -155,8 +164,8 @@ async function build(request: RestoreRequest, stage: Stage): Promise<StagedMembe
       scratch,
     );
   const expected = isContinuous(source)
-    ? await withBackup(source, fromBackup)
-    : await withUnpacked(source, fromFile, scratch);
+    ? await withBackup(source, fromBackup, identities)
+    : await withDecrypted(source, identities, fromFile, scratch);
   // The member's continuous backup will record where its history forked. The file is synced and committed with the rest.
   const lineage = lineageOfRestore(parent);
   writeFileSync(join(memberDir, lineage.name), lineage.content);

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { checkSpace, followLinks, withSignalListener } from '@kv/mvcc/offline';
+import { tellJanitor } from './janitor.js';
 import { failure } from './utility.js';
 
 /** A command without a target of its own uses the first of these that has room: the temporary folder, the source's, the current one. */
@@ -31,6 +32,7 @@ export function withScratch<T>(
   return withSignalListener(remove, async () => {
     folder = typeof place === 'string' ? mkdtempSync(join(place, PREFIX)) : createAnywhere(place);
     try {
+      await tellJanitor(folder);
       return await work(folder);
     } finally {
       remove();

@@ -1,14 +1,19 @@
-/** Backups that were compressed with gzip or zip, as RKE and k3s do. They are recognized by their first bytes, whatever their name is. */
+/**
+ * Backups that were encrypted with age, or compressed with gzip or zip as RKE and k3s do. They are recognized by their first bytes, whatever
+ * their name is.
+ */
 import { createReadStream, createWriteStream, existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { crc32, createGunzip, createInflateRaw } from 'node:zlib';
+import { AgeError, decryptFile, isAgeFile, type Identities } from '@kv/age';
 import { FileSource, hasMark } from '@kv/bolt';
 import { isDatabase } from '@kv/snapshot';
 import { isStore } from './database-file.js';
+import { GIVE_IDENTITY } from './identity.js';
 import { withScratch } from './scratch.js';
-import { failure } from './utility.js';
+import { failure, Hint } from './utility.js';
 import { readZipDirectory, type ZipEntry } from './zip-directory.js';
 
 const MARKS = { gzip: '1f8b08', zip: '504b0304' } as const;
@@ -39,11 +44,40 @@ export function withUnpacked<T>(
   work: (file: string) => Promise<T>,
   scratch?: string,
 ): Promise<T> {
+  if (isAgeFile(path)) {
+    const hint = 'this command takes no key. Use `kvutl snapshot verify --identity`.';
+    throw failure(`${path} is encrypted`, new Hint(hint));
+  }
   const packing = packingOf(path);
   if (packing === undefined) return work(path);
   return withScratch(
     async (folder) => work(await unpack(path, packing, folder)),
     scratch ?? { source: path, bytes: unpackedBytes(path) ?? 0 },
+  );
+}
+
+/** Like `withUnpacked`, for a command that takes `--identity`. The whole file is authenticated before `work` begins. */
+export function withDecrypted<T>(
+  path: string,
+  identities: Identities | undefined,
+  work: (file: string) => Promise<T>,
+  scratch?: string,
+): Promise<T> {
+  if (!isAgeFile(path)) return withUnpacked(path, work, scratch);
+  if (identities === undefined) {
+    throw failure(`${path} is encrypted, and no identity was given`, new Hint(GIVE_IDENTITY));
+  }
+  return withScratch(
+    async (folder) => {
+      const file = join(folder, 'decrypted');
+      await decryptFile(path, file, identities).catch((error: unknown) => {
+        if (!(error instanceof AgeError)) throw error;
+        const cause = error.code === 'wrongKey' ? new Hint(GIVE_IDENTITY) : error;
+        throw failure(`${path} cannot be decrypted: ${error.message}`, cause);
+      });
+      return withUnpacked(file, work, scratch);
+    },
+    scratch ?? { source: path, bytes: statSync(path).size },
   );
 }
 

@@ -1,6 +1,7 @@
 /** Reads the shell blocks and the markers of a guide. README.md describes the markers. */
 
 export const NEEDS = [
+  'age',
   'archive',
   'embedded',
   'etcd',

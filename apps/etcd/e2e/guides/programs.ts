@@ -20,7 +20,7 @@ export const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 const PROGRAMS = process.env['KV_GUIDE_PROGRAMS'];
 /** A reader may lack these programs, so a guide must not find them by accident. */
 const HIDDEN =
-  /^(node|nodejs|npm|npx|jq|etcd|etcdctl|etcdutl|promtool|helm|kube-apiserver|kubectl)$/;
+  /^(age|age-keygen|node|nodejs|npm|npx|jq|etcd|etcdctl|etcdutl|promtool|helm|kube-apiserver|kubectl)$/;
 
 const run = promisify(execFile);
 
@@ -83,6 +83,10 @@ async function installEmbedded(folder: string): Promise<string> {
 /** Returns undefined if this machine lacks what is needed. Files that it creates go into `folder`. */
 export async function provide(need: Need, folder: string): Promise<Provision | undefined> {
   switch (need) {
+    case 'age': {
+      const programs = ['age', 'age-keygen'].map(find);
+      return programs.every((path) => path !== undefined) ? { programs } : undefined;
+    }
     case 'archive':
       return PROGRAMS === undefined ? {} : undefined;
     case 'embedded':

@@ -2,6 +2,7 @@
  * The interface to the storage that holds a backup, such as a folder or a bucket. Files become visible only when they
  * are complete, and are never modified in place. `targetContract` in `../testing` tests an implementation.
  */
+import type { Identities } from '@kv/age';
 
 export interface StoredFile {
   /** The path of the file relative to the target, with `/` between folders. */
@@ -12,6 +13,8 @@ export interface StoredFile {
 export interface BackupTarget {
   /** The path or URL of the target, for use in messages. */
   readonly address: string;
+  /** The keys for reading encrypted files, which `withIdentities` adds. A member's own target has none. */
+  readonly identities?: Identities;
   /**
    * Lists the files whose names sort after `after`, in byte order. A target to which nothing was written yet has no
    * files.

@@ -6,6 +6,9 @@ import type { MvccStore, Revision } from '@kv/mvcc';
 import type { BackedUpHash } from '@kv/member';
 import { Catalogue } from '../catalogue.js';
 import { notInHistory } from '../choose-history.js';
+import { BackupError } from '../errors.js';
+import type { BackupFile } from '../file-name.js';
+import type { BackupHistory } from '../history.js';
 import { restoreMoment } from '../replay-run.js';
 import { historyFor } from '../restore-point.js';
 import type { BackupTarget } from '../target/target.js';
@@ -22,6 +25,8 @@ export interface TrialTask {
   readonly compactRevision: number;
   /** An empty folder for the scratch store. The caller removes it afterwards. */
   readonly folder: string;
+  /** Whether the files are only checked against their digests, because a restore would need a key. The resulting hash is then 0. */
+  readonly isKeyless?: boolean;
 }
 
 export interface TrialResult extends BackedUpHash {
@@ -38,6 +43,7 @@ export async function runTrial(target: BackupTarget, task: TrialTask): Promise<T
   const catalogue = new Catalogue(await target.list());
   const at = { revision: task.revision };
   const history = historyFor(target, catalogue, { history: task.history, at });
+  if (task.isKeyless === true) return checkWithoutKey(target, history, task);
   const run = history.runTo(at);
   if (run === undefined) throw notInHistory(history, at);
   // Unlike an operator's restore, a verification does not work around damaged files. It must fail, so that the leader
@@ -47,6 +53,23 @@ export async function runTrial(target: BackupTarget, task: TrialTask): Promise<T
   if (task.compactRevision > store.compactRevision) compact(store, task.compactRevision);
   const { problems } = await checkHistory(target, history);
   return { ...hashOf(store, task.revision), problems };
+}
+
+async function checkWithoutKey(
+  target: BackupTarget,
+  history: BackupHistory,
+  { revision, compactRevision }: TrialTask,
+): Promise<TrialResult> {
+  const { problems, spans } = await checkHistory(target, history);
+  const newest = history.runs[0];
+  const isHit = ({ name }: BackupFile): boolean => problems.some((text) => text.startsWith(name));
+  // As in a restore verification, damage to the newest run is an error, so that the leader writes a new full backup.
+  const isUsable =
+    newest !== undefined &&
+    ![newest.image, ...newest.logs].some(isHit) &&
+    spans.some(({ to }) => to.revision >= revision);
+  if (problems.length > 0 && !isUsable) throw new BackupError('damaged', problems.join('; '));
+  return { hash: 0, compactRevision, problems };
 }
 
 function compact(store: MvccStore, revision: number): void {

@@ -1,17 +1,20 @@
 /**
  * Schedules restore verification: from time to time, the leader restores its own backup history (the backed-up log
  * entries that its log continues) into a scratch store, and compares that store's HashKV with its own.
+ *
+ * A member has no key for an encrypted backup. On the same schedule, it then only checks the files against their digests.
  */
 import { errorOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
 import type { BackupSource } from '@kv/member';
+import { writeEmpty } from '../encrypted-files.js';
+import { isEncrypted, lastCheckOf, lastKeyedVerificationOf } from '../encryption-state.js';
 import { BackupError } from '../errors.js';
-import { verifiedName, type BackupFile } from '../file-name.js';
+import { noteName, verifiedName, type Moment } from '../file-name.js';
 import type { BackupHistory } from '../history.js';
 import type { Run } from '../runs.js';
 import type { BackupReports } from '../status.js';
 import type { BackupTarget } from '../target/target.js';
 import type { TrialResult, TrialTask } from './restore-and-hash.js';
-import { writeEmpty } from '../write-files.js';
 
 /** A verification that failed or was inconclusive is repeated after this fraction of the verification interval. */
 const RETRY_FRACTION: number = 1 / 24;
@@ -43,8 +46,12 @@ export interface VerificationParts {
   readonly onBadBackup: (history: BackupHistory, code: 'damaged' | 'different') => void;
 }
 
-export const lastVerificationOf = ({ files }: BackupHistory): BackupFile | undefined =>
-  files.findLast(({ kind }) => kind === 'ok');
+/** Returns the last successful restore verification that says something about the newest files of the history. */
+export function lastVerificationOf(history: BackupHistory): Moment | undefined {
+  const [run] = history.runs;
+  if (run !== undefined && isEncrypted(run)) return lastKeyedVerificationOf(history);
+  return history.files.findLast(({ kind }) => kind === 'ok');
+}
 
 export class VerificationScheduler {
   readonly #parts: VerificationParts;
@@ -70,10 +77,12 @@ export class VerificationScheduler {
   startIfDue(history: BackupHistory): void {
     const { clock, intervalMs, signal, reports, onBadBackup } = this.#parts;
     const [run] = history.runs;
+    if (run === undefined || intervalMs === 0 || this.#task.isBusy) return;
+    const isKeyless = isEncrypted(run);
+    const last = isKeyless ? lastCheckOf(history) : lastVerificationOf(history);
     // A verification that is dated in the future was made with a wrong clock. The absolute value keeps it from
     // postponing the next one.
-    const ageMs = Math.abs(clock.wallMs() - (lastVerificationOf(history)?.timeMs ?? -Infinity));
-    if (run === undefined || intervalMs === 0 || this.#task.isBusy) return;
+    const ageMs = Math.abs(clock.wallMs() - (last?.timeMs ?? -Infinity));
     // After a failed verification, a new full backup is verified at once, so that the error is cleared as soon as its
     // cause is gone.
     const isEarly = this.#hasFailed && run.image.name !== this.#attempted && !this.#wasEarly;
@@ -83,16 +92,38 @@ export class VerificationScheduler {
     this.#hasFailed = false;
     void this.#task.run(async () => {
       try {
-        this.#task.postponeBy(await this.#verify(history, run));
+        this.#task.postponeBy(
+          await (isKeyless ? this.#check(history, run) : this.#verify(history, run)),
+        );
       } catch (error) {
         this.#task.postponeBy(intervalMs * RETRY_FRACTION);
         if (signal.aborted) return;
         this.#hasFailed = true;
         const code = error instanceof BackupError ? error.code : undefined;
         if (code === 'damaged' || code === 'different') onBadBackup(history, code);
-        reports.failed('trial', errorOf(error));
+        reports.failed(isKeyless ? 'check' : 'trial', errorOf(error));
       }
     });
+  }
+
+  /** Checks all files of the history against their digests. Returns the minimum delay before the next attempt, in milliseconds. */
+  async #check({ id, folder }: BackupHistory, { end }: Run): Promise<number> {
+    const { target, tryOut, intervalMs, clock, logger, reports, signal } = this.#parts;
+    const { revision } = end;
+    const task = { history: id, revision, compactRevision: 0, isKeyless: true };
+    const { problems } = await tryOut(task, 0, signal);
+    if (problems.length > 0) {
+      reports.failed('check', new BackupError('damaged', problems.join('; ')));
+      return intervalMs;
+    }
+    const state = { ...end, timeMs: clock.wallMs() };
+    await writeEmpty(target, noteName(folder, state, { kind: 'checked' }), signal);
+    reports.succeeded('check', state.timeMs);
+    logger.log('info', 'checked the encrypted files of the backup against their digests', {
+      target: target.address,
+      revision,
+    });
+    return intervalMs * RETRY_FRACTION;
   }
 
   /**

@@ -24,6 +24,13 @@ interface Status {
   readonly error: string;
   /** Release 0.2.0 does not send it. */
   readonly history?: string | null;
+  /** Releases that cannot encrypt do not send it. */
+  readonly encryption?: {
+    readonly recipients: string | null;
+    readonly isInUse: boolean;
+    readonly plainFiles: number;
+    readonly check: Moment | null;
+  };
 }
 
 interface EndpointBackup {
@@ -69,18 +76,32 @@ async function ask(endpoint: ByteString, { config }: Configuration): Promise<Sta
   return JSON.parse(Buffer.from(text, 'latin1').toString()) as Status;
 }
 
+/** The output mentions encryption only where it is used, so that it stays the same for everybody else. */
+const encryptionOf = ({ encryption }: Status): Status['encryption'] =>
+  encryption?.isInUse === true || typeof encryption?.recipients === 'string'
+    ? encryption
+    : undefined;
+
 function rowsOf(found: readonly EndpointBackup[]): Rows {
   const momentOf = (moment: Moment | null): readonly string[] =>
     moment === null ? ['', ''] : [moment.revision, moment.time];
+  const isEncrypted = found.some(({ status }) => encryptionOf(status) !== undefined);
+  const encryptionColumns = ({ encryption }: Status): readonly string[] => [
+    fromText(encryption?.recipients ?? ''),
+    String(encryption?.plainFiles ?? ''),
+    encryption?.check?.time ?? '',
+  ];
   return {
     header: [
       ...['endpoint', 'is writer', 'backup revision', 'backup time'],
       ...['trial revision', 'trial time', 'error'],
+      ...(isEncrypted ? ['recipients', 'plain files', 'digest check time'] : []),
     ],
     rows: found.map(({ endpoint, status }) => [
       ...[endpoint, String(status.isWriter)],
       ...[...momentOf(status.backup), ...momentOf(status.trial)],
       fromText(status.error),
+      ...(isEncrypted ? encryptionColumns(status) : []),
     ]),
   };
 }
@@ -89,6 +110,15 @@ function jsonOf({ endpoint, status }: EndpointBackup): Json {
   const momentOf = (moment: Moment | null): Json =>
     moment &&
     object(always('revision', BigInt(moment.revision)), always('time', fromText(moment.time)));
+  const encryption = encryptionOf(status);
+  const encryptionJson =
+    encryption &&
+    object(
+      always('recipients', encryption.recipients && fromText(encryption.recipients)),
+      always('isInUse', encryption.isInUse),
+      always('plainFiles', BigInt(encryption.plainFiles)),
+      always('check', momentOf(encryption.check)),
+    );
   return object(
     always('endpoint', endpoint),
     always('target', fromText(status.target)),
@@ -97,5 +127,6 @@ function jsonOf({ endpoint, status }: EndpointBackup): Json {
     always('trial', momentOf(status.trial)),
     always('error', fromText(status.error)),
     ...(status.history === undefined ? [] : [always('history', status.history)]),
+    ...(encryptionJson === undefined ? [] : [always('encryption', encryptionJson)]),
   );
 }

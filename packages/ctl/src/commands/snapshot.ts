@@ -1,14 +1,15 @@
 /**
  * `snapshot save`: saves a snapshot of one member's store. The file gets its final name only when it is complete and
- * synced.
+ * synced. With `--recipient`, no plain text reaches the disk.
  */
+import type { Encrypter } from '@kv/age';
 import { fromText, toBytes, toText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { maintenanceService } from '@kv/proto/maintenance';
 import { rawErrorText } from '../connect/error-text.js';
 import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
-import { ExitCode, ExitError } from '../exit.js';
+import { badArgs, ExitCode, ExitError } from '../exit.js';
 import { errnoText } from '../go/errno.js';
 import { logLine, type Io } from '../io.js';
 import { Progress } from '../print/progress.js';
@@ -29,10 +30,11 @@ const PRIVATE_MODE = 0o600;
 
 export async function save(context: CommandContext): Promise<ExitCode> {
   const path = oneArgument(context.args, 'snapshot save expects one argument <filename>');
+  const encrypter = await encrypterOf(context);
   const configuration = await context.configure();
   const timeout = limit(explicitTimeoutMs(context.flags, configuration.config));
   try {
-    const version = await download(context.io, configuration, path, timeout.signal);
+    const version = await download(context.io, configuration, path, encrypter, timeout.signal);
     context.io.stdout(`Snapshot saved at ${path}\n`);
     if (version !== '') context.io.stdout(`Server version ${version}\n`);
     return ExitCode.success;
@@ -40,6 +42,18 @@ export async function save(context: CommandContext): Promise<ExitCode> {
     throw interrupted(error);
   } finally {
     timeout.clear();
+  }
+}
+
+/** An empty `--recipient` is refused, because an unset shell variable must not give a plain snapshot. */
+async function encrypterOf({ flags }: CommandContext): Promise<Encrypter | undefined> {
+  if (!flags.isSet('recipient')) return undefined;
+  const age = await import('@kv/age');
+  try {
+    const recipients = await age.parseRecipients(flags.strings('recipient'));
+    return new age.Encrypter(await recipients.newHeader());
+  } catch (error) {
+    throw error instanceof age.AgeError ? badArgs(`--recipient: ${error.message}`) : error;
   }
 }
 
@@ -59,6 +73,7 @@ async function download(
   io: Io,
   { config, connect }: Configuration,
   path: ByteString,
+  encrypter: Encrypter | undefined,
   signal: AbortSignal,
 ): Promise<ByteString> {
   const [endpoint, ...others] = config.endpoints;
@@ -75,7 +90,7 @@ async function download(
   );
   try {
     log(io, 'created temporary db file', { path: partPath });
-    const version = await fetch(io, client, endpoint, fd, signal);
+    const version = await fetch(io, client, endpoint, fd, encrypter, signal);
     attempt(
       () => {
         fs.renameSync(fileName(partPath), fileName(path));
@@ -97,6 +112,7 @@ async function fetch(
   client: RawClient,
   endpoint: ByteString,
   fd: number,
+  encrypter: Encrypter | undefined,
   signal: AbortSignal,
 ): Promise<ByteString> {
   const stopwatch = new Stopwatch();
@@ -111,12 +127,7 @@ async function fetch(
     log(io, 'fetching snapshot', { endpoint });
     for await (const part of stream) {
       version = part.version === '' ? version : fromText(part.version);
-      attempt(
-        () => {
-          writeFully(fd, part.blob);
-        },
-        (reason) => `could not write snapshot: ${reason}`,
-      );
+      write(fd, encrypter?.update(part.blob) ?? part.blob);
       if (size === 0) progress.begin('saving', part.blob.length + Number(part.remainingBytes));
       size += part.blob.length;
       if (size >= syncAt) {
@@ -129,6 +140,7 @@ async function fetch(
     if (size % SECTOR_BYTES !== DIGEST_BYTES) {
       throw failure(`sha256 checksum not found [bytes: ${size}]`);
     }
+    if (encrypter !== undefined) write(fd, encrypter.final());
     sync(fd);
   } finally {
     fs.closeSync(fd);
@@ -152,8 +164,13 @@ function sync(fd: number): void {
   );
 }
 
-function writeFully(fd: number, bytes: Uint8Array): void {
-  for (let offset = 0; offset < bytes.length;) offset += fs.writeSync(fd, bytes, offset);
+function write(fd: number, bytes: Uint8Array): void {
+  attempt(
+    () => {
+      for (let offset = 0; offset < bytes.length;) offset += fs.writeSync(fd, bytes, offset);
+    },
+    (reason) => `could not write snapshot: ${reason}`,
+  );
 }
 
 function attempt<T>(work: () => T, explain: (reason: ByteString) => ByteString): T {

@@ -164,6 +164,15 @@ export const snapshotCommand: CommandEntry = {
       use: 'save <filename>',
       short: 'Stores an etcd node backend snapshot to a given file',
       examples: text.SNAPSHOT_EXAMPLES,
+      flags: [
+        {
+          name: 'recipient',
+          type: 'strings',
+          default: [],
+          usage:
+            'Encrypt the snapshot for these public keys of age (age1...). Only their secret keys can restore it',
+        },
+      ],
       load: async () => (await import('./snapshot.js')).save,
     },
   ],

@@ -101,6 +101,10 @@ export const historyCommands: readonly CommandEntry[] = [
         'Read the namespace from this snapshot, or from the continuous backup in this folder or bucket',
       ),
       string('history', 'From a --backup with several histories, read this one'),
+      repeated(
+        'identity',
+        'File with a secret key of age, for an encrypted --backup (may be repeated)',
+      ),
       bool('skip-hash-check', 'Accept a --backup file without an integrity hash'),
       repeated(
         'known-encryption-key',

@@ -18,6 +18,7 @@ it.each([
   ],
   ['--namespace=shop --backup=', '--backup cannot be empty'],
   ['--namespace=shop --to=5 --history=1', '--history needs --backup'],
+  ['--namespace=shop --to=5 --identity=key.txt', '--identity needs --backup'],
   ['--prefix=/a --to=5 --backup=b.db', 'need --namespace'],
 ])('refuses undo %s', async (words, message) => {
   let errors = '';

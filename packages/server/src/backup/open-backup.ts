@@ -3,7 +3,13 @@
  * afterwards.
  */
 import { join, resolve, sep } from 'node:path';
-import { ContinuousBackup, lineageFile, openPlace, tryOutInThread } from '@kv/backup';
+import {
+  ContinuousBackup,
+  lineageFile,
+  openPlace,
+  parseRecipients,
+  tryOutInThread,
+} from '@kv/backup';
 import { hexOf, type Clock, type Logger, type Metrics } from '@kv/base';
 import type { Member } from '@kv/member';
 import type { BackupConfig } from '../config/backup.js';
@@ -25,9 +31,9 @@ export interface BackupPorts {
  */
 const SCRATCH = 'backup-trial';
 
-/** Starts the backup. Rejects with a BackupError if the address is invalid or the S3 client is not installed. */
+/** Starts the backup. Rejects with a BackupError if the address is invalid or the S3 client is not installed, and with an AgeError if a recipient is invalid. */
 export async function openBackup(
-  { address, settings, isIsolated }: BackupConfig,
+  { address, settings, isIsolated, recipients }: BackupConfig,
   member: Member,
   { dataDir, isEmbedded, ...ports }: BackupPorts,
 ): Promise<ContinuousBackup> {
@@ -46,6 +52,7 @@ export async function openBackup(
   const backup = new ContinuousBackup({
     ...ports,
     source,
+    recipients: recipients && (await parseRecipients(recipients)),
     target: await openPlace(place),
     settings,
     lineage: lineageFile(dataDir, isEmbedded),

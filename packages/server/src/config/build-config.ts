@@ -55,6 +55,8 @@ export function daemonConfig(
   parsed: Pick<DaemonConfig, 'logging' | 'authTokens'>,
 ): DaemonConfig {
   const address = settings.text('backup-dir');
+  const recipients = settings.list('backup-recipient');
+  const encryption = recipients.length === 0 ? {} : { recipients };
   const join = joinSettings(settings);
   const follow = followConfig(settings);
   const login = repairLogin(settings);
@@ -67,7 +69,7 @@ export function daemonConfig(
     peerAutoTls: peerAutoTls(settings, derived.dataDir),
     peerClientFiles: fields.peerClientFiles,
     ...(settings.isOn('enable-distributed-tracing') ? { tracing: fields.tracing } : {}),
-    ...(address === '' ? {} : { backup: { address, settings: fields.backup } }),
+    ...(address === '' ? {} : { backup: { address, settings: fields.backup, ...encryption } }),
     enableConsole: servesConsole(settings),
     effectiveGates: effectiveGates(settings.gates),
     discovery: discovery(fields),

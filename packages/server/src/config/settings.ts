@@ -143,9 +143,11 @@ export class Settings {
         return this.#parseUrls(flag.name, text);
       case 'origins':
         return this.#parseOrigins(flag.name, text);
-      case 'list':
-        this.#lists.set(flag.name, text === '' ? [] : text.split(','));
+      case 'list': {
+        const before = flag.isRepeatable === true ? (this.#lists.get(flag.name) ?? []) : [];
+        this.#lists.set(flag.name, [...before, ...(text === '' ? [] : text.split(','))]);
         return undefined;
+      }
       case 'set':
         this.#lists.set(flag.name, text === '' ? [] : asSet(text.split(',')));
         return undefined;

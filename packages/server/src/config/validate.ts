@@ -259,6 +259,9 @@ function checkGates(settings: Settings, { problems, notes }: Findings): void {
 }
 
 function checkBackup(settings: Settings, problems: Problem[]): void {
+  if (settings.list('backup-recipient').length > 0 && settings.text('backup-dir') === '') {
+    problems.push(invalid('--backup-recipient needs --backup-dir'));
+  }
   const full = settings.durationNs('backup-full-interval');
   if (full >= settings.durationNs('backup-interval')) return;
   const value = formatDuration(full);

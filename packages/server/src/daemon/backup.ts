@@ -1,5 +1,5 @@
 /** Starts the continuous backup if `--backup-dir` is set, and completes it when a standalone member stops. */
-import { BackupError } from '@kv/backup';
+import { AgeError, BackupError } from '@kv/backup';
 import type { ContinuousBackup } from '@kv/backup';
 import { systemClock, type Logger, type Metrics } from '@kv/base';
 import { Member } from '@kv/member';
@@ -43,8 +43,9 @@ export async function backupPort(
     });
   } catch (error) {
     await member.close();
-    if (!(error instanceof BackupError)) throw error;
-    throw new StartError('discovery failed', `--backup-dir: ${error.message}`, { cause: error });
+    if (!(error instanceof BackupError || error instanceof AgeError)) throw error;
+    const flag = error instanceof AgeError ? '--backup-recipient' : '--backup-dir';
+    throw new StartError('discovery failed', `${flag}: ${error.message}`, { cause: error });
   }
 }
 

@@ -1,4 +1,5 @@
 /** `snapshot dump`: the keys of a prefix in a snapshot or a continuous backup, in the format of `kvctl export`. */
+import type { Identities } from '@kv/age';
 import type { RestoreQuery } from '@kv/backup';
 import type { ByteSource } from '@kv/bolt';
 import { ExitCode } from '@kv/ctl';
@@ -14,10 +15,14 @@ import {
 import { withDatabase } from '../database-file.js';
 import { withDigest } from '../digest.js';
 import { dumpDatabase } from '../dump/dump-database.js';
-import { withUnpacked } from '../unpack.js';
+import { withIdentityFlag } from '../identity.js';
+import { withDecrypted } from '../unpack.js';
 import { failure, logTo, type Utility, type UtilityCommand } from '../utility.js';
 
-export const dump: UtilityCommand = async (utility) => {
+export const dump: UtilityCommand = (utility) =>
+  withIdentityFlag(utility, (identities) => dumpWith(utility, identities));
+
+async function dumpWith(utility: Utility, identities: Identities | undefined): Promise<ExitCode> {
   const { args, flags, io } = utility;
   const [path = ''] = args;
   const prefix = flags.string('prefix');
@@ -29,29 +34,32 @@ export const dump: UtilityCommand = async (utility) => {
   const history = historyOf(utility);
   if (history !== undefined) assertContinuous(path, '--history');
   if (isContinuous(path)) {
-    await withBackup(path, (backup) =>
-      withRestorePoint(backup, { history, at }, (database, point, bypassed) => {
-        for (const problem of bypassed) {
-          logTo(io, 'warn', 'worked around a damaged file; no data is lost', { problem });
-        }
-        const { history: id, index: entry, revision } = point;
-        logTo(io, 'info', 'chose a restore point', { history: id, entry, revision });
-        const starts = backup.catalogue.histories
-          .filter((each) => history === undefined || each.id === id)
-          .flatMap((each) => each.spans().map(({ from }) => from.revision));
-        const first = Math.max(1, Math.min(revision, ...starts));
-        return dumpDatabase(database, {
-          prefix,
-          io,
-          versions: key === '' ? undefined : { key, first },
-        });
-      }),
+    await withBackup(
+      path,
+      (backup) =>
+        withRestorePoint(backup, { history, at }, (database, point, bypassed) => {
+          for (const problem of bypassed) {
+            logTo(io, 'warn', 'worked around a damaged file; no data is lost', { problem });
+          }
+          const { history: id, index: entry, revision } = point;
+          logTo(io, 'info', 'chose a restore point', { history: id, entry, revision });
+          const starts = backup.catalogue.histories
+            .filter((each) => history === undefined || each.id === id)
+            .flatMap((each) => each.spans().map(({ from }) => from.revision));
+          const first = Math.max(1, Math.min(revision, ...starts));
+          return dumpDatabase(database, {
+            prefix,
+            io,
+            versions: key === '' ? undefined : { key, first },
+          });
+        }),
+      identities,
     );
     return ExitCode.success;
   }
   const revision = at !== undefined && 'revision' in at ? at.revision : undefined;
   if (at !== undefined && revision === undefined) assertContinuous(path, 'a time or entry in --at');
-  await withUnpacked(path, (file) =>
+  await withDecrypted(path, identities, (file) =>
     withDigest(file, flags.bool('skip-hash-check'), (digest) =>
       withDatabase(file, (database: ByteSource) =>
         dumpDatabase(digest.guard(database), {
@@ -65,7 +73,7 @@ export const dump: UtilityCommand = async (utility) => {
     ),
   );
   return ExitCode.success;
-};
+}
 
 function queryOf({ flags }: Utility): RestoreQuery | undefined {
   if (!flags.isSet('at')) return undefined;

@@ -5,6 +5,7 @@ import {
   describeGap,
   describeOrigin,
   describeSpans,
+  encryptionSpansOf,
   historyFor,
   type BackupHistory,
   type Moment,
@@ -27,7 +28,13 @@ const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 const bytesOf = ({ files }: BackupHistory): number =>
   files.reduce((sum, { bytes }) => sum + bytes, 0);
 
-/** Reads every file. Damage is part of the listing and does not change the exit code; `snapshot verify` is the command that fails on it. */
+/** A history without encrypted files has no such part in the listing. */
+function encryptionOf(history: BackupHistory): ReturnType<typeof encryptionSpansOf> {
+  const spans = encryptionSpansOf(history);
+  return spans.some(({ recipients }) => recipients !== undefined) ? spans : [];
+}
+
+/** Reads every file, and needs no key. Damage is part of the listing and does not change the exit code; `snapshot verify` is the command that fails on it. */
 export const list: UtilityCommand = async ({ args, flags, io }) => {
   const place = args[0] ?? '';
   const format = flags.string('write-out');
@@ -65,6 +72,12 @@ function textOf({ history, check, continuedBy }: Listed): string {
     line('last written', isoTime(untilMs)),
     line('size', `${bytesOf(history)} bytes in ${files.length} files`),
     ...check.spans.map((span) => line('restorable', describeSpans([span]))),
+    ...encryptionOf(history).map(({ recipients, from, to, files: count }) => {
+      const part = `${count} ${count === 1 ? 'file' : 'files'} with revisions ${from.revision} to ${to.revision}`;
+      return recipients === undefined
+        ? line('plain text', part)
+        : line('encrypted', `${part}, for the recipients with the id ${recipients}`);
+    }),
     ...check.gaps.map((gap) => line('gap', describeGap(gap, end))),
     ...check.damage.map((problem) => line('damage', problem)),
   ].join('\n');
@@ -81,6 +94,12 @@ function jsonOf({ history, check, continuedBy }: Listed): object {
           time: isoTime(moment.timeMs),
         };
   const { id, cluster, origin, end, isLegacy } = history;
+  const encryption = encryptionOf(history).map(({ recipients = null, from, to, files }) => ({
+    recipients,
+    from: stateOf(from),
+    to: stateOf(to),
+    files,
+  }));
   return {
     id,
     cluster,
@@ -97,6 +116,7 @@ function jsonOf({ history, check, continuedBy }: Listed): object {
       isLoss,
     })),
     damage: check.damage,
+    ...(encryption.length > 0 && { encryption }),
   };
 }
 

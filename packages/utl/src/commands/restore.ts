@@ -13,6 +13,7 @@ import {
 import { runOperation } from '@kv/mvcc/offline';
 import { addressOf } from '@kv/rpc/network';
 import { assertContinuous, historyOf, parseRestoreQuery } from '../continuous-backup.js';
+import { withIdentityFlag } from '../identity.js';
 import { restoreOperation } from '../restore-operation.js';
 import { engineOf } from '../storage-engine.js';
 import { failure, logTo, type Utility, type UtilityCommand } from '../utility.js';
@@ -49,17 +50,22 @@ export const restore: UtilityCommand = async (utility) => {
     logTo(io, 'info', 'restoring snapshot', fields);
   };
   using progress = new Progress(io);
-  const { revision, hash, compactRevision, fingerprint } = await runOperation(
-    restoreOperation({
-      utility,
-      progress,
-      source: path,
-      at,
-      config,
-      engine,
-      bumpRevision,
-      onBuild,
-    }),
+  const { revision, hash, compactRevision, fingerprint } = await withIdentityFlag(
+    utility,
+    (identities) =>
+      runOperation(
+        restoreOperation({
+          utility,
+          progress,
+          source: path,
+          at,
+          identities,
+          config,
+          engine,
+          bumpRevision,
+          onBuild,
+        }),
+      ),
   );
   logTo(io, 'info', 'restored snapshot', {
     ...fields,

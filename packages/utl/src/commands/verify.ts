@@ -1,8 +1,10 @@
 /** `snapshot verify`: whether a member could be made of a backup. Nothing is left out: what restoring would read is read, and compared. */
 import { join } from 'node:path';
-import { checkHistory, describeSpans, historyFor } from '@kv/backup';
+import type { Identities } from '@kv/age';
+import { checkHistory, describeSpans, historyFor, recordVerification } from '@kv/backup';
+import { errorOf, systemClock } from '@kv/base';
 import { BoltReader, checkDatabase, type ByteSource } from '@kv/bolt';
-import { ExitCode } from '@kv/ctl';
+import { ExitCode, type Io } from '@kv/ctl';
 import { fromText, Progress } from '@kv/ctl/grammar';
 import { MvccStore, SqliteBackend } from '@kv/mvcc';
 import { readDatabase } from '@kv/snapshot';
@@ -18,21 +20,25 @@ import { withDatabase } from '../database-file.js';
 import { withScratch } from '../scratch.js';
 import { withDigest } from '../digest.js';
 import { placeToImport } from '../space.js';
-import { withUnpacked } from '../unpack.js';
-import { failure, type UtilityCommand } from '../utility.js';
+import { withIdentityFlag } from '../identity.js';
+import { withDecrypted } from '../unpack.js';
+import { failure, logTo, type Utility, type UtilityCommand } from '../utility.js';
 
-export const verify: UtilityCommand = async (utility) => {
+export const verify: UtilityCommand = (utility) =>
+  withIdentityFlag(utility, (identities) => verifyWith(utility, identities));
+
+async function verifyWith(utility: Utility, identities: Identities | undefined): Promise<ExitCode> {
   const { args, flags, io } = utility;
   const [path = ''] = args;
   const history = historyOf(utility);
   if (history !== undefined) assertContinuous(path, '--history');
   if (isContinuous(path)) {
-    const found = await withBackup(path, (backup) => checkBackup(backup, history));
+    const found = await withBackup(path, (backup) => checkBackup(io, backup, history), identities);
     io.stdout(fromText(`${path} is intact: ${found}\n`));
     return ExitCode.success;
   }
   using progress = new Progress(io);
-  const { revision, liveKeys } = await withUnpacked(path, (file) =>
+  const { revision, liveKeys } = await withDecrypted(path, identities, (file) =>
     withDigest(file, flags.bool('skip-hash-check'), async (digest) => {
       const found = await withDatabase(
         file,
@@ -45,16 +51,18 @@ export const verify: UtilityCommand = async (utility) => {
   );
   io.stdout(fromText(`${path} is intact: revision ${revision}, ${liveKeys} keys\n`));
   return ExitCode.success;
-};
+}
 
 /** A continuous backup is intact if no file is damaged or missing, and a restore gives the newest state that was backed up. */
-async function checkBackup(backup: OpenBackup, id: string | undefined): Promise<string> {
+async function checkBackup(io: Io, backup: OpenBackup, id: string | undefined): Promise<string> {
   const { target, catalogue } = backup;
   const history = historyFor(target, catalogue, { history: id });
   const problems: string[] = [];
+  let unopened = 0;
   for (const each of id === undefined ? catalogue.histories : [history]) {
     const check = await checkHistory(target, each);
     problems.push(...check.problems);
+    unopened += check.unopened?.length ?? 0;
     if (check.problems.length === 0) continue;
     const advice = each === history ? '' : `. A restore uses the history ${history.id} instead`;
     problems.push(
@@ -66,6 +74,23 @@ async function checkBackup(backup: OpenBackup, id: string | undefined): Promise<
   const { liveKeys } = await withRestorePoint(backup, request, (database, _, bypassed) => {
     if (bypassed.length > 0) throw failure(bypassed.join('\n'));
     return checkDatabaseFile(database);
+  });
+  if (unopened > 0) {
+    logTo(io, 'warn', 'older files match their digests, but no given identity opens them', {
+      files: unopened,
+      hint: '`kvutl snapshot list` shows which revisions were encrypted for other recipients',
+    });
+  }
+  // The backup is intact even if this user may only read it.
+  await recordVerification(target, history, systemClock.wallMs()).catch((error: unknown) => {
+    logTo(
+      io,
+      'warn',
+      'cannot record this verification in the backup, so the members do not know of it',
+      {
+        error: errorOf(error).message,
+      },
+    );
   });
   return `${describeSpans(history.spans())}, ${liveKeys} keys`;
 }

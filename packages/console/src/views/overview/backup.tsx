@@ -36,7 +36,7 @@ export function Backup({
       </Card>
     );
   }
-  const { target, isWriter, upToDateAtMs, verifiedAtMs, error } = backup.value;
+  const { target, isWriter, upToDateAtMs, verifiedAtMs, error, encryption } = backup.value;
   // Ages are taken on the member's clock, so that a wrong clock of this machine does not distort them.
   const memberMs = timeMs + (sample.clock.value?.maxMs ?? 0);
   const age = (ms: number | undefined): string =>
@@ -52,6 +52,10 @@ export function Backup({
           facts={{
             'Restore point': age(upToDateAtMs),
             Verified: age(verifiedAtMs),
+            ...(encryption?.recipients !== undefined && {
+              'Encrypted for': <span class="mono">{printable(encryption.recipients)}</span>,
+              'Digests checked': age(encryption.checkedAtMs),
+            }),
             'Written by': isWriter ? 'This member' : 'The leader',
             Target: <span class="mono">{printable(target)}</span>,
           }}

@@ -38,7 +38,7 @@ const FLAGS_FOR_KEYS = [
   'live-leases',
   'skip-changed',
 ];
-const FLAGS_FOR_BACKUPS = ['history', 'skip-hash-check'];
+const FLAGS_FOR_BACKUPS = ['history', 'identity', 'skip-hash-check'];
 
 const BACKUP_HINT =
   'Hint: The cluster no longer has that part of its history. Add --backup with a continuous backup or a snapshot.';
@@ -89,7 +89,7 @@ function optionsOf(context: CommandContext): PlanOptions {
   const namespace = flags.string('namespace');
   if (!flags.isSet('namespace'))
     throw badArgs(
-      '--backup, --history, --skip-hash-check and --known-encryption-key need --namespace',
+      '--backup, --history, --identity, --skip-hash-check and --known-encryption-key need --namespace',
     );
   if (!NAME.test(namespace)) throw badArgs(`${quote(namespace)} is not the name of a namespace`);
   const other = FLAGS_FOR_KEYS.find((name) => flags.isSet(name));
@@ -178,6 +178,7 @@ async function fromBackup(
     at,
     flags: [
       ...(flags.isSet('history') ? [`--history=${toText(flags.string('history'))}`] : []),
+      ...flags.strings('identity').map((path) => `--identity=${toText(path)}`),
       ...(flags.bool('skip-hash-check') ? ['--skip-hash-check'] : []),
     ],
     log: (bytes) => {

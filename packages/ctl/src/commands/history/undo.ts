@@ -22,6 +22,7 @@ const NAMESPACE_FLAGS = [
   'namespace',
   'backup',
   'history',
+  'identity',
   'skip-hash-check',
   'known-encryption-key',
 ];

@@ -100,14 +100,24 @@ export function backupOf(response: Observed<Page>): Observed<Backup> {
   if (typeof where !== 'string' || typeof error !== 'string') {
     return failed('other', '/backup did not respond with a backup status');
   }
-  const timeOf = (name: string): number | undefined => {
-    const time = fieldOf(page.value, name, 'time');
+  const timeOf = (...path: readonly string[]): number | undefined => {
+    const time = fieldOf(page.value, ...path, 'time');
     const ms = typeof time === 'string' ? Date.parse(time) : NaN;
     return Number.isNaN(ms) ? undefined : ms;
   };
   const isWriter = fieldOf(page.value, 'isWriter') === true;
   const times = { upToDateAtMs: timeOf('backup'), verifiedAtMs: timeOf('trial') };
-  return { value: { target: where, isWriter, error, ...times } };
+  const status = { target: where, isWriter, error, ...times };
+  const plainFiles = fieldOf(page.value, 'encryption', 'plainFiles');
+  if (typeof plainFiles !== 'number') return { value: status };
+  const recipients = fieldOf(page.value, 'encryption', 'recipients');
+  const encryption = {
+    recipients: typeof recipients === 'string' ? recipients : undefined,
+    isInUse: fieldOf(page.value, 'encryption', 'isInUse') === true,
+    plainFiles,
+    checkedAtMs: timeOf('encryption', 'check'),
+  };
+  return { value: { ...status, encryption } };
 }
 
 /** Returns undefined unless the page says that the member waits. etcd and older releases respond with 404. */

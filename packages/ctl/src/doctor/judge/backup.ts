@@ -1,5 +1,12 @@
 /** Checks that the continuous backup is set up on all members, up to date, and verified. */
 import {
+  checkEncryption,
+  encrypts,
+  refusesPlaintext,
+  SET_RECIPIENTS,
+  type Keeper,
+} from './backup-encryption.js';
+import {
   everyMetrics,
   memberStep,
   memberTimeMs,
@@ -7,15 +14,16 @@ import {
   type Cluster,
   type Responder,
 } from './cluster.js';
-import type { Backup } from './facts.js';
 import type { Finding, Limits, Notes } from './finding.js';
 import { DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
 
 /** How a member's `error` begins to describe a failed restore verification. */
 const VERIFICATION_FAILED = 'the last restore verification failed';
-const STOPGAP = 'Until that is fixed, take backups with `kvctl snapshot save`.';
+const CHECK_FAILED = 'the last check of the encrypted files failed';
 
-type Keeper = Responder & { readonly backup: Backup };
+/** The advice must not lead the operator of an encrypted backup to save a plain snapshot. */
+const stopgapFor = (keeper: Keeper): string =>
+  `Until that is fixed, take backups with \`kvctl snapshot save${encrypts(keeper) ? ' --recipient' : ''}\`.`;
 
 export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): void {
   const keepers: Keeper[] = [];
@@ -51,6 +59,7 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
     notes.find({ id: 'backup-partial', summary, evidence, advice, restarts });
   }
   checkAges(cluster, keeper, notes, limits);
+  checkEncryption(keepers, notes);
   const others = keeper.endpoint.now.metrics.value?.otherBackupHistories ?? 0;
   if (others === 0) return;
   notes.find({
@@ -63,7 +72,11 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
 }
 
 /** Only the leader writes the backup, so nothing is wrong with the target if the leader is etcd or has no `--backup-dir`. */
-function remedyOfOutdated({ leader, responders }: Cluster): Pick<Finding, 'advice' | 'steps'> {
+function remedyOfOutdated(
+  { leader, responders }: Cluster,
+  keeper: Keeper,
+): Pick<Finding, 'advice' | 'steps'> {
+  if (refusesPlaintext(keeper)) return { advice: SET_RECIPIENTS };
   const successor = responders.find(
     ({ state, endpoint }) =>
       !state.isLeader &&
@@ -76,7 +89,7 @@ function remedyOfOutdated({ leader, responders }: Cluster): Pick<Finding, 'advic
     leader?.endpoint.backup.failure?.kind === 'absent';
   if (leader === undefined || successor === undefined || !keepsNone) {
     return {
-      advice: `Check that the leader can write to the target, and that the target has free space. ${STOPGAP}`,
+      advice: `Check that the leader can write to the target, and that the target has free space. ${stopgapFor(keeper)}`,
     };
   }
   return {
@@ -93,9 +106,13 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
     `${timeText(ms)}, ${durationText(Math.max(0, nowMs - ms))} ago`;
   const reported = error === '' ? [] : [`${keeper.label} reports: ${error}`];
   const hasFailedVerification = error.includes(VERIFICATION_FAILED);
+  const hasFailedCheck = error.includes(CHECK_FAILED);
 
   const backupAgeMs = upToDateAtMs === undefined ? uptimeMs : nowMs - upToDateAtMs;
-  if (backupAgeMs > limits.backupAgeMs || (error !== '' && !hasFailedVerification)) {
+  if (
+    backupAgeMs > limits.backupAgeMs ||
+    (error !== '' && !hasFailedVerification && !hasFailedCheck)
+  ) {
     notes.find({
       id: 'backup-outdated',
       summary: `The backup in ${target} is not up to date.`,
@@ -105,7 +122,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
           : `its newest restore point is ${age(upToDateAtMs)}`,
         ...reported,
       ],
-      ...remedyOfOutdated(cluster),
+      ...remedyOfOutdated(cluster, keeper),
     });
   } else if (upToDateAtMs === undefined) notes.gap('the first backup has not been written yet');
 
@@ -114,7 +131,33 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
       id: 'backup-verification-failed',
       summary: `The backup in ${target} failed its restore verification.`,
       evidence: reported,
-      advice: `Run \`kvutl snapshot verify\` on the backup, and check that the leader has disk space for another copy of the store. ${STOPGAP}`,
+      advice: `Run \`kvutl snapshot verify\` on the backup, and check that the leader has disk space for another copy of the store. ${stopgapFor(keeper)}`,
+    });
+    return;
+  }
+  if (hasFailedCheck) {
+    notes.find({
+      id: 'backup-verification-failed',
+      summary: `The encrypted backup in ${target} failed its check for damaged and missing files.`,
+      evidence: reported,
+      advice: `Run \`kvutl snapshot list\` on the backup to see what it can still restore. ${stopgapFor(keeper)}`,
+    });
+    return;
+  }
+  if (encrypts(keeper) || refusesPlaintext(keeper)) {
+    const isRecent = verifiedAtMs !== undefined && nowMs - verifiedAtMs <= limits.verificationAgeMs;
+    // No member can make this verification, so there is no reason to wait for a first one.
+    if (isRecent || upToDateAtMs === undefined) return;
+    notes.find({
+      id: 'backup-unverified',
+      summary: `No recent restore verification shows that a key opens the encrypted backup in ${target}.`,
+      evidence: [
+        verifiedAtMs === undefined
+          ? 'it has never been verified with a key of its current recipients'
+          : `it was last verified at ${age(verifiedAtMs)}`,
+      ],
+      advice:
+        'Run `kvutl snapshot verify --identity` on the backup every day, on a machine that has the key.',
     });
     return;
   }

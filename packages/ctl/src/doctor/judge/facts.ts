@@ -188,6 +188,18 @@ export interface Backup {
   readonly verifiedAtMs: number | undefined;
   /** Empty if the member reports no problem. */
   readonly error: string;
+  /** Absent if the member's release cannot encrypt a backup. */
+  readonly encryption?: BackupEncryption;
+}
+
+export interface BackupEncryption {
+  /** The id of the member's set of recipients; undefined if it has none. */
+  readonly recipients: string | undefined;
+  /** Whether the backup has encrypted files. */
+  readonly isInUse: boolean;
+  readonly plainFiles: number;
+  /** When the encrypted files last matched their digests. */
+  readonly checkedAtMs: number | undefined;
 }
 
 export interface Certificate {

@@ -56,6 +56,9 @@ export const SEVERITIES = {
   'backup-unverified': 'warning',
   'backup-verification-failed': 'critical',
   'backup-other-histories': 'info',
+  'backup-plain-files': 'warning',
+  'backup-recipients-differ': 'warning',
+  'backup-older-release': 'warning',
 } as const;
 
 export type FindingId = keyof typeof SEVERITIES;

@@ -7,7 +7,14 @@ import type { Facts } from './facts.js';
 import type { FindingId, Limits } from './finding.js';
 
 type LaterId =
-  'cluster-forked' | 'log-conflict' | 'wal-deleted' | 'member-waiting' | 'disk-space-low';
+  | 'cluster-forked'
+  | 'log-conflict'
+  | 'wal-deleted'
+  | 'member-waiting'
+  | 'disk-space-low'
+  | 'backup-plain-files'
+  | 'backup-recipients-differ'
+  | 'backup-older-release';
 
 const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'cluster-forked': 'different-clusters',
@@ -15,6 +22,9 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'wal-deleted': 'store-damaged',
   'member-waiting': 'member-down',
   'disk-space-low': 'quota-nearly-full',
+  'backup-plain-files': 'backup-partial',
+  'backup-recipients-differ': 'backup-partial',
+  'backup-older-release': 'backup-partial',
 };
 
 export interface ReportedFinding extends exact.ReportedFinding {

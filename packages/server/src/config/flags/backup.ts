@@ -38,10 +38,31 @@ export const BACKUP_FLAGS = [
     name: 'backup-verify-interval',
     type: 'duration',
     default: '24h',
-    text: 'Time between two restore verifications, in which the member restores the backup into a temporary store and compares that with its own. With 0, the backup is not verified.',
+    text: 'Time between two restore verifications, in which the member restores the backup into a temporary store and compares that with its own. A member cannot restore an encrypted backup, and only checks its files against their digests. With 0, the backup is not verified.',
     isOwn: true,
     fields: { backup: 'verifyIntervalMs' },
     min: '1s',
     allowsZero: true,
+  },
+  {
+    name: 'backup-recipient',
+    type: 'list',
+    default: '',
+    text: 'Comma-separated public keys of age (age1...) for which the continuous backup is encrypted. The flag may be repeated. Any one of their secret keys restores the backup, and nothing else does. If empty, the backup is not encrypted.',
+    isOwn: true,
+    isRepeatable: true,
+    check: (keys: readonly string[]): string | undefined =>
+      // This is checked before the member logs its settings.
+      keys.some((key) => /AGE-SECRET-KEY-/i.test(key))
+        ? '--backup-recipient was given a secret key. Give its public key, which `age-keygen -y FILE` prints'
+        : undefined,
+  },
+  {
+    name: 'backup-allow-plaintext',
+    type: 'bool',
+    default: 'false',
+    text: 'Let a leader without --backup-recipient write unencrypted files, although the backup has encrypted ones or its data was restored from such a backup.',
+    isOwn: true,
+    fields: { backup: 'allowsPlaintext' },
   },
 ] as const;

@@ -81,6 +81,8 @@ export interface FlagSpec<T extends FlagType = FlagType> {
   readonly isOwn?: boolean;
   /** True if the value must not appear in the log or on a debug page. */
   readonly isSecret?: boolean;
+  /** True if each use of this `list` adds its items to those of the uses before. Otherwise the last use counts. */
+  readonly isRepeatable?: boolean;
   /** True if the configuration file holds this `list` or `set` as one comma-separated string instead of a YAML list. */
   readonly isTextInFile?: boolean;
   /**

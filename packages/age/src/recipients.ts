@@ -1,0 +1,66 @@
+/** The public keys for which files are encrypted. The library of age's authors parses them, and makes the header of each file. */
+import { createHash } from 'node:crypto';
+import { invariant } from '@kv/wire';
+import { AgeError } from './errors.js';
+import { headerLength, LABEL_STANZA, type Header } from './header.js';
+
+export interface Recipients {
+  /** Eight hexadecimal digits that tell one set of recipients from another. The order of the keys does not matter. */
+  readonly id: string;
+  /** Makes the header for one file, with a new file key. `label` must be printable ASCII without spaces. */
+  newHeader(label?: string): Promise<Header>;
+}
+
+/** Other kinds of recipient are refused, because they need a plugin or a newer `age` program to be decrypted. */
+const X25519_RECIPIENT = /^age1[02-9ac-hj-np-z]{58}$/;
+
+/** Throws AgeError `badKey` unless each text is a public key of age, and there is at least one. */
+export async function parseRecipients(texts: readonly string[]): Promise<Recipients> {
+  if (texts.length === 0) throw new AgeError('badKey', 'no recipient was given');
+  for (const [n, text] of texts.entries()) {
+    const problem = await problemOf(text);
+    if (problem === undefined) continue;
+    const subject = texts.length === 1 ? 'the recipient' : `recipient ${n + 1}`;
+    throw new AgeError('badKey', `${subject} ${problem}`);
+  }
+  const keys = [...new Set(texts)].sort();
+  const lines = keys.map((key) => `${key}\n`).join('');
+  return {
+    id: createHash('sha256').update(lines).digest('hex').slice(0, 8),
+    newHeader: (label) => newHeader(keys, label),
+  };
+}
+
+async function problemOf(text: string): Promise<string | undefined> {
+  if (/AGE-SECRET-KEY-/i.test(text)) {
+    return 'is a secret key. Give its public key, which `age-keygen -y FILE` prints';
+  }
+  if (!X25519_RECIPIENT.test(text)) {
+    return 'is not a public key of age, which has 62 characters and begins with age1';
+  }
+  // The library is loaded first, so that a failure to load it is not reported as a bad key.
+  await import('age-encryption');
+  return newHeader([text]).then(
+    () => undefined,
+    () => 'is not a valid public key of age. Check it for a typing error',
+  );
+}
+
+async function newHeader(keys: readonly string[], label?: string): Promise<Header> {
+  const age = await import('age-encryption');
+  const encrypter = new age.Encrypter();
+  for (const key of keys) encrypter.addRecipient(key);
+  // The library passes the file key to each recipient. This last one keeps it for the payload.
+  const kept: Uint8Array[] = [];
+  encrypter.addRecipient({
+    wrapFileKey: (fileKey) => {
+      kept.push(Uint8Array.from(fileKey));
+      return label === undefined ? [] : [new age.Stanza([LABEL_STANZA, label], new Uint8Array())];
+    },
+  });
+  const emptyFile = await encrypter.encrypt(new Uint8Array());
+  const [fileKey] = kept;
+  const length = headerLength(emptyFile);
+  invariant(fileKey !== undefined && length !== undefined, 'the library made a header');
+  return { bytes: emptyFile.subarray(0, length), fileKey };
+}
