@@ -208,6 +208,7 @@ export const SKIP_REASONS = [
     REHEARSAL,
     ON_THE_RIG,
   ),
+  missing('kubeadm', () => isOnPath('kubeadm'), 'apps/etcd/e2e/kubeadm.test.ts'),
   missing('minisign, for the rehearsal of a release,', () => isOnPath('minisign'), REHEARSAL),
   missing('verdaccio, for the rehearsal of a release,', () => isOnPath('verdaccio'), REHEARSAL),
   missing(
@@ -275,7 +276,10 @@ export const SKIP_REASONS = [
   {
     text: 'the tests do not run as root',
     holds: () => process.getuid?.() !== 0,
-    tests: [['packages/utl/src/**/places.test.ts', /what root rewrites/]],
+    tests: [
+      ['packages/utl/src/**/places.test.ts', /what root rewrites/],
+      'apps/etcd/e2e/kubeadm.test.ts',
+    ],
   },
   {
     text: 'the temporary directory is not on ext4',

@@ -17,6 +17,9 @@ export const meantDifferences: ReadonlyMap<string, string> = new Map([
     ...['__complete ""', '__complete help ""', '__complete -w json ""'],
   ].map((line) => [line, 'kvctl has more commands.'] as const),
   ['comp x', 'kvctl also suggests top.'],
+  ...['member --help', '__complete member ""', '__complete help member ""'].map(
+    (line) => [line, 'kvctl has member prune.'] as const,
+  ),
   ...['auth', 'auth --help'].map((line) => [line, 'kvctl has can-i.'] as const),
   ...['bash', 'zsh', 'fish', 'powershell'].map(
     (shell) =>

@@ -2,6 +2,7 @@
  * Decides which backup history (one sequence of Raft log entries in the backup) a restore request refers to. It never
  * guesses: if two histories could give different data, the operator must choose one.
  */
+import { parseTime } from '@kv/base';
 import { describeHistories, describeSpans, isoTime } from './describe.js';
 import { BackupError } from './errors.js';
 import type { BackupHistory, Goal } from './history.js';
@@ -10,6 +11,14 @@ import type { BackupHistory, Goal } from './history.js';
  * Selects the state to restore by its revision, by the index of a log entry, or by a time in milliseconds since 1970.
  */
 export type RestoreQuery = Goal | { readonly timeMs: number };
+
+/** Reads a revision, `entry:INDEX` or a time as in RFC 3339. Returns undefined for any other text. */
+export function parseQuery(text: string): RestoreQuery | undefined {
+  if (/^\d+$/.test(text)) return { revision: Number(text) };
+  if (/^entry:\d+$/.test(text)) return { index: Number(text.slice('entry:'.length)) };
+  const timeMs = parseTime(text);
+  return timeMs === undefined ? undefined : { timeMs };
+}
 
 export function describeQuery(query: RestoreQuery | undefined): string {
   if (query === undefined) return 'the newest state';

@@ -6,7 +6,7 @@
  * `--force-new-cluster`, continues an older history that it descends from. So the file is not synced, and a file that
  * cannot be read counts as empty.
  */
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { constants, open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FORK_CAUSES, type EntryId, type ForkCause } from './file-name.js';
 import type { RestorePoint } from './restore-point.js';
@@ -59,11 +59,19 @@ export function lineageFile(dataDir: string, isEmbedded: boolean = false): Linea
         .then(parseLineage)
         .catch(() => NOTHING),
     write: async (lineage) => {
-      await writeFile(`${path}.tmp`, JSON.stringify(lineage), { mode: 0o600 });
-      await rename(`${path}.tmp`, path);
+      await overwrite(path, JSON.stringify(lineage));
       await rm(other, { force: true });
     },
   };
+}
+
+/**
+ * The file changes in every round of the backup. A temporary name would vanish as often, and make `cp -r` of the data directory fail, which
+ * `kubeadm upgrade` runs. So one write replaces the text in place, with spaces over the rest of a longer one, and a kill leaves it whole.
+ */
+async function overwrite(path: string, text: string): Promise<void> {
+  await using file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+  await file.writeFile(text.padEnd((await file.stat()).size));
 }
 
 /**

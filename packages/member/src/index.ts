@@ -83,6 +83,8 @@ export {
 export { findDifference } from './startup/same-urls.js';
 export type { ResolvingPorts } from './startup/same-urls.js';
 export { Replay } from './startup/replay.js';
+export { initialStateFolder, writeInitialState } from './startup/initial-state.js';
+export type { InitialState } from './startup/initial-state.js';
 export { restoreMember } from './startup/restore.js';
 export type { RestoreOptions } from './startup/restore.js';
 export {

@@ -33,7 +33,7 @@ import { restoreOn } from '@kv/member/internals';
 import { Actor, MachineClock, ProcessClock } from '@kv/member/testing';
 import type { Chance } from './chance.js';
 import type { Damage } from './disk-damage.js';
-import { freeBytesFor, repairHostOf, type Lost } from './repair-host.js';
+import { freeBytesFor, prepareInitialState, repairHostOf, type Lost } from './repair-host.js';
 import { Links } from './links.js';
 import type { Sabotage } from './sabotage.js';
 import { ProcessBackend, ProcessDisk, type PowerListener } from './process-disk.js';
@@ -71,6 +71,7 @@ export interface MachineParts {
   readonly isOlder: boolean;
   readonly config: Partial<MemberConfig>;
   readonly commitBatchesMax: number;
+  readonly hasInitialState?: boolean;
   readonly listener: MachineListener;
   readonly sabotage: Sabotage | undefined;
   /** Opens the member's store. If undefined, the in-memory backend is used. */
@@ -463,7 +464,10 @@ export class Machine {
       this.#opened = undefined;
       listener.setAside?.(this, lost);
     });
-    const repair = new SelfRepair(config, { ...ports, host });
+    const initial = this.#parts.hasInitialState === true && {
+      prepareInitialState: () => prepareInitialState(config, fileSystem, WAL_SEGMENT_BYTES),
+    };
+    const repair = new SelfRepair(config, { ...ports, host: { ...host, ...initial } });
     const bootstrap = { ...ports.bootstrap, decide: () => repair.decide() };
     return repair.prepare(process.failure).then(async () => {
       const member = await Member.open(config, { ...ports, bootstrap });

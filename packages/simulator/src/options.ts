@@ -116,6 +116,8 @@ export interface SimulationOptions {
   readonly damagesMajority?: boolean;
   /** The careless operator, who needs `autopilot` in the configuration. If absent, there is none. */
   readonly operator?: OperatorOptions | undefined;
+  /** Whether the founders of a strict founding build an initial state, as for a restore. It is empty, because the checkers begin with an empty store. */
+  readonly hasInitialState?: boolean;
   readonly config: Partial<MemberConfig>;
   /**
    * The maximum number of batches that share one commit of the store. It determines how much of the store a killed

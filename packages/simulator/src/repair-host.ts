@@ -1,8 +1,8 @@
 /** What the daemon gives a member that repairs itself, for one simulated process. Data that are set aside are simply deleted. */
 import { join } from 'node:path';
 import type { FileSystem } from '@kv/wal';
-import type { RepairHost } from '@kv/member';
-import { dataDirOf } from '@kv/member/internals';
+import type { MemberConfig, RepairHost } from '@kv/member';
+import { dataDirOf, initialStateFolder, writeInitialStateOn } from '@kv/member/internals';
 import type { Process } from './machine.js';
 
 export type Lost = Parameters<RepairHost['setAside']>[0];
@@ -17,6 +17,19 @@ export function freeBytesFor({ machine, seen }: Process): number {
   const freeBytes = machine.disk.freeBytes();
   seen.room ||= freeBytes >= ROOM_BYTES;
   return freeBytes;
+}
+
+/** Builds an empty initial state with the daemon's code, in place of any earlier one. */
+export async function prepareInitialState(
+  config: MemberConfig,
+  fileSystem: FileSystem,
+  segmentBytes: number,
+): Promise<string> {
+  const staged = dataDirOf(initialStateFolder(config.dataDir), '').walDir;
+  fileSystem.makeDirectory(staged);
+  for (const name of fileSystem.list(staged)) fileSystem.remove(join(staged, name));
+  const openBackend = (): Promise<never> => Promise.reject(new Error('there is no backup'));
+  return await writeInitialStateOn({ fileSystem, segmentBytes, openBackend }, { config });
 }
 
 /** `dropStore` replaces the machine's store with an empty one. */

@@ -64,6 +64,32 @@ it.each<[OperatorAction, readonly Mistake[]]>([
   600_000,
 );
 
+it('completes a founding with an initial state, although the founders lose power', async () => {
+  const overrides = {
+    machines: 3,
+    clients: 1,
+    thinkMs: 500,
+    safetyMs: 3000,
+    faultEveryMs: new Map(),
+    damagesMajority: false,
+    hasInitialState: true,
+    config: { autopilot: true, strictFounding: true },
+    operator: {
+      mistakes: ['recreateAll'] as const,
+      everyMs: 700,
+      foundsAlone: false,
+      hasBackup: true,
+    },
+  };
+  const total = new Statistics();
+  for (let seed = 1; seed <= Number(process.env['KV_FOUNDING_SEEDS'] ?? 5); seed++) {
+    const { violation, lines, statistics } = await simulate(seed, { overrides });
+    expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+    total.add(statistics);
+  }
+  expect(total.actions.has('crashStrictFounding')).toBe(true);
+}, 600_000);
+
 it.each([
   [
     1546,

@@ -374,6 +374,7 @@ class Simulation {
         initialCluster,
       },
       commitBatchesMax,
+      hasInitialState: this.#options.hasInitialState === true,
       sabotage: this.#sabotage,
       openStore: this.#openStore,
       listener: {

@@ -6,6 +6,7 @@ import {
   Catalogue,
   LockedFile,
   openTarget,
+  parseQuery,
   restorePoint,
   storeIn,
   withIdentities,
@@ -64,10 +65,8 @@ export function historyOf({ flags }: Utility): string | undefined {
 /** The value of `--at`; undefined for the newest state. */
 export function parseRestoreQuery(text: string): RestoreQuery | undefined {
   if (text === '') return undefined;
-  if (/^\d+$/.test(text)) return { revision: Number(text) };
-  if (/^entry:\d+$/.test(text)) return { index: Number(text.slice('entry:'.length)) };
-  const timeMs = parseTime(text);
-  if (timeMs !== undefined) return { timeMs };
+  const query = parseQuery(text);
+  if (query !== undefined) return query;
   throw failure(
     `--at is a revision, or a time like 2030-01-31T12:00:00Z, or entry:INDEX, and not ${JSON.stringify(text)}`,
     parseTime(`${text}Z`) === undefined

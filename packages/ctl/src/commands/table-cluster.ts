@@ -44,6 +44,26 @@ export const memberCommand: CommandEntry = {
       long: 'Promotes a non-voting learner member to a voting one in the cluster.\n',
       load: async () => (await import('./member.js')).promote,
     },
+    {
+      use: 'prune --keep <members>',
+      short: 'Removes all members that a list does not name, one at a time',
+      long:
+        'Removes all members that a list does not name, one at a time. Run it before you stop those members, with the endpoints of members\n' +
+        'that stay. It removes none while a listed member is missing from the cluster. It may be repeated, and succeeds if none is surplus.',
+      flags: [
+        string(
+          'keep',
+          'The members that stay, as name=peer-URL pairs in the form of --initial-cluster',
+        ),
+        {
+          name: 'wait',
+          type: 'duration',
+          default: 300_000_000_000n,
+          usage: 'How long to keep trying while the cluster is down or cannot spare a member',
+        },
+      ],
+      load: async () => (await import('./member-prune.js')).prune,
+    },
   ],
 };
 

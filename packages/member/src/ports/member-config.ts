@@ -52,6 +52,11 @@ export interface MemberConfig {
    * `SelfRepair`, through which the member responds to the others. The default is false.
    */
   readonly strictFounding?: boolean;
+  /**
+   * A text that stays the same when the process is restarted, and changes when the member is deployed anew, such as the UID of a pod. A
+   * removed member sets its data aside and joins again only under another one. It needs a `SelfRepair` with a join procedure.
+   */
+  readonly instanceId?: string;
   readonly forceNewCluster: boolean;
 
   /** The interval between the leader's heartbeats, which is also the length of a Raft tick. */

@@ -17,6 +17,7 @@ import { confStateOf, confStateToJson } from '../state/conf-state.js';
 import { dataDirOf } from './data-dir.js';
 import { encodeIdentity, foundingOf, type FounderConfig, type Identity } from './founding.js';
 import { recordPlace } from './log-place.js';
+import { withRoot } from './root-entries.js';
 import { featuresOf } from './store-features.js';
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -58,25 +59,31 @@ export function restoreMember(database: ByteSource, options: RestoreOptions): Pr
   return restoreOn({ fileSystem: nodeFileSystem, openBackend }, database, options);
 }
 
-interface RestorePorts extends Pick<WalOptions, 'segmentBytes'> {
+export interface RestorePorts extends Pick<WalOptions, 'segmentBytes'> {
   readonly fileSystem: FileSystem;
   /** Creates the empty store at this path. */
   readonly openBackend: (path: string) => Promise<Backend>;
 }
 
-/** Like `restoreMember`, on any file system and backend, such as those of the simulator. */
+/**
+ * Like `restoreMember`, on any file system and backend, such as those of the simulator. With `rootHash`, the log goes on to create root.
+ * `inspect` sees the restored store before it is closed.
+ */
 export async function restoreOn(
   { openBackend, ...walOptions }: RestorePorts,
   database: ByteSource,
   { config, finalWalDir, bumpRevision = 0, hash, whenRead, onMember }: RestoreOptions,
+  rootHash?: string,
+  inspect?: (store: Backend) => void,
 ): Promise<void> {
-  await foundOn(walOptions, { config, finalWalDir, onMember }, async (path, founded) => {
+  await foundOn(walOptions, { config, finalWalDir, onMember, rootHash }, async (path, founded) => {
     const backend = await openBackend(path);
     try {
       const omittedTables = switchableFeatures.flatMap((each) => each.tablesNotRestored ?? []);
       const kept = { keepsTables: true, omittedTables, omittedFeatures: [following.name] };
       await readDatabase(database, backend, { ...founded, ...kept, bumpRevision }, hash);
       refuseUnknownFeatures(backend);
+      inspect?.(backend);
     } finally {
       await backend.close();
     }
@@ -86,17 +93,18 @@ export async function restoreOn(
 
 interface FoundingOptions extends Pick<RestoreOptions, 'config' | 'finalWalDir'> {
   readonly onMember?: RestoreOptions['onMember'] | undefined;
+  readonly rootHash?: string | undefined;
 }
 
 /** Writes the data directory of a founding member. `build` must create its store at `path`, with the given changes. */
 export async function foundOn(
   walOptions: Omit<RestorePorts, 'openBackend'>,
-  { config, finalWalDir, onMember }: FoundingOptions,
+  { config, finalWalDir, onMember, rootHash }: FoundingOptions,
   build: (path: string, changes: StoreChanges) => Promise<void>,
 ): Promise<void> {
   const { fileSystem } = walOptions;
   const founding = foundingOf(config);
-  const { founders, entries, hardState } = founding;
+  const { founders, hardState } = founding;
   const dirs = dataDirOf(config.dataDir, config.walDir);
   for (const directory of [dirs.memberDir, dirs.snapDir, dirs.walDir]) {
     fileSystem.makeDirectory(directory);
@@ -113,7 +121,7 @@ export async function foundOn(
   });
   const wal = await Wal.create(dirs.walDir, encodeIdentity(founding), walOptions);
   try {
-    wal.append({ entries, hardState });
+    wal.append(withRoot(founding, rootHash));
     await wal.sync();
     const meta = { ...last, confState };
     await saveSnapshotFile(dirs.snapDir, { meta, data: NO_BYTES }, fileSystem);

@@ -27,6 +27,7 @@ import {
 import type { MemberRecord } from '../ports/member-record.js';
 import type { Membership } from '../state/membership.js';
 import { forceNewCluster } from './force-new.js';
+import { takeInitialState } from './initial-state.js';
 import { logStartOf } from './log-start.js';
 import { checkDataIsOwn } from './own-data.js';
 import { reconcileMembership } from './reconcile-membership.js';
@@ -40,6 +41,8 @@ const INDEX_FILE = 'key-index';
 /** How the WAL of a new member begins. */
 export type Beginning =
   | { readonly type: 'founding'; readonly founding: Founding }
+  /** The WAL and the store are those that `writeInitialState` has built. */
+  | { readonly type: 'prepared' }
   | { readonly type: 'joining'; readonly joining: Joining };
 
 export interface StoragePorts {
@@ -224,7 +227,9 @@ async function openLog(
   let introduced: readonly MemberRecord[] = [];
   if (!logExists(dirs.walDir, fileSystem)) {
     checkNoLogIsLost(dirs, store, fileSystem);
-    introduced = await createLog(await ports.begin(), dirs, options);
+    const beginning = await ports.begin();
+    if (beginning.type === 'prepared') await takeInitialState(dirs, fileSystem);
+    else introduced = await createLog(beginning, dirs, options);
     // Scripts pass the flag at every start, so it is no error. During a recovery, however, it means that the path is wrong.
     if (config.forceNewCluster) {
       logger.log(
@@ -307,7 +312,7 @@ function checkNoLogIsLost(dirs: DataDir, store: MvccStore, fileSystem: FileSyste
 
 /** Creates the WAL of a new member. Returns the other members if it is joining a cluster, and an empty list if it is founding one. */
 async function createLog(
-  beginning: Beginning,
+  beginning: Exclude<Beginning, { readonly type: 'prepared' }>,
   dirs: DataDir,
   options: WalOptions,
 ): Promise<readonly MemberRecord[]> {

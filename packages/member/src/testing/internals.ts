@@ -27,6 +27,7 @@ export { Scrubber } from '../tasks/integrity/scrubber.js';
 export { LeaseEngine } from '../tasks/leases/lease-engine.js';
 export { CallerClient } from '../services/lock/caller-client.js';
 export { dataDirOf } from '../startup/data-dir.js';
+export { initialStateFolder, writeInitialStateOn } from '../startup/initial-state.js';
 export { restoreOn } from '../startup/restore.js';
 export { eventsIn } from '../requests/followed-events.js';
 export { Following } from '../state/following.js';

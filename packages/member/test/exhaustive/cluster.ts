@@ -271,12 +271,14 @@ function* memberMoves(scenario: Scenario, world: World, at: number): Iterable<Mo
   if (member.clientUrls.length === 0) {
     const attributes = { name: config.name, clientUrls: [clientUrlOf(at)] };
     yield* commits(world, `${at} publishes its name`, changing(committed, id, attributes));
-  } else if (member.isLearner && flags.entry.type === 'join') {
+  } else if (member.isLearner && (flags.entry.type === 'join' || scenario.setting.resizes)) {
     yield* commits(
       world,
       `${at} has itself promoted`,
       changing(committed, id, { isLearner: false }),
     );
+  } else if (scenario.setting.resizes && scenario.setting.isRunning && disk.isSpent !== true) {
+    yield { label: `${at} is ready`, to: withDisk(world, at, { isSpent: true }) };
   }
 }
 

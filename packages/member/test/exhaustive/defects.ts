@@ -35,6 +35,30 @@ export const DEFECTS: Readonly<Record<string, () => () => void>> = {
   ),
   /** Any process at a member's peer URL may take its place. */
   'any-process-takes-a-place': () => replaced(placeRules, 'findMismatch', () => () => undefined),
+  /** A removed member joins again at its next restart. */
+  'any-instance-returns': () =>
+    replaced(
+      MemberMachine.prototype,
+      'begin',
+      (real) =>
+        function (this: MemberMachine, start) {
+          return real.call(this, { ...start, instance: 'fresh' });
+        },
+    ),
+  /** The founders do not tell each other which state they have built. */
+  'unnamed-state': () =>
+    replaced(
+      MemberMachine.prototype,
+      'step',
+      (real) =>
+        function (this: MemberMachine, state, event) {
+          return real.call(
+            this,
+            state,
+            event.type === 'prepared' ? { ...event, state: 'A' } : event,
+          );
+        },
+    ),
   /** A strict founding trusts a single survey. */
   'single-survey': () =>
     replaced(

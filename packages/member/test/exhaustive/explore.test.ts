@@ -31,7 +31,14 @@ it.each(['list', 'join', 'strict'])(
   },
 );
 
-it.each(['no-autopilot', 'strict-founding'])(
+it('lets a removed member return only when it is deployed anew', SETTINGS, async () => {
+  const output = await explore('--scenario=shrinking', '--faults=2', '--at=0', '--verbose');
+  expect(output).toContain('no violation');
+  expect(output).toContain('move: 0 adds itself');
+  expect(output).not.toContain('move: 0 restores');
+});
+
+it.each(['no-autopilot', 'strict-founding', 'growing', 'restoring'])(
   'finds nothing after one fault: %s',
   SETTINGS,
   async (name) => {
@@ -42,6 +49,8 @@ it.each(['no-autopilot', 'strict-founding'])(
 it.each([
   ['removed-founder-founds', 'join', 2, 'a process founds a cluster that it was shown to exist'],
   ['any-process-takes-a-place', 'list', 1, 'a repair begins for a process of another cluster'],
+  ['any-instance-returns', 'shrinking', 1, 'data are set aside without a grant'],
+  ['unnamed-state', 'restoring', 1, 'a founder begins without the state that it has announced'],
   ['single-survey', 'slow-founding', 1, 'a strict founding gives a used id a new log'],
 ])('finds the defect %s', SETTINGS, async (defect, name, faults, violation) => {
   const bounds = [`--scenario=${name}`, `--faults=${faults}`, '--at=0'];

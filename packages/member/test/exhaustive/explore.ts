@@ -1,5 +1,5 @@
 /** Visits every state of a scenario, breadth first, so that a violation comes with a shortest way to it. */
-import { activeIdAt, clusterMoves, notingUse } from './cluster.ts';
+import { activeIdAt, clusterMoves, memberAt, notingUse } from './cluster.ts';
 import { faultMoves } from './operator.ts';
 import { Process } from './process.ts';
 import { Hashes } from './fingerprints.ts';
@@ -106,14 +106,22 @@ class Search {
    * run without further faults must end with three voters.
    */
   #heals(start: World): boolean {
-    const { autopilot, isRunning } = this.#scenario.setting;
-    const others = start.faults.filter(isLasting);
+    const { autopilot, isRunning, formed } = this.#scenario.setting;
+    const others = start.faults.filter((fault) => isLasting(fault) && fault !== 'redeploy');
+    // A removed member must return once it is deployed anew.
+    const returns =
+      others.join() === 'remove' &&
+      start.faults.includes('redeploy') &&
+      start.slots.every(
+        ({ disk }, at) => disk.isSpent !== true || memberAt(start.raft.committed, at),
+      );
     const isRepairable =
       others.length === 1 &&
       autopilot &&
       isRunning &&
+      formed !== 'grown' &&
       ['wipe', 'rollback', 'damage'].includes(others.join());
-    if (others.length > 0 && !isRepairable) return true;
+    if (others.length > 0 && !isRepairable && !returns) return true;
     let world = start;
     for (const passed = new Set<number>(); ;) {
       if (isHealthy(world)) return true;

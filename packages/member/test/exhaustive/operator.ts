@@ -38,6 +38,15 @@ function* accidents({ setting, start }: Scenario, world: World, at: number): Ite
     to: looksNew ? { gap: 'all data are lost' } : wiped,
   };
   if (!setting.isRunning) return;
+  if (slot.disk.isSpent === true) {
+    yield {
+      label: `${at} is deployed anew`,
+      fault: 'redeploy',
+      to: withDisk(down, at, { isSpent: undefined }),
+    };
+  }
+  // The other accidents are those of a cluster that has its full size.
+  if (setting.formed === 'grown') return;
   for (const role of ['otherName', 'otherToken', 'otherJoin'] as const) {
     const label = `${at} is reused for another cluster (${role})`;
     yield { label, fault: 'stranger', to: withSlot(wiped, at, { role }) };
@@ -67,6 +76,7 @@ function* commands({ setting }: Scenario, world: World, at: number): Iterable<Mo
   const { committed } = world.raft;
   const member = memberAt(committed, at);
   if (member !== undefined) {
+    if (committed.members.length === 1) return;
     const to = committing(world, without(committed, member.id));
     yield { label: `the operator removes the member at ${at}`, fault: 'remove', to };
     return;

@@ -1,5 +1,6 @@
 /** A process that cannot simply start: the real state machine of the member's side, with a model of its runner. */
 import { INITIAL_CLUSTER_STATE } from '../../dist/autopilot/founding-and-repair/cluster-machine/machine.js';
+import { partsOfNonce } from '../../dist/autopilot/founding-and-repair/founding-file.js';
 import { MemberMachine } from '../../dist/autopilot/founding-and-repair/member-machine/machine.js';
 import type {
   Action,
@@ -31,6 +32,7 @@ import {
   slotAt,
   urlOf,
   withDisk,
+  withRaft,
   withSlot,
 } from './world.ts';
 import type { Move, Replicated, Shown, Starting, World } from './world.ts';
@@ -102,7 +104,15 @@ export class Process {
     };
     const secret = `${this.#at}.${serial}`;
     const machine = new MemberMachine(this.#flags(world, damage !== undefined));
-    const step = machine.begin({ known, record, damage, nonce: secret });
+    const hasInstance = this.#scenario.setting.resizes && !isStranger(slotAt(world, this.#at));
+    const instance = disk.isSpent === true ? 'spent' : 'fresh';
+    const step = machine.begin({
+      known,
+      record,
+      damage,
+      nonce: secret,
+      ...(hasInstance && { instance }),
+    });
     const process = {
       type: 'starting',
       step,
@@ -167,6 +177,9 @@ export class Process {
         yield this.#move('checks the backup', this.#receive(world, { ...process, shown }, event));
         return;
       }
+      case 'prepare':
+        yield* this.#prepare(world, process);
+        return;
       case 'fetchStore': {
         const failure = { type: 'fetched', problem: 'it broke off' } as const;
         yield this.#move('fetches the store', this.#receive(world, process, { type: 'fetched' }));
@@ -189,9 +202,12 @@ export class Process {
       case 'granted':
         yield this.#move('takes its new id', this.#enter(world, next.joining.memberId));
         return;
-      case 'reopen':
-        yield this.#move('opens its directory', this.#run(world));
+      case 'reopen': {
+        // A member that has set its log aside goes on as one without data.
+        const hasLog = slotAt(world, this.#at).disk.log !== undefined;
+        yield this.#move('opens its directory', hasLog ? this.#run(world) : this.#start(world));
         return;
+      }
       case 'logIn':
       case 'refuse':
       case 'giveUp': {
@@ -203,13 +219,36 @@ export class Process {
     }
   }
 
+  /** Whether the member here was removed for good, and has been deployed anew since it last had a place. */
+  #mayReturn(world: World): boolean {
+    const { log, known, isSpent } = slotAt(world, this.#at).disk;
+    const id = log?.id ?? known.memberId;
+    const isRemoved = id !== undefined && world.raft.committed.removed.includes(id);
+    return this.#scenario.setting.resizes && isRemoved && isSpent !== true;
+  }
+
+  *#prepare(world: World, process: Starting): Iterable<Move> {
+    const at = this.#at;
+    if (process.shown === 'run') {
+      yield this.#move('restores', { violation: 'a member that has run restores the backup' });
+      return;
+    }
+    const built = (state: string): World =>
+      this.#receive(withDisk(world, at, { prepared: state }), process, { type: 'prepared', state });
+    yield this.#move('restores', built('A'));
+    yield this.#move('restores a backup that has advanced', built('B'), 'otherState');
+    const broken = withDisk(world, at, { prepared: undefined });
+    yield this.#move('crashes while it restores', stopped(broken, at), 'crash');
+  }
+
   *#act(world: World, process: Starting, action: Action): Iterable<Move> {
     const at = this.#at;
     const done = (next: World, change?: Partial<Starting>): Move =>
       this.#move(`does ${action.type}`, this.#skipping(next, { ...process, ...change }));
     if (action.type === 'remember') yield done(withDisk(world, at, { known: action.known }));
     else if (action.type === 'record') yield done(withDisk(world, at, { record: action.record }));
-    else if (!isGranted(world, process.secret)) {
+    else if (action.type === 'spendInstance') yield done(withDisk(world, at, { isSpent: true }));
+    else if (!isGranted(world, process.secret) && !this.#mayReturn(world)) {
       yield this.#move(`does ${action.type}`, { violation: 'data are set aside without a grant' });
     } else if (action.type === 'setLogAside') {
       const moved = withDisk(world, at, { log: undefined, damage: 'log' });
@@ -384,8 +423,20 @@ export class Process {
         ? { violation: 'a strict founding gives a used id a new log' }
         : { gap: 'a founder has seen no sign of its past' };
     }
+    const { formed, hasInitialState } = this.#scenario.setting;
+    if (formed === 'grown' && !isStranger(slot))
+      to = { violation: 'a new member founds a second cluster' };
+    const { state } = partsOfNonce(slot.disk.record?.nonce ?? '');
+    const isAlone = world.slots.every(({ disk }) => disk.log === undefined);
+    if (hasInitialState && !isStranger(slot)) {
+      if (state === undefined || state !== slot.disk.prepared) {
+        to ??= { violation: 'a founder begins without the state that it has announced' };
+      } else if (!isAlone && state !== world.raft.initialState) {
+        to ??= { violation: 'two founders begin with different states' };
+      }
+    }
     const log = { id: entry.memberId, applied: this.#scenario.founded(this.#at, slot.role) };
-    const founded = withDisk(world, this.#at, { log });
+    const founded = withDisk(withRaft(world, { initialState: state }), this.#at, { log });
     yield this.#move('founds', to ?? this.#run(founded));
     if (to === undefined)
       yield this.#move('crashes after it has created its WAL', stopped(founded, this.#at), 'crash');
@@ -437,7 +488,12 @@ export class Process {
     yield this.#move(
       'is refused by the cluster of --join',
       withoutAccess,
-      isStranger(slot) ? undefined : 'loss',
+      // A new member has no repair to fall back on, so it rightly exits.
+      isStranger(slot)
+        ? undefined
+        : this.#scenario.setting.formed === 'grown'
+          ? 'wrongCredentials'
+          : 'loss',
     );
     if (isStranger(slot) || !canCommit(world)) return;
     const { committed } = world.raft;
@@ -452,9 +508,14 @@ export class Process {
       );
     } else if (committed.members.every(({ isLearner }) => !isLearner)) {
       const id = addedMemberId([urlOf(this.#at)], 1 + committed.removed.length);
+      const added = committing(world, withMember(committed, id, this.#at, true));
+      const spent = withDisk(added, this.#at, {
+        isSpent: this.#scenario.setting.resizes || undefined,
+      });
+      const violation = 'a removed member joins again without a new instance';
       yield this.#move(
         'adds itself',
-        this.#enter(committing(world, withMember(committed, id, this.#at, true)), id),
+        slot.disk.isSpent === true ? { violation } : this.#enter(spent, id),
       );
     }
   }

@@ -12,8 +12,11 @@ import type { Replicated, Role, Slot, World } from './world.ts';
 
 export interface Setting {
   readonly name: string;
-  /** With `join`, the first member lists only itself, as with kubeadm, and the others have `--join`. */
-  readonly formed: 'list' | 'join';
+  /** With `join`, the first member lists only itself, as with kubeadm, and the others have `--join`. With `grown`, it has founded the cluster alone, and now all list all. */
+  readonly formed: 'list' | 'join' | 'grown';
+  /** Whether the founders also have `--join` and `--instance-id`, as in the Helm chart. */
+  readonly resizes: boolean;
+  readonly hasInitialState: boolean;
   readonly isRunning: boolean;
   readonly autopilot: boolean;
   readonly strictFounding: boolean;
@@ -27,7 +30,10 @@ const USUAL = {
   strictFounding: false,
   hasBackup: false,
   hasFreeDelays: false,
+  resizes: false,
+  hasInitialState: false,
 };
+const CHART = { ...USUAL, strictFounding: true, hasBackup: true, resizes: true };
 
 export const SETTINGS: readonly Setting[] = [
   { ...USUAL, name: 'list', formed: 'list' },
@@ -42,6 +48,16 @@ export const SETTINGS: readonly Setting[] = [
     strictFounding: true,
     isRunning: false,
     hasFreeDelays: true,
+  },
+  { ...CHART, name: 'shrinking', formed: 'list', hasInitialState: true },
+  { ...CHART, name: 'growing', formed: 'grown' },
+  {
+    ...CHART,
+    name: 'restoring',
+    formed: 'list',
+    hasInitialState: true,
+    hasBackup: false,
+    isRunning: false,
   },
 ];
 
@@ -76,11 +92,11 @@ export class Scenario {
   }
 
   #configure(at: number, role: Role): Program {
-    const { formed, autopilot, strictFounding, hasBackup } = this.setting;
+    const { formed, autopilot, strictFounding, hasBackup, resizes, hasInitialState } = this.setting;
     const name = role === 'otherName' ? 'staging' : nameOf(at);
     const peerUrls = [urlOf(at)];
     const isOwn = role === 'usual' || role === 'added';
-    const listsAll = role === 'added' || (role === 'usual' && formed === 'list');
+    const listsAll = role === 'added' || (role === 'usual' && formed !== 'join');
     const config: MemberConfig = {
       ...defaultMemberConfig,
       ...{ name, autopilot, strictFounding, initialAdvertisePeerUrls: peerUrls },
@@ -92,21 +108,33 @@ export class Scenario {
       // The clocks stand still, so this makes every silence long enough, which is the least safe case.
       electionTimeoutMs: 0,
     };
-    const joins = role === 'usual' && formed === 'join' && at > 0;
+    const joins = role === 'usual' && (resizes || (formed === 'join' && at > 0));
     const elsewhere = role === 'otherJoin' ? ['http://staging'] : undefined;
-    const entry = entryOf(config, joins ? ADDRESSES.map(clientUrlOf) : elsewhere);
+    const entry = entryOf(
+      // A process with `--join` alone has the state `existing`.
+      role === 'otherJoin' ? { ...config, initialClusterState: 'existing' } : config,
+      joins ? ADDRESSES.map(clientUrlOf) : elsewhere,
+      hasInitialState && isOwn,
+    );
     const abilities = { hasHost: true, hasBackup: hasBackup && isOwn, canLogIn: false };
     return { config, flags: flagsOf(config, entry, abilities) };
   }
 
   #begin(): World {
-    const { isRunning, autopilot } = this.setting;
-    const founded = this.founded(0, 'usual');
+    const { isRunning, autopilot, formed, resizes } = this.setting;
+    const { config } = this.programOf(0, 'usual');
+    const alone = foundingOf({ ...config, initialCluster: config.initialCluster.slice(0, 1) });
+    const founded = {
+      ...this.founded(0, 'usual'),
+      ...(formed === 'grown' && { clusterId: alone.clusterId }),
+    };
+    const addresses = formed === 'grown' ? [0] : ADDRESSES;
+    const leader = formed === 'grown' ? 0 : 1;
     if (!isRunning) {
       const slots = ADDRESSES.map((): Slot => ({ role: 'usual', disk: EMPTY_DISK, serial: 0 }));
       return { slots, raft: { committed: founded, used: [], granted: [] }, faults: [] };
     }
-    const members = ADDRESSES.map((at) => {
+    const members = addresses.map((at) => {
       const peerUrls = [urlOf(at)];
       const founder = founded.members.find((member) => member.peerUrls[0] === urlOf(at));
       const id = founder?.id ?? addedMemberId(peerUrls, 0);
@@ -114,17 +142,24 @@ export class Scenario {
     });
     const repairs = { ...NO_REPAIRS, clusterToken: digestOfToken(TOKEN) };
     const committed = { ...founded, members, isRepairOn: autopilot, repairs };
-    const slots = members.map(({ id }, at): Slot => {
-      const peerUrls = ADDRESSES.filter((each) => each !== at).map(urlOf);
+    const slots = ADDRESSES.map((at): Slot => {
+      const id = members[at]?.id;
+      if (id === undefined) return { role: 'usual', disk: EMPTY_DISK, serial: 0 };
+      const peerUrls = addresses.filter((each) => each !== at).map(urlOf);
       const known = { clusterId: founded.clusterId, memberId: id, peerUrls };
       return {
         role: 'usual',
-        disk: { ...EMPTY_DISK, log: { id, applied: committed }, ...(autopilot && { known }) },
-        process: { type: 'running', local: INITIAL_CLUSTER_STATE, isLeader: at === 1 },
+        disk: {
+          ...EMPTY_DISK,
+          log: { id, applied: committed },
+          ...(autopilot && { known }),
+          ...(resizes && { isSpent: true }),
+        },
+        process: { type: 'running', local: INITIAL_CLUSTER_STATE, isLeader: at === leader },
         serial: 0,
       };
     });
     const used = members.map(({ id }) => id);
-    return { slots, raft: { committed, leader: 1, used, granted: [] }, faults: [] };
+    return { slots, raft: { committed, leader, used, granted: [] }, faults: [] };
   }
 }

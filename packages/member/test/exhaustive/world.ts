@@ -38,6 +38,10 @@ export interface Disk {
   readonly isFull?: boolean | undefined;
   readonly known: KnownCluster;
   readonly record?: FoundingRecord | undefined;
+  /** The digest of the initial state that lies ready. */
+  readonly prepared?: string | undefined;
+  /** Whether the file of `--instance-id` names the present instance. */
+  readonly isSpent?: boolean | undefined;
   /** What the processes on this disk were shown and had time to write down. Only the checks read it. */
   readonly shown?: Shown | undefined;
 }
@@ -87,6 +91,8 @@ export interface Raft {
   /** The ids that may have voted or acknowledged an entry, and the tickets of the repairs that were committed. Only the checks read these. */
   readonly used: readonly MemberId[];
   readonly granted: readonly string[];
+  /** The initial state with which the first founder has begun. */
+  readonly initialState?: string | undefined;
 }
 
 export type Fault =
@@ -100,6 +106,9 @@ export type Fault =
   | 'delay'
   | 'remove'
   | 'add'
+  | 'redeploy'
+  | 'otherState'
+  | 'wrongCredentials'
   | 'stranger';
 
 export interface World {

@@ -155,7 +155,7 @@ it('keeps the earlier file and no draft if saving is cancelled', async () => {
   applyMixed(store, 1, 20);
   await expect(store.saveIndexFile(AbortSignal.abort(new Error('stop')))).rejects.toThrow('stop');
   expect(readFileSync(`${path}.index`)).toEqual(before);
-  expect(existsSync(`${path}.index-new`)).toBe(false);
+  expect(readFileSync(`${path}.index-new`)).toHaveLength(0);
 });
 
 it('writes nothing on a nearly full disk, and says that the key index did not fit', async () => {

@@ -12,7 +12,7 @@
  *
  * Keys ascend, and so do the revisions of a key. The other fields are those of its newest record.
  */
-import { open, rename, rm } from 'node:fs/promises';
+import { copyFile, open, rm, truncate } from 'node:fs/promises';
 import { invariant } from '@kv/wire';
 import { VarintReader } from '../codec/head-numbers.js';
 import { BlockWriter, readBlocks } from './index-file-blocks.js';
@@ -77,12 +77,14 @@ export async function writeIndexFile(
       if (blocks.next().done === true) break;
       await out.endBlock();
     }
-    await file.datasync();
-    // The directory is not synced: if the rename is lost, the earlier file is either still right or is recognized as outdated.
-    await rename(draft, path);
+    // Both names stay, because one that vanishes makes `cp -r` of the data directory fail. A copy that a crash cuts off is recognized.
+    await copyFile(draft, path);
+    await using saved = await open(path, 'r+');
+    await saved.datasync();
     return header;
   } finally {
-    await rm(draft, { force: true });
+    // The draft does not exist if it could not be created, and that error is the one to report.
+    await truncate(draft).catch(() => undefined);
   }
 }
 

@@ -12,7 +12,8 @@ import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
 import type { ConfigFields } from './fields.js';
 import { followConfig, FOLLOWER_TIMES_MS } from './follow.js';
-import { joinSettings, repairLogin } from './join.js';
+import { initialStateConfig } from './founding.js';
+import { isJoiningFounder, joinSettings, repairLogin } from './join.js';
 import type { Settings } from './settings.js';
 import { startFields } from './start-fields.js';
 import { clientAutoTls, peerAutoTls } from './tls.js';
@@ -30,9 +31,10 @@ export function memberConfig(
     dataDir: derived.dataDir,
     advertiseClientUrls: derived.advertiseClientUrls.map((url) => url.text),
     initialCluster: members.ok ? members.value : [],
-    ...(settings.given('join') && { initialClusterState: 'existing' }),
     ...(settings.given('follow') &&
       !settings.given('revision-times') && { revisionTimesIntervalMs: FOLLOWER_TIMES_MS }),
+    ...(settings.given('join') &&
+      !isJoiningFounder(settings) && { initialClusterState: 'existing' }),
     requestTimeoutMs: 5000 + 2 * fields.member.electionTimeoutMs,
     watchRestMsMax: defaultMemberConfig.watchRestMsMax,
     leaseCheckpoint: gates.get('LeaseCheckpoint') === true,
@@ -60,6 +62,7 @@ export function daemonConfig(
   const join = joinSettings(settings);
   const follow = followConfig(settings);
   const login = repairLogin(settings);
+  const initialState = initialStateConfig(settings);
   const config: DaemonConfig = {
     ...fields.daemon,
     ...parsed,
@@ -75,6 +78,7 @@ export function daemonConfig(
     discovery: discovery(fields),
     ...(join && { join }),
     ...(follow && { follow }),
+    ...(initialState && { initialState }),
     ...(login && { repairLogin: login }),
     startFields: startFields(settings),
     initialClusterText: derived.initialCluster,

@@ -8,6 +8,7 @@ import type { TokenOptions } from '../auth/token-options.js';
 import type { Discovery } from '../discovery/discover.js';
 import type { JoinSettings } from '../join/credentials.js';
 import type { FollowConfig } from './follow.js';
+import type { InitialStateConfig } from './founding.js';
 import type { LoggingConfig } from '../logging/logging-settings.js';
 import type { AutoTls, TlsSettings } from '../tls/tls-settings.js';
 import type { TracingSettings } from '../tracing/tracing.js';
@@ -70,6 +71,8 @@ export interface DaemonConfig
   readonly join?: JoinSettings;
   /** The settings of `--follow`, if it is set. */
   readonly follow?: FollowConfig;
+  /** Absent if a founding begins with an empty store. */
+  readonly initialState?: InitialStateConfig;
   /** Present if the member can log in when it asks its cluster for a new ID. */
   readonly repairLogin?: JoinSettings;
   /** Additional fields for the log line `starting an etcd server`. Nothing else uses them. */

@@ -26,6 +26,13 @@ function loginOf(
   return { user: user.slice(0, colon), password: user.slice(colon + 1), passwordFile };
 }
 
+/** Whether the member founds the cluster if all listed members are empty, and joins it if it runs without this member. */
+export function isJoiningFounder(settings: Settings): boolean {
+  const isListed = (settings.written('initial-cluster') ?? '') !== '';
+  const isCareful = settings.isOn('strict-founding') && settings.isOn('autopilot');
+  return settings.given('join') && isListed && isCareful;
+}
+
 /** Returns undefined if `--join` is not set. The settings must have passed validation. */
 export function joinSettings(settings: Settings): JoinSettings | undefined {
   return settings.given('join') ? settingsOf(settings) : undefined;
@@ -99,8 +106,9 @@ const isPort = (port: number | undefined): boolean =>
   port === undefined || (port > 0 && port < 65_536);
 
 function* conflictErrors(settings: Settings): Iterable<string> {
+  const isFounder = isJoiningFounder(settings);
   const others = ['initial-cluster', 'discovery', 'discovery-srv', 'discovery-token'].filter(
-    (name) => (settings.written(name) ?? '') !== '',
+    (name) => (settings.written(name) ?? '') !== '' && !(isFounder && name === 'initial-cluster'),
   );
   if (settings.list('discovery-endpoints').length > 0) others.push('discovery-endpoints');
   for (const name of others) {
@@ -109,7 +117,11 @@ function* conflictErrors(settings: Settings): Iterable<string> {
   if (settings.isOn('force-new-cluster')) {
     yield '--join cannot be combined with --force-new-cluster: leave out --join for the one start that recovers a lost quorum';
   }
-  if (settings.given('initial-cluster-state') && settings.text('initial-cluster-state') === 'new') {
+  if (
+    !isFounder &&
+    settings.given('initial-cluster-state') &&
+    settings.text('initial-cluster-state') === 'new'
+  ) {
     yield '--join cannot be combined with --initial-cluster-state=new: a member that joins never founds a cluster';
   }
   if (settings.integer('max-learners') === 0n) {

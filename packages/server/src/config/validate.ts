@@ -13,6 +13,7 @@ import { effectiveGates } from './feature-gates.js';
 import type { FlagSpec } from './flags/flag-spec.js';
 import { ALL_FLAGS } from './flags/table.js';
 import { checkFollow } from './follow.js';
+import { checkFounding } from './founding.js';
 import { checkJoin } from './join.js';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
@@ -48,6 +49,7 @@ export function validate(settings: Settings, derived: Derived, findings: Finding
   checkTls(settings, findings.problems);
   checkJoin(settings, findings.problems);
   checkFollow(settings, findings.problems);
+  checkFounding(settings, findings.problems);
 }
 
 /** Applies the `min` and the `check` of each flag's declaration. */

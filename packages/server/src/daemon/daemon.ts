@@ -2,11 +2,12 @@
  * Starts a member together with its listeners, serves clients, and stops both. This file fixes the order of those
  * steps. It changes nothing that belongs to the whole process: the caller passes in what does.
  */
+import { rmSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import type { ContinuousBackup } from '@kv/backup';
 import { hexOf, systemClock, type Logger } from '@kv/base';
 import { findEngine, openStore } from '@kv/engine';
-import { Member, SelfRepair, foundingMemberId, noPeers } from '@kv/member';
+import { Member, SelfRepair, foundingMemberId, initialStateFolder, noPeers } from '@kv/member';
 import type { MemberConfig, MemberPorts, MemoryGauge, StartPhase, Withdrawal } from '@kv/member';
 import { invariant } from '@kv/wire';
 import { openTokens } from '../auth/auth-ports.js';
@@ -49,7 +50,7 @@ import { allOf, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
 import { serveProbes, type Probes } from './probes.js';
-import { repairHost } from './repair-host.js';
+import { initialStateHost, repairHost } from './repair-host.js';
 import { engineSetAside } from './set-aside.js';
 import { guardFounding, refuseMarkedDataDir } from './second-founding.js';
 import { readyAlone, refuseCluster, refuseEtcdData, withoutNewMembers } from './standalone.js';
@@ -205,7 +206,8 @@ export class Daemon {
       const found = await discoverCluster(config, daemon, state, { logger, report });
       const serverName = expectedServerName(daemon.discovery, found, daemon.peerTls);
       if (serverName !== undefined && !state.hasLog) tls?.expectServerName(serverName);
-      const host = { ...repairHost(found, daemon, peerHttp), report };
+      const initial = initialStateHost(found, daemon, logger, report);
+      const host = { ...repairHost(found, daemon, peerHttp), ...initial, report };
       const repair = new SelfRepair(found, { logger, bootstrap: network, host });
       await repair.prepare(failure);
       const bootstrap = { ...network, decide: () => repair.decide(joiner) };
@@ -255,9 +257,10 @@ export class Daemon {
         // The WAL now holds the member's identity. If the record of a join outlived the first acknowledgement, a member that lost its WAL
         // could take the same ID again. It is removed without --join too, because the flags may have changed since it was written.
         await recordFile(config.dataDir).remove();
+        rmSync(initialStateFolder(config.dataDir), { recursive: true, force: true });
         await member.start();
         probes.waiting.started(member, phase);
-        await started.#serve(joiner, withdrawn);
+        await started.#serve(joiner, repair, withdrawn);
         return started;
       } catch (error) {
         // The listeners close afterwards, so that they answer probes for as long as the member takes to close.
@@ -324,7 +327,11 @@ export class Daemon {
     await Promise.all([...listeners, ...this.#transports.map((transport) => transport.stop(0))]);
   }
 
-  async #serve(joiner: Joiner | undefined, withdrawn: Promise<Withdrawal>): Promise<void> {
+  async #serve(
+    joiner: Joiner | undefined,
+    repair: SelfRepair,
+    withdrawn: Promise<Withdrawal>,
+  ): Promise<void> {
     const { member: config, daemon, logger, isStandalone = false, findConsole } = this.#options;
     const member = this.#member;
     const { maxRequestBytes } = config;
@@ -367,7 +374,9 @@ export class Daemon {
         )
       : member.ready;
     // A learner refuses most requests, so a member that is joining serves clients only once it is a voter.
-    const promoted = Promise.resolve(joiner?.promote(member)).then(() => ready);
+    const promoted = Promise.resolve(joiner?.promote(member))
+      .then(() => ready)
+      .then(() => repair.noteReady());
     // A member that withdraws never becomes ready, but it must serve the client that saves its data.
     const outcome = await Promise.race([this.failed, promoted, withdrawn]);
     if (outcome instanceof Error) throw outcome;
@@ -485,12 +494,9 @@ const FIRST_STEPS = {
   joining: 'it has no data, and asks the other members about the cluster',
 } satisfies Partial<Record<StartPhase, string>>;
 
-function phaseOf(
-  { member, daemon }: DaemonOptions,
-  { hasLog }: DataDirState,
-): keyof typeof FIRST_STEPS {
+function phaseOf({ member }: DaemonOptions, { hasLog }: DataDirState): keyof typeof FIRST_STEPS {
   if (hasLog) return 'starting';
-  return member.initialClusterState === 'new' && daemon.join === undefined ? 'founding' : 'joining';
+  return member.initialClusterState === 'new' ? 'founding' : 'joining';
 }
 
 const textsOf = (urls: DaemonConfig['listenPeerUrls']): readonly string[] =>

@@ -1,8 +1,8 @@
 /** Gives a member that repairs itself (`--autopilot`) what it needs of the daemon: the peer listeners, the disk, a login and the backup. */
 import { randomUUID } from 'node:crypto';
 import { openPlace } from '@kv/backup';
-import { errorOf, hexOf } from '@kv/base';
-import type { MemberConfig, RepairHost } from '@kv/member';
+import { errorOf, hexOf, type Logger } from '@kv/base';
+import type { MemberConfig, RepairHost, StartProgress } from '@kv/member';
 import type { BackupConfig } from '../config/backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { withPublished } from '../join/addresses.js';
@@ -26,9 +26,28 @@ export function repairHost(
     callers: () => routes.callers,
     setAside: (lost) => setAside({ dataDir, walDir, lost, now: new Date() }),
     ...(repairLogin && { logIn: (urls) => logIn(repairLogin, config, urls) }),
-    ...(backup && {
-      findBackup: (clusterId, isAny) => findBackup(backup, isAny === true ? '' : hexOf(clusterId)),
-    }),
+    // A restore looks at the backup itself, because that may be the one that it restores.
+    ...(backup &&
+      daemon.initialState?.restore === undefined && {
+        findBackup: (clusterId, isAny) =>
+          findBackup(backup, isAny === true ? '' : hexOf(clusterId)),
+      }),
+  };
+}
+
+/** The code that builds an initial state is loaded only for a founding. */
+export function initialStateHost(
+  config: MemberConfig,
+  daemon: DaemonConfig,
+  logger: Logger,
+  report: (progress: StartProgress) => void,
+): Pick<RepairHost, 'prepareInitialState'> {
+  if (daemon.initialState === undefined) return {};
+  return {
+    prepareInitialState: async () => {
+      const { prepareInitialState } = await import('./initial-state.js');
+      return prepareInitialState(config, daemon, logger, report);
+    },
   };
 }
 

@@ -191,7 +191,16 @@ export class FaultyDisk implements FileSystem {
     this.#check('rename', to);
     this.#step();
     const file = this.#find(from);
-    this.#change(this.#directory(to), { name: basename(to), file, removes: basename(from) });
+    const [source, target] = [this.#directory(from), this.#directory(to)];
+    const name = basename(to);
+    if (source === target) {
+      this.#change(target, { name, file, removes: basename(from) });
+      return;
+    }
+    // Between directories, a crash may leave the file under both names, but never under none.
+    this.#change(target, { name, file, removes: undefined });
+    target.durable.set(name, file);
+    this.#change(source, { name: basename(from), file: undefined, removes: undefined });
   }
 
   remove(path: string): void {

@@ -11,6 +11,28 @@ export interface FoundingRecord {
   readonly nonces: readonly string[];
 }
 
+/**
+ * A founder with an initial state appends a slash to its nonce, and then the digest of that state once it has built it. So founders that
+ * agree on the nonces also agree on the state. `state` is undefined for an empty founding, and empty while nothing is built.
+ */
+export function partsOfNonce(nonce: string): {
+  readonly directory: string;
+  readonly state: string | undefined;
+} {
+  const [directory = '', state] = nonce.split('/');
+  return { directory, state };
+}
+
+export function nonceWith(nonce: string, state: string | undefined): string {
+  const { directory } = partsOfNonce(nonce);
+  return state === undefined ? directory : `${directory}/${state}`;
+}
+
+/** Whether a founding was decided that begins with the state which this directory has built. */
+export function beginsPrepared({ nonce = '', nonces }: FoundingRecord): boolean {
+  return nonces.includes(nonce) && partsOfNonce(nonce).state !== undefined;
+}
+
 const pathIn = (memberDir: string): string => join(memberDir, 'founding.json');
 
 /** A damaged file has no nonce, so it counts as that of a member that has run. */

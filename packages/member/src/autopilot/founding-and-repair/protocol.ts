@@ -43,13 +43,15 @@ export interface RepairRequest {
   readonly clusterToken?: string | undefined;
   /** Whether the asker's data directory is empty. It then has its `memberId` from a peer. Release 0.3.0 usually sends no id instead. */
   readonly isEmpty?: boolean | undefined;
+  /** Whether the asker adds itself to the cluster if that has no place for it. */
+  readonly wouldJoin?: boolean | undefined;
   /** The free space on the asker's disk. */
   readonly freeBytes?: number | undefined;
 }
 
 export type Decision =
-  /** The asker is no member, or has never run, so there is nothing to repair. */
-  | { readonly type: 'stranger' }
+  /** The asker is no member, or has never run, so there is nothing to repair. `isRemoved` says that its id was a member's once. */
+  | { readonly type: 'stranger'; readonly isRemoved?: boolean }
   /** `neededBytes` is set if the asker's disk has less free space than that. */
   | { readonly type: 'waiting'; readonly reason: string; readonly neededBytes?: number | undefined }
   /** Asking again cannot help until an operator acts. `isMismatch` says that the asker's flags describe another member or cluster. */
@@ -135,6 +137,7 @@ export function decodeRepairRequest(bytes: Uint8Array): RepairRequest | undefine
     name: textIn(fields['name']),
     clusterToken: textIn(fields['clusterToken']),
     isEmpty: fields['isEmpty'] === true,
+    ...(fields['wouldJoin'] === true && { wouldJoin: true }),
     freeBytes: countIn(fields['freeBytes']),
   };
 }
@@ -174,7 +177,7 @@ function decisionIn(fields: Readonly<Record<string, unknown>>): Decision | undef
   const { type, index, term, bytes } = fields;
   switch (type) {
     case 'stranger':
-      return { type };
+      return fields['isRemoved'] === true ? { type, isRemoved: true } : { type };
     case 'waiting':
       return {
         type,

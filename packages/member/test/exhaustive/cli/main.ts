@@ -6,7 +6,9 @@ import { SETTINGS } from '../scenarios.ts';
 
 /** Each further fault multiplies the states by 20 to 100. These bounds fit into ten minutes. */
 const RUNS: readonly (Bounds & { readonly scenario: string })[] = [
-  ...['list', 'join', 'strict', 'strict-founding'].map((scenario) => ({ scenario, faults: 2 })),
+  ...['list', 'join', 'strict', 'strict-founding', 'shrinking', 'growing', 'restoring'].map(
+    (scenario) => ({ scenario, faults: 2 }),
+  ),
   { scenario: 'no-autopilot', faults: 3 },
   { scenario: 'slow-founding', faults: 1 },
   // Address 0 is a follower, and the founder in the scenario `join`. Address 1 is the first leader.

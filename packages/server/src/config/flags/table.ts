@@ -4,6 +4,7 @@ import { CLUSTERING_FLAGS } from './clustering.js';
 import { FILE_ONLY_FLAGS } from './file-only.js';
 import type { FlagSpec, FlagType } from './flag-spec.js';
 import { FOLLOW_FLAGS } from './follow.js';
+import { FOUNDING_FLAGS } from './founding.js';
 import { JOIN_FLAGS } from './join.js';
 import { MEMBER_FLAGS } from './member.js';
 import {
@@ -20,6 +21,7 @@ import { AUTH_FLAGS, SECURITY_FLAGS } from './security.js';
 export type KnownFlag =
   | (typeof MEMBER_FLAGS)[number]
   | (typeof CLUSTERING_FLAGS)[number]
+  | (typeof FOUNDING_FLAGS)[number]
   | (typeof JOIN_FLAGS)[number]
   | (typeof FOLLOW_FLAGS)[number]
   | (typeof SECURITY_FLAGS)[number]
@@ -56,7 +58,10 @@ export interface FlagGroup {
 /** The groups of `--help`, in the order in which it prints them. */
 export const FLAG_GROUPS: readonly FlagGroup[] = [
   { heading: 'Member', flags: checked(MEMBER_FLAGS) },
-  { heading: 'Clustering', flags: checked([...CLUSTERING_FLAGS, ...JOIN_FLAGS]) },
+  {
+    heading: 'Clustering',
+    flags: checked([...CLUSTERING_FLAGS, ...FOUNDING_FLAGS, ...JOIN_FLAGS]),
+  },
   { heading: 'Security', flags: checked(SECURITY_FLAGS) },
   { heading: 'Auth', flags: checked(AUTH_FLAGS) },
   { heading: 'Profiling and Monitoring', flags: checked(MONITORING_FLAGS) },

@@ -13,6 +13,7 @@ import { repairConditions } from './conditions.js';
 import { exceededLimit, historyOf, nameOf, repairOf, withRepair } from './history.js';
 import { heard, withObserved } from './observed.js';
 import { fieldsOf } from './steps.js';
+import { provenToken } from './token.js';
 import type { ClusterEffect, ClusterState, ClusterView, Proofs, RequestStep } from './types.js';
 
 const GETTING_NEW_ID = 'the leader is giving the member a new ID';
@@ -59,7 +60,10 @@ export function respond(
     // After this response, the asker may take a place that an operator has added at its peer URL. So it has to match that place.
     const withoutId = { ...asked, lost: 'log', memberId: undefined } as const;
     const added = findPlace(view, withoutId);
-    return decided(state, (added && findMismatch(view, added, withoutId)) ?? STRANGER);
+    return decided(
+      state,
+      (added && findMismatch(view, added, withoutId)) ?? withoutPlace(view, asked),
+    );
   }
   const request = asked.memberId === member.id ? asked : ({ ...asked, lost: 'log' } as const);
   const refusal = findMismatch(view, member, request) ?? findRefusal(view, member, request);
@@ -78,6 +82,19 @@ export function respond(
   if (proofs === undefined) return proving;
   const objection = checkProofs(view, member, request, proofs);
   return objection === undefined ? begin(state, view, member, request) : decided(state, objection);
+}
+
+/** A process that would go on to add itself must have the cluster's token. */
+function withoutPlace(view: ClusterView, asked: RepairRequest): Decision {
+  const { memberId, clusterToken, wouldJoin } = asked;
+  if (wouldJoin === true) {
+    // A cluster may grow before its leader has recorded the token.
+    const own = view.repairs.clusterToken ?? provenToken(view);
+    const reason = placeRules.findMismatch({ clusterToken }, { clusterToken: own });
+    if (reason !== undefined) return { type: 'refused', reason, isMismatch: true };
+  }
+  const isRemoved = memberId !== undefined && view.isRemoved(memberId);
+  return isRemoved ? { type: 'stranger', isRemoved } : STRANGER;
 }
 
 /** Finds the asker among the members: by the id that it names, by a later id that a repair has given it, or by its peer URLs. */

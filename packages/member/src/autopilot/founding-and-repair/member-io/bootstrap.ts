@@ -7,13 +7,15 @@ import type { ResolvedPorts } from '../../../member-ports.js';
 import type { Joining } from '../../../ports/bootstrap-network.js';
 import { MemberError } from '../../../ports/errors.js';
 import type { MemberConfig } from '../../../ports/member-config.js';
+import { dataDirOf } from '../../../startup/data-dir.js';
 import { foundingOf } from '../../../startup/founding.js';
 import { bootstrapProblem } from '../../../startup/initial-cluster.js';
 import { joinCluster } from '../../../startup/joining.js';
 import { findDifference } from '../../../startup/same-urls.js';
 import type { Beginning } from '../../../startup/storage.js';
 import { readClusterFile } from '../cluster-file.js';
-import { readFoundingFile } from '../founding-file.js';
+import { beginsPrepared, readFoundingFile } from '../founding-file.js';
+import { readInstance } from '../instance-file.js';
 import { entryOf, flagsOf } from './flags.js';
 import type { JoinProcedure, RepairHost } from './ports.js';
 import { Runner, type Continuation } from './runner.js';
@@ -34,9 +36,12 @@ export async function bootstrap(config: MemberConfig, ports: ResolvedPorts): Pro
     : ((await rejoin?.()) ??
       (await join?.()) ??
       (await complete(await runWithoutData(config, ports, NO_HOST), config, ports)));
-  return joining === undefined
-    ? { type: 'founding', founding: foundingOf(config) }
-    : { type: 'joining', joining };
+  if (joining !== undefined) return { type: 'joining', joining };
+  const { memberDir } = dataDirOf(config.dataDir, config.walDir);
+  const record = readFoundingFile(ports.fileSystem, memberDir);
+  return record !== undefined && beginsPrepared(record)
+    ? { type: 'prepared' }
+    : { type: 'founding', founding: foundingOf(config) };
 }
 
 export async function runWithoutData(
@@ -48,14 +53,17 @@ export async function runWithoutData(
   if (join === undefined && config.initialClusterState === 'new') {
     await checkFounderFlags(config, ports);
   }
-  const flags = flagsOf(config, entryOf(config, join?.addresses), {
+  const entry = entryOf(config, join?.addresses, host.prepareInitialState !== undefined);
+  if (join !== undefined && entry.type === 'found') await checkFounderFlags(config, ports);
+  const flags = flagsOf(config, entry, {
     hasHost: host !== NO_HOST,
     hasBackup: host.findBackup !== undefined,
     canLogIn: host.logIn !== undefined,
   });
   const known = readClusterFile(ports.fileSystem, flags.memberDir);
   const record = readFoundingFile(ports.fileSystem, flags.memberDir);
-  const start = { known, record, damage: undefined, nonce: host.newSecret() };
+  const instance = readInstance(ports.fileSystem, config);
+  const start = { known, record, instance, damage: undefined, nonce: host.newSecret() };
   return new Runner(config, ports, host).run(flags, start, { join });
 }
 

@@ -14,12 +14,20 @@ export interface Abilities {
 }
 
 /** Throws MemberError `config_mismatch` if the configuration is that of a founder, but describes no cluster. */
-export function entryOf(config: MemberConfig, joinAddresses: readonly string[] | undefined): Entry {
-  if (joinAddresses !== undefined) return { type: 'join', addresses: joinAddresses };
+export function entryOf(
+  config: MemberConfig,
+  joinAddresses: readonly string[] | undefined,
+  hasInitialState: boolean = false,
+): Entry {
+  const isStrict = config.strictFounding === true;
+  const joins = joinAddresses !== undefined;
+  if (joins && !(isStrict && config.initialClusterState === 'new')) {
+    return { type: 'join', addresses: joinAddresses };
+  }
   if (config.initialClusterState === 'existing') return { type: 'listed' };
   const { clusterId, memberId, founders } = foundingOf(config);
   const otherIds = founders.map(({ id }) => id).filter((id) => id !== memberId);
-  return { type: 'found', clusterId, memberId, otherIds, isStrict: config.strictFounding === true };
+  return { type: 'found', clusterId, memberId, otherIds, isStrict, hasInitialState, joins };
 }
 
 export function flagsOf(config: MemberConfig, entry: Entry, abilities: Abilities): Flags {

@@ -22,6 +22,11 @@ export interface RepairHost {
   readonly logIn?: (clientUrls: readonly string[]) => Promise<string>;
   /** Resolves with the address of the configured backup if it has files of this cluster, or with `isAny` of any cluster. */
   readonly findBackup?: (clusterId: ClusterId, isAny?: boolean) => Promise<string | undefined>;
+  /**
+   * Builds the state with which a strict founding begins, with `writeInitialState`. It resolves with a digest of that state, without a slash,
+   * once it is durable. It is absent if the cluster begins empty.
+   */
+  readonly prepareInitialState?: () => Promise<string>;
   /** Receives what the member is doing or waiting for, whenever that may have changed. */
   readonly report?: (progress: StartProgress) => void;
 }

@@ -14,6 +14,7 @@ import { dataDirOf, type DataDir } from '../../../startup/data-dir.js';
 import { RECORD_NAME } from '../../../startup/log-place.js';
 import { writeClusterFile } from '../cluster-file.js';
 import { writeFoundingFile } from '../founding-file.js';
+import { spendInstance } from '../instance-file.js';
 import { MemberMachine, type Start } from '../member-machine/machine.js';
 import type {
   Action,
@@ -92,7 +93,10 @@ export class Runner {
         case 'join': {
           invariant(options.join !== undefined, 'the join step requires --join');
           const result = await options.join.run();
-          if (!('error' in result)) return { type: 'granted', joining: result satisfies Joining };
+          if (!('error' in result)) {
+            await this.#act({ type: 'spendInstance' }, flags);
+            return { type: 'granted', joining: result satisfies Joining };
+          }
           const { error, ...learned } = result;
           failure = error;
           step = machine.step(state, { type: 'joinFailed', failure: learned });
@@ -127,6 +131,8 @@ export class Runner {
       case 'publish':
         this.#host.serve(STANDING_PATH, textOf(encodeRepairMessage(action.standing)));
         return;
+      case 'spendInstance':
+        return spendInstance(fileSystem, this.#config);
       case 'setLogAside':
         return this.replace('log');
       case 'installStore': {
@@ -155,6 +161,9 @@ export class Runner {
           type: 'backupChecked',
           address: await host.findBackup?.(question.clusterId, question.isAny),
         };
+      case 'prepare':
+        invariant(host.prepareInitialState !== undefined, 'only a host has an initial state');
+        return { type: 'prepared', state: await host.prepareInitialState() };
       case 'ask': {
         const freeBytes = freeBytesFor(this.#dirs, this.#ports);
         const heard = await this.#asker.ask(question.urls, question.plea, freeBytes);

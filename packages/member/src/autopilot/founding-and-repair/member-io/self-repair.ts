@@ -9,6 +9,7 @@ import { ConflictFile } from '../../../tasks/integrity/conflict-file.js';
 import { dataDirOf, type DataDir } from '../../../startup/data-dir.js';
 import { decodeIdentity, type Identity } from '../../../startup/founding.js';
 import { readClusterFile, writeClusterFile, type KnownCluster } from '../cluster-file.js';
+import { readInstance, spendInstance } from '../instance-file.js';
 import type { Damage, FailedJoin } from '../member-machine/types.js';
 import { complete, runWithoutData } from './bootstrap.js';
 import { isFailedRead, isRemoval, isRepairable, lostIn } from './damage.js';
@@ -108,6 +109,11 @@ export class SelfRepair {
     return new GrantedRepair(failure.message, outcome.joining);
   }
 
+  /** Call this when the member is ready. From then on, a removal is final for its `instanceId`. */
+  noteReady(): Promise<void> {
+    return spendInstance(this.#ports.fileSystem, this.#config);
+  }
+
   /** The error has no cause, because that would make it repairable too. */
   #refuseIfHoldingLostWrites({ message }: Error): void {
     const { fileSystem } = this.#ports;
@@ -134,7 +140,10 @@ export class SelfRepair {
     const abilities = { hasHost: true, hasBackup: false, canLogIn: this.#host.logIn !== undefined };
     // A member that has had data never founds, whatever its flags say.
     const flags = flagsOf(this.#config, { type: 'listed' }, abilities);
-    const start = { known, record: undefined, damage, nonce: '' };
+    const { fileSystem } = this.#ports;
+    const instance =
+      damage.kind === 'stillOpen' ? undefined : readInstance(fileSystem, this.#config);
+    const start = { known, record: undefined, damage, instance, nonce: '' };
     return new Runner(this.#config, this.#ports, this.#host).run(flags, start, options);
   }
 

@@ -55,7 +55,7 @@ const weightOf = ({ decision, isLeader }: Response): number =>
   WEIGHTS[decision.type] + (isLeader ? 10 : 0);
 
 export function pleaOf(move: Move, clusterId: ClusterId | undefined): Plea {
-  const { name, peerUrls, clusterToken } = move.flags;
+  const { entry, name, peerUrls, clusterToken } = move.flags;
   const { damage, known } = move.memory;
   // The token is ignored after the first start, so a directory on which a member has run is better evidence of the cluster.
   const isProven = (damage?.own.memberId ?? known.memberId) !== undefined;
@@ -69,6 +69,7 @@ export function pleaOf(move: Move, clusterId: ClusterId | undefined): Plea {
     name,
     peerUrls,
     clusterToken: isProven ? undefined : clusterToken,
+    ...(entry.type === 'found' && entry.joins === true && { wouldJoin: true }),
   };
 }
 
@@ -154,6 +155,12 @@ function follow(before: Move, asking: Asking, response: Response): MemberStep {
   const { decision, url, members } = response;
   const { flags } = before;
   const problem = before.memory.damage?.reason ?? HAS_RUN;
+  if (decision.type === 'stranger' && decision.isRemoved === true && mayReturn(before)) {
+    const message =
+      'this member was removed under another --instance-id, so it sets its data aside';
+    const told = before.doing({ type: 'log', level: 'warn', message });
+    return releasingLog(told, plea.clusterId).end({ type: 'reopen' });
+  }
   if (isInDoubt(before) && (decision.type === 'stranger' || decision.type === 'refused')) {
     return acceptRemoval(before);
   }
@@ -166,7 +173,7 @@ function follow(before: Move, asking: Asking, response: Response): MemberStep {
         : cannotRepair(problem, decision.reason),
     );
   }
-  const move = announcing(before, plea);
+  const move = announcing(response.isLeader ? spending(before) : before, plea);
   switch (decision.type) {
     case 'waiting':
       return ask(waitingFor(move, decision.reason, decision.neededBytes), asking);
@@ -202,8 +209,20 @@ function follow(before: Move, asking: Asking, response: Response): MemberStep {
   }
 }
 
+/** The data may be damaged too, or half set aside by a process that has crashed. */
+function mayReturn({ memory: { damage, instance } }: Move): boolean {
+  return instance === 'fresh' && damage !== undefined && damage.kind !== 'stillOpen';
+}
+
+/** The leader has a place for this instance. If an operator removes it while it waits for its repair, it must stay removed. */
+function spending(move: Move): Move {
+  return move.memory.instance === 'fresh'
+    ? move.with({ instance: 'spent' }, { type: 'spendInstance' })
+    : move;
+}
+
 /** Once the files are set aside, only `cluster.json` keeps a restart from founding a cluster. */
-function releasingLog(move: Move, clusterId: ClusterId): Move {
+function releasingLog(move: Move, clusterId: ClusterId | undefined): Move {
   const { damage, urls } = move.memory;
   if (damage === undefined || damage.kind === 'stillOpen') return move;
   return move

@@ -2,7 +2,7 @@
 import { hexOf } from '@kv/base';
 import type { Move } from './moves.js';
 import { isAdded } from './seen-cluster.js';
-import { cannotRepair, hasRunBefore, wasAdded, wasRemoved } from './texts.js';
+import { cannotRepair, hasRunBefore, instanceWasRemoved, wasAdded, wasRemoved } from './texts.js';
 import type { MemberStep, SeenCluster } from './types.js';
 
 export function enter(move: Move, { clusterId, members, place }: SeenCluster): MemberStep {
@@ -11,7 +11,13 @@ export function enter(move: Move, { clusterId, members, place }: SeenCluster): M
   if (memory.damage !== undefined) {
     return move.refuse(cannotRepair(memory.damage.reason, 'the cluster has no such member'));
   }
-  if (entry.type === 'join') {
+  const joins = entry.type === 'found' && entry.joins === true;
+  // A learner without a name may be the one that this directory has added before a crash. Only the procedure of `--join` can tell.
+  const mayBeOwn = place === undefined || (place.isLearner && isAdded(place));
+  if (entry.type === 'join' || (joins && mayBeOwn)) {
+    if (place === undefined && memory.instance === 'spent') {
+      return move.refuse(instanceWasRemoved(clusterId));
+    }
     const { failedJoin } = memory;
     const wasBlocked = failedJoin?.peerUrls !== undefined;
     const mayRetry = failedJoin === undefined || (wasBlocked && place === undefined);
@@ -32,7 +38,7 @@ export function enter(move: Move, { clusterId, members, place }: SeenCluster): M
   }
   if (!entry.isStrict) return move.refuse(wasAdded(flags, clusterId, place.id));
   // The same cluster id shows that the flags describe this cluster, although its members have changed since it was founded.
-  if (clusterId !== entry.clusterId) return move.end({ type: 'joinListed' });
+  if (clusterId !== entry.clusterId && !joins) return move.end({ type: 'joinListed' });
   const listed = members.map(({ id, peerUrls }) => ({
     name: id === place.id ? flags.name : hexOf(id),
     peerUrls,

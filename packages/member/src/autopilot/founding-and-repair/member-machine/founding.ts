@@ -1,7 +1,16 @@
 /** Decides whether a founder that has seen no running cluster founds one. Every founding is decided in this file. */
+import { nonceWith, partsOfNonce } from '../founding-file.js';
 import type { Move } from './moves.js';
 import { hasPublished } from './seen-cluster.js';
-import { clusterExists, hasRunBefore, NO_DATA_HINT, silenceIn, STRICT_HINT } from './texts.js';
+import {
+  clusterExists,
+  hasRunBefore,
+  NO_DATA_HINT,
+  OTHER_STATE,
+  OTHER_STATE_HINT,
+  silenceIn,
+  STRICT_HINT,
+} from './texts.js';
 import type { FounderEntry, MemberStep, SeenCluster, Sighting } from './types.js';
 
 /** The pause between two surveys while only an operator can help. */
@@ -12,6 +21,19 @@ export function hasUnusedPlace(move: Move, entry: FounderEntry, cluster: SeenClu
   const { clusterId, place } = cluster;
   const isOwn = clusterId === entry.clusterId && place?.id === entry.memberId;
   return isOwn && !hasPublished(place) && !move.hasRun;
+}
+
+/** Tells the other founders that this data directory is empty, once its nonce is durable. */
+export function offering(move: Move, { clusterId, memberId }: FounderEntry, nonce: string): Move {
+  const record = { nonce, nonces: [] };
+  const recorded =
+    move.memory.record?.nonce === nonce ? move : move.with({ record }, { type: 'record', record });
+  // A process that knows of the cluster must go on saying so.
+  if (move.knowsCluster) return recorded;
+  return recorded.doing({
+    type: 'publish',
+    standing: { type: 'empty', clusterId, memberId, nonce },
+  });
 }
 
 /** Takes this member's place in a strict founding that another founder, or an earlier process on this directory, has decided. */
@@ -26,8 +48,32 @@ export function followFounding(
   const decided = sightings.flatMap(({ standing }) =>
     standing?.type === 'founded' && standing.clusterId === entry.clusterId ? [standing.nonces] : [],
   );
-  const nonces = [record.nonces, ...decided].find((each) => each.includes(nonce));
-  return nonces && foundStrictly(move, nonces);
+  const { directory } = partsOfNonce(nonce);
+  const isOwn = (each: string): boolean => partsOfNonce(each).directory === directory;
+  const nonces = [record.nonces, ...decided].find((each) => each.some(isOwn));
+  if (nonces === undefined) return undefined;
+  if (nonces.includes(nonce)) return foundStrictly(move, nonces);
+  // The others have decided while this directory was building its initial state a second time.
+  return (
+    renewState(move, entry, nonce) ??
+    move.waiting(OTHER_STATE, OTHER_STATE_HINT, STUCK_PAUSE_MS).survey()
+  );
+}
+
+/** Makes the nonce name the initial state of this process's flags. Returns undefined if it does already. */
+function renewState(move: Move, entry: FounderEntry, nonce: string): MemberStep | undefined {
+  if (entry.hasInitialState !== true) {
+    const plain = nonceWith(nonce, undefined);
+    return plain === nonce ? undefined : offering(move, entry, plain).survey();
+  }
+  if (move.memory.hasPrepared === true) return undefined;
+  // Building destroys what was built before, so the nonce must no longer name that.
+  return offering(move, entry, nonceWith(nonce, '')).to({ type: 'preparing' }, { type: 'prepare' });
+}
+
+export function prepared(move: Move, entry: FounderEntry, state: string): MemberStep {
+  const nonce = nonceWith(move.memory.record?.nonce ?? '', state);
+  return offering(move.with({ hasPrepared: true }), entry, nonce).survey();
 }
 
 /** The peers have not published anything, or the founder would follow them. So they may be a second founding, and prove nothing. */
@@ -64,6 +110,17 @@ export function foundUnlessKnown(
   if (missing.length > 0) {
     const reason = `--strict-founding waits until these members respond that they are empty: ${missing.join(', ')}`;
     return move.waiting(reason, STRICT_HINT).survey();
+  }
+  // The state is built only now, so that a member which has merely lost its data never restores a backup.
+  const renewing = renewState(move, entry, memory.record?.nonce ?? '');
+  if (renewing !== undefined) return renewing;
+  const states = new Set(nonces.map((nonce) => partsOfNonce(nonce).state));
+  if (states.size > 1) {
+    const waiting =
+      entry.hasInitialState === true && states.has('')
+        ? move.waiting('the other founders are still building the initial state')
+        : move.waiting(OTHER_STATE, OTHER_STATE_HINT);
+    return waiting.survey();
   }
   // The responses of one survey are of different moments. If two surveys agree, all founders were empty at one moment between them.
   if (first?.join() === nonces.join()) return foundStrictly(move, nonces);

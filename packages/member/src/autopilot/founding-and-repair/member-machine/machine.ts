@@ -5,9 +5,9 @@
  */
 import { invariant } from '@kv/wire';
 import type { KnownCluster } from '../cluster-file.js';
-import type { FoundingRecord } from '../founding-file.js';
+import { nonceWith, type FoundingRecord } from '../founding-file.js';
 import { announcing, answered, ask, fetched, loggedIn, pleaOf } from './asking.js';
-import { backupChecked } from './founding.js';
+import { backupChecked, offering, prepared } from './founding.js';
 import { LISTEN_MS, Move } from './moves.js';
 import { surveyed } from './surveying.js';
 import type {
@@ -15,6 +15,7 @@ import type {
   FailedJoin,
   Flags,
   FounderEntry,
+  Instance,
   MemberEvent,
   MemberState,
   MemberStep,
@@ -26,6 +27,7 @@ export interface Start {
   readonly record: FoundingRecord | undefined;
   /** Undefined if the member has no data at all. */
   readonly damage: Damage | undefined;
+  readonly instance?: Instance | undefined;
   /** A random text, which becomes the nonce of a directory that needs one. */
   readonly nonce: string;
 }
@@ -37,17 +39,26 @@ export class MemberMachine {
     this.#flags = flags;
   }
 
-  begin({ known, record, damage, nonce }: Start): MemberStep {
+  begin({ known, record, damage, instance, nonce }: Start): MemberStep {
     const { entry, listedUrls, repairs } = this.#flags;
     const learned = new Move(this.#flags, {
-      ...{ known, record, damage, urls: [], callers: [], hasAsked: false, silentRounds: 0 },
+      ...{
+        known,
+        record,
+        damage,
+        instance,
+        urls: [],
+        callers: [],
+        hasAsked: false,
+        silentRounds: 0,
+      },
       ...{ backup: undefined, failedJoin: undefined, placeId: undefined, ledMs: undefined },
     }).learning([...known.peerUrls, ...listedUrls]);
     const move = learned.knowsCluster ? learned.warningOthers() : learned;
     if (damage !== undefined) return beginRepair(move, damage);
     switch (entry.type) {
       case 'found':
-        return listening(entry.isStrict ? offering(move, entry, nonce) : move).survey();
+        return listening(entry.isStrict ? introducing(move, entry, nonce) : move).survey();
       case 'listed':
         return repairs ? move.survey() : move.end({ type: 'joinListed' });
       case 'join':
@@ -66,6 +77,9 @@ export class MemberMachine {
       case 'backupChecked':
         invariant(phase.type === 'checkingBackup' && entry.type === 'found', expected);
         return backupChecked(move, entry, event.address, phase.nonces);
+      case 'prepared':
+        invariant(phase.type === 'preparing' && entry.type === 'found', expected);
+        return prepared(move, entry, event.state);
       case 'joinFailed':
         invariant(phase.type === 'joining', expected);
         return joinFailed(move, event.failure);
@@ -89,17 +103,10 @@ function beginRepair(before: Move, damage: Damage): MemberStep {
   return ask(move, { plea: pleaOf(move, clusterId), cluster: undefined });
 }
 
-/** Tells the other founders that this data directory is empty, once its nonce is durable. */
-function offering(move: Move, { clusterId, memberId }: FounderEntry, fresh: string): Move {
+function introducing(move: Move, entry: FounderEntry, fresh: string): Move {
   if (move.knowsCluster) return move;
-  const { record: existing } = move.memory;
-  const nonce = existing?.nonce ?? fresh;
-  const record = existing ?? { nonce, nonces: [] };
-  const recorded = existing ? move : move.with({ record }, { type: 'record', record });
-  return recorded.doing({
-    type: 'publish',
-    standing: { type: 'empty', clusterId, memberId, nonce },
-  });
+  const state = entry.hasInitialState === true ? '' : undefined;
+  return offering(move, entry, move.memory.record?.nonce ?? nonceWith(fresh, state));
 }
 
 /** A member that knows no peer cannot ask anybody. But if its cluster exists, the other members keep dialling it. */

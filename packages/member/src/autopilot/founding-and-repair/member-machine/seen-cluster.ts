@@ -20,7 +20,11 @@ function expectedIds({ flags: { entry }, memory }: Move): readonly ClusterId[] {
 }
 
 /** Whether a cluster has nothing to do with this process, apart from running at the address of one of its peers. */
-export function isUnrelated(move: Move, { clusterId, place }: SeenCluster): boolean {
+export function isUnrelated(move: Move, { clusterId, members, place }: SeenCluster): boolean {
+  const { entry, listedUrls } = move.flags;
+  // The list of a cluster that has grown or shrunk no longer yields its id.
+  const isListed = members.some(({ peerUrls }) => sharesUrl(peerUrls, listedUrls));
+  if (entry.type === 'found' && entry.joins === true && isListed) return false;
   const expected = expectedIds(move);
   return place === undefined && expected.length > 0 && !expected.includes(clusterId);
 }

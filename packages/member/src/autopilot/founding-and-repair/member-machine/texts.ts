@@ -24,6 +24,10 @@ export const WITHDRAWN_HINT =
   'do not stop this member before you have saved its data with "kvctl snapshot save": its open store may be the last copy';
 export const STRICT_HINT =
   'start every member of --initial-cluster, each with the same --initial-cluster, --initial-cluster-token and --strict-founding';
+export const OTHER_STATE = 'the founders have built different initial states';
+export const OTHER_STATE_HINT: string =
+  'restart all founders with the same --initial-restore- flags and the same password for root. If the backup is still being written, ' +
+  'these flags must include --initial-restore-at';
 export const ASKING_HINT = 'do not remove this member unless the cluster refuses the repair';
 export const LOGIN_HINT = 'check --join-user, its password, and --join-cacert';
 
@@ -116,6 +120,14 @@ export function wasRemoved({ name, peerUrls }: Flags, clusterId: ClusterId): Ref
     code: 'bootstrap_failed',
     message: `this member was removed from its cluster ${hexOf(clusterId)}, which is still running, so it founds no cluster and is not repaired`,
     hint: `to let it return, run "kvctl member add ${name} --peer-urls=${peerUrls.join()}" against the other members, and start it with the settings that the command prints`,
+  };
+}
+
+export function instanceWasRemoved(clusterId: ClusterId): Refusal {
+  return {
+    code: 'bootstrap_failed',
+    message: `this member was removed from its cluster ${hexOf(clusterId)} while it had its present --instance-id, so it does not join again`,
+    hint: 'to let it return, start it with another --instance-id. In Kubernetes, delete its pod',
   };
 }
 

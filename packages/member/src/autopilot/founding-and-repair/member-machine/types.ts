@@ -17,7 +17,17 @@ export interface FounderEntry {
   readonly memberId: MemberId;
   readonly otherIds: readonly MemberId[];
   readonly isStrict: boolean;
+  /** Whether the cluster begins with a restored backup or with the user root. Only a strict founding can agree on that. */
+  readonly hasInitialState?: boolean;
+  /** Whether the founder also has `--join`, and so adds itself to a cluster that runs without it. */
+  readonly joins?: boolean;
 }
+
+/**
+ * What the data directory says about `--instance-id`. An instance is `spent` once it has had a place in the cluster. If it then finds itself
+ * removed, an operator has just done that on purpose, so it must not join again. A `fresh` one was started after the removal.
+ */
+export type Instance = 'fresh' | 'spent';
 
 /** How the flags say that a member without data enters its cluster. */
 export type Entry =
@@ -83,6 +93,9 @@ export interface Memory {
   readonly known: KnownCluster;
   readonly record: FoundingRecord | undefined;
   readonly damage: Damage | undefined;
+  readonly instance?: Instance | undefined;
+  /** Whether this process has built the initial state. What an earlier one has built may follow from other flags. */
+  readonly hasPrepared?: boolean;
   /** The peer URLs to ask. */
   readonly urls: readonly string[];
   /** The peer URLs of the members that have tried to connect to this process, while it may still found a cluster. */
@@ -115,6 +128,7 @@ export type Offered = Extract<Decision, { readonly type: 'store' }>;
 export type Phase =
   | { readonly type: 'surveying'; readonly nonces?: readonly string[] | undefined }
   | { readonly type: 'checkingBackup'; readonly nonces?: readonly string[] | undefined }
+  | { readonly type: 'preparing' }
   | { readonly type: 'joining' }
   | ({ readonly type: 'asking' } & Asking)
   | ({ readonly type: 'loggingIn' } & Asking)
@@ -155,6 +169,8 @@ export type MemberEvent =
   | Surveyed
   | Answered
   | { readonly type: 'backupChecked'; readonly address: string | undefined }
+  /** `state` is a digest of what was built. */
+  | { readonly type: 'prepared'; readonly state: string }
   | { readonly type: 'joinFailed'; readonly failure: FailedJoin }
   /** `problem` says why the login or the transfer has failed. */
   | { readonly type: 'loggedIn'; readonly problem?: string }
@@ -173,6 +189,7 @@ export type Action =
   | { readonly type: 'record'; readonly record: FoundingRecord }
   /** From now on, responds with this to the surveys of others. */
   | { readonly type: 'publish'; readonly standing: Standing }
+  | { readonly type: 'spendInstance' }
   | { readonly type: 'setLogAside' }
   /** Sets the store aside, and makes the WAL refer to the one that was fetched. */
   | { readonly type: 'installStore'; readonly offered: Offered }
@@ -189,6 +206,8 @@ export type Question =
   | { readonly type: 'survey'; readonly urls: readonly string[]; readonly asksStanding: boolean }
   /** With `isAny`, the files of every cluster count. */
   | { readonly type: 'checkBackup'; readonly clusterId: ClusterId; readonly isAny: boolean }
+  /** Builds the initial state beside the member's files, in place of any that was built earlier. */
+  | { readonly type: 'prepare' }
   /** Runs the procedure of `--join`. If that succeeds, it ends the machine with the new identity. */
   | { readonly type: 'join' }
   | { readonly type: 'ask'; readonly urls: readonly string[]; readonly plea: Plea }
@@ -197,7 +216,7 @@ export type Question =
 
 /** An effect that ends the machine. */
 export type Outcome =
-  /** Create the WAL that the flags give a founder. */
+  /** Create the WAL that the flags give a founder, or take the initial state that the recorded nonce names. */
   | { readonly type: 'found' }
   /** Take the place that an operator has added, as etcd does. `members` replaces `--initial-cluster`. */
   | { readonly type: 'joinListed'; readonly members?: readonly InitialMember[] }

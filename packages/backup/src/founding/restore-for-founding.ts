@@ -1,0 +1,125 @@
+/** Restores a backup as the state with which a strict founding begins (`--initial-restore-from`). */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { FileSink, FileSource } from '@kv/bolt';
+import { initialStateFolder, writeInitialState, type InitialState } from '@kv/member';
+import { SqliteBackend, StoreContents } from '@kv/mvcc';
+import { writeDatabase } from '@kv/snapshot';
+import { Catalogue } from '../catalogue.js';
+import { historyNamed, type RestoreQuery } from '../choose-history.js';
+import { describeHistories } from '../describe.js';
+import { BackupError } from '../errors.js';
+import type { BackupHistory } from '../history.js';
+import { lineageOfRestore } from '../lineage.js';
+import { storeIn } from '../replay-run.js';
+import { restorePoint, type RestorePoint } from '../restore-point.js';
+import { openTarget } from '../target/open-target.js';
+
+export interface FoundingRestore extends Omit<InitialState, 'backup'> {
+  /** The folder or bucket to restore from. */
+  readonly address: string;
+  readonly history?: string | undefined;
+  readonly at?: RestoreQuery | undefined;
+  readonly bumpRevision: number;
+  /** The folder or bucket to which the new cluster will write its own backup. */
+  readonly backupAddress?: string | undefined;
+}
+
+export interface RestoredForFounding {
+  /** The result of `writeInitialState`. */
+  readonly digest: string;
+  readonly point: RestorePoint;
+  /** One message for each damaged file that the restore has worked around. */
+  readonly bypassed: readonly string[];
+}
+
+/** Fills the founder's `initialStateFolder`, which must be empty. This blocks the event loop, so a member runs it in a worker thread. */
+export async function restoreForFounding(task: FoundingRestore): Promise<RestoredForFounding> {
+  const { address, at, bumpRevision, config, rootHash } = task;
+  const folder = initialStateFolder(config.dataDir);
+  const scratch = join(folder, 'scratch');
+  mkdirSync(scratch, { recursive: true });
+  const target = await openTarget(address);
+  try {
+    const catalogue = new Catalogue(await target.list());
+    const history = chosenIn(catalogue, target.address, task.history);
+    await assertNotRestoredYet(history, task.backupAddress);
+    const request = { history: history.id, at };
+    const { replay, point, bypassed } = await restorePoint(target, catalogue, request, scratch);
+    await replay.store.close();
+    using database = new FileSource(await toDatabase(scratch));
+    const digest = await writeInitialState({
+      config,
+      rootHash,
+      backup: { database, bumpRevision },
+    });
+    const lineage = lineageOfRestore(point);
+    writeFileSync(join(folder, 'member', lineage.name), lineage.content, { flush: true });
+    return { digest, point, bypassed };
+  } finally {
+    target.close();
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** The flags stay set for ever, so they must never come to mean another history, such as the one that the restored cluster begins. */
+function chosenIn(
+  { histories }: Catalogue,
+  address: string,
+  id: string | undefined,
+): BackupHistory {
+  const [only, second] = histories;
+  if (only === undefined) throw new BackupError('missing', `${address} holds no continuous backup`);
+  if (id !== undefined) return historyNamed(histories, id);
+  if (second === undefined) return only;
+  throw new BackupError(
+    'missing',
+    `${address} has several histories. Choose one with --initial-restore-history:\n${describeHistories(histories)}`,
+  );
+}
+
+/**
+ * A cluster that has lost all its data would otherwise return to the old restore point by itself, and silently drop every write since then.
+ * Its own backup shows that it has existed.
+ */
+async function assertNotRestoredYet(
+  restored: BackupHistory,
+  backupAddress: string | undefined,
+): Promise<void> {
+  if (backupAddress === undefined) return;
+  const target = await openTarget(backupAddress);
+  try {
+    const { histories } = new Catalogue(await target.list());
+    const own = histories.find(({ id }) => id === restored.id);
+    // The clocks of two clusters may differ, so a history that descends from the restored one counts whatever its time.
+    const later = histories.filter(
+      (each) =>
+        each !== own &&
+        (own === undefined || each.untilMs >= own.untilMs || each.origin?.parent?.id === own.id),
+    );
+    if (later.length === 0) return;
+    throw new BackupError(
+      'missing',
+      `the history ${restored.id} is not restored, because --backup-dir shows that another cluster has run in its place. ` +
+        `Restore that cluster's history, or, if you want to lose its writes, use an empty --backup-dir:\n${describeHistories(later)}`,
+    );
+  } finally {
+    target.close();
+  }
+}
+
+/** Converts the restored store to etcd's format, from which every restore starts, and deletes it. Returns the path of the result. */
+async function toDatabase(scratch: string): Promise<string> {
+  const path = join(scratch, 'database');
+  const store = await SqliteBackend.open(storeIn(scratch), { locked: false });
+  const sink = new FileSink(path);
+  try {
+    const steps = writeDatabase(new StoreContents(store), sink);
+    while (steps.next().done !== true);
+  } finally {
+    sink.close();
+    await store.close();
+  }
+  rmSync(storeIn(scratch));
+  return path;
+}

@@ -1,0 +1,93 @@
+/** `member prune`: shrinks a cluster to the members of a list. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fromText, quote, toText, type ByteString } from '@kv/cli';
+import { clusterService, type MemberListResponse } from '@kv/proto/cluster';
+import { maintenanceService } from '@kv/proto/maintenance';
+import type { Session } from '../connect/session.js';
+import type { CommandContext } from '../context.js';
+import { ExitCode, ExitError, badArgs } from '../exit.js';
+import { memberSentence, membershipReport } from './member.js';
+import { splitPeerUrls } from './peer-urls.js';
+import { ask, noArguments } from './shared/calls.js';
+import { planRemoval, type Kept } from './surplus.js';
+
+const PAUSE_MS = 500;
+/** Waiting does not cure these errors of the server. */
+const FINAL = /permission denied|authentication failed|user name is empty/;
+
+export async function prune(context: CommandContext): Promise<ExitCode> {
+  const { args, flags, io } = context;
+  noArguments(args, 'member prune takes no arguments: name the members that stay with --keep');
+  const keep = parseKeep(flags.string('keep'));
+  const endMs = performance.now() + Number(flags.duration('wait') / 1_000_000n);
+  const session = await context.open();
+  for (let told: ByteString | undefined; ;) {
+    const result = await step(session, keep).catch((error: unknown) => {
+      if (!(error instanceof ExitError) || FINAL.test(error.message)) throw error;
+      return { reason: error.message };
+    });
+    if (result === 'done') return ExitCode.success;
+    if (result === 'removed') continue;
+    const { reason } = result;
+    if (performance.now() >= endMs) throw new ExitError(ExitCode.error, reason);
+    if (reason !== told) io.stderr(`Waiting: ${reason}\n`);
+    told = reason;
+    await sleep(PAUSE_MS);
+  }
+}
+
+function parseKeep(text: ByteString): readonly Kept[] {
+  // An unset shell variable must not mean that no member stays.
+  if (text === '')
+    throw badArgs('--keep must name the members that stay, as --initial-cluster does');
+  return text.split(',').map((pair) => {
+    const [, name, url] = /^([^=]+)=(.+)$/.exec(pair.trim()) ?? [];
+    if (name === undefined || url === undefined) {
+      throw badArgs(`--keep needs pairs such as m1=http://10.0.0.1:2380, not ${quote(pair)}`);
+    }
+    return { name: toText(name), peerUrl: splitPeerUrls(url).join() };
+  });
+}
+
+/** Removes at most one member. Each step reads the list again, so a removal whose response was lost does no harm. */
+async function step(
+  session: Session,
+  keep: readonly Kept[],
+): Promise<'done' | 'removed' | { readonly reason: ByteString }> {
+  const list = (linearizable: boolean): Promise<MemberListResponse> =>
+    ask(session, clusterService.memberList, { linearizable });
+  const listed = await list(true).catch(async (error: unknown) => {
+    // A cluster without a quorum must not hold up the deployment that is meant to fix it.
+    const local = await list(false);
+    if (planRemoval(local.members, keep, 0n).type === 'done') return local;
+    throw error;
+  });
+  const { members } = listed;
+  const isDone = planRemoval(members, keep, 0n).type === 'done';
+  const leader = isDone ? 0n : (await ask(session, maintenanceService.status, {})).leader;
+  const plan = planRemoval(members, keep, leader);
+  if (plan.type === 'wait') return { reason: fromText(plan.reason) };
+  if (plan.type === 'done') {
+    const names = members.map(({ name, ID }) => fromText(name) || ID.toString(16)).sort();
+    const text = `No member is surplus. The cluster has ${names.join(', ')}\n`;
+    session.printer.report(membershipReport(clusterService.memberList, listed, text));
+    return 'done';
+  }
+  const method = clusterService.memberRemove;
+  for (const { ID } of plan.candidates) {
+    try {
+      const answer = await ask(session, method, { ID });
+      const sentence = memberSentence(ID, 'removed from', answer.header);
+      session.printer.report(membershipReport(method, answer, sentence));
+      return 'removed';
+    } catch (error) {
+      // Only after a definite refusal is it known that no removal is under way.
+      if (!(error instanceof ExitError) || !error.message.includes('unhealthy cluster'))
+        throw error;
+    }
+  }
+  return {
+    reason:
+      'the cluster cannot spare a member, because too few have been connected for five seconds',
+  };
+}

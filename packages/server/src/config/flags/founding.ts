@@ -1,0 +1,48 @@
+/** Declares the flags that say with which state a strict founding begins. `config/founding.ts` reads them. */
+
+export const FOUNDING_FLAGS = [
+  {
+    name: 'initial-root-password-file',
+    type: 'string',
+    default: '',
+    text: 'Path of a file with a password. With --strict-founding, a new cluster begins with the user root, who has this password, and with authentication on. The file is read only for a founding.',
+    isOwn: true,
+  },
+  {
+    name: 'initial-restore-from',
+    type: 'string',
+    default: '',
+    text: 'Directory, or s3://bucket/prefix, of a continuous backup. With --strict-founding, a new cluster begins with its data. It is read only when all members of --initial-cluster are empty.',
+    isOwn: true,
+  },
+  {
+    name: 'initial-restore-history',
+    type: 'string',
+    default: '',
+    text: 'ID of the history to restore. It is needed if the backup of --initial-restore-from has several.',
+    isOwn: true,
+  },
+  {
+    name: 'initial-restore-at',
+    type: 'string',
+    default: '',
+    text: 'Restore point in that history: a revision, a time such as 2030-01-31T12:00:00Z, or entry:INDEX. If empty, the newest state is restored.',
+    isOwn: true,
+  },
+  {
+    name: 'initial-restore-bump-revision',
+    type: 'uint',
+    default: '1000000000',
+    text: 'Number of revisions that the restored cluster skips and marks as compacted, so that watchers and caches start over. With 0, it keeps the revisions of the backup.',
+    isOwn: true,
+  },
+  {
+    name: 'instance-id',
+    type: 'string',
+    default: '',
+    text: 'Text that changes when the member is deployed anew, but not when it restarts, such as the UID of its pod. A removed member that has --join and --initial-cluster sets its data aside and joins again once this has changed. If empty, it never does.',
+    isOwn: true,
+    fields: { member: 'instanceId' },
+    convert: (id: string): string | undefined => (id === '' ? undefined : id),
+  },
+] as const;

@@ -1,0 +1,62 @@
+/** Validates the flags that give a founding its initial state, and builds their settings. */
+import { parseQuery, type FoundingRestore } from '@kv/backup';
+import { quote } from '@kv/base';
+import { isJoiningFounder } from './join.js';
+import { invalid, type Problem } from './report.js';
+import type { Settings } from './settings.js';
+
+/** The state with which a strict founding begins. At least one of the two is set. */
+export interface InitialStateConfig {
+  readonly rootPasswordFile?: string;
+  readonly restore?: Pick<FoundingRestore, 'address' | 'history' | 'at' | 'bumpRevision'>;
+}
+
+/** Revisions must stay exact as JavaScript numbers, with room to grow. */
+const BUMP_MAX = 2n ** 52n;
+
+/** Returns undefined if the cluster begins empty. The settings must have passed validation. */
+export function initialStateConfig(settings: Settings): InitialStateConfig | undefined {
+  const rootPasswordFile = settings.text('initial-root-password-file');
+  const address = settings.text('initial-restore-from');
+  if (rootPasswordFile === '' && address === '') return undefined;
+  const restore = {
+    address,
+    history: settings.text('initial-restore-history') || undefined,
+    at: parseQuery(settings.text('initial-restore-at')),
+    bumpRevision: Number(settings.integer('initial-restore-bump-revision')),
+  };
+  return {
+    ...(rootPasswordFile !== '' && { rootPasswordFile }),
+    ...(address !== '' && { restore }),
+  };
+}
+
+export function checkFounding(settings: Settings, problems: Problem[]): void {
+  for (const error of errorsIn(settings)) problems.push(invalid(error));
+}
+
+function* errorsIn(settings: Settings): Iterable<string> {
+  for (const name of ['initial-root-password-file', 'initial-restore-from'] as const) {
+    if (settings.text(name) === '') continue;
+    if (!settings.isOn('strict-founding')) {
+      yield `--${name} needs --strict-founding, in which the founders agree on the state that they begin with`;
+    }
+    if (settings.text('wal-dir') !== '') yield `--${name} cannot be combined with --wal-dir`;
+  }
+  // An unset shell variable must not turn a restore into an empty founding.
+  for (const name of ['initial-restore-history', 'initial-restore-at'] as const) {
+    if (settings.text(name) !== '' && settings.text('initial-restore-from') === '') {
+      yield `--${name} needs --initial-restore-from`;
+    }
+  }
+  const at = settings.text('initial-restore-at');
+  if (at !== '' && parseQuery(at) === undefined) {
+    yield `--initial-restore-at is a revision, or a time like 2030-01-31T12:00:00Z, or entry:INDEX, and not ${quote(at)}`;
+  }
+  if (settings.integer('initial-restore-bump-revision') > BUMP_MAX) {
+    yield `--initial-restore-bump-revision must be at most ${BUMP_MAX}`;
+  }
+  if (settings.text('instance-id') !== '' && !isJoiningFounder(settings)) {
+    yield '--instance-id needs --join, --initial-cluster, --strict-founding and --autopilot';
+  }
+}

@@ -1,0 +1,80 @@
+/** Builds the state with which a strict founding begins: the backup of `--initial-restore-from`, and the user root. */
+import { createHash } from 'node:crypto';
+import { readFile, rm } from 'node:fs/promises';
+import { restoreInThread } from '@kv/backup';
+import { errorOf, type Logger } from '@kv/base';
+import { initialStateFolder, writeInitialState } from '@kv/member';
+import type { MemberConfig, StartProgress } from '@kv/member';
+import { hash } from '@node-rs/bcrypt';
+import type { DaemonConfig } from '../config/daemon-config.js';
+import { systemText } from '../logging/sink.js';
+import { StartError } from './start-error.js';
+
+const TITLE = 'failed to build the initial state';
+const SALT_BYTES = 16;
+/** bcrypt uses only this many bytes of a password. */
+const PASSWORD_BYTES_USED = 72;
+
+/** See `RepairHost.prepareInitialState`. */
+export async function prepareInitialState(
+  member: MemberConfig,
+  { initialState: { rootPasswordFile, restore } = {}, backup, bcryptCost }: DaemonConfig,
+  logger: Logger,
+  report: (progress: StartProgress) => void,
+): Promise<string> {
+  const { name, dataDir, initialCluster, initialClusterToken } = member;
+  const config = { name, dataDir, initialCluster, initialClusterToken };
+  const rootHash =
+    rootPasswordFile === undefined
+      ? undefined
+      : await hashOf(await readPassword(rootPasswordFile), member, bcryptCost);
+  await rm(initialStateFolder(dataDir), { recursive: true, force: true });
+  if (restore === undefined) return writeInitialState({ config, rootHash });
+  const reason = 'all founders are empty, so it restores the backup of --initial-restore-from';
+  report({ phase: 'founding', reason });
+  logger.log('info', 'restoring a backup for the founding');
+  const task = { ...restore, config, rootHash, backupAddress: backup?.address };
+  const { digest, point, bypassed } = await restoreInThread(task).catch((error: unknown) => {
+    // The error has no cause, so that damage in the backup is not taken for damage to this member.
+    throw new StartError(TITLE, `--initial-restore-from: ${errorOf(error).message}`, {
+      hint: 'no cluster was founded, and the backup is unchanged. Correct the cause, and start all founders again',
+    });
+  });
+  for (const problem of bypassed) {
+    logger.log('warn', 'worked around a damaged file; no data is lost', { problem });
+  }
+  logger.log('info', 'restored a backup for the founding', {
+    history: point.history,
+    entry: point.index,
+    revision: point.revision,
+    'bump-revision': restore.bumpRevision,
+  });
+  return digest;
+}
+
+async function readPassword(path: string): Promise<string> {
+  const hint =
+    "--initial-root-password-file must name a file that this user can read, with root's password";
+  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+    throw new StartError(TITLE, systemText('open', path, error), { hint });
+  });
+  const password = text.replace(/\r?\n$/, '');
+  if (password === '') throw new StartError(TITLE, `${path} is empty`, { hint });
+  return password;
+}
+
+/** All founders must write the same log entries, so the salt follows from the flags that they share. */
+function hashOf(
+  password: string,
+  { initialCluster, initialClusterToken }: MemberConfig,
+  cost: number = 10,
+): Promise<string> {
+  const urls = initialCluster.flatMap(({ peerUrls }) => peerUrls).sort();
+  const seed = createHash('sha256').update([initialClusterToken, ...urls].join());
+  const salt = seed.digest().subarray(0, SALT_BYTES);
+  return hash(Buffer.from(password).subarray(0, PASSWORD_BYTES_USED), {
+    cost,
+    salt,
+    version: '2a',
+  });
+}
