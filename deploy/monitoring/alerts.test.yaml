@@ -331,6 +331,45 @@ tests:
             exp_annotations:
               summary: The store has used 80 % of its quota.
               runbook_url: docs/reference/alerts.md#etcdquotanearlyused
+  - name: EtcdPrefixQuotaNearlyUsed is silent
+    interval: 1m
+    input_series:
+      - series: kv_prefix_quota_used_bytes{job="etcd",instance="a",prefix="/a/"}
+        values: 89+0x90
+      - series: kv_prefix_quota_limit_bytes{job="etcd",instance="a",prefix="/a/"}
+        values: 100+0x90
+      - series: kv_prefix_quota_used_keys{job="etcd",instance="a",prefix="/a/"}
+        values: 5000+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdPrefixQuotaNearlyUsed
+  - name: EtcdPrefixQuotaNearlyUsed fires
+    interval: 1m
+    input_series:
+      - series: kv_prefix_quota_used_bytes{job="etcd",instance="a",prefix="/a/"}
+        values: 91+0x90
+      - series: kv_prefix_quota_limit_bytes{job="etcd",instance="a",prefix="/a/"}
+        values: 100+0x90
+      - series: kv_prefix_quota_used_bytes{job="etcd",instance="a",prefix="/b/"}
+        values: 1+0x90
+      - series: kv_prefix_quota_limit_bytes{job="etcd",instance="a",prefix="/b/"}
+        values: 100+0x90
+      - series: kv_prefix_quota_used_keys{job="etcd",instance="a",prefix="/b/"}
+        values: 10+0x90
+      - series: kv_prefix_quota_limit_keys{job="etcd",instance="a",prefix="/b/"}
+        values: 10+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdPrefixQuotaNearlyUsed
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, prefix: /a/ }
+            exp_annotations:
+              summary: A prefix has used 90 % of its quota.
+              runbook_url: docs/reference/alerts.md#etcdprefixquotanearlyused
+          - exp_labels: { severity: warning, job: etcd, prefix: /b/ }
+            exp_annotations:
+              summary: A prefix has used 90 % of its quota.
+              runbook_url: docs/reference/alerts.md#etcdprefixquotanearlyused
   - name: EtcdDiskSpaceLow is silent
     interval: 1m
     input_series:

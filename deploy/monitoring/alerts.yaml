@@ -97,6 +97,13 @@ groups:
         annotations:
           summary: The store has used 80 % of its quota.
           runbook_url: docs/reference/alerts.md#etcdquotanearlyused
+      - alert: EtcdPrefixQuotaNearlyUsed
+        expr: max without (instance, pod) (kv_prefix_quota_used_bytes{job=~".*etcd.*"} / kv_prefix_quota_limit_bytes{job=~".*etcd.*"} > 0.9 or kv_prefix_quota_used_keys{job=~".*etcd.*"} / kv_prefix_quota_limit_keys{job=~".*etcd.*"} > 0.9)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A prefix has used 90 % of its quota.
+          runbook_url: docs/reference/alerts.md#etcdprefixquotanearlyused
       - alert: EtcdDiskSpaceLow
         expr: kv_disk_free_bytes{job=~".*etcd.*", disk="data"} < ignoring (disk) group_left 2 * etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"} + 128 * 1024 * 1024 or ignoring (disk) kv_disk_free_bytes{job=~".*etcd.*", disk="wal"} < 128 * 1024 * 1024
         for: 10m

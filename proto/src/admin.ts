@@ -8,6 +8,7 @@ import { historyService } from './gen/services/history.js';
 import { idempotencyService } from './idempotency.js';
 import { identityService } from './gen/services/identity.js';
 import { membersService } from './gen/services/members.js';
+import { quotasService } from './gen/services/quotas.js';
 import { topService } from './gen/services/top.js';
 
 /** Our own services by subject, as `services` lists etcd's. A member serves every service that is listed here. */
@@ -18,6 +19,7 @@ export const adminServices: {
   readonly idempotency: typeof idempotencyService;
   readonly identity: typeof identityService;
   readonly members: typeof membersService;
+  readonly quotas: typeof quotasService;
   readonly top: typeof topService;
 } = {
   features: featuresService,
@@ -26,5 +28,6 @@ export const adminServices: {
   idempotency: idempotencyService,
   identity: identityService,
   members: membersService,
+  quotas: quotasService,
   top: topService,
 };

@@ -157,11 +157,11 @@ const REFUSAL_CODES: ReadonlySet<number> = new Set([3, 5, 6, 7, 9, 11, 12, 16]);
 const RESOURCE_EXHAUSTED = 8;
 
 /**
- * The texts of RESOURCE_EXHAUSTED that are sent before a request is proposed. Others can follow a write that was applied: `database space
- * exceeded` if the store reached its quota meanwhile, and the errors for a response that is too large to build or to send.
+ * The texts of RESOURCE_EXHAUSTED that refuse a request. Others can follow a write that was applied: `database space exceeded` if the
+ * store reached its quota meanwhile, and the errors for a response that is too large to build or to send.
  */
 const EARLY_EXHAUSTION =
-  /too many requests|memory limit of the member|compares of this transaction|(received message|after decompression) larger than|a JSON request may have|earlier requests wait/;
+  /too many requests|prefix quota exceeded|memory limit of the member|compares of this transaction|(received message|after decompression) larger than|a JSON request may have|earlier requests wait/;
 
 /** Whether this status from a member, of this store or of etcd, proves that the write was not applied and never will be. */
 export function provesNoEffect({ code, message }: { code: number; message: string }): boolean {

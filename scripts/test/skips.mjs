@@ -193,6 +193,7 @@ export const SKIP_REASONS = [
       ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'].every(isOnPath),
     'bench/src/control-plane/round.test.ts',
     'apps/etcd/e2e/namespace/restore.test.ts',
+    'apps/etcd/e2e/tenants/two-apiservers.test.ts',
     'apps/etcd/e2e/chart/{admission,scenarios}.test.ts',
   ),
   missing('helm', () => isOnPath('helm'), guidesNeeding('helm'), 'apps/etcd/e2e/chart/*.test.ts'),

@@ -38,6 +38,8 @@ export const TIERS = [
   ['apps/etcd/e2e/repair/upgrade.test.ts', 'release', 70],
   ['apps/etcd/e2e/snapshot.test.ts', 'release', 100],
   ['apps/etcd/e2e/starting-state.test.ts', 'release', 75],
+  ['apps/etcd/e2e/tenants/two-apiservers.test.ts', 'release', 130],
+  ['apps/etcd/e2e/tenants/commands.test.ts', 'release', 20],
   ['apps/etcd/e2e/upgrade.test.ts', 'release', 270],
   ['apps/sim/src/engine-stores.test.ts', 'release', 40],
   ['bench/src/control-plane/round.test.ts', 'release', 90],
@@ -102,6 +104,7 @@ export const TIERS = [
   ['packages/simulator/src/repairs.test.ts', 'slow', 80],
   ['packages/simulator/src/following/simulation.test.ts', 'slow', 15],
   ['packages/simulator/src/retries/simulation.test.ts', 'slow', 15],
+  ['packages/simulator/src/quotas/simulation.test.ts', 'slow', 10],
   ['apps/sim/src/outcomes.test.ts', 'slow', 10],
   ['packages/utl/src/**/{small-disk,system-calls}.test.ts', 'slow', 10],
 

@@ -247,11 +247,12 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/member/tasks': [
     ...['compaction', 'index-keeper.ts', 'integrity', 'features', 'idempotency', 'identity'],
-    ...['membership', 'leases', 'watches'],
+    ...['membership', 'leases', 'watches', 'quotas'],
   ],
   '@kv/member/services': [
     ...['kv', 'watch', 'lease', 'cluster', 'maintenance', 'auth', 'features', 'history'],
-    ...['follow', 'idempotency', 'identity', 'top', 'health-service.ts', 'lock', 'election'],
+    ...['follow', 'idempotency', 'identity', 'top', 'quotas', 'health-service.ts'],
+    ...['lock', 'election'],
   ],
   '@kv/member/autopilot': ['space', 'founding-and-repair'],
   '@kv/member/autopilot/founding-and-repair': [

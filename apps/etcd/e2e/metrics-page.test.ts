@@ -74,7 +74,15 @@ it('lists the metrics of a member and of a proxy', { timeout: 200_000 }, async (
     `--backup-dir=${folder.path}/backup`,
     `--backup-recipient=${(await newKeyPair()).recipient}`,
   ];
-  const address = await start(memberArgs(join(folder.path, 'data'), ...options)).ready();
+  const member = start(memberArgs(join(folder.path, 'data'), ...options));
+  const address = await member.ready();
+  // The metrics of a quota exist once it has been counted.
+  const quota = { prefix: btoa('/a/'), max_bytes: 1, max_keys: 1, max_bytes_per_second: 1 };
+  await fetch(`http://${address}/v3/_kv/quota/set`, {
+    method: 'POST',
+    body: JSON.stringify(quota),
+  });
+  await member.line('counted the keys of a quota');
   const [port = 0] = await freePorts(1);
   const flags = [
     `--listen-addr=127.0.0.1:${port}`,

@@ -70,6 +70,10 @@ it('a cluster has every series that they use', async () => {
   const fill = async (): Promise<string> =>
     (await fetch(`${urls[0] ?? ''}/kv/key`, { method: 'PUT', body: 'x'.repeat(500_000) })).text();
   await expect.poll(fill).toContain('database space exceeded');
+  const quota = JSON.stringify({ prefix: btoa('/a/'), max_bytes: 1, max_keys: 1 });
+  const setQuota = async (): Promise<boolean> =>
+    (await fetch(`${urls[0] ?? ''}/v3/_kv/quota/set`, { method: 'POST', body: quota })).ok;
+  await expect.poll(setQuota).toBe(true);
   const used = new Set([alerts, ...queries].join().match(/\b(etcd|kv|grpc|process)_\w+(?=\{)/g));
   const wanted = [
     ...Array.from(used, (name) => `\n${name}`),

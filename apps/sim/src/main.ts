@@ -6,6 +6,7 @@ import { runClusters } from './run-clusters.js';
 import { runFollowing } from './run-following.js';
 import { runLifecycles } from './run-lifecycles.js';
 import { runOutcomes } from './run-outcomes.js';
+import { runQuotas } from './run-quotas.js';
 import { runRetries } from './run-retries.js';
 
 const MS_PER_MINUTE = 60_000;
@@ -22,6 +23,7 @@ let run = runClusters;
 if (options.lifecycle === true) run = runLifecycles;
 else if (options.retries === true) run = runRetries;
 else if (options.following === true) run = runFollowing;
+else if (options.quotas === true) run = runQuotas;
 else if (options.outcomes === true) run = runOutcomes;
 // Unlike `exit`, this lets a pipe take all of the output first.
 process.exitCode = await run(seedsOf(options), options);

@@ -5,6 +5,7 @@ import {
   faultKinds,
   findDefect,
   followingDefects,
+  quotaDefects,
   retryDefects,
   type Defect,
   type DamageKind,
@@ -26,6 +27,8 @@ export interface Options {
   readonly lifecycle?: true;
   /** Runs the retry simulation instead of the cluster simulator. */
   readonly retries?: true;
+  /** Runs the quota simulation instead of the cluster simulator. */
+  readonly quotas?: true;
   /** Runs the outcome simulation instead of the cluster simulator. */
   readonly outcomes?: true;
   /** Runs the following simulation instead of the cluster simulator. */
@@ -54,6 +57,7 @@ Defects: ${namesOf(defects)}
 Defects with --lifecycle: ${namesOf(lifecycleDefects)}
 Defects with --retries: ${namesOf(retryDefects)}
 Defects with --following: ${namesOf(followingDefects)}
+Defects with --quotas: ${namesOf(quotaDefects)}
 Defects with --outcomes: ${namesOf(outcomeDefects)}`;
 
 /** Its `parse` ends the process for `--help` and for mistakes, unless `exitOverride` says otherwise. */
@@ -114,6 +118,17 @@ export function simulatorCommand(): Command {
         'simulates a member that follows another cluster instead',
       ).conflicts(['fault', 'engine', 'lifecycle', 'retries', 'outcomes', 'autopilot']),
     )
+    .addOption(
+      new Option('--quotas', 'simulates tenants with quotas by prefix instead').conflicts([
+        'fault',
+        'engine',
+        'lifecycle',
+        'retries',
+        'outcomes',
+        'autopilot',
+        'following',
+      ]),
+    )
     .option('--all', 'goes on after a seed that fails')
     .option('--verbose', 'prints what happens, line by line')
     .addHelpText('after', EXIT_CODES_HELP)
@@ -123,6 +138,7 @@ export function simulatorCommand(): Command {
       for (const [mode, own] of [
         ['lifecycle', lifecycleDefects],
         ['retries', retryDefects],
+        ['quotas', quotaDefects],
         ['outcomes', outcomeDefects],
         ['following', followingDefects],
       ] as const) {
@@ -158,7 +174,13 @@ function numberOf(text: string): number {
 }
 
 function defectOf(name: string): Pick<Defect, 'name'> {
-  const others = [...lifecycleDefects, ...retryDefects, ...outcomeDefects, ...followingDefects];
+  const others = [
+    ...lifecycleDefects,
+    ...retryDefects,
+    ...quotaDefects,
+    ...outcomeDefects,
+    ...followingDefects,
+  ];
   const defect = findDefect(name) ?? others.find((each) => each.name === name);
   if (defect !== undefined) return defect;
   const known = namesOf([...defects, ...others]);

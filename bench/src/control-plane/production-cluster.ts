@@ -42,6 +42,8 @@ export interface ClusterOptions {
   readonly memberFlags?: readonly string[] | undefined;
 }
 
+type Issue = (commonName: string) => Promise<TlsFiles>;
+
 interface Addresses {
   readonly name: string;
   readonly clientUrl: string;
@@ -81,9 +83,17 @@ export class ProductionCluster {
   readonly access: StoreAccess;
   /** The certificate of the user `root`. */
   readonly rootTls: TlsFiles;
+  /** Issues the client certificate of another user. */
+  readonly issue: Issue;
 
-  private constructor(members: readonly Member[], apiserverTls: TlsFiles, rootTls: TlsFiles) {
+  private constructor(
+    members: readonly Member[],
+    issue: Issue,
+    apiserverTls: TlsFiles,
+    rootTls: TlsFiles,
+  ) {
     this.members = members;
+    this.issue = issue;
     this.access = { endpoints: members.map(({ clientUrl }) => clientUrl), tls: apiserverTls };
     this.rootTls = rootTls;
   }
@@ -118,7 +128,12 @@ export class ProductionCluster {
       service: new Service(member.name, directory, program),
       flags: [...commonFlags(member, directory, memberTls), ...ownFlags(at === 0), ...memberFlags],
     }));
-    const cluster = new ProductionCluster(members, await issue('apiserver'), await issue('root'));
+    const cluster = new ProductionCluster(
+      members,
+      issue,
+      await issue('apiserver'),
+      await issue('root'),
+    );
     try {
       for (const { service, flags } of members) service.start(flags);
       await cluster.untilReady();

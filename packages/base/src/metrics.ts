@@ -37,6 +37,17 @@ export interface Metrics {
    * never decrease.
    */
   counterOf(name: string, help: string, read: () => number): void;
+  /**
+   * Registers a metric with one label whose series are obtained by calling `read` whenever the metrics are scraped, so that a series
+   * disappears with its subject. An implementation without this method does not export such metrics.
+   */
+  seriesOf?(
+    type: 'counter' | 'gauge',
+    name: string,
+    help: string,
+    labelName: string,
+    read: () => Iterable<readonly [label: string, value: number]>,
+  ): void;
   histogram(
     name: string,
     help: string,

@@ -1,4 +1,5 @@
 /** Goal: the console shows the state of a cluster, also while it fails. Method: Chromium on a member that is killed, filled and cut off. */
+import { quotasService } from '@kv/proto/quotas';
 import { AlarmRequest_AlarmAction, AlarmType, maintenanceService } from '@kv/proto/maintenance';
 import { freePorts } from '@kv/rpc/testing';
 import { describe, expect, it } from 'vitest';
@@ -32,6 +33,15 @@ describe.skipIf(lacksChromium)('the cluster in the console', () => {
       .toMatch(
         /\/hot\/spot\/deep\/ – [\d.]+ .*127\.0\.0\.1 – [\d.]+ .*Space .*\/hot\/spot\/deep\/ 1 \d+ B/,
       );
+  });
+
+  it('has the use and the limits of its quotas in top', async () => {
+    await bench.client.kv.put('/tenant/key', 'x');
+    const limits = { maxBytes: 5000n, maxKeys: 1n, maxBytesPerSecond: 0n };
+    await bench.client.raw.call(quotasService.set, { prefix: Buffer.from('/tenant/'), ...limits });
+    const tab = await bench.open('top');
+    await tab.sees('/tenant/ full 12 B 5 kB 1 1 none', '[aria-label="Quotas by prefix"]');
+    await bench.client.raw.call(quotasService.delete, { prefix: Buffer.from('/tenant/') });
   });
 
   it('has the holders and waiters of its locks, and leases that can be revoked', async () => {

@@ -23,6 +23,7 @@ export {
 export { diagnose } from './doctor/judge/released-ids.js';
 export { durationText, printable, shellWord } from './doctor/judge/text.js';
 export { hasCode, RpcStore } from './rpc-store.js';
+export { fullestFirst } from './top/quotas.js';
 export { remainder, spaceView, trafficView, weightOf } from './top/rates.js';
 
 export type { AtomicResult, LeftStep, Outcome } from './changes/apply.js';
@@ -35,4 +36,5 @@ export type { Page } from './doctor/gather/responses.js';
 export type { CheckResult } from './doctor/judge/diagnose.js';
 export type { Diagnosis, ReportedFinding } from './doctor/judge/released-ids.js';
 export type { Backup, Member, Observed, Sample, Status } from './doctor/judge/facts.js';
+export type { QuotaRow } from './top/quotas.js';
 export type { Order, Rates, Sizes, SpaceView, TrafficView } from './top/rates.js';

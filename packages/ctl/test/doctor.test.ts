@@ -170,6 +170,46 @@ describe('an encrypted backup', () => {
   });
 });
 
+describe('quotas by prefix', () => {
+  const quota = { prefix: '/a/', usedBytes: 1e6, maxBytes: 1e7, usedKeys: 5, maxKeys: 0 };
+  const filling = { prefixQuotas: [quota], inUseBytes: 1.2e9, sizeBytes: 1.2e9 };
+
+  it('names the prefixes that are near a limit', () => {
+    const prefixQuotas = [
+      quota,
+      { ...quota, prefix: '/b/', usedBytes: 9e6 },
+      { ...quota, prefix: '/c/', maxKeys: 5 },
+    ];
+    expect(judge({ state: { prefixQuotas } }).findings).toMatchObject([
+      {
+        id: 'prefix-quota-nearly-full',
+        evidence: ['/c/ has 5 of 5 keys', '/b/ has 9.0 MB of 10.0 MB (90 %)'],
+      },
+    ]);
+  });
+
+  it('names the innermost prefix whose history threatens the store', () => {
+    const value = [
+      { prefix: '/', bytes: 9e8 },
+      { prefix: '/a/', bytes: 1e8 },
+      { prefix: '/b/', bytes: 8e8 },
+    ];
+    const { findings } = judge({ state: filling, endpoint: { quotaHistory: { value } } });
+    expect(findings).toMatchObject([
+      {
+        id: 'prefix-history-large',
+        evidence: [expect.stringContaining('below /b/ take 800.0 MB')],
+      },
+    ]);
+    expect(findings[0]?.advice).toContain('kvctl quota set /b/ --bytes-per-second');
+  });
+
+  it('does not pass a filling store whose history could not be measured', () => {
+    const { checks } = judge({ state: filling, endpoint: { quotaHistory: failed } });
+    expect(checks.find(({ name }) => name === 'quota')?.status).toBe('incomplete');
+  });
+});
+
 describe('two clusters with one ID', () => {
   const listing = (...ids: readonly string[]): Partial<EndpointFacts> => ({
     members: {

@@ -12,6 +12,7 @@ import { assertNever } from '@kv/wire';
 import type { MemberParts } from './assemble.js';
 import { lockedError } from './pipeline/follower-rules.js';
 import { featuresUsedIn, storedFeatures } from './requests/features.js';
+import { SET_QUOTA } from './requests/features/quotas.js';
 import { REVISION_MARK } from './requests/features/revision-times.js';
 import { logAuthChange } from './services/auth/change-log.js';
 import {
@@ -111,6 +112,7 @@ export class AfterApply {
         this.#parts.identityMonitor.check();
         features.monitor.check();
         this.#parts.idempotency.ticks.check();
+        this.#parts.quotaCounter.check();
         return;
       case 'leasesChanged':
         leases.engine.settle();
@@ -134,6 +136,7 @@ export class AfterApply {
         );
         return;
       case 'featureEntryApplied':
+        if (effect.entry === SET_QUOTA) this.#parts.quotaCounter.check();
         if (effect.entry !== REVISION_MARK) return;
         features.logPurge.requireFeatures();
         features.revisionMarks.marked();

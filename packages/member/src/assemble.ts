@@ -26,6 +26,8 @@ import {
 } from './autopilot/founding-and-repair/cluster-io/assemble.js';
 import { assembleSpace, type SpaceTasks } from './autopilot/space/assemble.js';
 import { Traffic } from './pipeline/traffic/traffic.js';
+import { QuotaCounter } from './tasks/quotas/quota-counter.js';
+import { describeQuotas } from './tasks/quotas/quota-metrics.js';
 import { assembleWatch } from './tasks/watches/assemble.js';
 import { WatchAccess } from './pipeline/access/watch-access.js';
 import type { WatchEngine } from './tasks/watches/watch-engine.js';
@@ -48,6 +50,7 @@ export interface MemberParts extends MemberContext {
   readonly traffic: Traffic;
   readonly fairness: FairnessParts;
   readonly space: SpaceTasks;
+  readonly quotaCounter: QuotaCounter;
   readonly admission: Admission;
   readonly metrics: MemberMetrics;
 }
@@ -83,6 +86,8 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const traffic = new Traffic(clock, context.ports.random);
   const fairness = assembleFairness(context, auth.access);
   const space = assembleSpace(context, fairness.scheduler);
+  const quotaCounter = new QuotaCounter(context, fairness.scheduler);
+  describeQuotas(context.ports.metrics, context.state.quotas);
   const admission = assembleAdmission(context, auth.access, fairness.scheduler);
   const metrics = assembleMetrics(context, watch);
   return {
@@ -103,6 +108,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     traffic,
     fairness,
     space,
+    quotaCounter,
     admission,
     metrics,
   };
@@ -165,6 +171,7 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     features.monitor,
     features.revisionMarks,
     parts.idempotency.ticks,
+    parts.quotaCounter,
     parts.hashes.checker,
     parts.integrity.scrubber,
     cluster.publisher,

@@ -54,7 +54,9 @@ import { RecordCache } from './records/record-cache.js';
 import { StoreContents } from './state/store-contents.js';
 import { exportStoreImage } from './copies/store-image.js';
 import type { TableName, TableReader } from './api/tables.js';
-import type { Steps } from './api/work-meter.js';
+import type { UseTracker } from './api/key-use.js';
+import type { Steps, WorkMeter } from './api/work-meter.js';
+import { currentUse, visitUse } from './reads/key-use.js';
 import { BatchTxn, type PausableTxn } from './writes/write-txn.js';
 
 /**
@@ -490,6 +492,34 @@ export class MvccStore {
     RecentRecords.trim(core.recent);
     RecordCache.trim(core.cache);
     core.backend.trimMemory?.();
+  }
+
+  /** Reports every later change of a key to `tracker`, until a snapshot replaces the database. Undefined ends the reports. */
+  static trackUse(store: MvccStore, tracker: UseTracker | undefined): void {
+    store.#core.useTracker = tracker;
+  }
+
+  /** Returns the bytes of a key and its current value, or 0 if the key does not exist. It nearly never reads the disk. */
+  static usedBytes(store: MvccStore, key: Key): number {
+    return currentUse(store.#core, key);
+  }
+
+  /**
+   * Visits the keys in `[start, end)` with the bytes of each key and its value, as they are at the first step. `visit` must not use the
+   * store. Compaction waits until the steps have ended, so a caller that gives up must call their `return`.
+   */
+  static visitUse(
+    store: MvccStore,
+    { start, end }: { readonly start: Key; readonly end: Key | undefined },
+    meter: WorkMeter,
+    visit: (key: Key, bytes: number) => void,
+  ): Steps<void> {
+    return visitUse(store.#core, start, end, meter, visit);
+  }
+
+  /** Whether a request is half done, and has paused to let other code run. Readers do not see its changes yet, but a `UseTracker` has. */
+  static isPaused(store: MvccStore): boolean {
+    return store.#core.isPaused;
   }
 
   /** Whether the store's file was deleted or moved while it is open. */

@@ -1,6 +1,7 @@
-/** What the retry and outcome simulations share: a cluster whose membership is fixed, and in which no disk is damaged. */
+/** What the retry, outcome and quota simulations share: a cluster whose membership is fixed, and in which no disk is damaged. */
 import type { MemberConfig } from '@kv/member';
 import type { RequestResult } from '@kv/mvcc';
+import type { Entry } from '@kv/raft';
 import { Chance } from './chance.js';
 import { Connections } from './connection.js';
 import { findingIn } from './findings.js';
@@ -34,8 +35,18 @@ export interface PlainResult<Counts> {
   readonly lines: readonly string[];
 }
 
-/** Receives the changes that a member has applied. It may throw a `Violation`. */
-type Applied = (member: string, changes: readonly RequestResult[]) => void;
+/** Receives the entries that a member has applied, and their changes. It may throw a `Violation`. */
+type Applied = (
+  member: string,
+  changes: readonly RequestResult[],
+  entries: readonly Entry[],
+) => void;
+
+export interface Backup {
+  readonly bytes: Buffer;
+  readonly revision: number;
+  readonly index: number;
+}
 
 export abstract class PlainCluster<Counts> {
   protected readonly timeline: Timeline = new Timeline();
@@ -86,6 +97,31 @@ export abstract class PlainCluster<Counts> {
   protected async until(failure: string, holds: () => boolean): Promise<void> {
     await this.timeline.run(this.timeline.nowMs + RECOVERY_MS, holds);
     if (!holds()) throw new Violation('liveness', 'progress', failure);
+  }
+
+  /** Cuts the machine off from the others, until the network is healed. */
+  protected isolate({ index, name }: Machine, machines: readonly Machine[]): void {
+    this.note(`${name} is isolated`);
+    for (const other of machines) {
+      if (other.index === index) continue;
+      this.network.cut(index, other.index);
+      this.network.cut(other.index, index);
+    }
+  }
+
+  /** Takes a full backup. Resolves with undefined if the member is down, or crashes or installs a snapshot meanwhile. */
+  protected async backUp({ member }: Machine): Promise<Backup | undefined> {
+    try {
+      const image = await member?.backupSource().exportImage(new AbortController().signal);
+      if (image === undefined) return undefined;
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of image.chunks) chunks.push(chunk);
+      await image.close();
+      const { revision, consistentIndex } = image;
+      return { bytes: Buffer.concat(chunks), revision, index: consistentIndex.index };
+    } catch {
+      return undefined;
+    }
   }
 
   /** Returns the machines of the founders. A member fails the simulation if it exits or reports damage. */
@@ -141,7 +177,7 @@ export abstract class PlainCluster<Counts> {
           if (actor.hasEnded) return;
           machine.applied = entries.at(-1)?.index ?? machine.applied;
           try {
-            applied(actor.name, changes);
+            applied(actor.name, changes, entries);
           } catch (error) {
             // A witness must not throw.
             if (!(error instanceof Violation)) throw error;

@@ -32,6 +32,7 @@ export type Check =
   | 'linearizability'
   | 'exactly-once'
   | 'definite-error'
+  | 'quota'
   | 'history-read'
   | 'watch-ordered'
   | 'watch-unique'

@@ -1,6 +1,7 @@
 /** The features that a seed can choose. To add one, add a row: the plans, the command line and the table of counts follow from it. */
 import { join } from 'node:path';
 import type { Machine } from './machine.js';
+import { checkQuotas, setQuotas } from './quotas.js';
 import type { Site } from './site.js';
 
 export interface Feature {
@@ -8,10 +9,14 @@ export interface Feature {
   readonly chance: number;
   /** Features in earlier rows that rule this one out. */
   readonly excludes?: readonly string[];
+  /** Whether the seed decides about it after the steps. No action may depend on it, and adding it changes no other part of a plan. */
+  readonly isChosenLast?: boolean;
   /** The flags that it adds on a machine. */
   readonly flags?: (site: Site, machine: Machine) => readonly string[];
   /** Runs whenever a cluster has been founded and serves. */
   readonly afterFounding?: (site: Site) => Promise<void> | void;
+  /** Runs after each recovery, and throws a `Violation` if the feature has broken its promise. */
+  readonly check?: (site: Site) => Promise<void>;
 }
 
 export const ROOT = { name: 'root', password: 'secret' } as const;
@@ -86,6 +91,13 @@ const TABLE = {
   // Neither program can say that it is empty, which a strict founding waits for.
   'etcd-member': { chance: 0.33, excludes: ['strict-founding'] },
   'previous-release': { chance: 0.4, excludes: ['strict-founding', 'etcd-member'] },
+  quotas: {
+    chance: 0.5,
+    excludes: ['etcd-member', 'previous-release'],
+    isChosenLast: true,
+    afterFounding: setQuotas,
+    check: checkQuotas,
+  },
 } satisfies Record<string, Feature>;
 
 export type FeatureName = keyof typeof TABLE;

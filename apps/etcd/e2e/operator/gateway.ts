@@ -24,6 +24,13 @@ export interface ListedMember {
   readonly isLearner?: boolean;
 }
 
+export interface ListedQuota {
+  readonly prefix: string;
+  readonly counting?: boolean;
+  readonly used_bytes?: string;
+  readonly used_keys?: string;
+}
+
 /** The fields of all responses that the campaign reads. */
 export interface Response {
   readonly header?: { readonly cluster_id?: string; readonly revision?: string };
@@ -31,6 +38,7 @@ export interface Response {
   readonly responses?: readonly { readonly response_range?: Response }[];
   readonly members?: readonly ListedMember[];
   readonly events?: readonly { readonly kv: KeyValue }[];
+  readonly quotas?: readonly ListedQuota[];
   readonly canceled?: boolean;
   readonly token?: string;
 }

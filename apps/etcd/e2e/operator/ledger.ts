@@ -14,6 +14,7 @@ export type PromiseName =
   | 'a stranger stays outside'
   | 'no readable copy is given up'
   | 'no repair without room'
+  | 'quotas hold'
   | 'no member crashes';
 
 export class Violation extends Error {

@@ -7,7 +7,7 @@ import { runPlan } from './campaign.js';
 import { parsePlan } from './plan.js';
 
 test.concurrent.for([
-  ['static-list,autopilot', 'remove-waiting:m1,recover,wipe-all-running:m1,recover'],
+  ['static-list,autopilot,quotas', 'remove-waiting:m1,recover,wipe-all-running:m1,recover'],
   ['strict-founding,users,backup', 'kill:m2,run-advice,recover'],
 ] as const)(
   'with %s, the steps %s break no promise',

@@ -24,10 +24,14 @@ export function planOf(seed: number): Plan {
   const random = new Random(Math.imul(seed, 0x9e3779b1));
   const features: FeatureName[] = [];
   const has = (name: string): boolean => features.some((feature) => feature === name);
-  for (const name of FEATURE_NAMES) {
-    const { chance, excludes = [] } = FEATURES[name];
-    if (random.next() < chance && !excludes.some(has)) features.push(name);
-  }
+  const chooseFeatures = (isLast: boolean): void => {
+    for (const name of FEATURE_NAMES) {
+      const { chance, excludes = [], isChosenLast = false } = FEATURES[name];
+      if (isChosenLast !== isLast) continue;
+      if (random.next() < chance && !excludes.some(has)) features.push(name);
+    }
+  };
+  chooseFeatures(false);
   const stepOf = (action: ActionName): Step => ({
     action,
     // The first machine is chosen more often, because with --join it is the founder.
@@ -46,6 +50,7 @@ export function planOf(seed: number): Plan {
     if (random.next() < ADVICE_CHANCE) steps.push({ action: 'run-advice', machine: 1, variant: 0 });
     steps.push({ action: 'recover', machine: 1, variant: 0 });
   }
+  chooseFeatures(true);
   return { features, steps };
 }
 

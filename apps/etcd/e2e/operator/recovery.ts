@@ -192,6 +192,7 @@ async function checkpoint(site: Site): Promise<void> {
     if (store === undefined) return recover(site);
     excused = ledger.verify(machine.label, store, count);
   }
+  for (const name of FEATURE_NAMES) if (site.has(name)) await FEATURES[name].check?.(site);
   ledger.settleOn(ledger.production ?? '');
   site.note(
     `healthy; ${count} writes and events checked, ${excused} writes lost with an excuse so far`,

@@ -1,5 +1,6 @@
 /** The `remedy` of an error, for the codes whose remedy does not depend on the application. */
 import { idempotencyErrors } from '@kv/proto/idempotency';
+import { isQuotaExceeded } from '@kv/proto/quota-errors';
 import type { ErrorReason } from './errors.js';
 import { SOCKET_REMEDIES } from './socket-remedies.js';
 
@@ -51,5 +52,6 @@ const REMEDIES_OF_OWN_KEYS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function remedyForText(message: string): string | undefined {
+  if (isQuotaExceeded(message)) return 'Delete keys with the prefix that the message names.';
   return REMEDIES_OF_OWN_KEYS.get(message);
 }

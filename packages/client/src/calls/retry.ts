@@ -33,6 +33,7 @@ const READS: ReadonlySet<string> = new Set([
   '/kv.admin.v1.History/Changes',
   '/kv.admin.v1.History/RevisionAt',
   '/kv.admin.v1.Members/MembersStatus',
+  '/kv.admin.v1.Quotas/List',
   '/kv.admin.v1.Top/Traffic',
   '/kv.admin.v1.Top/Space',
 ]);
@@ -46,6 +47,7 @@ const EXPENSIVE_READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Hash',
   '/etcdserverpb.Maintenance/HashKV',
   '/etcdserverpb.Auth/Authenticate',
+  '/kv.admin.v1.Quotas/List',
   '/kv.admin.v1.Top/Traffic',
   '/kv.admin.v1.Top/Space',
 ]);

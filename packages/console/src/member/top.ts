@@ -1,5 +1,12 @@
-/** Asks the member which prefixes and clients cause its load, and which prefixes take its space. */
-import { spaceView, type Bytes, type SpaceView } from '@kv/ctl/browser';
+/** Asks the member which prefixes and clients cause its load, which take its space, and which have quotas. */
+import {
+  fullestFirst,
+  spaceView,
+  type Bytes,
+  type QuotaRow,
+  type SpaceView,
+} from '@kv/ctl/browser';
+import { quotasService } from '@kv/proto/quotas';
 import { topService, type KeyGrouping, type TrafficResponse } from '@kv/proto/top';
 import { toBytes } from '../data/bytes.js';
 import { pause } from '../data/clock.js';
@@ -50,4 +57,13 @@ export async function measureSpace(
   return spaceView(
     await client.raw.call(topService.space, { grouping: groupingOf(grouping) }, settings),
   );
+}
+
+export async function listQuotas(
+  { client }: Session,
+  prefix: Bytes,
+  signal: AbortSignal,
+): Promise<readonly QuotaRow[]> {
+  const request = { prefix: toBytes(prefix), serializable: true, withHistory: false };
+  return fullestFirst(await client.raw.call(quotasService.list, request, { signal }));
 }

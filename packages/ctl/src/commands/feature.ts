@@ -83,7 +83,11 @@ export async function enable(context: CommandContext): Promise<ExitCode> {
   const name = oneArgument(context.args, 'feature enable command needs the name of one feature');
   const session = await context.open();
   const response = await switchFeature(session, 'enable', name);
-  const sentence = `Feature ${name} is allowed; it turns on when the leader runs with its flag and every member supports it`;
+  const when =
+    name === 'quotas'
+      ? 'with the next `kvctl quota set`'
+      : 'when the leader runs with its flag and every member supports it';
+  const sentence = `Feature ${name} is allowed; it turns on ${when}`;
   session.printer.report(sentenceReport(featuresService.enable, response, sentence));
   return ExitCode.success;
 }

@@ -26,6 +26,7 @@ import {
 } from './table-cluster.js';
 import { consoleCommand } from './table-console.js';
 import { doctorCommand } from './table-doctor.js';
+import { quotaCommand } from './table-quota.js';
 import { topCommand } from './table-top.js';
 import { historyCommands } from './table-history.js';
 import {
@@ -185,6 +186,7 @@ export const commandTree: CommandEntry = {
     endpointCommand,
     featureCommand,
     moveLeaderCommand,
+    quotaCommand,
     topCommand,
     watchCommand,
     {

@@ -11,7 +11,7 @@ import type { ProposalFailure, Waiter } from '../requests/proposal.js';
 import type { ProposalRenewal } from './access/renewed-proposal.js';
 import type { Reader, ReadFailure } from '../replication/read-index-rounds.js';
 import { QUEUED_BYTES } from './fairness/scheduled-call.js';
-import { notExecutedError, rpcErrorOf } from './status.js';
+import { excessError, notExecutedError, rpcErrorOf } from './status.js';
 
 /**
  * Sends the response for a proposal that was applied and not rejected. It throws an RpcError if no response can be
@@ -59,7 +59,8 @@ export class CallWaiter implements Waiter {
     ) {
       this.#renewals += 1;
       this.#renewal.renew(this.#call, entry, this);
-    } else this.#call.fail(rpcErrorOf(outcome.reason));
+    } else if (outcome.excess !== undefined) this.#call.fail(excessError(outcome.excess));
+    else this.#call.fail(rpcErrorOf(outcome.reason));
   }
 
   failed(failure: ProposalFailure): void {

@@ -7,10 +7,11 @@ import { MvccError } from '@kv/mvcc';
 import { WireError } from '@kv/wire';
 import { MEMORY_FULL_MESSAGE, wireErrorOf, type WireErrorKey } from '@kv/proto/errors';
 import { appliedError, idempotencyErrors } from '@kv/proto/idempotency';
+import { quotaExceededError } from '@kv/proto/quota-errors';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { MemberRecord } from '../ports/member-record.js';
 import { releaseWith, type Feature } from '../requests/features.js';
-import type { NotExecutedOutcome, Rejection } from '../requests/outcome.js';
+import type { NotExecutedOutcome, QuotaExcess, Rejection } from '../requests/outcome.js';
 import type { ReadFailure } from '../replication/read-index-rounds.js';
 import type { ProposalFailure } from '../requests/proposal.js';
 import type { RequestProblem } from '../requests/validate.js';
@@ -148,6 +149,12 @@ export function rpcErrorOf(problem: CallProblem): RpcError {
 export function notExecutedError({ reason, revision, succeeded }: NotExecutedOutcome): RpcError {
   const { code, message } =
     reason === 'applied' ? appliedError(revision, succeeded) : idempotencyErrors[reason];
+  return new RpcError(code, message);
+}
+
+/** Returns the error for a write that a quota by prefix has refused. */
+export function excessError({ prefix, limit, unit }: QuotaExcess): RpcError {
+  const { code, message } = quotaExceededError(prefix, limit, unit);
   return new RpcError(code, message);
 }
 

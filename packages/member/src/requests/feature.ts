@@ -5,6 +5,7 @@
 import type { BucketWriter, MvccStore, Revision, TableName, TableWriter } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
 import type { MemberConfig } from '../ports/member-config.js';
+import type { QuotaChanges } from './quota-changes.js';
 
 /** The field number that one of a feature's log entries has in `InternalRaftRequest`. */
 export type FeatureField = number & { readonly brand: 'FeatureField' };
@@ -36,7 +37,7 @@ export interface StoreTraits {
 
 /** A feature that etcd lacks. The leader turns it on, and `kvctl feature disable` turns it off. `defineFeature` makes one. */
 export interface SwitchableFeature extends Feature {
-  /** The daemon's flag that asks for the feature, for use in log messages. */
+  /** The daemon's flag, or the command, that asks for the feature, for use in log messages. */
   readonly flag: string;
   /** Whether a leader with this configuration turns the feature on. */
   readonly isWanted: (config: MemberConfig) => boolean;
@@ -90,4 +91,6 @@ export interface ApplyContext {
   readonly store: Pick<MvccStore, 'revisionTimes' | 'clearRevisionTimes'>;
   /** Opens the bucket `meta`, in which revision times keep one row. A table would need a newer data format than they have. */
   readonly meta: () => BucketWriter;
+  /** The quotas by prefix. Every write consults them, so they are also kept in memory, and change only through this. */
+  readonly quotas: QuotaChanges;
 }

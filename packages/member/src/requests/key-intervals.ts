@@ -7,7 +7,7 @@
 import type { Key, KeyRange } from '@kv/mvcc';
 import { partitionPoint } from '@kv/wire';
 
-interface Interval {
+export interface Interval {
   /** The first key of the interval (inclusive). */
   readonly start: string;
   /** The end of the interval (exclusive). */
@@ -53,6 +53,11 @@ export class KeyIntervals {
       this.#unsorted = [];
     }
     return this.#runs.some((run) => covers(run, key));
+  }
+
+  /** Returns the union of all intervals, sorted and without overlaps. */
+  merged(): readonly Interval[] {
+    return runOf(this.#unsorted.concat(this.#runs.flat()));
   }
 
   #addRun(added: Run): void {

@@ -1,7 +1,7 @@
 /**
  * The result of applying a command. The services later convert it into the protobuf response for the waiting client.
  */
-import type { FixedView, RangeQuery, Revision, StoredKeyValue } from '@kv/mvcc';
+import type { FixedView, Key, RangeQuery, Revision, StoredKeyValue } from '@kv/mvcc';
 import type { LeaseId } from '@kv/lease';
 import type { LogIndex } from '@kv/raft';
 import type { AuthProblem } from '@kv/auth';
@@ -34,6 +34,13 @@ export type PermissionProblem =
   | 'permissionDenied'
   /** Users or roles have changed since the caller was authenticated. */
   | 'authOldRevision';
+
+/** The limit of a quota by prefix that a command would exceed. */
+export interface QuotaExcess {
+  readonly prefix: Key;
+  readonly limit: number;
+  readonly unit: 'bytes' | 'keys';
+}
 
 /**
  * A read that a response still needs: the view of the store that the operation saw, and the query to run on it.
@@ -147,14 +154,16 @@ export type Outcome =
   | NotExecutedOutcome
   /** The command was applied and has no result. */
   | { readonly type: 'done' }
-  | { readonly type: 'rejected'; readonly reason: Rejection };
+  /** With `excess`, the reason is `noSpace`, and it is a quota by prefix that has no space. Such a command was never executed. */
+  | { readonly type: 'rejected'; readonly reason: Rejection; readonly excess?: QuotaExcess };
 
 export const DONE: Outcome = Object.freeze({ type: 'done' });
 
 /** Caches one outcome object per rejection reason, so that rejecting a command allocates nothing. */
 const rejections = new Map<Rejection, Outcome>();
 
-export function rejected(reason: Rejection): Outcome {
+export function rejected(reason: Rejection | QuotaExcess): Outcome {
+  if (typeof reason !== 'string') return { type: 'rejected', reason: 'noSpace', excess: reason };
   const known = rejections.get(reason);
   if (known !== undefined) return known;
   const outcome: Outcome = { type: 'rejected', reason };

@@ -9,7 +9,7 @@
  * no client sees a change that is then rolled back.
  *
  * All members must compute the same state from the same entries (I3), so the applier uses no clock and no randomness.
- * The size of the store differs between members, so exceeding the quota changes only the response, never the state, as
+ * The size of the store differs between members, so exceeding its quota changes only the response, never the state, as
  * in etcd. Two settings do reach the state and must be equal on all members: the limit on learners, and the minimum
  * lease TTL, which is derived from the election timeout.
  *
@@ -71,6 +71,8 @@ import {
   followLeases,
 } from './lease.js';
 import { DONE, rejected, type Login, type Outcome } from '../requests/outcome.js';
+import { excessOfPut } from './prefix-quota-check.js';
+import type { PrefixQuotas } from './prefix-quotas.js';
 import type { Quota } from './quota.js';
 import { lacksPairs, loadPairs } from './result-pairs.js';
 import { mayTakeLong, mayTakeLongWithKey, type OpenEndedCommand } from './short-commands.js';
@@ -86,6 +88,7 @@ export interface ReplicatedState {
   readonly identity: ClusterIdentity;
   readonly results: KeptResults;
   readonly following: Following;
+  readonly quotas: PrefixQuotas;
 }
 
 export interface ApplierPorts {
@@ -206,6 +209,7 @@ export class Applier {
     this.#ports = ports;
     this.#applied = applied;
     this.#kv = {
+      quotas: state.quotas,
       hasLease: (id) => state.lessor.has(id as Parameters<Lessor['has']>[0]),
       get compactRevision() {
         return state.store.compactRevision;
@@ -340,6 +344,7 @@ export class Applier {
     const last = { index, term };
     try {
       this.#state.results.flush(txn);
+      this.#state.quotas.flush(txn);
       txn.setConsistentIndex(
         last,
         this.#confState === undefined ? undefined : utf8(confStateToJson(this.#confState)),
@@ -641,7 +646,8 @@ export class Applier {
   }
 
   #featureScope(txn: PausableTxn): FeatureScope {
-    return { store: this.#state.store, txn, index: this.#applied, effects: this.#effects };
+    const { store, quotas } = this.#state;
+    return { store, quotas, txn, index: this.#applied, effects: this.#effects };
   }
 
   #identityScope(txn: WriteTxn): IdentityScope {
@@ -740,7 +746,9 @@ export class Applier {
   }
 
   #put(txn: PausableTxn, command: PutCommand, withReads: boolean, meter: WorkMeter): Outcome {
-    const rejection = checkPut(command, txn.view(), this.#kv);
+    const { store, quotas } = this.#state;
+    const rejection =
+      checkPut(command, txn.view(), this.#kv) ?? excessOfPut(command, quotas, store);
     if (rejection !== undefined) return rejected(rejection);
     txn.beginRequest();
     const outcome = executePut(txn, command, withReads, meter);

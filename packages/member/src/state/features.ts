@@ -48,6 +48,7 @@ export type FeatureEffect =
 export interface FeatureScope {
   readonly store: MvccStore;
   readonly txn: PausableTxn;
+  readonly quotas: ApplyContext['quotas'];
   /** The index of the log entry. */
   readonly index: LogIndex;
   /** The list to which the entry's effects are added. */
@@ -206,8 +207,10 @@ function impliedSet(store: MvccStore): FeatureSet {
   return { enabled, disabled: [], purgeIndex: 0 };
 }
 
-function contextOf({ store, txn, index }: FeatureScope, feature: SwitchableFeature): ApplyContext {
+function contextOf(scope: FeatureScope, feature: SwitchableFeature): ApplyContext {
+  const { store, txn, index, quotas } = scope;
   return {
+    quotas,
     index,
     revision: txn.revision,
     store,

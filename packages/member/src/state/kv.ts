@@ -21,6 +21,7 @@ import type {
   PutOutcome,
   Rejection,
 } from '../requests/outcome.js';
+import type { PrefixQuotas } from './prefix-quotas.js';
 
 /** The state, other than the keys themselves, that is needed to check a key-value request. */
 export interface KvState {
@@ -28,6 +29,7 @@ export interface KvState {
   hasLease(id: bigint): boolean;
   /** The lowest revision that can still be read, or -1 if the store has never been compacted. */
   readonly compactRevision: Revision;
+  readonly quotas: PrefixQuotas;
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -1,6 +1,6 @@
 /**
  * Loads the in-memory part of the replicated state from the store: leases, alarms, users and roles, the membership,
- * the identity of the cluster, and the index of kept results.
+ * the identity of the cluster, the index of kept results, and the quotas by prefix.
  */
 import { AuthState } from '@kv/auth';
 import { decodeLeaseRecord, Lessor, minTtlSeconds } from '@kv/lease';
@@ -12,6 +12,7 @@ import { refuseUnknownFeatures } from './features.js';
 import { Following } from './following.js';
 import { KeptResults } from './kept-results.js';
 import { Membership } from './membership.js';
+import { PrefixQuotas } from './prefix-quotas.js';
 import type { MemberConfig } from '../ports/member-config.js';
 
 /** Returns the election timeout as a number of heartbeat ticks, rounded down as in etcd. */
@@ -37,7 +38,8 @@ export function loadReplicatedState(
   const identity = new ClusterIdentity(store, membership);
   const auth = new AuthState();
   const following = new Following(store, lessor, auth);
-  const state = { store, lessor, membership, identity, results, alarms, auth, following };
+  const quotas = new PrefixQuotas(store, lessor);
+  const state = { store, lessor, membership, identity, results, alarms, auth, following, quotas };
   reloadReplicatedState(state);
   return state;
 }
@@ -55,6 +57,7 @@ export function reloadReplicatedState({
   identity,
   results,
   following,
+  quotas,
 }: ReplicatedState): void {
   refuseUnknownFeatures(store);
   loadLeases(store, lessor);
@@ -64,6 +67,7 @@ export function reloadReplicatedState({
   identity.load();
   results.load();
   following.load();
+  quotas.load();
 }
 
 function loadLeases(store: MvccStore, lessor: Lessor): void {

@@ -19,16 +19,18 @@ import { choosePath, type TxnPath } from './compare.js';
 import { checkPut, executeDeleteRange, executePut, type KvState } from './kv.js';
 import type {
   DeferredRead,
+  QuotaExcess,
   RangeOutcome,
   Rejection,
   TxnOpOutcome,
   TxnOutcome,
 } from '../requests/outcome.js';
+import { excessOfTxn, surelyFits } from './prefix-quota-check.js';
 
 const NO_PAIRS: readonly StoredKeyValue[] = [];
 
 /** The branches that a Txn takes, or the reason why it is rejected. */
-export type TxnPlan = TxnPath | { readonly rejection: Rejection };
+export type TxnPlan = TxnPath | { readonly rejection: Rejection | QuotaExcess };
 
 /**
  * Chooses the branches of a Txn and checks every operation in them before any operation runs, so a rejected Txn changes
@@ -42,7 +44,10 @@ export function* planTxn(
 ): Steps<TxnPlan> {
   const path = yield* choosePath(store.fixView(), txn, meter);
   const rejection = checkPath(path, store.readNewest(), state);
-  return rejection === undefined ? path : { rejection };
+  if (rejection !== undefined) return { rejection };
+  if (surelyFits(path, state.quotas)) return path;
+  const excess = yield* excessOfTxn(path, state.quotas, store, meter);
+  return excess === undefined ? path : { rejection: excess };
 }
 
 function checkPath(path: TxnPath, view: ReadView, state: KvState): Rejection | undefined {

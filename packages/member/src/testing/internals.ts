@@ -2,6 +2,7 @@
  * `@kv/member/internals`: the parts of a member that `@kv/simulator` inspects, or modifies to plant a defect. This entry point is not a
  * public API and may change in any release, which is why the simulator depends on exactly one version of this package.
  */
+export { readDatabase } from '@kv/snapshot';
 export { Repairer } from '../autopilot/founding-and-repair/cluster-io/repairer.js';
 export { repairConditions } from '../autopilot/founding-and-repair/cluster-machine/conditions.js';
 export { MemberMachine } from '../autopilot/founding-and-repair/member-machine/machine.js';
@@ -17,6 +18,8 @@ export { RollbackGuard } from '../replication/rollback/rollback-guard.js';
 export { decodeCommand, RequestField } from '../requests/entry-codec.js';
 export { revisionTimes, usersAndRoles } from '../requests/features.js';
 export { idempotencyKeys } from '../requests/features/idempotency-keys.js';
+export { COUNT_QUOTA, DELETE_QUOTA, SET_QUOTA } from '../requests/features/quotas.js';
+export type { QuotaCount, QuotaLimits, SetQuota } from '../requests/quota-changes.js';
 export { repair, type RepairState } from '../requests/features/repair.js';
 export { KeyAccess } from '../pipeline/access/key-access.js';
 export { FeatureMonitor } from '../tasks/features/feature-monitor.js';
@@ -28,11 +31,13 @@ export { LeaseEngine } from '../tasks/leases/lease-engine.js';
 export { CallerClient } from '../services/lock/caller-client.js';
 export { dataDirOf } from '../startup/data-dir.js';
 export { initialStateFolder, writeInitialStateOn } from '../startup/initial-state.js';
+export { Replay } from '../startup/replay.js';
 export { restoreOn } from '../startup/restore.js';
 export { eventsIn } from '../requests/followed-events.js';
 export { Following } from '../state/following.js';
 export { KeptResults } from '../state/kept-results.js';
 export { Membership } from '../state/membership.js';
+export { PrefixQuotas } from '../state/prefix-quotas.js';
 export { ResultIndex } from '../state/result-index.js';
 export { MemoryFollowerFiles } from './memory-follower-files.js';
 export { ownEntriesInMemory, ownEntriesOnDisk } from './own-entries.js';

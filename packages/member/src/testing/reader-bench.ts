@@ -21,6 +21,7 @@ import { SharedReadLimits } from '../services/kv/shared-read-limits.js';
 import type { RangeStreamPorts } from '../services/kv/range-stream.js';
 import { Traffic } from '../pipeline/traffic/traffic.js';
 import { loadReplicatedState } from '../state/replicated-state.js';
+import { PrefixQuotas } from '../state/prefix-quotas.js';
 import { executeTxn, planTxn } from '../state/txn.js';
 import { FakeClock } from './time/fake-clock.js';
 
@@ -90,7 +91,8 @@ export class ReaderBench {
    */
   execute(txn: PausableTxn, command: TxnCommand): TxnOutcome {
     const meter = new WorkMeter();
-    const state = { hasLease: () => true, compactRevision: this.store.compactRevision };
+    const quotas = new PrefixQuotas(this.store, { leaseOf: () => 0n as LeaseId });
+    const state = { hasLease: () => true, compactRevision: this.store.compactRevision, quotas };
     const plan = finishSteps(planTxn(command, this.store, state, meter));
     invariant(!('rejection' in plan), 'the transaction is valid');
     txn.beginRequest();

@@ -20,6 +20,7 @@ import { defaultMvccLimits, type MvccLimits } from '../api/limits.js';
 import type { Key, Revision, StoredKeyValue } from '../model.js';
 import type { RevisionProblem } from '../api/options.js';
 import { PairLoader } from './pair-loader.js';
+import type { UseTracker } from '../api/key-use.js';
 import { RangeCounts } from './range-counts.js';
 import { RecentRecords } from '../records/recent-records.js';
 import { RecordCache } from '../records/record-cache.js';
@@ -54,6 +55,8 @@ export class StoreCore {
   readonly group: CommitGroup;
   /** The writes that wait for the commit of that transaction. See `PausableTxn.beforeCommit`. */
   readonly lateWrites: Map<TableName, (table: RowReplacer) => void> = new Map();
+  /** Told of every change to the keys that it tracks. Undefined while no quota by prefix exists. */
+  useTracker: UseTracker | undefined;
   /** True while a batch of log entries is being applied. */
   inTransaction = false;
   /** True between `beginRequest` and `endRequest`. */

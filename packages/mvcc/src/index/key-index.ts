@@ -234,9 +234,9 @@ export class KeyIndex {
 
   /**
    * Records a put, and returns the key's index entry, from which the caller can read the new create revision and
-   * version.
+   * version. If the key exists, `replacing` is called before its entry changes. It must not look up any key.
    */
-  put(key: Key, main: number, seq: number): number {
+  put(key: Key, main: number, seq: number, replacing?: (entry: number) => void): number {
     this.#tree.probe.set(key);
     const located = this.#tree.locateNext();
     this.#revisionsHeld++;
@@ -246,6 +246,7 @@ export class KeyIndex {
       return entry;
     }
     if (this.#entries.isLive(located)) {
+      replacing?.(located);
       this.#append(located, main, seq, this.created(located), this.version(located) + 1);
     } else {
       this.#append(located, main, seq, main, 1);
@@ -254,10 +255,11 @@ export class KeyIndex {
     return located;
   }
 
-  /** Records a tombstone for a key that currently exists. */
-  remove(key: Key, main: number, seq: number): void {
+  /** Records a tombstone for a key that currently exists. `replacing` is called as by `put`. */
+  remove(key: Key, main: number, seq: number, replacing?: (entry: number) => void): void {
     const located = this.#tree.locate(key);
     invariant(located > 0 && this.#entries.isLive(located), 'only a live key is deleted', { key });
+    replacing?.(located);
     this.#append(located, main, -seq, 0, 0);
     this.#tree.addLive(-1);
     this.#revisionsHeld++;

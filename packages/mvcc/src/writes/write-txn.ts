@@ -4,6 +4,8 @@
  */
 import { invariant, offerSpecimen, unreachable } from '@kv/wire';
 import type { BucketName, BucketWriter, ReadView, RequestResult, WriteTxn } from '../api/api.js';
+import type { UseCounter } from '../api/key-use.js';
+import { usedBytesOf } from '../reads/key-use.js';
 import { WritableBucket } from '../state/bucket.js';
 import { deletedKeyValue } from '../codec/record.js';
 import { FixedView } from '../reads/fixed-view.js';
@@ -124,7 +126,9 @@ export class BatchTxn implements PausableTxn {
       const main = this.#revisionBefore + 1;
       const sub = this.#changeCount;
       const seq = this.#takeSeq(main);
-      const entry = core.index.put(key, main, seq);
+      const counter = core.useTracker?.counterOf(key);
+      const entry = core.index.put(key, main, seq, counter && this.#uncounting(key, counter));
+      counter?.added(key.length + value.length);
       const created = core.index.created(entry);
       const version = core.index.version(entry);
       const record = core.encoder.put(seq, key, value, main, sub, created, version, lease);
@@ -320,10 +324,19 @@ export class BatchTxn implements PausableTxn {
     const main = this.#revisionBefore + 1;
     const sub = this.#changeCount;
     const seq = this.#takeSeq(main);
-    core.index.remove(key, main, seq);
+    const counter = core.useTracker?.counterOf(key);
+    core.index.remove(key, main, seq, counter && this.#uncounting(key, counter));
     const record = core.encoder.tombstone(seq, key, main, sub);
     core.append(seq, record);
     this.#record({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
+  }
+
+  /** Returns the callback that takes the key's present version out of its counter. The index calls it, which saves a second lookup. */
+  #uncounting(key: Key, counter: UseCounter): (entry: number) => void {
+    return (entry) => {
+      const seq = this.#core.index.seqAt(entry, Infinity);
+      counter.removed(usedBytesOf(this.#core, key, entry, seq, this.#revisionBefore));
+    };
   }
 
   /**

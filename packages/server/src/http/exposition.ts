@@ -191,15 +191,16 @@ function areSame(a: readonly string[], b: readonly string[]): boolean {
   return true;
 }
 
-/** A gauge whose series are read at each scrape, so that a series disappears when it no longer applies. */
+/** A metric whose series are read at each scrape, so that a series disappears when it no longer applies. */
 export function sampledFamily(
   name: string,
   help: string,
   labelNames: readonly string[],
   read: () => readonly (readonly [value: number, ...labels: string[]])[],
+  type: 'counter' | 'gauge' = 'gauge',
 ): Family {
   const sample = (): ValueFamily => {
-    const family = new ValueFamily('gauge', name, help, labelNames);
+    const family = new ValueFamily(type, name, help, labelNames);
     for (const [value, ...labels] of read()) family.child(...labels).value = value;
     return family;
   };

@@ -8,7 +8,13 @@ import type { Counter, Gauge, Histogram, Metrics } from '@kv/base';
 import { invariant } from '@kv/wire';
 import { CONTENT_TYPES, ending, formatBound, head, labelText, line } from './exposition-format.js';
 import type { ExpositionForm } from './exposition-format.js';
-import { CallbackFamily, HistogramFamily, ValueFamily, observe } from './exposition.js';
+import {
+  CallbackFamily,
+  HistogramFamily,
+  ValueFamily,
+  observe,
+  sampledFamily,
+} from './exposition.js';
 import type { Family, Sample } from './exposition.js';
 
 /**
@@ -68,6 +74,11 @@ export class PrometheusMetrics implements Metrics {
   counterOf(name: string, help: string, read: () => number): void {
     this.register(new CallbackFamily('counter', name, help, read));
   }
+
+  readonly seriesOf?: NonNullable<Metrics['seriesOf']> = (type, name, help, labelName, read) => {
+    const series = (): [number, string][] => Array.from(read(), ([label, value]) => [value, label]);
+    this.register(sampledFamily(name, help, [labelName], series, type));
+  };
 
   histogram(
     name: string,

@@ -2,6 +2,7 @@
 import { findWireErrorKey } from '@kv/proto/errors';
 import type { WireErrorKey } from '@kv/proto/errors';
 import { idempotencyErrors } from '@kv/proto/idempotency';
+import { isQuotaExceeded } from '@kv/proto/quota-errors';
 import { RpcCode } from '@kv/rpc';
 import type { RpcError } from '@kv/rpc';
 import { replyText } from '../http/answers.js';
@@ -41,6 +42,11 @@ const HINTS: Readonly<Record<number, string>> = {
 };
 
 export function refuse(reply: HttpReply, { code, message }: RpcError): void {
+  // This message has its own advice, and the hint for a full store would be wrong.
+  if (isQuotaExceeded(message)) {
+    replyText(reply, 507, `${message}\n`);
+    return;
+  }
   // RESOURCE_EXHAUSTED has two meanings: the request is too large, which a retry cannot fix, or the member is short of
   // memory, which is temporary. Only the message tells them apart.
   const isTooLarge = code === RpcCode.resourceExhausted && /(larger|longer) than/.test(message);

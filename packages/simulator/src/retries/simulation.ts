@@ -127,14 +127,9 @@ class RetrySimulation extends PlainCluster<RetryCounts> {
     });
   }
 
-  #isolate({ index, name }: Machine): void {
+  #isolate(machine: Machine): void {
     this.#counts.partitions++;
-    this.note(`${name} is isolated`);
-    for (const other of this.#machines) {
-      if (other.index === index) continue;
-      this.network.cut(index, other.index);
-      this.network.cut(other.index, index);
-    }
+    this.isolate(machine, this.#machines);
     this.#later(1_200, () => {
       this.network.heal();
     });
@@ -175,20 +170,13 @@ class RetrySimulation extends PlainCluster<RetryCounts> {
     });
   }
 
-  #takeBackup({ member, name }: Machine): void {
+  #takeBackup(machine: Machine): void {
     const restores = this.#counts.restores;
-    const take = async (): Promise<void> => {
-      const image = await member?.backupSource().exportImage(new AbortController().signal);
-      if (image === undefined) return;
-      const chunks: Uint8Array[] = [];
-      for await (const chunk of image.chunks) chunks.push(chunk);
-      await image.close();
-      if (restores !== this.#counts.restores) return;
-      this.#backup = { bytes: Buffer.concat(chunks), revision: image.revision };
-      this.note(`${name} is backed up at revision ${image.revision}`);
-    };
-    // A backup fails if its member crashes or installs a snapshot meanwhile. The previous backup then stays.
-    take().catch(() => undefined);
+    void this.backUp(machine).then((backup) => {
+      if (backup === undefined || restores !== this.#counts.restores) return;
+      this.#backup = backup;
+      this.note(`${machine.name} is backed up at revision ${backup.revision}`);
+    });
   }
 
   async #restore({

@@ -47,6 +47,12 @@ export function addAdminRoutes(): void {
       RevisionAt: 'revision',
     }),
     ...routesOf('kv.admin.v1.Members', '_kv/members/', { MembersStatus: 'status' }),
+    ...routesOf(
+      'kv.admin.v1.Quotas',
+      '_kv/quota/',
+      { Set: 'set', Delete: 'delete', List: 'list' },
+      'Quota',
+    ),
     ...routesOf('kv.admin.v1.Top', '_kv/top/', { Traffic: 'traffic', Space: 'space' }),
     ...routesOf('v3lockpb.Lock', 'lock/', { Lock: 'lock', Unlock: 'unlock' }),
     ...routesOf('v3electionpb.Election', 'election/', {

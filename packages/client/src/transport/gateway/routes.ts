@@ -33,9 +33,10 @@ export function routesOf(
   service: string,
   prefix: string,
   paths: Record<string, string>,
+  messagePrefix = '',
 ): [string, Route][] {
   return Object.entries(paths).map(([name, path]) => {
-    const message = MESSAGE_NAMES[name] ?? name.replace(/^(User|Role)/, 'Auth$1');
+    const message = MESSAGE_NAMES[name] ?? messagePrefix + name.replace(/^(User|Role)/, 'Auth$1');
     const route: Route = {
       path: `/v3/${prefix}${path}`,
       kind: STREAMS[name] ?? 'unary',

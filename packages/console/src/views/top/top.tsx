@@ -7,6 +7,7 @@ import { Key } from '../../ui/code.js';
 import { Button, Card, Checkbox, Choice, PageHeading } from '../../ui/controls.js';
 import { Loaded, Notice, Problem } from '../../ui/notices.js';
 import { hrefOf, type Route } from '../../ui/route.js';
+import { Quotas } from './quotas.js';
 import { Space } from './space.js';
 import { clientName, PrefixLink, TrafficTable, useTraffic } from './traffic.js';
 
@@ -108,6 +109,7 @@ export function Top({ parameters }: { readonly parameters: Route['parameters'] }
           </>
         )}
       </Loaded>
+      <Quotas prefix={prefix} />
       <Space grouping={grouping} />
     </>
   );

@@ -1,5 +1,6 @@
 /** One view of `top`, as text and as JSON. Everything that comes from a server is escaped, so that a terminal never acts on it. */
 import { fromText, quote, toText, type ByteString } from '@kv/cli';
+import type { QuotaRow } from '../../top/quotas.js';
 import { remainder } from '../../top/rates.js';
 import type {
   ClientRow,
@@ -17,6 +18,8 @@ export interface Frame {
   readonly members: number;
   readonly traffic: TrafficView;
   readonly space: (SpaceView & { readonly ageMs: number }) | 'measuring' | undefined;
+  /** The fullest come first. */
+  readonly quotas?: readonly QuotaRow[];
   /** What is missing from the view, and why. */
   readonly problems: readonly ByteString[];
 }
@@ -39,7 +42,19 @@ const SPACE_COLUMNS: readonly Column<Sizes>[] = [
   ['HISTORY', (sizes) => bytesText(sizes.historyBytes)],
 ];
 
+const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [
+  ['KEYS', (row) => countText(row.usedKeys)],
+  ['MAX KEYS', (row) => (row.maxKeys === 0 ? '-' : countText(row.maxKeys))],
+  ['SIZE', (row) => bytesText(row.usedBytes)],
+  ['MAX SIZE', (row) => (row.maxBytes === 0 ? '-' : bytesText(row.maxBytes))],
+  ['MAX IN/s', (row) => (row.maxBytesPerSecond === 0 ? '-' : bytesText(row.maxBytesPerSecond))],
+  ['USED', (row) => (row.state === 'counting' ? 'counting' : `${Math.floor(100 * row.share)} %`)],
+];
+
 const CELL_WIDTH = 8;
+
+const line = (cells: readonly string[], name: ByteString): ByteString =>
+  `${cells.map((cell) => cell.padStart(CELL_WIDTH)).join(' ')}  ${name}`;
 
 /** Returns the largest limit of rows with which the frame fits a terminal of this height. */
 export function limitThatFits(frame: Frame, height: number): number {
@@ -63,6 +78,18 @@ export function frameLines(frame: Frame, limit: number): readonly ByteString[] {
     ...table(TRAFFIC_COLUMNS, 'PREFIX', prefixes, prefixName, limit, total, true),
     ...table(TRAFFIC_COLUMNS, 'CLIENT', clients, clientName, limit, total, false),
     ...spaceLines(space, limit),
+    ...quotaLines(frame.quotas ?? [], limit),
+  ];
+}
+
+function quotaLines(quotas: readonly QuotaRow[], limit: number): readonly ByteString[] {
+  if (quotas.length === 0) return [];
+  const cellsOf = (row: QuotaRow): string[] => QUOTA_COLUMNS.map(([, cell]) => cell(row));
+  const titles = QUOTA_COLUMNS.map(([title]) => title);
+  return [
+    '',
+    line(titles, quotas.length > limit ? `QUOTA (${limit} of ${quotas.length})` : 'QUOTA'),
+    ...quotas.slice(0, limit).map((row) => line(cellsOf(row), prefixName(row))),
   ];
 }
 
@@ -84,8 +111,6 @@ function table<Name extends string, Row extends Readonly<Record<Name, number>>>(
   total: Readonly<Record<Name, number>>,
   showsTotal: boolean,
 ): readonly ByteString[] {
-  const line = (cells: readonly string[], name: ByteString): ByteString =>
-    `${cells.map((cell) => cell.padStart(CELL_WIDTH)).join(' ')}  ${name}`;
   const cellsOf = (figures: typeof total): string[] => columns.map(([, cell]) => cell(figures));
   const shown = rows.slice(0, limit);
   const rest = remainder(total, shown);
@@ -116,7 +141,7 @@ function countText(count: number): string {
 }
 
 /** Uses decimal units, as `endpoint status` does. */
-function bytesText(bytes: number): string {
+export function bytesText(bytes: number): string {
   let unit = 0;
   for (; bytes >= 999.5 && unit < 4; unit++) bytes /= 1000;
   const digits = unit > 0 && bytes < 99.95 ? 1 : 0;
@@ -125,7 +150,7 @@ function bytesText(bytes: number): string {
 
 /** One line of ASCII. */
 export function frameJson(frame: Frame, limit: number): ByteString {
-  const { traffic, space } = frame;
+  const { traffic, space, quotas = [] } = frame;
   const prefixRows = (rows: readonly PrefixRow<object>[]): object[] =>
     rows
       .slice(0, limit)
@@ -148,6 +173,7 @@ export function frameJson(frame: Frame, limit: number): ByteString {
             prefixes: prefixRows(space.prefixes),
           }
         : null,
+    ...(quotas.length > 0 && { quotas: prefixRows(quotas) }),
   };
   const rounded = (_: string, value: unknown): unknown =>
     typeof value === 'number' ? Math.round(100 * value) / 100 : value;

@@ -1,7 +1,8 @@
-/** Asks the members for their traffic, and one of them for the space of prefixes. A slow call does not delay the results of the others. */
+/** Asks the members for their traffic, and one of them for the space and the quotas of prefixes. A slow call does not delay the results of the others. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toText, type ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
+import { quotasService, type QuotaListResponse } from '@kv/proto/quotas';
 import { topService } from '@kv/proto/top';
 import type { KeyGrouping, SpaceResponse, TrafficResponse } from '@kv/proto/top';
 
@@ -31,6 +32,7 @@ export interface Result<Response> {
 export interface Sample {
   readonly members: readonly (Result<TrafficResponse> & { readonly endpoint: ByteString })[];
   readonly space: (Result<SpaceResponse> & { readonly ageMs: number }) | undefined;
+  readonly quotas: Result<QuotaListResponse>;
 }
 
 /** Runs at most one call at a time, and keeps its outcome. */
@@ -64,6 +66,7 @@ export class Sampler {
   readonly #options: SamplerOptions;
   readonly #members: ReadonlyMap<ByteString, Poll<TrafficResponse>>;
   readonly #space = new Poll<SpaceResponse>();
+  readonly #quotas = new Poll<QuotaListResponse>();
 
   constructor(options: SamplerOptions) {
     this.#options = options;
@@ -80,8 +83,14 @@ export class Sampler {
     });
     await this.#wait(Promise.all(calls), waitsForAll ? Infinity : intervalMs + GRACE_MS);
     const members = [...this.#members].map(([endpoint, { result }]) => ({ endpoint, ...result }));
-    if (spaceTimeoutMs === undefined) return { members, space: undefined };
     const endpoint = members.find(({ response }) => response !== undefined)?.endpoint;
+    const shortWaitMs = waitsForAll ? Infinity : Math.min(intervalMs, GRACE_MS) / 2;
+    if (endpoint !== undefined) {
+      const call = this.#quotas.run(() => this.#listQuotas(endpoint));
+      await this.#wait(call, shortWaitMs);
+    }
+    const quotas = this.#quotas.result;
+    if (spaceTimeoutMs === undefined) return { members, quotas, space: undefined };
     const space = this.#space;
     const dueMs = space.endedMs + SPACE_PAUSE_FACTOR * (space.endedMs - space.startedMs);
     if (
@@ -89,9 +98,13 @@ export class Sampler {
       (space.result.error !== undefined || performance.now() >= dueMs)
     ) {
       const call = space.run(() => this.#measureSpace(endpoint, spaceTimeoutMs));
-      await this.#wait(call, waitsForAll ? Infinity : Math.min(intervalMs, GRACE_MS) / 2);
+      await this.#wait(call, shortWaitMs);
     }
-    return { members, space: { ...space.result, ageMs: performance.now() - space.endedMs } };
+    return {
+      members,
+      quotas,
+      space: { ...space.result, ageMs: performance.now() - space.endedMs },
+    };
   }
 
   #traffic(endpoint: ByteString): Promise<TrafficResponse> {
@@ -104,6 +117,16 @@ export class Sampler {
     const { client, grouping, signal } = this.#options;
     const settings = { endpoint: toText(endpoint), timeoutMs, signal };
     return client.call(topService.space, { grouping }, settings);
+  }
+
+  #listQuotas(endpoint: ByteString): Promise<QuotaListResponse> {
+    const { client, grouping, timeoutMs, signal } = this.#options;
+    const request = { prefix: grouping.prefix, serializable: true, withHistory: false };
+    return client.call(quotasService.list, request, {
+      endpoint: toText(endpoint),
+      timeoutMs,
+      signal,
+    });
   }
 
   async #wait(work: Promise<unknown>, limitMs: number): Promise<void> {

@@ -6,6 +6,7 @@ import { errorText } from '../../connect/error-text.js';
 import type { CommandContext } from '../../context.js';
 import { badArgs, ExitCode, ExitError } from '../../exit.js';
 import type { Io } from '../../io.js';
+import { fullestFirst } from '../../top/quotas.js';
 import { isOrder, spaceView, trafficView, type Order } from '../../top/rates.js';
 import { endpointsOf } from '../endpoint.js';
 import { wantsJson } from '../history/output.js';
@@ -118,7 +119,7 @@ function reasonOf({ error }: Result<unknown>): ByteString {
 const problemOf = (member: Sample['members'][number]): ByteString =>
   `${nameText(member.endpoint)}: ${reasonOf(member)}`;
 
-function frameOf({ members, space }: Sample, { intervalMs, order }: Options): Frame {
+function frameOf({ members, space, quotas }: Sample, { intervalMs, order }: Options): Frame {
   const responses = members.flatMap(({ response }) => response ?? []);
   if (new Set(responses.map(({ header }) => header?.clusterId)).size > 1) {
     throw new ExitError(ExitCode.error, 'the endpoints belong to different clusters');
@@ -131,9 +132,14 @@ function frameOf({ members, space }: Sample, { intervalMs, order }: Options): Fr
     members: new Set(responses.map(({ header }) => header?.memberId)).size,
     traffic: trafficView(responses, order),
     space: space?.response ? { ...spaceView(space.response), ageMs: space.ageMs } : pending,
+    quotas: quotas.response === undefined ? [] : fullestFirst(quotas.response),
     problems: [
       ...members.filter(({ response }) => response === undefined).map(problemOf),
       ...(space?.error === undefined ? [] : [`space: ${reasonOf(space)}`]),
+      // A release that has `top` but no quotas has nothing to show.
+      ...(quotas.error === undefined || isUnimplemented(quotas.error)
+        ? []
+        : [`quotas: ${reasonOf(quotas)}`]),
     ],
   };
 }

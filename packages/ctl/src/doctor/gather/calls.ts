@@ -1,9 +1,11 @@
 /** The gRPC requests that `doctor` makes. Apart from the login, none of them writes to the Raft log. */
-import { toBytes } from '@kv/cli';
+import { fromBytes, toBytes } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { MemberListRequest, clusterService } from '@kv/proto/cluster';
 import { RangeRequest, kvService } from '@kv/proto/kv';
 import { maintenanceService } from '@kv/proto/maintenance';
+import { prefixText } from '@kv/proto/quota-errors';
+import { quotasService } from '@kv/proto/quotas';
 import type { Failed, Member, Observed, Status } from '../judge/facts.js';
 import { failed, membersIn, statusOf } from './responses.js';
 import { NO_RESPONSE } from './target.js';
@@ -51,6 +53,19 @@ export async function getStatus(client: RawClient): Promise<Status> {
 export async function getMembers(client: RawClient): Promise<readonly Member[]> {
   const request = MemberListRequest.create({ linearizable: false });
   return membersIn(await client.call(clusterService.memberList, request));
+}
+
+/** The member reads the key of every stored version for this. */
+export async function getQuotaHistory(
+  client: RawClient,
+  timeoutMs: number,
+): Promise<readonly { readonly prefix: string; readonly bytes: number }[]> {
+  const request = { prefix: toBytes(''), serializable: true, withHistory: true };
+  const { quotas } = await client.call(quotasService.list, request, { timeoutMs });
+  return quotas.map(({ prefix, historyBytes }) => ({
+    prefix: prefixText(fromBytes(prefix)),
+    bytes: Number(historyBytes),
+  }));
 }
 
 /** Reads the key that `endpoint health` reads. */

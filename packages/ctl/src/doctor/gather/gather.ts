@@ -10,7 +10,9 @@ import type {
   PeerCertificate,
   ServerCertificate,
 } from '../judge/facts.js';
+import { needsHistory } from '../judge/prefix-quotas.js';
 import { addressOf, hostOf, isSocket, isTlsUrl } from '../judge/urls.js';
+import { getQuotaHistory, observe } from './calls.js';
 import { covers, describe, localCertificates, shakeHands, type Handshake } from './certificates.js';
 import { failed } from './responses.js';
 import { targetOf } from './target.js';
@@ -18,6 +20,8 @@ import { revisit, visit, type Access, type Place, type Visit } from './visit.js'
 
 /** Bounds the sockets that a member list can make this process open. */
 const URLS_MAX = 64;
+/** Measuring the history of a large store takes much longer than a round. */
+const HISTORY_MS = 60_000;
 
 export interface Plan extends Access {
   readonly given: readonly Place[];
@@ -42,13 +46,31 @@ export async function gather(plan: Plan): Promise<Facts> {
     ),
   ]);
   if (known.some(({ before }) => stateOf(before) !== undefined)) await setTimeout(plan.sampleMs);
-  const visits = await round([...given, ...others], plan.roundMs, revisit);
+  const sampled = await round([...given, ...others], plan.roundMs, revisit);
+  const nowMs = Date.now();
+  const visits = await withQuotaHistory(sampled);
   return {
-    nowMs: Date.now(),
+    nowMs,
     endpoints: visits.map((each) => withCertificate(each, members, material)),
     peerCertificates,
     localCertificates: localCertificates(material),
   };
+}
+
+/** Asks one member whose store is filling up which tenants the history belongs to. */
+async function withQuotaHistory(visits: readonly Visit[]): Promise<readonly Visit[]> {
+  const own = ownEndpoints(visits.map(({ facts }) => facts));
+  const chosen = visits.find(({ facts }) => own.includes(facts) && needsHistory(facts));
+  const client = chosen?.link?.client;
+  if (chosen === undefined || client === undefined) return visits;
+  const quotaHistory =
+    client.failure === undefined
+      ? await observe(getQuotaHistory(client.value, HISTORY_MS), AbortSignal.timeout(HISTORY_MS))
+      : client;
+  return visits.with(visits.indexOf(chosen), {
+    ...chosen,
+    facts: { ...chosen.facts, quotaHistory },
+  });
 }
 
 function round<T, R>(

@@ -1,8 +1,9 @@
 /** Extracts what the checks need from a page in Prometheus' text format. */
-import type { Metrics, Observed, Usage } from '../judge/facts.js';
+import type { Metrics, Observed, PrefixQuota, Usage } from '../judge/facts.js';
 
 const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
 const FREE = 'kv_disk_free_bytes';
+const QUOTA = 'kv_prefix_quota_';
 const FINDINGS = 'kv_integrity_finding';
 
 export interface Series {
@@ -31,6 +32,19 @@ export const labelOf = (series: Series | undefined, name: string): string | unde
 
 function usageOf(usedBytes: number | undefined, limitBytes = 0): Usage | undefined {
   return usedBytes === undefined || limitBytes <= 0 ? undefined : { usedBytes, limitBytes };
+}
+
+function prefixQuotasOf(families: Families): readonly PrefixQuota[] {
+  const byPrefix = (name: string): ReadonlyMap<string, number> =>
+    new Map(families.get(QUOTA + name)?.map((each) => [labelOf(each, 'prefix') ?? '', each.value]));
+  const [keys, maxBytes, maxKeys] = ['used_keys', 'limit_bytes', 'limit_keys'].map(byPrefix);
+  return Array.from(byPrefix('used_bytes'), ([prefix, usedBytes]) => ({
+    prefix,
+    usedBytes,
+    maxBytes: maxBytes?.get(prefix) ?? 0,
+    usedKeys: keys?.get(prefix) ?? 0,
+    maxKeys: maxKeys?.get(prefix) ?? 0,
+  }));
 }
 
 export function metricsOf(families: Families): Observed<Metrics> {
@@ -102,6 +116,7 @@ export function metricsOf(families: Families): Observed<Metrics> {
     hasAutopilot: isOn('kv_autopilot_enabled'),
     repairsInProgress: flaggedMembers('kv_repair_in_progress'),
     repairsRefused: flaggedMembers('kv_repair_refused'),
+    ...(families.has(`${QUOTA}used_bytes`) && { prefixQuotas: prefixQuotasOf(families) }),
     ...(families.has(FREE) && {
       disks: {
         dataFreeBytes: freeOn('data'),

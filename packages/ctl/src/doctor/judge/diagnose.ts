@@ -20,6 +20,7 @@ import { checkFreeSpace } from './free-space.js';
 import { checkIntegrity } from './integrity.js';
 import { checkMembers } from './members.js';
 import { checkMemory } from './memory.js';
+import { checkPrefixQuotas } from './prefix-quotas.js';
 import { checkQuorum } from './quorum.js';
 import { checkCompaction, checkQuota } from './space.js';
 import { printable } from './text.js';
@@ -43,7 +44,10 @@ const CHECKS: Readonly<Record<string, (cluster: Cluster, notes: Notes, limits: L
   alarms: checkAlarms,
   integrity: checkIntegrity,
   autopilot: checkAutopilot,
-  quota: checkQuota,
+  quota: (cluster, notes) => {
+    checkQuota(cluster, notes);
+    checkPrefixQuotas(cluster, notes);
+  },
   compaction: checkCompaction,
   memory: checkMemory,
   watchers: checkWatchers,

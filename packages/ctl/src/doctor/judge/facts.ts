@@ -62,6 +62,8 @@ export interface EndpointFacts {
   /** The `--heartbeat-interval` on the command line that `/debug/vars` shows. */
   readonly heartbeatFlagMs?: number;
   readonly backup: Observed<Backup>;
+  /** The bytes of old versions below each quota by prefix. At most one member is asked for them, and only if its store is filling up. */
+  readonly quotaHistory?: Observed<readonly { readonly prefix: string; readonly bytes: number }[]>;
 }
 
 /** The response of `/_kv/waiting`. */
@@ -167,6 +169,18 @@ export interface Metrics extends MemberState {
   readonly disks?: Disks;
   /** What this member has found in itself, and what its peers have reported to it. Absent if it does not check its data. */
   readonly damage?: readonly { readonly memberId: string; readonly kind: string }[];
+  /** Absent if the cluster has none. */
+  readonly prefixQuotas?: readonly PrefixQuota[];
+}
+
+/** A limit of 0 means that there is none. */
+export interface PrefixQuota {
+  /** With unusual bytes escaped, as in `%00`. */
+  readonly prefix: string;
+  readonly usedBytes: number;
+  readonly maxBytes: number;
+  readonly usedKeys: number;
+  readonly maxKeys: number;
 }
 
 export interface Disks {

@@ -35,6 +35,8 @@ export const SEVERITIES = {
   'downgrade-enabled': 'warning',
   'quota-nearly-full': 'warning',
   'quota-differs': 'warning',
+  'prefix-quota-nearly-full': 'warning',
+  'prefix-history-large': 'warning',
   fragmented: 'warning',
   'memory-nearly-full': 'warning',
   'client-memory-nearly-full': 'warning',

@@ -7,6 +7,8 @@ import type { Facts } from './facts.js';
 import type { FindingId, Limits } from './finding.js';
 
 type LaterId =
+  | 'prefix-quota-nearly-full'
+  | 'prefix-history-large'
   | 'cluster-forked'
   | 'log-conflict'
   | 'wal-deleted'
@@ -25,6 +27,8 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'backup-plain-files': 'backup-partial',
   'backup-recipients-differ': 'backup-partial',
   'backup-older-release': 'backup-partial',
+  'prefix-quota-nearly-full': 'quota-nearly-full',
+  'prefix-history-large': 'quota-nearly-full',
 };
 
 export interface ReportedFinding extends exact.ReportedFinding {

@@ -1,8 +1,9 @@
 /** Warns in the log and in metrics before the store reaches its quota, and names the prefixes that grow. It changes nothing. */
 import { formatDuration, loggedBytes } from '@kv/base';
-import type { Client, Scheduler } from '@kv/load';
+import type { Scheduler } from '@kv/load';
 import type { Steps } from '@kv/mvcc';
 import type { MemberContext } from '../../context/context.js';
+import { MEMBER_ITSELF } from '../../pipeline/fairness/assemble.js';
 import { isReplaced } from '../../pipeline/status.js';
 import { DEFAULT_GROUPING } from '../../pipeline/traffic/grouping.js';
 import { measureSpace } from '../../services/top/space.js';
@@ -10,12 +11,6 @@ import { Forecast, type Outlook, type SizeSample } from './forecast.js';
 
 const SAMPLE_MS = 1000;
 const PREFIXES_LOGGED = 5;
-
-/** The scan for prefixes takes its turns in the scheduler as a client of its own. */
-const MEMBER_ITSELF: Client = {
-  metadata: { get: () => undefined, getBinary: () => undefined },
-  peer: { address: 'member' },
-};
 
 export class SpaceWarning {
   readonly #context: MemberContext;

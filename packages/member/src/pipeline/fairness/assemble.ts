@@ -1,7 +1,13 @@
 /** Builds the scheduler, which shares the main thread fairly among clients, and the window that limits the proposals in flight. */
-import { ProposalWindow, Scheduler, WindowSize } from '@kv/load';
+import { ProposalWindow, Scheduler, WindowSize, type Client } from '@kv/load';
 import type { Access } from '../access/access.js';
 import type { MemberContext } from '../../context/context.js';
+
+/** The member's own long work, such as a scan of all keys, takes its turns in the scheduler as this client. */
+export const MEMBER_ITSELF: Client = {
+  metadata: { get: () => undefined, getBinary: () => undefined },
+  peer: { address: 'member' },
+};
 
 export interface FairnessParts {
   readonly scheduler: Scheduler;

@@ -5,11 +5,12 @@ import type { Feature } from '../feature.js';
 import type { Decoders } from './define.js';
 import { following } from './following.js';
 import { idempotencyKeys } from './idempotency-keys.js';
+import { quotas } from './quotas.js';
 import { repair } from './repair.js';
 import { revisionTimes } from './revision-times.js';
 import { usersAndRoles } from './users-and-roles.js';
 
-/** The features in the order of their releases and data formats. Add a new one at the end. */
+/** The features in the order of their releases and data formats. Add a new one after the last that has its format. */
 export const FEATURES: readonly (Feature & Decoders)[] = [
   revisionTimes,
   usersAndRoles,
@@ -19,5 +20,6 @@ export const FEATURES: readonly (Feature & Decoders)[] = [
   repair,
   compression,
   following,
+  quotas,
   compressionDictionary,
 ];

@@ -19,6 +19,7 @@ import { CallReader, CallWaiter, type AnswerOutcome } from '../../pipeline/call-
 import type { KeyAccess } from '../../pipeline/access/key-access.js';
 import type { ProposalRenewal } from '../../pipeline/access/renewed-proposal.js';
 import type { CostlyWrites } from '../../pipeline/fairness/costly-writes.js';
+import type { ProposeWrite, WriteRates } from '../../pipeline/fairness/write-rates.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import type { KeyedWrites } from '../../pipeline/keyed-writes.js';
 import type { Traffic } from '../../pipeline/traffic/traffic.js';
@@ -44,6 +45,7 @@ export interface KvServiceParts extends LongReadPorts {
   readonly readIndex: Pick<ReadIndexRounds, 'join'>;
   readonly scheduler: Scheduler;
   readonly costlyWrites: CostlyWrites;
+  readonly rates: WriteRates;
   readonly headers: ResponseHeaders;
   readonly access: KeyAccess;
   readonly renewal: ProposalRenewal;
@@ -119,7 +121,8 @@ export class KvService {
     }
     const problem = checkPut(command);
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
-    else this.#parts.proposer.propose(draft, this.#waiter(call, command));
+    else if (this.#parts.rates.isOn) this.#parts.rates.admit(call, draft, command, this.#propose);
+    else this.#propose(call, draft, command);
   };
 
   readonly deleteRange = (call: UnaryCall): void => {
@@ -143,9 +146,15 @@ export class KvService {
     }
     const problem = checkTxn(command, this.#parts.maxTxnOps);
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
-    else if (!isReadOnly(command)) {
-      this.#parts.costlyWrites.propose(call, draft, command, this.#waiter(call, command));
-    } else this.#readTxn(call, command);
+    else if (isReadOnly(command)) this.#readTxn(call, command);
+    else if (this.#parts.rates.isOn) this.#parts.rates.admit(call, draft, command, this.#propose);
+    else this.#propose(call, draft, command);
+  };
+
+  readonly #propose: ProposeWrite = (call, draft, command) => {
+    const waiter = this.#waiter(call, command);
+    if (command.type === 'put') this.#parts.proposer.propose(draft, waiter);
+    else this.#parts.costlyWrites.propose(call, draft, command, waiter);
   };
 
   #readTxn(call: UnaryCall, command: TxnCommand): void {

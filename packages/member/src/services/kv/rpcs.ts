@@ -6,6 +6,7 @@ import { declareService, type DeclaredService } from '../../pipeline/declare-ser
 import type { IdempotencyParts } from '../../tasks/idempotency/assemble.js';
 import type { FairnessParts } from '../../pipeline/fairness/assemble.js';
 import { CostlyWrites } from '../../pipeline/fairness/costly-writes.js';
+import { WriteRates } from '../../pipeline/fairness/write-rates.js';
 import type { CompactionTasks } from '../../tasks/compaction/assemble.js';
 import type { Traffic } from '../../pipeline/traffic/traffic.js';
 import {
@@ -38,6 +39,7 @@ function create(parts: Dependencies): KvService {
     readIndex: parts.follower,
     scheduler,
     costlyWrites: new CostlyWrites({ store, proposer, scheduler, window: proposals }),
+    rates: new WriteRates(parts, scheduler, (call, write) => auth.keyAccess.command(call, write)),
     headers,
     access: auth.keyAccess,
     renewal: auth.renewal,

@@ -1,0 +1,237 @@
+/**
+ * The quotas by prefix, with their limits and their use. The store reports every change of a key here, whichever request made it, so the
+ * use is always that of the applied state. `prefix-quota-check.ts` decides whether a write fits.
+ */
+import { bufferOver, textOf, utf8 } from '@kv/base';
+import type { Lessor } from '@kv/lease';
+import { keyFromBytes, keyToBytes, MvccStore } from '@kv/mvcc';
+import type {
+  Key,
+  LeaseId,
+  PausableTxn,
+  Revision,
+  RowReplacer,
+  TableWriter,
+  UseCounter,
+  UseTracker,
+} from '@kv/mvcc';
+import { invariant } from '@kv/wire';
+import { isReadyFor } from '../requests/features.js';
+import { QUOTA_LIMITS, QUOTA_USE, quotas } from '../requests/features/quotas.js';
+import type { QuotaChanges, QuotaCount, QuotaLimits, SetQuota } from '../requests/quota-changes.js';
+
+/** Members decide by this number when they apply an entry, so it must never change. */
+export const QUOTAS_MAX = 10_000;
+
+const NO_LIMITS: QuotaLimits = { bytes: 0, marginBytes: 0, keys: 0, bytesPerSecond: 0 };
+const USE_KEY = utf8('use');
+/** The bytes and the keys of one quota, as two doubles. They can be negative while the quota is being counted. */
+const USE_BYTES = 16;
+
+/** The row of a quota in the table of limits. */
+interface Definition {
+  readonly limits: QuotaLimits;
+  /** The revision at which the quota was created, for as long as its keys have not been counted. Afterwards 0. */
+  readonly countingSince: number;
+}
+
+export class PrefixQuota implements Definition, UseCounter {
+  readonly prefix: Key;
+  limits: QuotaLimits;
+  countingSince: number;
+  /** The quota with the longest prefix that also covers all keys of this one. */
+  parent: PrefixQuota | undefined = undefined;
+  /** The use. While the quota is being counted, this is only the change since it was created. */
+  bytes = 0;
+  keys = 0;
+  /** These counts are for metrics. They are not replicated, and start at 0 when the member starts or installs a snapshot. */
+  writtenBytes = 0;
+  refusedWrites = 0;
+  delayedWrites = 0;
+
+  constructor(prefix: Key, { limits, countingSince }: Definition) {
+    this.prefix = prefix;
+    this.limits = limits;
+    this.countingSince = countingSince;
+  }
+
+  get isCounting(): boolean {
+    return this.countingSince > 0;
+  }
+
+  added(bytes: number): void {
+    this.bytes += bytes;
+    this.keys++;
+    this.writtenBytes += bytes;
+    this.parent?.added(bytes);
+  }
+
+  removed(bytes: number): void {
+    this.bytes -= bytes;
+    this.keys--;
+    this.parent?.removed(bytes);
+  }
+}
+
+export class PrefixQuotas implements QuotaChanges, UseTracker {
+  /** Whether any quota limits the write rate. */
+  hasRates = false;
+  readonly #store: MvccStore;
+  readonly #lessor: Pick<Lessor, 'leaseOf'>;
+  /** Sorted by prefix. */
+  #all: PrefixQuota[] = [];
+  /** Whether the use has changed since the last `flush`. */
+  #hasChanged = false;
+  /** The last lookup. A put looks its key up twice: to check it, and to count it. */
+  #lastKey: Key | undefined;
+  #lastFound: PrefixQuota | undefined;
+
+  constructor(store: MvccStore, lessor: Pick<Lessor, 'leaseOf'>) {
+    this.#store = store;
+    this.#lessor = lessor;
+  }
+
+  /** All quotas, sorted by prefix. The array is replaced, not modified, when a quota is added or deleted. */
+  get all(): readonly PrefixQuota[] {
+    return this.#all;
+  }
+
+  /** Replaces all quotas with those in the store. The use that is stored may be older than that in memory, except after a start or a snapshot. */
+  load(): void {
+    const store = this.#store;
+    const rows = isReadyFor(store, quotas) ? [...store.table(QUOTA_LIMITS).entries()] : [];
+    const all = rows.map(
+      ([key, row]) => new PrefixQuota(keyFromBytes(key), JSON.parse(textOf(row)) as Definition),
+    );
+    if (all.length > 0) {
+      const use = bufferOver(store.table(QUOTA_USE).get(USE_KEY) ?? new Uint8Array(0));
+      invariant(use.length === USE_BYTES * all.length, 'the use of every quota is stored');
+      all.forEach((quota, n) => {
+        quota.bytes = use.readDoubleLE(USE_BYTES * n);
+        quota.keys = use.readDoubleLE(USE_BYTES * n + 8);
+      });
+    }
+    this.#replace(all);
+    this.#hasChanged = false;
+  }
+
+  /** Returns the quota with the longest prefix of the key. Its `parent` leads to the other quotas that cover the key. */
+  find(key: Key): PrefixQuota | undefined {
+    if (this.#all.length === 0) return undefined;
+    if (key === this.#lastKey) return this.#lastFound;
+    // Every prefix of the key is also a prefix of the last quota that does not sort after the key.
+    const position = this.#countUpTo(key);
+    let quota = position === 0 ? undefined : this.#all[position - 1];
+    while (quota !== undefined && !key.startsWith(quota.prefix)) quota = quota.parent;
+    this.#lastKey = key;
+    return (this.#lastFound = quota);
+  }
+
+  /** Returns the quota that has exactly this prefix. */
+  get(prefix: Key): PrefixQuota | undefined {
+    const quota = this.find(prefix);
+    return quota?.prefix === prefix ? quota : undefined;
+  }
+
+  counterOf(key: Key): UseCounter | undefined {
+    const quota = this.find(key);
+    if (quota !== undefined) this.#hasChanged = true;
+    return quota;
+  }
+
+  leaseOf(key: Key): LeaseId {
+    return this.#lessor.leaseOf(key);
+  }
+
+  set(table: TableWriter, { prefix, limits }: SetQuota, revision: Revision): boolean {
+    const known = this.get(prefix);
+    if (known === undefined && this.#all.length >= QUOTAS_MAX) return false;
+    const quota = known ?? new PrefixQuota(prefix, { limits: NO_LIMITS, countingSince: revision });
+    quota.limits = { ...quota.limits, ...limits };
+    save(table, quota);
+    this.#replace(known ? this.#all : this.#all.toSpliced(this.#countUpTo(prefix), 0, quota));
+    return true;
+  }
+
+  /**
+   * A count is true of a prefix and a revision, whichever leader made it and whenever. So it is ignored only if the quota has been
+   * counted already, or has since been deleted and created again at a later revision.
+   */
+  counted(table: TableWriter, { prefix, since, bytes, keys }: QuotaCount): void {
+    const quota = this.get(prefix);
+    if (quota?.countingSince !== since) return;
+    quota.countingSince = 0;
+    quota.bytes += bytes;
+    quota.keys += keys;
+    this.#hasChanged = true;
+    save(table, quota);
+  }
+
+  delete(table: TableWriter, prefix: Key): boolean {
+    const quota = this.get(prefix);
+    if (quota === undefined) return false;
+    table.delete(keyToBytes(prefix));
+    this.#replace(this.#all.filter((each) => each !== quota));
+    return true;
+  }
+
+  clear(): void {
+    if (this.#all.length > 0) this.#replace([]);
+  }
+
+  /** Called at the end of each batch. The use is written once for all batches that share a commit, and in one row for all quotas. */
+  flush(txn: PausableTxn): void {
+    if (!this.#hasChanged) return;
+    this.#hasChanged = false;
+    txn.beforeCommit(QUOTA_USE, this.#writeUse);
+  }
+
+  readonly #writeUse = (table: RowReplacer): void => {
+    const use = Buffer.allocUnsafe(USE_BYTES * this.#all.length);
+    const view = new DataView(use.buffer, use.byteOffset, use.length);
+    this.#all.forEach(({ bytes, keys }, n) => {
+      view.setFloat64(USE_BYTES * n, bytes, true);
+      view.setFloat64(USE_BYTES * n + 8, keys, true);
+    });
+    table.replace(USE_KEY, use.length === 0 ? undefined : use, undefined);
+  };
+
+  /** Returns how many quotas have a prefix that does not sort after `key`. */
+  #countUpTo(key: Key): number {
+    const all = this.#all;
+    let low = 0;
+    for (let high = all.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if ((all[middle]?.prefix ?? key) <= key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #replace(all: PrefixQuota[]): void {
+    let previous: PrefixQuota | undefined;
+    for (const quota of all) {
+      while (previous !== undefined && !quota.prefix.startsWith(previous.prefix)) {
+        previous = previous.parent;
+      }
+      quota.parent = previous;
+      previous = quota;
+    }
+    this.#all = all;
+    this.#lastKey = undefined;
+    this.#hasChanged = true;
+    this.hasRates = all.some(({ limits }) => limits.bytesPerSecond > 0);
+    MvccStore.trackUse(this.#store, all.length === 0 ? undefined : this);
+  }
+}
+
+function save(table: TableWriter, { prefix, limits, countingSince }: PrefixQuota): void {
+  table.put(keyToBytes(prefix), utf8(JSON.stringify({ limits, countingSince })));
+}
+
+/** Returns the first key after all that have this prefix, or undefined if there is none. */
+export function endOfPrefix(prefix: Key): Key | undefined {
+  const kept = prefix.replace(/\xff+$/, '');
+  if (kept === '') return undefined;
+  return (kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1)) as Key;
+}
