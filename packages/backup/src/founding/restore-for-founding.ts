@@ -1,6 +1,7 @@
 /** Restores a backup as the state with which a strict founding begins (`--initial-restore-from`). */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readIdentities } from '@kv/age';
 import { FileSink, FileSource } from '@kv/bolt';
 import { initialStateFolder, writeInitialState, type InitialState } from '@kv/member';
 import { SqliteBackend, StoreContents } from '@kv/mvcc';
@@ -8,6 +9,7 @@ import { writeDatabase } from '@kv/snapshot';
 import { Catalogue } from '../catalogue.js';
 import { historyNamed, type RestoreQuery } from '../choose-history.js';
 import { describeHistories } from '../describe.js';
+import { withIdentities } from '../encrypted-files.js';
 import { BackupError } from '../errors.js';
 import type { BackupHistory } from '../history.js';
 import { lineageOfRestore } from '../lineage.js';
@@ -21,6 +23,8 @@ export interface FoundingRestore extends Omit<InitialState, 'backup'> {
   readonly history?: string | undefined;
   readonly at?: RestoreQuery | undefined;
   readonly bumpRevision: number;
+  /** The path of a file with the private keys of an encrypted backup. */
+  readonly identityFile?: string | undefined;
   /** The folder or bucket to which the new cluster will write its own backup. */
   readonly backupAddress?: string | undefined;
 }
@@ -35,7 +39,7 @@ export interface RestoredForFounding {
 
 /** Fills the founder's `initialStateFolder`, which must be empty. This blocks the event loop, so a member runs it in a worker thread. */
 export async function restoreForFounding(task: FoundingRestore): Promise<RestoredForFounding> {
-  const { address, at, bumpRevision, config, rootHash } = task;
+  const { address, at, bumpRevision, config, rootHash, identityFile } = task;
   const folder = initialStateFolder(config.dataDir);
   const scratch = join(folder, 'scratch');
   mkdirSync(scratch, { recursive: true });
@@ -45,7 +49,11 @@ export async function restoreForFounding(task: FoundingRestore): Promise<Restore
     const history = chosenIn(catalogue, target.address, task.history);
     await assertNotRestoredYet(history, task.backupAddress);
     const request = { history: history.id, at };
-    const { replay, point, bypassed } = await restorePoint(target, catalogue, request, scratch);
+    const keyed =
+      identityFile === undefined
+        ? target
+        : withIdentities(target, await readIdentities([identityFile]));
+    const { replay, point, bypassed } = await restorePoint(keyed, catalogue, request, scratch);
     await replay.store.close();
     using database = new FileSource(await toDatabase(scratch));
     const digest = await writeInitialState({

@@ -8,7 +8,10 @@ import type { Settings } from './settings.js';
 /** The state with which a strict founding begins. At least one of the two is set. */
 export interface InitialStateConfig {
   readonly rootPasswordFile?: string;
-  readonly restore?: Pick<FoundingRestore, 'address' | 'history' | 'at' | 'bumpRevision'>;
+  readonly restore?: Pick<
+    FoundingRestore,
+    'address' | 'history' | 'at' | 'bumpRevision' | 'identityFile'
+  >;
 }
 
 /** Revisions must stay exact as JavaScript numbers, with room to grow. */
@@ -23,6 +26,7 @@ export function initialStateConfig(settings: Settings): InitialStateConfig | und
     address,
     history: settings.text('initial-restore-history') || undefined,
     at: parseQuery(settings.text('initial-restore-at')),
+    identityFile: settings.text('initial-restore-identity') || undefined,
     bumpRevision: Number(settings.integer('initial-restore-bump-revision')),
   };
   return {
@@ -44,7 +48,11 @@ function* errorsIn(settings: Settings): Iterable<string> {
     if (settings.text('wal-dir') !== '') yield `--${name} cannot be combined with --wal-dir`;
   }
   // An unset shell variable must not turn a restore into an empty founding.
-  for (const name of ['initial-restore-history', 'initial-restore-at'] as const) {
+  for (const name of [
+    'initial-restore-history',
+    'initial-restore-at',
+    'initial-restore-identity',
+  ] as const) {
     if (settings.text(name) !== '' && settings.text('initial-restore-from') === '') {
       yield `--${name} needs --initial-restore-from`;
     }

@@ -8,7 +8,7 @@ import type { MemberConfig, StartProgress } from '@kv/member';
 import { hash } from '@node-rs/bcrypt';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { systemText } from '../logging/sink.js';
-import { StartError } from './start-error.js';
+import { codesOf, StartError } from './start-error.js';
 
 const TITLE = 'failed to build the initial state';
 const SALT_BYTES = 16;
@@ -35,9 +35,12 @@ export async function prepareInitialState(
   logger.log('info', 'restoring a backup for the founding');
   const task = { ...restore, config, rootHash, backupAddress: backup?.address };
   const { digest, point, bypassed } = await restoreInThread(task).catch((error: unknown) => {
+    const hint = codesOf(error).includes('BackupError.locked')
+      ? 'set --initial-restore-identity to the file with the private key, and start all founders again'
+      : 'no cluster was founded, and the backup is unchanged. Correct the cause, and start all founders again';
     // The error has no cause, so that damage in the backup is not taken for damage to this member.
     throw new StartError(TITLE, `--initial-restore-from: ${errorOf(error).message}`, {
-      hint: 'no cluster was founded, and the backup is unchanged. Correct the cause, and start all founders again',
+      hint,
     });
   });
   for (const problem of bypassed) {

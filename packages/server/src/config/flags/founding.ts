@@ -37,6 +37,13 @@ export const FOUNDING_FLAGS = [
     isOwn: true,
   },
   {
+    name: 'initial-restore-identity',
+    type: 'string',
+    default: '',
+    text: 'Path of a file of age-keygen with the private key, if the backup of --initial-restore-from is encrypted. The file is read only for the restore, so delete it afterwards.',
+    isOwn: true,
+  },
+  {
     name: 'instance-id',
     type: 'string',
     default: '',
