@@ -89,6 +89,17 @@ describe.skipIf(!hasKubernetes() || !hasHelm())('the objects', { timeout: PATIEN
     await expect(create(pods)).rejects.toThrow('violates PodSecurity "restricted');
   });
 
+  it.each([
+    ['replicaCount=0', 'replicaCount'],
+    ['tls.client.enabled=true', 'tls.client.secretName'],
+  ])('are not installed with %s', async (values, name) => {
+    const access = [`--kubeconfig=${api.kubeconfigFile}`, '--namespace=shop'];
+    const install = helm('install', 'wrong', CHART, ...access, '--set', values);
+    await expect(textOf(install)).rejects.toThrow(name);
+    const { status } = await api.send('/apis/apps/v1/namespaces/shop/statefulsets/wrong-etcd');
+    expect(status).toBe(404);
+  });
+
   it.skipIf(!hasDefinitions)('match the definitions of the custom resources', async () => {
     await textOf(api.kubectl('create', `--filename=${DEFINITIONS}`));
     const established = ['--for=condition=Established', '--timeout=10m'];

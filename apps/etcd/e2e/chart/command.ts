@@ -5,24 +5,34 @@ import { join, resolve } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
 import { runCommand } from '@kv/bench/command';
 import { applyOverRelease } from './manifest.js';
-import { Release, type Setting } from './release.js';
+import { Release, TAGS, type Setting } from './release.js';
+import { restoreFromBucket, restoreFromClaim } from './restores.js';
 import { ROOT } from './rig/helm.js';
 import { packImage, unpackImage, withDaemonOf, type Image } from './rig/images.js';
 import { Rig } from './rig/rig.js';
 import { enterSandbox, isInSandbox } from './rig/sandbox.js';
-import { ON_THREE_MEMBERS, scale, TAGS } from './scenarios.js';
+import { loseAllVolumes, ON_THREE_MEMBERS, scale } from './scenarios.js';
 
-const SCENARIOS = [...Object.keys(ON_THREE_MEMBERS), 'scale', 'manifest'];
+const ON_OWN_RELEASE = {
+  scale,
+  'lose-all-volumes': loseAllVolumes,
+  'restore-claim': restoreFromClaim,
+  'restore-s3': restoreFromBucket,
+};
+const SCENARIOS = [...Object.keys(ON_THREE_MEMBERS), ...Object.keys(ON_OWN_RELEASE), 'manifest'];
 const MODES = ['plain', 'secure'];
 
 const USAGE = `Usage: node apps/etcd/e2e/chart/main.ts [OPTION...]
 
-  --scenarios=A,B        Some of ${SCENARIOS.join(', ')}. Default: all.
+  --scenarios=A,B        The scenarios to run. Default: all.
   --modes=A,B            plain has the chart's defaults, and secure adds TLS and users. Default: both.
   --sizes=3,5,3,1,3      The sizes through which the scenario scale leads a cluster of one member.
   --image=FILE           The image to test. Default: it is packed from the built workspace.
   --previous-image=FILE  The image from which the scenario upgrade starts. Default: the same one.
   --verbose              Print what happens to each pod.
+
+Scenarios: ${SCENARIOS.join(', ')}.
+restore-s3 needs moto, as moto_server in the PATH or in MOTO_SERVER.
 `;
 
 function parse(args: readonly string[]) {
@@ -133,9 +143,11 @@ async function runInSandbox(options: Options): Promise<void> {
   };
   for (const mode of options.modes) {
     await runOnThreeMembers(scenarios, () => next(mode));
-    if (!scenarios.includes('scale')) continue;
-    const setting = next(mode);
-    await attempt('scale', setting, () => scale(setting, options.sizes));
+    for (const [name, scenario] of Object.entries(ON_OWN_RELEASE)) {
+      if (!scenarios.includes(name)) continue;
+      const setting = next(mode);
+      await attempt(name, setting, () => scenario(setting, options.sizes));
+    }
   }
   if (!scenarios.includes('manifest')) return;
   const setting = next('tls');

@@ -8,6 +8,9 @@ import { Writer, type Access } from './rig/writer.js';
 const RELEASE = 'shop';
 const NAME = 'shop-etcd';
 
+/** The tags of the two builds. */
+export const TAGS = { previous: 'previous', current: 'current' } as const;
+
 /** The members share two cores with the control plane, so they get longer timeouts and less work. */
 const FOR_A_BUSY_MACHINE = {
   extraFlags: ['--heartbeat-interval=250', '--election-timeout=2500', '--bcrypt-cost=4'],
@@ -57,7 +60,12 @@ export class Release extends Cluster {
     const { rig, chart, namespace, isSecure } = setting;
     await rig.createNamespace(namespace, 'restricted');
     const security = isSecure ? await secure(setting) : undefined;
-    const values = { ...FOR_A_BUSY_MACHINE, ...security?.values, ...more };
+    const values = {
+      image: { tag: TAGS.current },
+      ...FOR_A_BUSY_MACHINE,
+      ...security?.values,
+      ...more,
+    };
     const flags = [`--namespace=${namespace}`, `--values=${rig.fileOf(values)}`];
     await rig.helm('install', RELEASE, chart, ...flags);
     const root = { name: `${NAME}-root`, optional: !isSecure };

@@ -1,13 +1,11 @@
 /** What happens to a release in its life. Each scenario throws if a check fails. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Release, type Setting } from './release.js';
+import { restoreWith } from './restores.js';
+import { Release, TAGS, type Setting } from './release.js';
 
 /** Several times as long as a member would need to found a cluster, once it has asked its peers in vain. */
 const TEMPTATION_MS = 8000;
-
-/** The tags of the two builds. */
-export const TAGS = { previous: 'previous', current: 'current' } as const;
 
 async function install(release: Release): Promise<void> {
   const { rig, namespace, name } = release;
@@ -82,25 +80,9 @@ async function reinstall(release: Release): Promise<void> {
 }
 
 async function restore(release: Release): Promise<void> {
-  const { rig, writer } = release;
   await release.deploy('upgrade', { backup: { enabled: true, interval: '1s' } });
   await release.check(3);
-  // A backup lags behind, so only a pause lets it hold every acknowledged write.
-  await writer.stop();
-  await rig.until('the backup has the last write', async () => {
-    const status = await release.kvctl('backup', 'status', '--cluster', '--write-out=json');
-    const revisions = [...status.matchAll(/"backup":\{"revision":(\d+)/g)];
-    return revisions.some(([, revision]) => Number(revision) >= writer.revision);
-  });
-  await writer.verify();
-  await release.uninstall();
-  const selector = '--selector=app.kubernetes.io/instance=shop,app.kubernetes.io/name=etcd';
-  await release.kubectl('delete', 'persistentvolumeclaim', selector);
-  const claims = await release.uids('persistentvolumeclaims');
-  assert.deepEqual([...claims.keys()], [`${release.name}-backup`]);
-  writer.expectNewIdentity();
-  writer.resume();
-  await release.deploy('install', { restore: { enabled: true } });
+  await restoreWith(release, { restore: { enabled: true } });
   await release.check(3);
   // The value is still set, but this member must get the newer writes from the others.
   await loseVolume(release, 1);
@@ -138,10 +120,7 @@ export const ON_THREE_MEMBERS: Readonly<Record<string, (release: Release) => Pro
 
 /** Founds a cluster of one member, gives it each of the `sizes`, and ends with a rollback to the first release. */
 export async function scale(setting: Setting, sizes: readonly number[]): Promise<void> {
-  await using release = await Release.install(setting, {
-    image: { tag: TAGS.current },
-    replicaCount: 1,
-  });
+  await using release = await Release.install(setting, { replicaCount: 1 });
   await release.check(1);
   const first = (await release.uids('pods')).get(release.pod(0));
   for (const replicaCount of sizes) {
@@ -151,4 +130,12 @@ export async function scale(setting: Setting, sizes: readonly number[]): Promise
   await release.helm('rollback', '1', '--timeout=10m');
   await release.check(1);
   assert.equal((await release.uids('pods')).get(release.pod(0)), first, 'a pod was restarted');
+}
+
+/** Without a backup, the loss of every volume looks like a first install. That also shows that the writer notices a second cluster. */
+export async function loseAllVolumes(setting: Setting): Promise<void> {
+  await using release = await Release.install(setting, { replicaCount: 1 });
+  await release.check(1);
+  await release.loseVolume(0);
+  await assert.rejects(release.check(1), /two clusters/);
 }

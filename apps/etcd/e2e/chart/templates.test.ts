@@ -117,8 +117,8 @@ describe.skipIf(!hasHelm())('helm', { timeout: 120_000 }, () => {
     ['tls.peer.secretName=peer', 'tls.peer.enabled'],
     ['compaction.mode=revision', 'compaction.retention'],
     ['extraFlags={--force-new-cluster}', 'extraFlags'],
-  ])('refuses to install with %s, and names %s', async (values, name) => {
-    const { ok, text } = await helm('install', 'shop', CHART, '--dry-run=client', '--set', values);
+  ])('refuses %s, and names %s', async (values, name) => {
+    const { ok, text } = await helm('template', 'shop', CHART, '--set', values);
     expect(ok).toBe(false);
     // Some versions of helm write the path of a value with slashes.
     expect(text.replaceAll('/', '.')).toContain(name);

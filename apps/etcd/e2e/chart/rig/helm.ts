@@ -14,7 +14,10 @@ const program = [...(process.env['PATH'] ?? '').split(delimiter), join(ROOT, '.t
 
 export const hasHelm = (): boolean => program !== undefined;
 
-/** Without `--kubeconfig`, helm knows no cluster, so a test cannot reach one of the user's. */
+/**
+ * Runs helm without the user's settings. Pass `--kubeconfig` to every command but `lint` and `template`: without it, helm would try a cluster
+ * at localhost:8080, in some versions even for a dry run.
+ */
 export function helm(...args: readonly string[]): Promise<Output> {
   const clean = ['-i', `HOME=${join(ROOT, 'node_modules/.cache/helm')}`, 'KUBECONFIG=/dev/null'];
   return execute('env', [...clean, program ?? 'helm', ...args]);

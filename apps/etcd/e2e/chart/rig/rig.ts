@@ -123,7 +123,7 @@ export class Rig {
   /** Polls until `holds` returns true. An error of `holds` means "not yet". */
   async until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
     const deadlineMs = performance.now() + PATIENCE_MS;
-    for (let last = ''; ; await delay(POLL_MS)) {
+    for (let last = ''; ;) {
       this.#plane.check();
       this.kubelet.check();
       try {
@@ -132,6 +132,7 @@ export class Rig {
         last = `: ${String(error)}`;
       }
       if (performance.now() > deadlineMs) throw new Error(`waited in vain until ${what}${last}`);
+      await delay(POLL_MS);
     }
   }
 
