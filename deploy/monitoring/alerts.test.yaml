@@ -635,3 +635,45 @@ tests:
             exp_annotations:
               summary: The backup holds a history that this cluster does not write.
               runbook_url: docs/reference/alerts.md#etcdbackuphasotherhistories
+  - name: EtcdFollowerLagging is silent
+    interval: 1m
+    input_series:
+      - series: kv_follow_lag_seconds{job="etcd",instance="a"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdFollowerLagging
+  - name: EtcdFollowerLagging fires
+    interval: 1m
+    input_series:
+      - series: kv_follow_lag_seconds{job="etcd",instance="a"}
+        values: 0+60x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdFollowerLagging
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a }
+            exp_annotations:
+              summary: A follower is behind the cluster that it follows.
+              runbook_url: docs/reference/alerts.md#etcdfollowerlagging
+  - name: EtcdFollowerStopped is silent
+    interval: 1m
+    input_series:
+      - series: kv_follow_state{job="etcd",instance="a",state="stopped"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdFollowerStopped
+  - name: EtcdFollowerStopped fires
+    interval: 1m
+    input_series:
+      - series: kv_follow_state{job="etcd",instance="a",state="stopped"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdFollowerStopped
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, instance: a, state: stopped }
+            exp_annotations:
+              summary: A follower no longer matches its source. Keep its data directory.
+              runbook_url: docs/reference/alerts.md#etcdfollowerstopped

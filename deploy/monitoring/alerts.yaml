@@ -179,3 +179,16 @@ groups:
         annotations:
           summary: The backup holds a history that this cluster does not write.
           runbook_url: docs/reference/alerts.md#etcdbackuphasotherhistories
+      - alert: EtcdFollowerLagging
+        expr: kv_follow_lag_seconds{job=~".*etcd.*"} > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A follower is behind the cluster that it follows.
+          runbook_url: docs/reference/alerts.md#etcdfollowerlagging
+      - alert: EtcdFollowerStopped
+        expr: kv_follow_state{job=~".*etcd.*", state="stopped"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: A follower no longer matches its source. Keep its data directory.
+          runbook_url: docs/reference/alerts.md#etcdfollowerstopped

@@ -8,6 +8,7 @@ import { historyService } from './gen/services/history.js';
 import { idempotencyService } from './idempotency.js';
 import { identityService } from './gen/services/identity.js';
 import { membersService } from './gen/services/members.js';
+import { promotionService } from './gen/services/promotion.js';
 import { quotasService } from './gen/services/quotas.js';
 import { topService } from './gen/services/top.js';
 
@@ -19,6 +20,7 @@ export const adminServices: {
   readonly idempotency: typeof idempotencyService;
   readonly identity: typeof identityService;
   readonly members: typeof membersService;
+  readonly promotion: typeof promotionService;
   readonly quotas: typeof quotasService;
   readonly top: typeof topService;
 } = {
@@ -28,6 +30,7 @@ export const adminServices: {
   idempotency: idempotencyService,
   identity: identityService,
   members: membersService,
+  promotion: promotionService,
   quotas: quotasService,
   top: topService,
 };

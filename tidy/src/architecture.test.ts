@@ -252,7 +252,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   '@kv/member/services': [
     ...['kv', 'watch', 'lease', 'cluster', 'maintenance', 'auth', 'features', 'history'],
     ...['follow', 'idempotency', 'identity', 'top', 'quotas', 'health-service.ts'],
-    ...['lock', 'election'],
+    ...['promotion', 'lock', 'election'],
   ],
   '@kv/member/autopilot': ['space', 'founding-and-repair'],
   '@kv/member/autopilot/founding-and-repair': [
@@ -299,6 +299,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'console-server.ts',
     'context.ts',
     'doctor',
+    'follower',
     'namespace',
     'commands',
     'remedy.ts',

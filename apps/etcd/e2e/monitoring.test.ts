@@ -9,6 +9,7 @@ import { execute, has } from '@kv/bench/command';
 import { expect, it, onTestFinished } from 'vitest';
 import { Cluster } from './cluster-process.js';
 import { temporaryDirectory } from './daemon-process.js';
+import { Node } from './promotion/pair.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -60,13 +61,14 @@ it.skipIf(!hasPromtool)("Prometheus takes the manual's configuration and the que
   expect(text).toContain(`${rules.length} rules found`);
 });
 
-it('a cluster has every series that they use', async () => {
+it('a cluster and its follower have every series that they use', async () => {
   const cluster = await Cluster.open(
     [],
     ['--quota-backend-bytes=1000000', `--backup-dir=${newDirectory()}`],
   );
   onTestFinished(() => cluster.close());
   const urls = cluster.members.map(({ clientUrl }) => clientUrl);
+  urls.push((await Node.start('follower', `--follow=${urls.join()}`)).url);
   const fill = async (): Promise<string> =>
     (await fetch(`${urls[0] ?? ''}/kv/key`, { method: 'PUT', body: 'x'.repeat(500_000) })).text();
   await expect.poll(fill).toContain('database space exceeded');

@@ -78,10 +78,12 @@ export class KubeApiServer {
   /** How often the process gave up during its start, as it does on an overloaded machine, and was started again. */
   failedStarts = 0;
   readonly #flags: readonly string[];
+  #endpoints: readonly string[];
   readonly #agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
 
   private constructor(directory: string, port: number, options: ApiServerOptions) {
     const { endpoints, tls } = options.store;
+    this.#endpoints = endpoints;
     this.service = new Service('kube-apiserver', directory, kubernetesProgram('kube-apiserver'));
     this.url = `https://127.0.0.1:${port}`;
     this.kubeconfigFile = join(directory, 'kubeconfig');
@@ -97,7 +99,6 @@ export class KubeApiServer {
     const tokenFile = join(directory, 'tokens.csv');
     writeFileSync(tokenFile, `${TOKEN},admin,admin,system:masters\n`);
     this.#flags = [
-      `--etcd-servers=${endpoints.join(',')}`,
       ...(tls === undefined
         ? []
         : [
@@ -132,11 +133,20 @@ export class KubeApiServer {
     }
   }
 
+  /** Sets the store's client URLs for the next `restart`. */
+  useEndpoints(endpoints: readonly string[]): void {
+    this.#endpoints = endpoints;
+  }
+
   /** Kills the process if it runs, starts it on the same port, and waits until it is ready. `moreFlags` apply only to this start. */
   async restart(moreFlags: readonly string[] = []): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       await this.service.stop();
-      this.service.start([...this.#flags, ...moreFlags]);
+      this.service.start([
+        `--etcd-servers=${this.#endpoints.join()}`,
+        ...this.#flags,
+        ...moreFlags,
+      ]);
       try {
         await this.#untilReady();
         return;

@@ -59,6 +59,10 @@ const WRITE_UNKNOWN = 'The write may have been applied despite this error.';
 const KEY_WRITE_PATH = /^\/etcdserverpb\.KV\/(Put|DeleteRange|Txn)$/;
 const WRONG_PURPOSE =
   "The member's certificate may not be used by a server: give it a --cert-file with the extended key usage serverAuth.";
+const READ_ONLY =
+  'Give that cluster in --endpoints. `kvctl undo` still reads the old state from this follower if you name it with --follower.';
+const SOURCE_UNKNOWN =
+  "`kvctl trial` says why. `kvctl get --consistency=s` reads the follower's own copy, which may be out of date.";
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** The client's message ends with the last error of each endpoint, in parentheses. */
@@ -73,6 +77,8 @@ function noConnectionSentence(message: string): string {
 
 /** Returns the hint for an error whose code has several causes. */
 function sentenceFor({ code, message, methodPath, reason }: KvError): string | undefined {
+  if (message.includes('is a read-only follower of')) return READ_ONLY;
+  if (message.includes('follower cannot confirm that it is current')) return SOURCE_UNKNOWN;
   // OpenSSL says `unsuitable certificate purpose`, or `unsupported` in older versions.
   if (reason === 'noConnection' && message.includes('certificate purpose')) return WRONG_PURPOSE;
   if (code === 'deadline' && reason === 'noConnection') return noConnectionSentence(message);

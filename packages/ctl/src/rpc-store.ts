@@ -22,6 +22,8 @@ export interface RpcStoreOptions {
   /** They apply to each request. */
   readonly settings: CallSettings;
   readonly requestBytesMax: number;
+  /** Set for a follower, whose linearizable reads need its source. Such a store must not plan writes. */
+  readonly isSerializable?: boolean;
   /** The caller supplies the conversions, because the fast ones of Node do not exist in a browser. */
   readonly toBytes: (bytes: Bytes) => Uint8Array;
   readonly fromBytes: (bytes: Uint8Array) => Bytes;
@@ -62,11 +64,13 @@ export class RpcStore implements Store {
   readonly client: RawClient;
   readonly settings: CallSettings;
   readonly #options: RpcStoreOptions;
+  readonly #isSerializable: boolean;
 
   constructor(options: RpcStoreOptions) {
     this.client = options.client;
     this.settings = options.settings;
     this.#options = options;
+    this.#isSerializable = options.isSerializable ?? false;
   }
 
   /** Returns the cluster's ID and its current revision. Give the key or span that is read next, so that a refusal names the permission for it. */
@@ -210,7 +214,9 @@ export class RpcStore implements Store {
   };
 
   #range(request: Partial<RangeRequest>): Promise<RangeResponse> {
-    return this.client.call(kvService.range, RangeRequest.create(request), this.settings);
+    const serializable = this.#isSerializable;
+    const message = RangeRequest.create({ ...request, serializable });
+    return this.client.call(kvService.range, message, this.settings);
   }
 
   #requestOf(steps: readonly Step[]): TxnRequest {

@@ -703,3 +703,30 @@ it('keeps `do` as the abbreviation of `downgrade`', () => {
   expect(pathText(findKvctlCommand(['u', 'list']).path)).toBe('etcdctl user list');
   expect(pathText(findKvctlCommand(['doc']).path)).toBe('etcdctl doctor');
 });
+
+describe('a follower', () => {
+  const findingsOf = (state: string, lagSeconds = 0, differences = 0): readonly string[] => {
+    const page = [
+      'etcd_server_id{server_id="a"} 1',
+      'kv_follow_state{state="rebuilding"} 0',
+      `kv_follow_state{state="${state}"} 1`,
+      `kv_follow_lag_seconds ${lagSeconds}`,
+      `kv_follow_differences_total ${differences}`,
+    ];
+    const following = metricsOf(parseMetrics(page.join('\n'))).value?.following;
+    const unread = { endpoint: { read: failed } };
+    const first = { ...unread, state: following === undefined ? {} : { following } };
+    return judge(first, unread, unread).findings.map(({ id }) => id);
+  };
+
+  it.each([
+    ['following', 1, 0, ['follower']],
+    ['following', 31, 0, ['follower-lagging']],
+    ['connecting', 1, 0, ['follower-lagging']],
+    ['following', 1, 1, ['follower-found-difference', 'follower']],
+    ['stopped', 100, 1, ['follower-stopped']],
+    ['promoted', 0, 0, ['no-quorum']],
+  ])('in the state %s, %d s behind, with %d differences, gives %j', (state, lag, count, ids) => {
+    expect(findingsOf(state, lag, count)).toEqual(ids);
+  });
+});

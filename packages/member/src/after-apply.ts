@@ -25,6 +25,8 @@ import type { AppliedBatch, Effect } from './state/applier.js';
 
 type MembershipChanged = Extract<Effect, { readonly type: 'membershipChanged' }>;
 
+const isGap = ({ type }: Effect): boolean => type === 'revisionsSkipped';
+
 export class AfterApply {
   readonly #parts: MemberParts;
   readonly #removed: () => void;
@@ -49,7 +51,9 @@ export class AfterApply {
       });
     }
     respond();
-    watch.notify(batch.changes);
+    // After a gap in the revisions, the watchers continue through the history, where they find that they were compacted.
+    if (batch.effects.some(isGap)) watch.restore(this.#parts.storage.store.revision);
+    else watch.notify(batch.changes);
     const { index } = batch.last;
     if (index >= snapshotter.dueFrom || wal.bytesWritten >= snapshotter.lookFrom) {
       snapshotter.applied(index);
@@ -118,6 +122,7 @@ export class AfterApply {
         leases.engine.settle();
         return;
       case 'compacted':
+      case 'revisionsSkipped':
         compaction.driver.start();
         return;
       case 'clusterVersionSet':

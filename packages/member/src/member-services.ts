@@ -20,6 +20,7 @@ import type { LockServiceParts } from './services/lock/lock-service.js';
 import { LOCK_SERVICE } from './services/lock/rpcs.js';
 import { MAINTENANCE_SERVICE } from './services/maintenance/rpcs.js';
 import { MEMBERS_SERVICE } from './services/cluster/members-rpcs.js';
+import { PROMOTION_SERVICE } from './services/promotion/rpcs.js';
 import { QUOTAS_SERVICE } from './services/quotas/rpcs.js';
 import { TOP_SERVICE } from './services/top/rpcs.js';
 import { WATCH_SERVICE } from './services/watch/rpcs.js';
@@ -42,6 +43,7 @@ const BASE_SERVICES: Record<Exclude<ServiceName, ComposedName>, DeclaredService<
   idempotency: IDEMPOTENCY_SERVICE,
   identity: IDENTITY_SERVICE,
   members: MEMBERS_SERVICE,
+  promotion: PROMOTION_SERVICE,
   quotas: QUOTAS_SERVICE,
   top: TOP_SERVICE,
   health: HEALTH_SERVICE,

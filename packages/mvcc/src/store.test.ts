@@ -60,6 +60,18 @@ describe('revisions', () => {
     expect(summary(store.readNewest())).toBe('c=2@4');
   });
 
+  it('can be skipped, which compacts all earlier ones and keeps the keys', async () => {
+    const store = await open();
+    put(store, 'a', 'a');
+    const txn = store.begin();
+    txn.skipRevisions(1000);
+    txn.end();
+    expect([store.revision, store.compactRevision]).toEqual([1003, 1003]);
+    expect(store.read(rev(4))).toMatchObject({ type: 'compacted' });
+    expect(put(store, 'b')).toEqual([1004]);
+    expect(summary(store.readNewest())).toBe('a=v-a@3 b=v-b@1004');
+  });
+
   it('give a pair its creation, modification and version as etcd does', async () => {
     const store = await open();
     put(store, 'a', 'a', 'a');

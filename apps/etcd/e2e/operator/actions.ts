@@ -3,6 +3,7 @@ import type { FeatureName } from './features.js';
 import type { Machine } from './machine.js';
 import * as membership from './membership.js';
 import * as mishaps from './mishaps.js';
+import { moveToFollower } from './moving.js';
 import { recover, runAdvice } from './recovery.js';
 import type { Site } from './site.js';
 
@@ -13,6 +14,8 @@ export interface Action {
   readonly variants?: number;
   /** Whether it begins on a healthy cluster. The other actions may also hit a cluster that is still broken. */
   readonly needsHealth?: boolean;
+  /** Whether it replaces the cluster that the other actions expect, and so comes only in an additional last episode. */
+  readonly endsPlan?: boolean;
   /** Whether the machines need disks that can be filled. */
   readonly needsDisks?: boolean;
   /** Whether it makes sense with these features. */
@@ -61,6 +64,14 @@ const TABLE = {
     variants: 3,
     needsHealth: true,
     run: membership.restoreBesideOld,
+  },
+  'move-to-follower': {
+    weight: 1,
+    variants: 3,
+    needsHealth: true,
+    endsPlan: true,
+    fits: (has) => !has('rocksdb') && !has('leveldb'),
+    run: moveToFollower,
   },
   // Plans put these two after the others, so they have no weight.
   'run-advice': { weight: 0, hitsAnyProgram: true, run: runAdvice },

@@ -19,7 +19,7 @@ export interface Written {
 
 /** Writes a new key through the machine. Resolves with undefined if the write was not acknowledged. */
 export async function write(machine: Machine, ledger: Ledger): Promise<Written | undefined> {
-  if (!machine.isReady || machine.isPaused) return undefined;
+  if (!machine.isReady || machine.isPaused || machine.isFenced) return undefined;
   const key = ledger.newKey();
   const { process } = machine;
   const operations = [

@@ -55,6 +55,8 @@ export class Machine {
   isUnreadable = false;
   isPaused = false;
   isCutOff = false;
+  /** Whether the operator has stopped the clients of this machine. */
+  isFenced = false;
   isDiskFull = false;
   /** The position in the logs at which the data directory was last changed from outside. */
   #changedAt = { process: 0, line: 0 };

@@ -19,6 +19,7 @@ export interface Plan {
 const EPISODES = 3;
 const SECOND_ACTION_CHANCE = 0.4;
 const ADVICE_CHANCE = 0.35;
+const ENDING_CHANCE = 0.6;
 
 export function planOf(seed: number): Plan {
   const random = new Random(Math.imul(seed, 0x9e3779b1));
@@ -38,9 +39,11 @@ export function planOf(seed: number): Plan {
     machine: random.pick([1, 1, 2, 3]),
     variant: random.between(1, ACTIONS[action].variants ?? 1) - 1,
   });
-  const deck = ACTION_NAMES.filter((name) => ACTIONS[name].fits?.(has) ?? true).flatMap((name) =>
+  const cards = ACTION_NAMES.filter((name) => ACTIONS[name].fits?.(has) ?? true).flatMap((name) =>
     Array.from({ length: ACTIONS[name].weight }, () => name),
   );
+  const deck = cards.filter((name) => ACTIONS[name].endsPlan !== true);
+  const endings = cards.filter((name) => ACTIONS[name].endsPlan === true);
   const steps: Step[] = [];
   for (let episode = 0; episode < EPISODES; episode++) {
     steps.push(stepOf(random.pick(deck)));
@@ -51,6 +54,9 @@ export function planOf(seed: number): Plan {
     steps.push({ action: 'recover', machine: 1, variant: 0 });
   }
   chooseFeatures(true);
+  if (endings.length > 0 && random.next() < ENDING_CHANCE) {
+    steps.push(stepOf(random.pick(endings)), { action: 'recover', machine: 1, variant: 0 });
+  }
   return { features, steps };
 }
 

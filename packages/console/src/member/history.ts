@@ -103,7 +103,7 @@ export async function versionOf(
   key: Bytes,
   change: Change | undefined,
 ): Promise<Pair | undefined> {
-  return change === undefined || change.isDeletion
-    ? undefined
-    : session.store.get(key, change.readableAt);
+  if (change === undefined || change.isDeletion) return undefined;
+  const options = { revision: change.readableAt };
+  return (await readPage(session, spanOfKey(key), options, session.closed)).pairs[0];
 }

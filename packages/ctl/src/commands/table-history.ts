@@ -87,6 +87,10 @@ export const historyCommands: readonly CommandEntry[] = [
       repeated('prefix', 'Change the keys with this prefix (may be repeated)'),
       repeated('exact-key', 'Change this one key (may be repeated)'),
       string('to', `Roll the keys back to this ${POINT}`),
+      string(
+        'follower',
+        'Read the old state from the follower at this endpoint, which keeps a longer history than the cluster',
+      ),
       bool('all-keys', 'Allow an empty --prefix with --to, which rolls back the whole store'),
       bool(
         'overwrite',

@@ -26,6 +26,7 @@ import {
 } from './table-cluster.js';
 import { consoleCommand } from './table-console.js';
 import { doctorCommand } from './table-doctor.js';
+import { promoteCommand, trialCommand } from './table-follower.js';
 import { quotaCommand } from './table-quota.js';
 import { topCommand } from './table-top.js';
 import { historyCommands } from './table-history.js';
@@ -188,6 +189,8 @@ export const commandTree: CommandEntry = {
     moveLeaderCommand,
     quotaCommand,
     topCommand,
+    trialCommand,
+    promoteCommand,
     watchCommand,
     {
       use: 'version',

@@ -22,6 +22,7 @@ const SERVED: Readonly<Record<string, readonly string[] | 'all'>> = {
   'kv.admin.v1.Idempotency': 'all',
   'kv.admin.v1.Identity': 'all',
   'kv.admin.v1.Members': 'all',
+  'kv.admin.v1.Promotion': 'all',
   'kv.admin.v1.Quotas': ['List'],
   'kv.admin.v1.Top': 'all',
 };

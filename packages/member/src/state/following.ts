@@ -39,7 +39,9 @@ export type FollowEffect =
   | { readonly type: 'leasesChanged' }
   /** A follower has replaced its users and roles, or has begun or ceased to refuse all clients. */
   | { readonly type: 'usersReplaced' }
-  | { readonly type: 'promoted' };
+  | { readonly type: 'promoted' }
+  /** A promotion has skipped revisions, and has compacted all before the new one. */
+  | { readonly type: 'revisionsSkipped' };
 
 type Generation = ReturnType<typeof MvccStore.generationOf>;
 
@@ -163,6 +165,10 @@ export class Following {
       effects.push({ type: 'usersReplaced' });
     }
     if (isPromoted) effects.push({ type: 'promoted' });
+    if (isPromoted && set.promotedBump !== undefined) {
+      txn.skipRevisions(set.promotedBump);
+      effects.push({ type: 'revisionsSkipped' });
+    }
     return DONE;
   }
 

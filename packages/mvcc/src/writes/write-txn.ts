@@ -47,6 +47,8 @@ export interface PausableTxn extends WriteTxn {
    */
   pause(): readonly StoreEvent[];
   resume(): void;
+  /** Raises the revision by `count` without changing a key, and compacts at the new revision, as a restore with a bump does. */
+  skipRevisions(count: number): void;
   /** Opens a replicated table for writing. The store must have data format 4 or later, because older releases would ignore tables. */
   table(name: TableName): TableWriter & RowReplacer;
   /**
@@ -287,6 +289,16 @@ export class BatchTxn implements PausableTxn {
     state.scheduledCompactRevision = revision;
     state.compactedBelowSeq = 0;
     return { type: 'scheduled' };
+  }
+
+  skipRevisions(count: number): void {
+    this.#expect('between requests');
+    const { state } = this.#core;
+    const revision = state.revision + count;
+    invariant(count > 0 && Number.isSafeInteger(revision), 'revisions rise', { count });
+    state.revision = revision;
+    this.#revisionBefore = revision;
+    this.compact(revision as Revision);
   }
 
   setConsistentIndex(at: ConsistentIndex, confState?: Uint8Array): void {

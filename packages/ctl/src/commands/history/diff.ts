@@ -5,7 +5,7 @@ import { spanOfPrefix, type Step } from '../../changes/store.js';
 import type { Command } from '../../context.js';
 import { badArgs, ExitCode } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
-import { Cluster, openQuietly } from './cluster.js';
+import { openQuietly, readOnlyCluster } from './cluster.js';
 import { reportingFailures, stepText, wantsJson } from './output.js';
 import { pointOf, revisionOf } from './revision.js';
 
@@ -17,7 +17,7 @@ export const diff: Command = reportingFailures(async (context) => {
   const session = await openQuietly(context);
   const yaml = session.printer.format === 'yaml' ? await import('../../print/yaml.js') : undefined;
   const isJson = yaml === undefined && wantsJson(session);
-  const cluster = new Cluster(session);
+  const cluster = await readOnlyCluster(session, io);
   const first = await revisionOf(from, session, io);
   const last = to
     ? await revisionOf(to, session, io)

@@ -5,7 +5,7 @@ import { spanOfPrefix } from '../../changes/store.js';
 import type { Command } from '../../context.js';
 import { ExitCode } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
-import { Cluster, openQuietly } from './cluster.js';
+import { openQuietly, readOnlyCluster } from './cluster.js';
 import { reportingFailures } from './output.js';
 import { pointOf, revisionOf } from './revision.js';
 
@@ -14,7 +14,7 @@ export const exportKeys: Command = reportingFailures(async (context) => {
   const prefix = oneArgument(context.args, 'export command needs one argument as prefix');
   const at = pointOf(context, 'at');
   const session = await openQuietly(context);
-  const cluster = new Cluster(session);
+  const cluster = await readOnlyCluster(session, io);
   const revision = at
     ? await revisionOf(at, session, io)
     : (await cluster.head(spanOfPrefix(prefix))).revision;

@@ -7,7 +7,7 @@ import type { Command } from '../../context.js';
 import { badArgs, ExitCode, ExitError } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
 import { shellWord } from '../shared/permission-words.js';
-import { Cluster, hasCode, openQuietly } from './cluster.js';
+import { hasCode, openQuietly, readOnlyCluster, type Cluster } from './cluster.js';
 import { contentText, reportingFailures, wantsJson } from './output.js';
 import { isUnimplemented, timeText } from './revision.js';
 
@@ -30,7 +30,7 @@ export const history: Command = reportingFailures(async (context) => {
   const note = (text: ByteString): void => {
     io.stderr(`${text}\n`);
   };
-  const all = versions(new Cluster(session), key, note);
+  const all = versions(await readOnlyCluster(session, io), key, note);
   const yaml = isYaml ? await import('./history-yaml.js') : undefined;
   for await (const each of yaml?.historyYaml(key, all, flags.bool('show-secrets')) ?? all) {
     io.stdout(typeof each === 'string' ? each : print(each));

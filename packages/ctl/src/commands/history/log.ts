@@ -6,7 +6,7 @@ import { spanOfPrefix } from '../../changes/store.js';
 import type { Command } from '../../context.js';
 import { badArgs, ExitCode } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
-import { Cluster, openQuietly } from './cluster.js';
+import { openQuietly, readOnlyCluster, type Cluster } from './cluster.js';
 import { keysText, reportingFailures, wantsJson } from './output.js';
 import { newestRevisions, revisions, type Summary } from './replay.js';
 import {
@@ -35,7 +35,7 @@ export const log: Command = reportingFailures(async (context) => {
   if (to && flags.bool('follow')) throw badArgs('--follow cannot be combined with --to');
   const session = await openQuietly(context);
   const lineFor = wantsJson(session) ? jsonOf : textOf;
-  const cluster = new Cluster(session);
+  const cluster = await readOnlyCluster(session, io);
   const start = from && (await revisionOf(from, session, io));
   const end = to && (await revisionOf(to, session, io));
   if (start !== undefined && end !== undefined && start > end)

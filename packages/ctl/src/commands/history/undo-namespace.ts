@@ -19,7 +19,8 @@ import type { Registry } from '../../namespace/read.js';
 import { planLines, planRecord, printable } from '../../namespace/report.js';
 import { writeApproved, type Outcome } from '../../namespace/write.js';
 import { shellWord } from '../shared/permission-words.js';
-import { Cluster, hasCode, openQuietly } from './cluster.js';
+import { hasCode, type Cluster } from './cluster.js';
+import { openPast } from './past.js';
 import { failure, isJson, kubernetesPrefixIn, say, sayJson } from './plan-command.js';
 import { pointOf, revisionsOf, timeText } from './revision.js';
 import { afterConsent, mayWrite, reportResult, type Wording } from './write-plan.js';
@@ -60,14 +61,15 @@ export async function undoNamespace(context: CommandContext): Promise<ExitCode> 
   const options = optionsOf(context);
   const point = pointOf(context, 'to');
   const { namespace } = options;
-  const session = await openQuietly(context);
-  const target = { store: new Cluster(session), prefix: kubernetesPrefixIn(context), namespace };
+  const prefix = kubernetesPrefixIn(context);
+  const { cluster, times } = await openPast(context, spanOfPrefix(prefix));
+  const target = { store: cluster, prefix, namespace };
   await checkRegistry(target);
   try {
     const { past, revision: source } =
       point === undefined || context.flags.isSet('backup')
         ? { past: await fromBackup(context, target, point), revision: undefined }
-        : await fromHistory(context, session, target, point);
+        : await fromHistory(context, times, target, point);
     const plan = async (): Promise<Plan> => {
       const { revision } = await target.store.head(spanOfPrefix(target.prefix));
       return planNamespace(
@@ -77,7 +79,9 @@ export async function undoNamespace(context: CommandContext): Promise<ExitCode> 
         Date.now(),
       );
     };
-    return await carryOut(context, target, plan, source);
+    // A compaction of the cluster leaves the follower's history alone, so no snapshot is needed to continue.
+    const endangered = context.flags.isSet('follower') ? undefined : source;
+    return await carryOut(context, target, plan, endangered);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     throw failure(`${printable(error.message)}. Nothing was written`);
@@ -103,6 +107,8 @@ function optionsOf(context: CommandContext): PlanOptions {
   }
   if (flags.isSet('backup') && flags.string('backup') === '')
     throw badArgs('--backup cannot be empty');
+  if (flags.isSet('backup') && flags.isSet('follower'))
+    throw badArgs('--backup cannot be combined with --follower');
   const forBackup = FLAGS_FOR_BACKUPS.find((name) => flags.isSet(name));
   if (forBackup !== undefined && !flags.isSet('backup'))
     throw badArgs(`--${forBackup} needs --backup`);
@@ -187,7 +193,7 @@ async function fromBackup(
   });
 }
 
-/** `source` is the revision of the history from which the objects come. It is undefined if they come from a backup. */
+/** `source` is the revision of the history from which the objects come. It is undefined if they come from a backup or a follower. */
 async function carryOut(
   context: CommandContext,
   { store, prefix }: Target,

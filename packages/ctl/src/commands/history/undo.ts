@@ -9,9 +9,10 @@ import type { Command, CommandContext } from '../../context.js';
 import { badArgs, type ExitCode } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
 import { carryOut, resume } from './carry-out.js';
-import { Cluster, hasCode, openQuietly } from './cluster.js';
+import { hasCode } from './cluster.js';
 import { readableRevision } from './compacted.js';
 import { RESUME_HINT } from './output.js';
+import { openPast } from './past.js';
 import { failure, kubernetesPrefixIn, planCommand } from './plan-command.js';
 import { pointOf, revisionsOf } from './revision.js';
 import { scopeOfPrefix, scopesOf, type Scope } from './scope.js';
@@ -36,7 +37,8 @@ export const undo: Command = planCommand(async (context) => {
     if (flags.isSet('to') || flags.isSet('prefix')) {
       throw badArgs('--resume cannot be combined with --prefix or --to');
     }
-    if (flags.isSet('exact-key')) throw badArgs('--resume cannot be combined with --exact-key');
+    const other = ['exact-key', 'follower'].find((name) => flags.isSet(name));
+    if (other !== undefined) throw badArgs(`--resume cannot be combined with --${other}`);
     return resume(context);
   }
   const to = pointOf(context, 'to');
@@ -52,9 +54,8 @@ async function rollBack(context: CommandContext, to: Point): Promise<ExitCode> {
   if (first === undefined || (first.span.start === '') !== flags.bool('all-keys')) {
     throw badArgs('to roll back the whole store, give both --prefix "" and --all-keys');
   }
-  const session = await openQuietly(context);
-  const cluster = new Cluster(session);
-  const { revision: wanted, revisionMax } = await revisionsOf(to, session, io);
+  const { cluster, times } = await openPast(context, first.span);
+  const { revision: wanted, revisionMax } = await revisionsOf(to, times, io);
   const head = await cluster.head(first.span);
   const revision = await readableRevision(cluster, scopes, wanted, {
     excluded: flags.strings('exclude'),
@@ -90,7 +91,7 @@ async function revert(context: CommandContext): Promise<ExitCode> {
   if (point === undefined || !('revision' in point) || point.revision < 2n) throw badArgs(USAGE);
   const { revision } = point;
   const [first = scopeOfPrefix(''), ...others] = scopesOf(context);
-  const cluster = new Cluster(await openQuietly(context));
+  const { cluster } = await openPast(context, first.span);
   await cluster.page(first.span, 0n, 1, true).catch((error: unknown) => {
     if (first.span.start !== '' || !hasCode(error, 'permissionDenied')) throw error;
     throw failure(

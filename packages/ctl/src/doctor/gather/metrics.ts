@@ -71,6 +71,10 @@ export function metricsOf(families: Families): Observed<Metrics> {
     'identity',
   );
   const refusedPeers = one('kv_cluster_identity_refused_peers');
+  const state = labelOf(
+    all('kv_follow_state').find((series) => series.value > 0),
+    'state',
+  );
   const value: Metrics = {
     id,
     ...(identity !== undefined && { identity }),
@@ -117,6 +121,15 @@ export function metricsOf(families: Families): Observed<Metrics> {
     repairsInProgress: flaggedMembers('kv_repair_in_progress'),
     repairsRefused: flaggedMembers('kv_repair_refused'),
     ...(families.has(`${QUOTA}used_bytes`) && { prefixQuotas: prefixQuotasOf(families) }),
+    ...(state !== undefined &&
+      state !== 'promoted' && {
+        following: {
+          state,
+          lagMs: ms('kv_follow_lag_seconds') ?? 0,
+          lagRevisions: one('kv_follow_lag_revisions') ?? 0,
+          differences: one('kv_follow_differences_total') ?? 0,
+        },
+      }),
     ...(families.has(FREE) && {
       disks: {
         dataFreeBytes: freeOn('data'),

@@ -16,6 +16,7 @@ import {
   type Severity,
   type Step,
 } from './finding.js';
+import { checkFollower } from './follower.js';
 import { checkFreeSpace } from './free-space.js';
 import { checkIntegrity } from './integrity.js';
 import { checkMembers } from './members.js';
@@ -29,8 +30,10 @@ import { checkCertificates, checkEncryption } from './tls.js';
 import { checkVersions } from './versions.js';
 import { checkWatchers } from './watchers.js';
 
+type Check = (cluster: Cluster, notes: Notes, limits: Limits) => void;
+
 /** Scripts depend on these names. */
-const CHECKS: Readonly<Record<string, (cluster: Cluster, notes: Notes, limits: Limits) => void>> = {
+const CHECKS: Readonly<Record<string, Check>> = {
   endpoints: checkEndpoints,
   quorum: checkQuorum,
   members: checkMembers,
@@ -53,6 +56,17 @@ const CHECKS: Readonly<Record<string, (cluster: Cluster, notes: Notes, limits: L
   watchers: checkWatchers,
   backup: checkBackup,
 };
+
+/**
+ * A follower is always one member, fails linearizable reads whenever its source is down, and compacts by itself. The advice of the checks
+ * for those subjects would be wrong for it.
+ */
+function checksOf({ responders }: Cluster): readonly (readonly [string, Check])[] {
+  const all = Object.entries(CHECKS);
+  if (!responders.some(({ endpoint }) => endpoint.now.metrics.value?.following)) return all;
+  const others = all.filter(([name]) => !['quorum', 'members', 'compaction'].includes(name));
+  return [...others, ['follower', checkFollower]];
+}
 
 const MOST_SEVERE_FIRST: readonly Severity[] = ['critical', 'warning', 'info'];
 
@@ -98,7 +112,7 @@ export function diagnose(
 ): Diagnosis {
   const cluster = clusterOf(facts);
   const findings: ReportedFinding[] = [];
-  const checks = Object.entries(CHECKS).map(([name, check]): CheckResult => {
+  const checks = checksOf(cluster).map(([name, check]): CheckResult => {
     const notes = new Notes();
     check(cluster, notes, limits);
     const kept = notes.findings.filter(({ id }) => !ignored.includes(id));

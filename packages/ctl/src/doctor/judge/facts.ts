@@ -169,8 +169,18 @@ export interface Metrics extends MemberState {
   readonly disks?: Disks;
   /** What this member has found in itself, and what its peers have reported to it. Absent if it does not check its data. */
   readonly damage?: readonly { readonly memberId: string; readonly kind: string }[];
+  /** Present only while the member is a follower of another cluster. */
+  readonly following?: Following;
   /** Absent if the cluster has none. */
   readonly prefixQuotas?: readonly PrefixQuota[];
+}
+
+export interface Following {
+  /** For example `following`, `connecting` or `stopped`. */
+  readonly state: string;
+  readonly lagMs: number;
+  readonly lagRevisions: number;
+  readonly differences: number;
 }
 
 /** A limit of 0 means that there is none. */

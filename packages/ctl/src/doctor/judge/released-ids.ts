@@ -16,13 +16,21 @@ type LaterId =
   | 'disk-space-low'
   | 'backup-plain-files'
   | 'backup-recipients-differ'
-  | 'backup-older-release';
+  | 'backup-older-release'
+  | 'follower'
+  | 'follower-lagging'
+  | 'follower-stopped'
+  | 'follower-found-difference';
 
 const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'cluster-forked': 'different-clusters',
   'log-conflict': 'stores-disagree',
   'wal-deleted': 'store-damaged',
   'member-waiting': 'member-down',
+  follower: 'single-voter',
+  'follower-lagging': 'member-lagging',
+  'follower-stopped': 'stores-disagree',
+  'follower-found-difference': 'stores-disagree',
   'disk-space-low': 'quota-nearly-full',
   'backup-plain-files': 'backup-partial',
   'backup-recipients-differ': 'backup-partial',

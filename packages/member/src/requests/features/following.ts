@@ -48,6 +48,14 @@ export interface FollowRecord {
   readonly promotedMs?: number;
   /** The revision at which the member was promoted. */
   readonly promotedRevision?: number;
+  /** The number of revisions that the promotion skipped after `promotedRevision`. */
+  readonly promotedBump?: number;
+  /** A planned promotion has found the source without clients and equal at `revision`. `urls` are its members' client URLs. */
+  readonly prepared?: {
+    readonly revision: number;
+    readonly timeMs: number;
+    readonly urls: readonly string[];
+  };
 }
 
 /** The rows of one bucket, with keys and values in base64. */

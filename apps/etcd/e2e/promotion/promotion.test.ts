@@ -1,0 +1,105 @@
+/**
+ * Goal: a promotion loses nothing that it promises to keep. Method: interrupt it and its follower, and use the cluster that results.
+ * Promise: promotable
+ */
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { execute } from '@kv/bench/command';
+import { expect, it } from 'vitest';
+import { Node, PATIENT } from './pair.js';
+import { STOP_THE_SOURCE } from './running-command.js';
+
+const KVUTL = fileURLToPath(new URL('../../../../bin/kvutl', import.meta.url));
+const ROOT = 'root:secret';
+
+async function identityOf({ url }: Node): Promise<string> {
+  const page = await (await fetch(`${url}/metrics`)).text();
+  return /^kv_cluster_identity\{identity="(\w+)"\} 1$/m.exec(page)?.[1] ?? '';
+}
+
+it('a planned promotion survives an interruption and a crash, and keeps revisions, users and leases', async () => {
+  const source = await Node.start('source');
+  await source.ok('user', 'add', ROOT);
+  await source.ok('user', 'grant-role', 'root', 'root');
+  await source.ok('auth', 'enable');
+  source.credentials = [`--user=${ROOT}`];
+  const follower = await Node.follow(source, `--follow-user=${ROOT}`);
+  await source.ok('role', 'add', 'app');
+  await source.ok('role', 'grant-permission', 'app', 'readwrite', '--prefix', '/app/');
+  await source.ok('user', 'add', 'late:word');
+  await source.ok('user', 'grant-role', 'late', 'app');
+  const grant = async (): Promise<string> =>
+    (await source.ok('lease', 'grant', '5000')).split(' ')[1] ?? '';
+  const [used, unused] = [await grant(), await grant()];
+  const revision = await source.put('/app/key', 'value', `--lease=${used}`);
+  const sourceIdentity = await identityOf(source);
+
+  {
+    await using first = follower.begin('promote');
+    await first.prints(`The hashes are equal at revision ${revision}. ${STOP_THE_SOURCE}`);
+    await first.interrupt();
+  }
+  expect(await follower.refused('put', 'key', 'early')).toContain('read-only follower');
+  await source.kill();
+  await follower.restart();
+  expect(await follower.ok('promote')).toContain(`Clients continue at revision ${revision}.`);
+  expect(await follower.ok('promote', '--source-lost', '--yes')).toContain('already promoted');
+
+  follower.credentials = ['--user=late:word'];
+  expect(await follower.put('/app/next', 'value')).toBe(revision + 1);
+  await follower.refused('put', '/elsewhere', 'value');
+  follower.credentials = source.credentials;
+  for (const lease of [used, unused]) {
+    expect(await follower.ok('lease', 'timetolive', lease)).toMatch(
+      /TTL\(5000s\), remaining\([45]\d{3}s\)/,
+    );
+  }
+  expect(await identityOf(follower)).not.toMatch(new RegExp(`^(${sourceIdentity})?$`));
+
+  // The unit file still has --follow, and the source is started by mistake.
+  await source.restart();
+  await source.put('/app/next', 'from the old source');
+  await source.put('/app/stray', 'from the old source');
+  await follower.restart();
+  const second = await Node.start('second', `--join=${follower.url}`, `--join-user=${ROOT}`);
+  second.credentials = source.credentials;
+  expect(await second.put('/app/third', 'value')).toBe(revision + 2);
+  expect(await second.ok('get', '/app/', '--prefix', '--print-value-only')).toBe(
+    'value\nvalue\nvalue\n',
+  );
+  expect(await identityOf(second)).toBe(await identityOf(follower));
+}, 900_000);
+
+it('after a disaster, a promotion needs its flag, bumps the revision once, and lets leases expire', async () => {
+  const source = await Node.start('source');
+  const follower = await Node.follow(source, '--backup-dir=backup', '--backup-interval=1s');
+  const revision = await source.put('key', 'value');
+  await follower.catchUp();
+  await source.kill();
+
+  expect(await follower.refused('promote')).toContain('Only if it is lost, use --source-lost');
+  const unconfirmed = await follower.run('promote', '--source-lost');
+  expect(unconfirmed.stderr).toContain('give --yes');
+  expect(unconfirmed.stdout).toMatch(/may be lost[^]*Users, roles and passwords are those of 2/);
+  const flags = ['--source-lost', '--yes', '--bump-revision=1000', '-w=json'];
+  const results = await Promise.all([1, 2].map(() => follower.ok('promote', ...flags)));
+  for (const result of results) {
+    expect(JSON.parse(result)).toMatchObject({
+      sourceRevision: String(revision),
+      bumpRevision: '1000',
+    });
+  }
+  expect(await follower.put('next', 'value')).toBe(revision + 1001);
+  // A client of the source may have seen this revision, with another change.
+  expect(await follower.refused('watch', 'key', `--rev=${revision + 1}`)).toContain('compacted');
+
+  const backup = join(follower.directory, 'backup');
+  const dump = async (): Promise<string> =>
+    (await execute(KVUTL, ['snapshot', 'dump', '--prefix=', backup])).text;
+  await expect.poll(dump, PATIENT).toContain(`"revision":"${revision + 1001}"`);
+  await follower.restart();
+  expect(await follower.value('key')).toBe('value');
+  expect(await follower.put('last', 'value')).toBe(revision + 1002);
+  const lease = (await follower.ok('lease', 'grant', '2')).split(' ')[1] ?? '';
+  await expect.poll(() => follower.ok('lease', 'list'), PATIENT).not.toContain(lease);
+}, 900_000);

@@ -1,0 +1,142 @@
+/** `promote`: asks a follower for the steps of its promotion, and tells the operator what each of them waits for. */
+import type { ByteString } from '@kv/cli';
+import type { FollowStatusResponse } from '@kv/proto/follow';
+import {
+  PromotionResponse_Phase as Phase,
+  promotionService,
+  type PromotionResponse,
+} from '@kv/proto/promotion';
+import { lineOf } from '../changes/json-lines.js';
+import { errorText } from '../connect/error-text.js';
+import type { Command, CommandContext } from '../context.js';
+import { counted, durationText, timeText } from '../doctor/judge/text.js';
+import { badArgs, ExitCode, ExitError } from '../exit.js';
+import { revisionIn, shown } from '../follower/ask.js';
+import { isFailedPrecondition } from './history/revision.js';
+import { openFollower } from './shared/follower.js';
+
+const POLL_MS = 500;
+/** A member keeps revisions in doubles. This leaves room for a thousand such bumps. */
+const BUMP_MAX = 10n ** 12n;
+
+const NEVER_AGAIN =
+  'Never start the source again: it would accept writes that this cluster never sees.';
+
+export const promote: Command = async (context) => {
+  const { io } = context;
+  const bumpRevision = bumpOf(context);
+  const { client, status, isJson } = await openFollower(context, 'promote');
+  const say = (text: ByteString): void => {
+    if (isJson) io.stderr(`${text}\n`);
+    else io.stdout(`${text}\n`);
+  };
+  const wasPromoted = status.state === 'promoted';
+  if (bumpRevision > 0n && !wasPromoted) {
+    say(lossText(status, bumpRevision, Date.now()));
+    confirm(context);
+  }
+  let said = '';
+  for (;;) {
+    const response = await client
+      .call(promotionService.advance, { bumpRevision }, { timeoutMs: Infinity })
+      .catch((error: unknown) => {
+        throw failureOf(error);
+      });
+    if (response.phase === Phase.PROMOTED) {
+      say(resultText(response, wasPromoted));
+      if (isJson) io.stdout(resultJson(response, wasPromoted));
+      return ExitCode.success;
+    }
+    const text = waitText(response, bumpRevision === 0n);
+    if (text !== said) say(text);
+    said = text;
+    await client.pause(POLL_MS);
+  }
+};
+
+/** Returns 0 for a planned promotion. */
+function bumpOf({ flags }: CommandContext): bigint {
+  if (!flags.bool('source-lost')) {
+    if (flags.isSet('bump-revision')) throw badArgs('--bump-revision needs --source-lost');
+    return 0n;
+  }
+  const bump = flags.uint('bump-revision');
+  if (bump > 0n && bump <= BUMP_MAX) return bump;
+  throw badArgs(`--bump-revision must be between 1 and ${BUMP_MAX}`);
+}
+
+/** Says what a promotion without the source gives up. */
+export function lossText(status: FollowStatusResponse, bump: bigint, nowMs: number): ByteString {
+  const when = (ms: bigint): string =>
+    ms > 0n
+      ? `${timeText(Number(ms))}, ${durationText(Math.max(0, nowMs - Number(ms)))} ago`
+      : 'an unknown time';
+  const revision = revisionIn(status);
+  const missing = Number(status.sourceRevision - revision);
+  return [
+    `The follower is at revision ${revision}. It was last known to be current at ${when(status.currentMs)}.`,
+    'Any write that the source acknowledged after that time may be lost.',
+    ...(missing > 0
+      ? [`The source had reported ${counted(missing, 'revision')} more, which will be lost.`]
+      : []),
+    ...(status.state === 'stopped' ? [`It had stopped following: ${shown(status.problem)}`] : []),
+    `Users, roles and passwords are those of ${when(status.usersMs)}. Later changes to them are lost, so revoked access may work again.`,
+    `The revision will be raised by ${bump}, and the history will be compacted. To keep the history, first run \`kvctl snapshot save FILE\` at the follower.`,
+  ].join('\n');
+}
+
+function confirm({ flags, io }: CommandContext): void {
+  if (flags.bool('yes')) return;
+  const refusal = (reason: string): ExitError =>
+    new ExitError(ExitCode.error, `${reason}. The follower was not promoted`);
+  if (io.isInteractive !== true) {
+    throw refusal('there is no terminal to ask on: give --yes to go on');
+  }
+  io.stderr('Promote the follower? [y/N] ');
+  if (!/^y(es)?$/i.test(io.readLine().trim())) throw refusal('cancelled');
+}
+
+function waitText({ phase, answering, revision }: PromotionResponse, isPlanned: boolean): string {
+  if (phase === Phase.CLIENTS_WRITE) {
+    return 'Clients still write to the source. Stop them, and keep the source running.';
+  }
+  if (phase === Phase.SNAPSHOT_DUE) {
+    return 'Taking users, roles and leases from a last snapshot, and comparing the hashes. Keep the source running.';
+  }
+  if (phase !== Phase.SOURCE_ANSWERS) return 'Applying the last revisions of the source.';
+  const equal = isPlanned ? `The hashes are equal at revision ${revision}. ` : '';
+  return `${equal}Now stop every member of the source, and disable whatever would restart it. Waiting for: ${shown(answering.join(', '))}`;
+}
+
+function failureOf(error: unknown): ExitError {
+  if (isFailedPrecondition(error)) return new ExitError(ExitCode.error, shown(error.details));
+  return new ExitError(
+    ExitCode.error,
+    `${errorText(error)}\nHint: The promotion may be incomplete. Run the same command again, which continues it or reports that it is done.`,
+  );
+}
+
+function resultText(response: PromotionResponse, wasPromoted: boolean): ByteString {
+  const { revision, bumpRevision, timeMs } = response;
+  const continues =
+    bumpRevision === 0n
+      ? `Clients continue at revision ${revision}.`
+      : `The revision was raised from ${revision} to ${revision + bumpRevision}.`;
+  if (wasPromoted) {
+    return `This member was already promoted at ${timeText(Number(timeMs))}. Nothing was changed.\n${NEVER_AGAIN}`;
+  }
+  return [
+    `The follower is promoted, and accepts writes. ${continues} Leases have restarted with their full TTL.`,
+    NEVER_AGAIN,
+    'Point the clients at this member, and start more members with --join.',
+  ].join('\n');
+}
+
+function resultJson(response: PromotionResponse, wasPromoted: boolean): ByteString {
+  return lineOf({
+    result: wasPromoted ? 'already_promoted' : 'promoted',
+    time: timeText(Number(response.timeMs)),
+    sourceRevision: String(response.revision),
+    bumpRevision: String(response.bumpRevision),
+  });
+}

@@ -1,0 +1,55 @@
+/** Checks that a follower (`etcd --follow`) keeps up with its source. */
+import { memberStep, type Cluster } from './cluster.js';
+import type { Notes } from './finding.js';
+import { capitalized, counted, durationText } from './text.js';
+
+/** A follower normally lags by milliseconds, and by a few seconds while the source elects a leader. */
+const LAG_MS_MAX = 30_000;
+
+export function checkFollower(cluster: Cluster, notes: Notes): void {
+  for (const responder of cluster.responders) {
+    const following = responder.endpoint.now.metrics.value?.following;
+    if (following === undefined) continue;
+    const { state, lagMs, lagRevisions, differences } = following;
+    const name = capitalized(responder.label);
+    const evidence = [
+      `its state is ${state}`,
+      `it lags by ${durationText(lagMs)}, and is known to lack ${counted(lagRevisions, 'revision')}`,
+    ];
+    const steps = [memberStep(responder, ['trial'])];
+    if (state === 'stopped') {
+      notes.find({
+        id: 'follower-stopped',
+        summary: `${name} has stopped following, because it no longer matches its source.`,
+        evidence,
+        advice:
+          'Keep its data directory, which may hold the only good copy. Its report says what differs, and what to do.',
+        steps,
+      });
+    } else if (state !== 'following' || lagMs > LAG_MS_MAX) {
+      notes.find({
+        id: 'follower-lagging',
+        summary: `${name} is behind the cluster that it follows, or cannot reach it.`,
+        evidence,
+        advice: 'Its report says why. It continues by itself once the cause is removed.',
+        steps,
+      });
+    } else {
+      notes.find({
+        id: 'follower',
+        summary: `${name} is a read-only follower of another cluster.`,
+        evidence,
+        advice: 'To examine that cluster, run this command with its members in --endpoints.',
+      });
+    }
+    if (differences > 0 && state !== 'stopped') {
+      notes.find({
+        id: 'follower-found-difference',
+        summary: `${name} has found a member of its source with another hash.`,
+        evidence: [`it has recorded ${counted(differences, 'difference')}`],
+        advice: 'Its report names that member, whose data may be damaged.',
+        steps,
+      });
+    }
+  }
+}

@@ -1,0 +1,308 @@
+/** The report of `kvctl trial`. It turns what the follower and the source's members have said into a verdict, as data and as text. No I/O. */
+import type { FollowSourceMember, FollowStatusResponse } from '@kv/proto/follow';
+import { bytesText, counted, durationText, printable, timeText } from '../doctor/judge/text.js';
+
+/** What a process reports on `/metrics`. A value is undefined if it does not export that metric. */
+export interface Usage {
+  readonly residentBytes: number | undefined;
+  readonly isEtcd: boolean;
+}
+
+export interface TrialFacts {
+  readonly nowMs: number;
+  readonly status: FollowStatusResponse;
+  /** By member ID. A text says why the member's metrics could not be read. */
+  readonly usages: ReadonlyMap<bigint, Usage | string>;
+}
+
+export interface TrialMember {
+  readonly id: string;
+  readonly name: string;
+  readonly clientUrls: readonly string[];
+  readonly isLearner: boolean;
+  readonly isLeader: boolean;
+  readonly version: string | null;
+  readonly sizeBytes: number | null;
+  readonly inUseBytes: number | null;
+  readonly memoryBytes: number | null;
+  /** Why `memoryBytes` is null. */
+  readonly metricsError: string | null;
+}
+
+/** This is the JSON output, so scripts depend on its names. Revisions are strings, as in the output of `log`. */
+export interface Trial {
+  /** `incomplete` means that no difference was found, but that the follower does not follow now or has compared no hash yet. */
+  readonly verdict: 'equal' | 'different' | 'incomplete';
+  readonly state: string;
+  readonly problem: string;
+  readonly hint: string;
+  readonly source: { readonly clusterId: string; readonly endpoints: readonly string[] };
+  readonly since: string | null;
+  readonly followedSeconds: number;
+  readonly revision: string;
+  readonly revisionsCompared: number;
+  readonly hashesCompared: number;
+  readonly lastEqualHash: { readonly revision: string; readonly time: string | null } | null;
+  readonly differences: readonly Readonly<{
+    time: string | null;
+    revision: string;
+    blame: string;
+    text: string;
+  }>[];
+  readonly lag: Readonly<Record<'revisions' | 'nowMs' | 'p50Ms' | 'p99Ms' | 'maxMs', number>>;
+  readonly history: {
+    readonly oldestRevision: string;
+    readonly oldestTime: string | null;
+    readonly keptFiles: readonly string[];
+  };
+  readonly follower: Readonly<Record<'sizeBytes' | 'inUseBytes' | 'memoryBytes', number>>;
+  readonly members: readonly TrialMember[];
+  readonly auth: {
+    readonly isEnabled: boolean;
+    readonly users: readonly string[];
+    readonly roles: readonly string[];
+    readonly asOf: string | null;
+  };
+  readonly leases: number;
+  readonly takeover: readonly string[];
+  readonly notTested: readonly string[];
+}
+
+const NOT_TESTED: readonly string[] = [
+  'The evaluation of transactions. The follower stores their results, and never decides a comparison.',
+  'The speed of writes, and the load of your clients: their reads, watches and connections stay on the source.',
+  'The expiry of leases, and the permissions of users other than root.',
+  'Elections and replication, because the follower is one process.',
+  "What a takeover reads from a member's disk: its log, its flags, and any keys of the v2 API.",
+];
+
+const BLAMES: Readonly<Record<string, string>> = {
+  'source-member': 'one member of the source differs from the follower and from a second member',
+  follower: 'the follower differs from two members of the source',
+  history: "the source's revisions do not continue the follower's",
+  undecided: 'no second member could be asked which side is right',
+};
+
+const timeOf = (ms: bigint): string | null => (ms > 0n ? timeText(Number(ms)) : null);
+
+export function trialOf({ nowMs, status, usages }: TrialFacts): Trial {
+  const { state, hashesCompared, differences, sinceMs } = status;
+  const isComplete = state === 'following' && hashesCompared > 0n;
+  // A follower that does not follow now has been following only until it was last current.
+  const untilMs = state === 'following' ? nowMs : Number(status.currentMs);
+  const members = status.sourceMembers.map((member) => memberOf(member, usages.get(member.id)));
+  return {
+    verdict: differences.length > 0 ? 'different' : isComplete ? 'equal' : 'incomplete',
+    state,
+    problem: status.problem,
+    hint: status.hint,
+    source: { clusterId: status.sourceClusterId.toString(16), endpoints: status.endpoints },
+    since: timeOf(sinceMs),
+    followedSeconds: sinceMs > 0n ? Math.max(0, Math.round((untilMs - Number(sinceMs)) / 1000)) : 0,
+    revision: String(status.header?.revision ?? 0n),
+    revisionsCompared: Number(status.revisionsFollowed),
+    hashesCompared: Number(hashesCompared),
+    lastEqualHash:
+      status.hashRevision > 0n
+        ? { revision: String(status.hashRevision), time: timeOf(status.hashMs) }
+        : null,
+    differences: differences.map(({ timeMs, revision, blame, text }) => ({
+      time: timeOf(timeMs),
+      revision: String(revision),
+      blame,
+      text,
+    })),
+    lag: {
+      revisions: Number(status.lagRevisions),
+      nowMs: Number(status.lagMs),
+      p50Ms: Number(status.lagP50Ms),
+      p99Ms: Number(status.lagP99Ms),
+      maxMs: Number(status.lagMaxMs),
+    },
+    history: {
+      oldestRevision: String(status.oldestRevision),
+      oldestTime: timeOf(status.oldestMs),
+      keptFiles: status.keptFiles,
+    },
+    follower: {
+      sizeBytes: Number(status.dbSize),
+      inUseBytes: Number(status.dbSizeInUse),
+      memoryBytes: Number(status.memoryBytes),
+    },
+    members,
+    auth: {
+      isEnabled: status.sourceAuthEnabled,
+      users: status.users,
+      roles: status.roles,
+      asOf: timeOf(status.usersMs),
+    },
+    leases: Number(status.leases),
+    takeover: takeoverNotes(members, status.sourceAuthEnabled, [...usages.values()]),
+    notTested: NOT_TESTED,
+  };
+}
+
+function memberOf(member: FollowSourceMember, usage: Usage | string | undefined): TrialMember {
+  const hasResponded = member.version !== '';
+  const memoryBytes = typeof usage === 'object' ? (usage.residentBytes ?? null) : null;
+  const error = typeof usage === 'string' ? usage : 'it does not report its memory';
+  return {
+    id: member.id.toString(16),
+    name: member.name,
+    clientUrls: member.clientUrls,
+    isLearner: member.isLearner,
+    isLeader: member.isLeader,
+    version: hasResponded ? member.version : null,
+    sizeBytes: hasResponded ? Number(member.dbSize) : null,
+    inUseBytes: hasResponded ? Number(member.dbSizeInUse) : null,
+    memoryBytes,
+    metricsError: memoryBytes === null ? error : null,
+  };
+}
+
+const nameOf = ({ name, id }: TrialMember): string => (name === '' ? id : name);
+const namesOf = (members: readonly TrialMember[]): string => members.map(nameOf).join(', ');
+
+function takeoverNotes(
+  members: readonly TrialMember[],
+  hasAuth: boolean,
+  usages: readonly (Usage | string)[],
+): readonly string[] {
+  if (members.length === 0) {
+    return ['The members are unknown, because this process has not reached the source yet.'];
+  }
+  const notes: string[] = [];
+  const programs = usages.filter((usage) => typeof usage === 'object');
+  if (programs.length === members.length && programs.every(({ isEtcd }) => !isEtcd)) {
+    notes.push('All members run this store already, so there is nothing to take over.');
+  }
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  if (voters < 3) {
+    notes.push(
+      `The source has ${counted(voters, 'voter')}, so it is unavailable while one is taken over.`,
+    );
+  }
+  const unknown = members.filter(({ version }) => version === null);
+  if (unknown.length > 0) {
+    notes.push(
+      `No response came from ${namesOf(unknown)} at the endpoints of --follow. Every member must be healthy before a takeover.`,
+    );
+  }
+  const learners = members.filter(({ isLearner }) => isLearner);
+  if (learners.length > 0) notes.push(`Learners must be taken over too: ${namesOf(learners)}.`);
+  const versions = [...new Set(members.flatMap(({ version }) => version ?? []))].sort();
+  if (versions.length > 1) {
+    notes.push(`The members run different versions: ${versions.join(', ')}.`);
+  }
+  if (versions.some((version) => /^3\.[56]\./.test(version))) {
+    notes.push(
+      'After the last member is taken over, the way back leads to etcd 3.7.1, and not to the present version.',
+    );
+  }
+  if (hasAuth) {
+    notes.push(
+      "Authentication is on. A takeover keeps users and roles, and its commands need root's credentials.",
+    );
+  }
+  return notes;
+}
+
+const VERDICTS: Readonly<Record<Trial['verdict'], string>> = {
+  equal: 'The follower stores the same as its source.',
+  different: 'The follower has found a difference.',
+  incomplete: 'No difference was found, but the trial is incomplete.',
+};
+
+/** No line contains a control character. */
+export function trialLines(trial: Trial): readonly string[] {
+  const { source, lag, history, auth, lastEqualHash: hash } = trial;
+  const at = (time: string | null): string => (time === null ? '' : ` (${time})`);
+  const list = (names: readonly string[]): string => names.join(', ') || 'none';
+  const differences = trial.differences.map(
+    ({ revision, time, blame, text }) =>
+      `  - at revision ${revision}${at(time)}, ${BLAMES[blame] ?? blame}: ${text}`,
+  );
+  return [
+    VERDICTS[trial.verdict],
+    ...stateLines(trial),
+    '',
+    ...columns([
+      ['Source', `cluster ${source.clusterId} at ${source.endpoints.join(',')}`],
+      [
+        'Followed',
+        `for ${durationText(1000 * trial.followedSeconds)}, up to revision ${trial.revision}`,
+      ],
+      [
+        'Compared',
+        `${counted(trial.revisionsCompared, 'revision')} and ${trial.hashesCompared} ${trial.hashesCompared === 1 ? 'hash' : 'hashes'}` +
+          (hash === null ? '' : `, last equal at revision ${hash.revision}${at(hash.time)}`),
+      ],
+      [
+        'Lag',
+        `${lag.nowMs} ms and ${counted(lag.revisions, 'revision')} now; median ${lag.p50Ms} ms, p99 ${lag.p99Ms} ms, maximum ${lag.maxMs} ms`,
+      ],
+      ['History', `back to revision ${history.oldestRevision}${at(history.oldestTime)}`],
+      ...history.keptFiles.map((file) => ['Gap', `the history before it is in ${file}`]),
+      ['Differences', differences.length === 0 ? 'none' : String(differences.length)],
+    ]),
+    ...differences,
+    '',
+    ...costLines(trial),
+    '',
+    'What a takeover would meet:',
+    `  - ${counted(trial.members.length, 'member')} and ${counted(trial.leases, 'lease')}.`,
+    `  - Users${at(auth.asOf)}: ${list(auth.users)}. Roles: ${list(auth.roles)}. Authentication is ${auth.isEnabled ? 'on' : 'off'}.`,
+    ...trial.takeover.map((note) => `  - ${note}`),
+    '',
+    'What a trial does not test:',
+    ...trial.notTested.map((note) => `  - ${note}`),
+  ].map(printable);
+}
+
+function stateLines({ state, problem, hint, hashesCompared }: Trial): readonly string[] {
+  if (state === 'promoted') return ['The member was promoted, and no longer follows.'];
+  if (state !== 'following') {
+    const why = problem === '' ? '' : `: ${problem}`;
+    return [`It is not following now (${state})${why}`, ...(hint === '' ? [] : [`Hint: ${hint}`])];
+  }
+  if (hashesCompared > 0) return [];
+  return [
+    "No hash has been compared yet. That happens at the source's next compaction, or at once with --compare.",
+  ];
+}
+
+function costLines({ follower, members }: Trial): readonly string[] {
+  const sizes = (of: Pick<TrialMember, keyof Trial['follower']>): readonly string[] =>
+    [of.sizeBytes, of.inUseBytes, of.memoryBytes].map((bytes) =>
+      bytes === null ? 'unknown' : bytesText(bytes),
+    );
+  const roleOf = ({ isLeader, isLearner }: TrialMember): string =>
+    isLeader ? ' (leader)' : isLearner ? ' (learner)' : '';
+  return [
+    ...columns([
+      ['PROCESS', 'VERSION', 'STORE', 'IN USE', 'MEMORY'],
+      ['the follower', '', ...sizes(follower)],
+      ...members.map((each) => [
+        nameOf(each) + roleOf(each),
+        each.version ?? 'unknown',
+        ...sizes(each),
+      ]),
+    ]),
+    "The follower's figures include its longer history, and the source's include serving its clients. Memory is resident memory.",
+    ...members.flatMap((each) =>
+      each.metricsError === null
+        ? []
+        : [`The memory of ${nameOf(each)} is unknown: ${each.metricsError}.`],
+    ),
+  ];
+}
+
+function columns(rows: readonly (readonly string[])[]): readonly string[] {
+  const widthOf = (at: number): number => Math.max(...rows.map((row) => row[at]?.length ?? 0));
+  return rows.map((row) =>
+    row
+      .map((cell, at) => cell.padEnd(widthOf(at)))
+      .join('  ')
+      .trimEnd(),
+  );
+}

@@ -1,0 +1,173 @@
+/**
+ * The steps of a follower's promotion. `DESIGN.md` in this folder argues why they lose no acknowledged write.
+ *
+ * Nothing is kept in memory that a step needs for safety. Each step starts from the stored record, so a crash or a second caller at any
+ * point only repeats work.
+ */
+
+/** What the follower has stored about its promotion. */
+export interface PromotionRecord {
+  readonly type: 'prepared' | 'promoted';
+  /** The revision at which the hashes were equal, or the last one that came from the source. */
+  readonly revision: number;
+  readonly bump: number;
+  readonly timeMs: number;
+}
+
+/** Clients count as stopped when the source has accepted no write of theirs for this long. */
+export const QUIET_MS = 2000;
+/** A preparation lapses after this time. Otherwise an abandoned one would let a later disaster pass for a planned promotion. */
+export const PREPARATION_MS: number = 15 * 60_000;
+/** The source counts as stopped when this many probes in a row find no member, so that a member that restarts at once is noticed. */
+const SILENT_PROBES = 4;
+const PROBE_PAUSE_MS = 1000;
+
+export interface PromotionPorts {
+  readonly wallMs: () => number;
+  readonly sleep: (ms: number) => Promise<void>;
+  /** The follower's own revision. */
+  readonly revision: () => number;
+  readonly record: () => PromotionRecord | undefined;
+  /** Resolves once the record's log entry is applied. */
+  readonly commit: (record: PromotionRecord) => Promise<void>;
+  /** Whether a later revision holds anything but the deletions of keys with a lease. */
+  readonly hasClientWritesAfter: (revision: number) => boolean;
+  /** Why the follower has stopped following for good, or undefined. */
+  readonly stopReason: () => string | undefined;
+  /** Reads the source's revision linearizably, and resolves with it once the follower has applied it. */
+  readonly catchUp: () => Promise<number>;
+  /** Replaces the users, roles and leases with those of a new snapshot of the source. */
+  readonly refresh: () => Promise<void>;
+  /** Compares the hashes of the follower and the source at a revision that is at least the source's present one. */
+  readonly compare: () => Promise<{ readonly revision: number; readonly isEqual: boolean }>;
+  /** Returns the client URLs of the source at which a member answers. */
+  readonly probe: () => Promise<readonly string[]>;
+}
+
+export interface StepRequest {
+  /** 0 for a planned promotion. */
+  readonly bump: number;
+  /** Whether the caller has gone. The follower is then not promoted. */
+  readonly isAbandoned: () => boolean;
+}
+
+export type Progress =
+  | { readonly phase: 'clientsWrite' | 'snapshotDue' | 'settling' }
+  | {
+      readonly phase: 'sourceAnswers';
+      readonly answering: readonly string[];
+      readonly revision: number;
+    }
+  | { readonly phase: 'promoted'; readonly record: PromotionRecord };
+
+/** The promotion cannot go on. The message says why, and what to do. */
+export class PromotionRefusal extends Error {}
+
+const RESTART_OR_GIVE_UP =
+  'If the source can be started again, start it and repeat the command. Only if it is lost, use --source-lost';
+
+export class Promotion {
+  readonly #ports: PromotionPorts;
+  #queue: Promise<unknown> = Promise.resolve();
+  /** Whether a caller has been told that the snapshot comes next. It may take minutes, and the operator must not stop the source meanwhile. */
+  #isAnnounced = false;
+
+  constructor(ports: PromotionPorts) {
+    this.#ports = ports;
+  }
+
+  /** Takes one step after those of earlier callers. Rejects with `PromotionRefusal`, or with the error of a port. */
+  advance(request: StepRequest): Promise<Progress> {
+    const step = this.#queue.then(() => this.#step(request));
+    this.#queue = step.catch(() => undefined);
+    return step;
+  }
+
+  async #step(request: StepRequest): Promise<Progress> {
+    const ports = this.#ports;
+    const record = ports.record();
+    if (record?.type === 'promoted') return { phase: 'promoted', record };
+    const isPlanned = request.bump === 0;
+    if (isPlanned) this.#refuseIfStopped();
+    const revision = ports.revision();
+    for (let probes = 0; probes < SILENT_PROBES; probes++) {
+      if (probes > 0) await ports.sleep(PROBE_PAUSE_MS);
+      const answering = await ports.probe();
+      if (answering.length === 0) continue;
+      return isPlanned ? this.#prepare(answering) : { phase: 'sourceAnswers', answering, revision };
+    }
+    if (isPlanned) {
+      this.#refuseIfStopped();
+      const obstacle = this.#findObstacle();
+      if (obstacle !== undefined) {
+        throw new PromotionRefusal(
+          `no member of the source answers, and ${obstacle}, so the follower may lack its last writes. ${RESTART_OR_GIVE_UP}`,
+        );
+      }
+    }
+    // `revision` is from before the probes. If the follower has applied more since, it may have received more still.
+    if (request.isAbandoned() || ports.revision() !== revision) return { phase: 'settling' };
+    const promoted: PromotionRecord = {
+      type: 'promoted',
+      revision,
+      bump: request.bump,
+      timeMs: ports.wallMs(),
+    };
+    await ports.commit(promoted);
+    return { phase: 'promoted', record: ports.record() ?? promoted };
+  }
+
+  async #prepare(answering: readonly string[]): Promise<Progress> {
+    const ports = this.#ports;
+    if (this.#findObstacle() !== undefined) {
+      const wasAnnounced = this.#isAnnounced;
+      this.#isAnnounced = false;
+      const revision = await ports.catchUp();
+      if (!wasAnnounced) {
+        await ports.sleep(QUIET_MS);
+        if (await this.#haveClientsWritten(revision)) return { phase: 'clientsWrite' };
+        this.#isAnnounced = true;
+        return { phase: 'snapshotDue' };
+      }
+      await ports.refresh();
+      const compared = await ports.compare();
+      if (!compared.isEqual) {
+        throw new PromotionRefusal(
+          `the hashes of the follower and the source differ at revision ${compared.revision}. Keep the source running, and see \`kvctl trial\``,
+        );
+      }
+      // The announcement may have been made to another caller long ago, so the quiet time is observed again.
+      await ports.sleep(QUIET_MS);
+      if (await this.#haveClientsWritten(revision)) return { phase: 'clientsWrite' };
+      const timeMs = ports.wallMs();
+      await ports.commit({ type: 'prepared', revision: compared.revision, bump: 0, timeMs });
+    }
+    return { phase: 'sourceAnswers', answering, revision: ports.record()?.revision ?? 0 };
+  }
+
+  async #haveClientsWritten(since: number): Promise<boolean> {
+    await this.#ports.catchUp();
+    return this.#ports.hasClientWritesAfter(since);
+  }
+
+  /** Returns why the stored preparation does not allow a planned promotion now, or undefined if it does. */
+  #findObstacle(): string | undefined {
+    const { record, wallMs, hasClientWritesAfter } = this.#ports;
+    const prepared = record();
+    if (prepared === undefined) return 'no promotion was prepared while it ran';
+    if (Math.abs(wallMs() - prepared.timeMs) > PREPARATION_MS) {
+      return `the promotion was prepared more than ${PREPARATION_MS / 60_000} minutes ago`;
+    }
+    return hasClientWritesAfter(prepared.revision)
+      ? 'clients wrote to it after the promotion was prepared'
+      : undefined;
+  }
+
+  #refuseIfStopped(): void {
+    const reason = this.#ports.stopReason();
+    if (reason === undefined) return;
+    throw new PromotionRefusal(
+      `the follower has stopped following, so it is no copy of the source: ${reason}. To give up the source's data for the follower's, use --source-lost`,
+    );
+  }
+}
