@@ -1,4 +1,5 @@
 /** The parts of kvctl that the web console shares: the plans of `undo`, the checks of `doctor` and the rows of `top`. This is not a stable API. */
+export { decodeText, encodeText, fromByteString, toByteString } from '@kv/wire';
 export { applyAtomically, applyInBatches, applyPlan, findChanged } from './changes/apply.js';
 export { chooseSteps, omissionOf, touchesLiveLease } from './changes/choose.js';
 export {

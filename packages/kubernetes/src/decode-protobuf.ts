@@ -1,5 +1,6 @@
 /** Decodes a protobuf message into the JSON that the API server returns for it. */
-import { fromArray, textOf, toBase64 } from './bytes.js';
+import { toByteString } from '@kv/wire';
+import { textOf, toBase64 } from './bytes.js';
 import { bytesOf, contentAt, fieldsOf, type Content } from './fields.js';
 import { DEPTH_MAX, integerOf, isObject, sortedObject, type Json } from './json.js';
 import { IN_PLACE, INLINED, rulesOf, type Rule } from './schema.js';
@@ -67,7 +68,7 @@ function unknownEntries(byNumber: ReadonlyMap<number, readonly Content[]>, depth
 /** The wire format does not tell a string from a message. The tags of a message usually make it start with a control character. */
 function guess(content: Content, depth: number): Json {
   if (typeof content === 'bigint') return integerOf(content);
-  if (/^(?:[ -~][\t\n\r -~\x80-\xff]*)?$/.test(fromArray(content))) return textOf(content);
+  if (/^(?:[ -~][\t\n\r -~\x80-\xff]*)?$/.test(toByteString(content))) return textOf(content);
   if (depth >= GUESS_DEPTH_MAX) return toBase64(content);
   try {
     return sortedObject(unknownEntries(contentsByNumber(content), depth + 1));

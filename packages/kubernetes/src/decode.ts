@@ -1,5 +1,6 @@
 /** Decodes a stored value in any of the encodings that the API server writes. */
-import { textOf, toArray, type Bytes } from './bytes.js';
+import { fromByteString } from '@kv/wire';
+import { textOf, type Bytes } from './bytes.js';
 import { decodeAs } from './decode-protobuf.js';
 import { bytesOf, contentAt } from './fields.js';
 import { isObject, parseJson, sortedObject, type Json, type JsonObject } from './json.js';
@@ -31,7 +32,8 @@ export function decode(value: Bytes): Decoded | undefined {
     return { encoding, provider: /^k8s:enc:(\w{1,32}):/.exec(value)?.[1] ?? 'unknown' };
   }
   try {
-    const json = encoding === 'json' ? parseJson(textOf(toArray(value))) : decodeEnvelope(value);
+    const json =
+      encoding === 'json' ? parseJson(textOf(fromByteString(value))) : decodeEnvelope(value);
     return isKubernetesObject(json) ? { encoding, object: json } : undefined;
   } catch {
     return undefined;
@@ -44,7 +46,7 @@ function isKubernetesObject(json: Json): json is KubernetesObject {
 }
 
 function decodeEnvelope(value: Bytes): Json {
-  const envelope = toArray(value.slice(PROTOBUF_MAGIC.length));
+  const envelope = fromByteString(value.slice(PROTOBUF_MAGIC.length));
   const [apiVersion = '', kind = ''] = [1, 2].map((number) =>
     textOf(bytesOf(contentAt(contentAt(envelope, TYPE_FIELD), number))),
   );

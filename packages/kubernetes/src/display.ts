@@ -1,5 +1,5 @@
 /** Prepares an object for display. This is the only place that decides which parts of a Secret are hidden. */
-import { fromText } from './bytes.js';
+import { encodeText } from '@kv/wire';
 import type { KubernetesObject } from './decode.js';
 import { fieldAt, isObject, jsonText, type Json, type JsonObject, type Path } from './json.js';
 
@@ -53,6 +53,6 @@ export function forDisplay(
 
 function sizeOf(value: Json, [field]: Path): number {
   const text = typeof value === 'string' ? value : jsonText(value);
-  if (field !== 'data') return fromText(text).length;
+  if (field !== 'data') return encodeText(text).length;
   return Math.floor((text.replaceAll('=', '').length * 3) / 4);
 }

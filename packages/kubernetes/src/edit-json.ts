@@ -1,5 +1,6 @@
 /** Changes one field of a JSON value in place, so that all other bytes stay as they are. */
-import { fromText, textOf, toArray, type Bytes } from './bytes.js';
+import { encodeText, fromByteString } from '@kv/wire';
+import { textOf, type Bytes } from './bytes.js';
 import { KubernetesError } from './errors.js';
 import { jsonText, TOKEN, type Json, type Path } from './json.js';
 
@@ -29,7 +30,7 @@ function partsOf(container: Bytes): Part[] {
     const isOutermost = depth === 0;
     depth += closes ? -1 : Number(token === '{' || token === '[');
     if (depth !== 1 || isOutermost) continue;
-    const step = name ? (JSON.parse(textOf(toArray(name[0]))) as string) : parts.length;
+    const step = name ? (JSON.parse(textOf(fromByteString(name[0]))) as string) : parts.length;
     const end = match.index + token.length;
     parts.push({ step, start: name?.index ?? valueStart, valueStart, end });
     name = undefined;
@@ -40,7 +41,7 @@ function partsOf(container: Bytes): Part[] {
 /** Sets the field at the path, or removes it if `json` is undefined. `text` must be valid JSON. */
 export function editJson(text: Bytes, path: Path, json: Json | undefined): Bytes {
   const [step, ...rest] = path;
-  if (step === undefined) return fromText(jsonText(json ?? null));
+  if (step === undefined) return encodeText(jsonText(json ?? null));
   const [open, close] = typeof step === 'string' ? (['{', '}'] as const) : (['[', ']'] as const);
   if (text === 'null') return editJson(open + close, path, json);
   const parts = partsOf(text);
@@ -54,7 +55,7 @@ export function editJson(text: Bytes, path: Path, json: Json | undefined): Bytes
     text.slice(0, start) + middle + text.slice(end);
   if (part === undefined) {
     const end = parts.at(-1)?.end ?? text.lastIndexOf(close);
-    const name = typeof step === 'string' ? `${fromText(jsonText(step))}:` : '';
+    const name = typeof step === 'string' ? `${encodeText(jsonText(step))}:` : '';
     return splice(end, end, (parts.length > 0 ? ',' : '') + name + editJson('null', rest, json));
   }
   if (json !== undefined || rest.length > 0) {

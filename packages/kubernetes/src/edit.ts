@@ -1,5 +1,6 @@
 /** Sets and removes fields of a stored value, and keeps all its other bytes, including fields that the schema lacks. */
-import { fromArray, toArray, type Bytes } from './bytes.js';
+import { fromByteString, toByteString } from '@kv/wire';
+import type { Bytes } from './bytes.js';
 import { decode, OBJECT_FIELD } from './decode.js';
 import { editJson } from './edit-json.js';
 import { editMessage, withFields } from './edit-protobuf.js';
@@ -34,8 +35,10 @@ function edit(value: Bytes, path: Path, json: Json | undefined): Bytes {
   if (json === undefined && fieldAt(object, path) === undefined) return value;
   if (encoding === 'json') return editJson(value, path, json);
   const type = typeOfKind(object.apiVersion, object.kind);
-  const envelope = withFields(toArray(value.slice(PROTOBUF_MAGIC.length)), OBJECT_FIELD, (old) => [
-    fieldOf(OBJECT_FIELD, editMessage(type, old.at(-1)?.content, path, json)),
-  ]);
-  return PROTOBUF_MAGIC + fromArray(envelope);
+  const envelope = withFields(
+    fromByteString(value.slice(PROTOBUF_MAGIC.length)),
+    OBJECT_FIELD,
+    (old) => [fieldOf(OBJECT_FIELD, editMessage(type, old.at(-1)?.content, path, json))],
+  );
+  return PROTOBUF_MAGIC + toByteString(envelope);
 }

@@ -1,5 +1,6 @@
 /** What every other package stands on: bytes of protobuf, brands, assertions, and the form of error classes. */
 export type { Brand } from './brand.js';
+export { decodeText, encodeText, fromByteString, toByteString } from './byte-string.js';
 export { brandError, CodedError } from './errors.js';
 export { Heap, NO_SLOT } from './heap.js';
 export type { HeapItem } from './heap.js';

@@ -1,8 +1,8 @@
 /** Keys and values are strings with one character per byte. This file converts them to and from text without losing a byte. */
-import type { Bytes } from '@kv/ctl/browser';
+import { decodeText as textOf, encodeText as fromText, type Bytes } from '@kv/ctl/browser';
 
-/** The number of arguments that one call of `fromCharCode` gets. Many more would overflow the stack. */
-const CHUNK_BYTES = 8192;
+export { fromByteString as toBytes, toByteString as fromBytes } from '@kv/ctl/browser';
+export { fromText, textOf };
 
 /** Control characters, invisible formatting such as bidirectional overrides, line separators, and look-alikes of the space. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Z}]/u;
@@ -10,34 +10,6 @@ const INVISIBLE = /[\p{Cc}\p{Cf}\p{Z}]/u;
 /** One UTF-8 sequence by its first byte, or else a single byte. `textOf` decides whether it is valid. */
 const SEQUENCE =
   /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
-
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-export function toBytes(bytes: Bytes): Uint8Array<ArrayBuffer> {
-  const array = new Uint8Array(bytes.length);
-  for (let at = 0; at < bytes.length; at++) array[at] = bytes.charCodeAt(at);
-  return array;
-}
-
-export function fromBytes(array: Uint8Array): Bytes {
-  let bytes = '';
-  for (let at = 0; at < array.length; at += CHUNK_BYTES) {
-    const codes = array.subarray(at, at + CHUNK_BYTES);
-    bytes += Reflect.apply(String.fromCharCode, undefined, codes) as string;
-  }
-  return bytes;
-}
-
-export const fromText = (text: string): Bytes => fromBytes(new TextEncoder().encode(text));
-
-/** Returns undefined if the bytes are not UTF-8. */
-export function textOf(bytes: Bytes): string | undefined {
-  try {
-    return decoder.decode(toBytes(bytes));
-  } catch {
-    return undefined;
-  }
-}
 
 /** Like `textOf`, but also undefined for a value with control characters other than tabs and line ends. */
 export function plainTextOf(bytes: Bytes): string | undefined {

@@ -24,28 +24,25 @@ export interface History {
   readonly mayHaveEarlier?: boolean;
 }
 
-/** Returns at least `wanted` changes if there are that many. Values are not read. */
-export async function historyOf(
-  session: Session,
-  key: Bytes,
-  wanted: number,
-  signal: AbortSignal,
-): Promise<History> {
+interface HistoryRequest {
+  readonly key: Bytes;
+  /** The list has at least this many changes if there are that many. */
+  readonly wanted: number;
+  readonly signal: AbortSignal;
+}
+
+/** Lists the changes without reading their values. */
+export async function historyOf(session: Session, request: HistoryRequest): Promise<History> {
   try {
-    return await listed(session, key, wanted, signal);
+    return await listed(session, request);
   } catch (error) {
     if (!isAbsent(error)) throw error;
-    return walked(session, key, wanted, signal);
+    return walked(session, request);
   }
 }
 
 /** For etcd. A read just before a version finds the version before it, but that does not lead across a deletion. */
-async function walked(
-  session: Session,
-  key: Bytes,
-  wanted: number,
-  signal: AbortSignal,
-): Promise<History> {
+async function walked(session: Session, { key, wanted, signal }: HistoryRequest): Promise<History> {
   const changes: Change[] = [];
   const read = (revision: bigint): ReturnType<typeof readPage> =>
     readPage(session, spanOfKey(key), { revision, keysOnly: true }, signal);
@@ -70,12 +67,7 @@ async function walked(
   return { changes, more: true, compactRevision: 0n };
 }
 
-async function listed(
-  session: Session,
-  key: Bytes,
-  wanted: number,
-  signal: AbortSignal,
-): Promise<History> {
+async function listed(session: Session, { key, wanted, signal }: HistoryRequest): Promise<History> {
   const changes: Change[] = [];
   for (let revision = 0n; ;) {
     const page = await session.client.raw.call(

@@ -1,4 +1,5 @@
 /** Writes and reads keys, values and leases as members of JSON objects, one object per line. Lines are bytes, in UTF-8. */
+import { decodeText, encodeText } from '@kv/wire';
 import type { Bytes, Content } from './store.js';
 
 export type JsonRecord = Readonly<Record<string, unknown>>;
@@ -11,30 +12,11 @@ export class LineError extends Error {
 const PLAIN = /^[\x20-\x7e\t\n\r]*$/;
 /** Control and formatting characters could change what a terminal or an editor shows. */
 const UNSAFE = /[^\P{C}\t\n\r]|[\u2028\u2029]/u;
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const encoder = new TextEncoder();
 
 /** Returns undefined if the bytes are not UTF-8. */
-function textOf(bytes: Bytes): string | undefined {
-  if (PLAIN.test(bytes)) return bytes;
-  const array = new Uint8Array(bytes.length);
-  for (let at = 0; at < bytes.length; at++) array[at] = bytes.charCodeAt(at);
-  try {
-    return decoder.decode(array);
-  } catch {
-    return undefined;
-  }
-}
-
-function bytesOf(text: string): Bytes {
-  if (PLAIN.test(text)) return text;
-  const array = encoder.encode(text);
-  const parts: string[] = [];
-  for (let at = 0; at < array.length; at += 8192) {
-    parts.push(String.fromCharCode(...array.subarray(at, at + 8192)));
-  }
-  return parts.join('');
-}
+const textOf = (bytes: Bytes): string | undefined =>
+  PLAIN.test(bytes) ? bytes : decodeText(bytes);
+const bytesOf = (text: string): Bytes => (PLAIN.test(text) ? text : encodeText(text));
 
 export const lineOf = (record: JsonRecord): Bytes => `${bytesOf(JSON.stringify(record))}\n`;
 

@@ -1,5 +1,6 @@
-/** Turns the responses of `kv.admin.v1.Top` into rates and rows. It imports only types, so that a browser can use it too. */
+/** Turns the responses of `kv.admin.v1.Top` into rates and rows. A browser uses it too. */
 import type { SpaceCounts, SpaceResponse, TrafficCounts, TrafficResponse } from '@kv/proto/top';
+import { toByteString } from '@kv/wire';
 
 /** All figures are per second, except `watchers`, which is their current number. */
 export type Rates = Readonly<Record<keyof TrafficCounts, number>>;
@@ -52,7 +53,7 @@ export function trafficView(
     const { durationMs } = response;
     total = plus(total, ratesOf(response.total, durationMs));
     for (const row of response.prefixes) {
-      const prefix = byteString(row.prefix);
+      const prefix = toByteString(row.prefix);
       const rates = plus(ratesOf(row.counts, durationMs), prefixes.get(prefix));
       prefixes.set(prefix, { prefix, ...rates });
     }
@@ -73,7 +74,10 @@ export function trafficView(
 /** Sorts the rows by their bytes, including history. Every member stores all keys, so one response is enough. */
 export function spaceView({ total, prefixes }: SpaceResponse): SpaceView {
   const bytesOf = (sizes: Sizes): number => sizes.bytes + sizes.historyBytes;
-  const rows = prefixes.map((row) => ({ prefix: byteString(row.prefix), ...sizesOf(row.counts) }));
+  const rows = prefixes.map((row) => ({
+    prefix: toByteString(row.prefix),
+    ...sizesOf(row.counts),
+  }));
   rows.sort((a, b) => bytesOf(b) - bytesOf(a) || (a.prefix < b.prefix ? -1 : 1));
   return { total: sizesOf(total), prefixes: rows };
 }
@@ -134,8 +138,4 @@ function sizesOf(counts: SpaceCounts | undefined): Sizes {
     historyVersions: Number(counts?.historyVersions ?? 0n),
     historyBytes: Number(counts?.historyBytes ?? 0n),
   };
-}
-
-function byteString(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
 }

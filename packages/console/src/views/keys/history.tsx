@@ -25,7 +25,7 @@ export function History(props: {
   const session = useSession();
   const [wanted, setWanted] = useState(PAGE_CHANGES);
   const [undo, setUndo] = useState<Undo>();
-  const query = useQuery((signal) => historyOf(session, name, wanted, signal), [name], {
+  const query = useQuery((signal) => historyOf(session, { key: name, wanted, signal }), [name], {
     refreshOn: [wanted, present?.modRevision],
   });
   const rollBackTo = (revision: bigint) => (): void => {
