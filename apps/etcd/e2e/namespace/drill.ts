@@ -14,6 +14,13 @@ import { APPS, CORE, createShop, get, list, NODE_PORT, patch, SHOP, WIDGETS } fr
 const KVCTL = fileURLToPath(new URL('../../../../bin/kvctl', import.meta.url));
 /** The scheduler does not spread pods evenly, and a node that is full has no room for the pod of the DaemonSet. */
 const PODS_PER_NODE = 20;
+/** An address that the fake nodes give to a pod. In quotes, it is only the name of a field in `managedFields`. */
+const POD_ADDRESS = /(?<!")10\.244\./;
+
+interface StoredPair {
+  readonly value: string;
+  readonly create_revision: number;
+}
 
 export interface Round {
   readonly source: 'history' | 'backup';
@@ -94,6 +101,7 @@ class Drill {
       `After ${seconds()} s, every workload has exactly its replicas, every object its UID and content, and every claim its volume.`,
     );
     await this.#checkAddresses();
+    await this.#checkPodAddresses();
     const pods = await this.#podUids();
     await delay(holdMs);
     // A workload's status may lag behind its pods, so this waits. A pod that was added or replaced meanwhile fails the next check.
@@ -219,6 +227,22 @@ class Drill {
         (await plane.api.send(`${NEIGHBOUR}/services`, { method: 'POST', body })).text,
         /already allocated/,
       );
+    }
+  }
+
+  /** The controllers would soon replace an address of the past, so this reads the versions that the command wrote. */
+  async #checkPodAddresses(): Promise<void> {
+    const read = async (...args: string[]): Promise<readonly StoredPair[]> => {
+      const { ok, text } = await this.#kvctl('get', '--write-out=json', ...args);
+      assert.ok(ok, text);
+      return (JSON.parse(text) as { kvs: StoredPair[] }).kvs;
+    };
+    const decoded = (base64: string): string => Buffer.from(base64, 'base64').toString('latin1');
+    for (const path of [`services/endpoints/${SHOP}/front`, `pods/${SHOP}/alone`]) {
+      const [present] = await read(`/registry/${path}`);
+      assert.ok(present && POD_ADDRESS.test(decoded(present.value)), path);
+      const [written] = await read(`/registry/${path}`, `--rev=${present.create_revision}`);
+      assert.ok(written && !POD_ADDRESS.test(decoded(written.value)), `${path} had an old address`);
     }
   }
 

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import type { ControlPlane } from '@kv/bench/control-plane';
 import { APPS, CORE, get, list, SHOP, type Item } from './shop.js';
 
+const TRIGGER_TIME = 'endpoints.kubernetes.io/last-change-trigger-time';
+
 export interface Observation {
   /** The UID and content of each object that must come back as it was. */
   readonly objects: Readonly<Record<string, unknown>>;
@@ -38,11 +40,8 @@ export async function collectionsOf({ api }: ControlPlane): Promise<readonly str
   return paths;
 }
 
-/** Endpoints list the addresses of pods, so those that the controller writes cannot be as before. */
 function isRecreated(collection: string, { metadata }: Item): boolean {
   if (collection.endsWith('/persistentvolumeclaims')) return false;
-  if (collection.endsWith('/endpoints'))
-    return 'endpoints.kubernetes.io/managed-by' in (metadata.labels ?? {});
   const controller = metadata.ownerReferences?.find((owner) => owner.controller === true);
   return (
     metadata.name === 'kube-root-ca.crt' ||
@@ -51,11 +50,38 @@ function isRecreated(collection: string, { metadata }: Item): boolean {
 }
 
 /** Leaves out what the API server and the controllers record. */
-const contentOf = (item: Item): unknown => ({
-  ...item,
-  metadata: { ...item.metadata, resourceVersion: undefined, managedFields: undefined },
-  status: undefined,
-});
+function contentOf(item: Item): unknown {
+  const { labels = {}, annotations } = item.metadata;
+  const metadata = { ...item.metadata, resourceVersion: undefined, managedFields: undefined };
+  if (!('endpoints.kubernetes.io/managed-by' in labels))
+    return { ...item, metadata, status: undefined };
+  // `checkEndpoints` compares the addresses with the pods. The ports remain.
+  return {
+    ...item,
+    metadata: { ...metadata, annotations: { ...annotations, [TRIGGER_TIME]: undefined } },
+    subsets: item.subsets?.map((subset) => ({ ...subset, addresses: undefined })),
+  };
+}
+
+/** Throws unless the Endpoints of each Service with a selector list exactly its present pods. */
+async function checkEndpoints(plane: ControlPlane): Promise<void> {
+  const pods = await list(plane, `${CORE}/pods`);
+  for (const { metadata, spec } of await list(plane, `${CORE}/services`)) {
+    const selector = Object.entries(spec?.selector ?? {});
+    if (selector.length === 0) continue;
+    const { subsets = [] } = await get(plane, `${CORE}/endpoints/${metadata.name}`);
+    assert.deepEqual(
+      subsets
+        .flatMap(({ addresses = [] }) => addresses)
+        .map(({ ip, targetRef }) => [targetRef?.uid, ip])
+        .sort(),
+      pods
+        .filter((pod) => selector.every(([name, value]) => pod.metadata.labels?.[name] === value))
+        .map((pod) => [pod.metadata.uid, pod.status?.podIP])
+        .sort(),
+    );
+  }
+}
 
 /** Throws unless each workload has exactly its replicas, all running, and each claim is bound to a volume that is bound to it. */
 export async function observe(
@@ -63,6 +89,7 @@ export async function observe(
   collections: readonly string[],
 ): Promise<Observation> {
   const pods = await podsOfWorkloads(plane);
+  await checkEndpoints(plane);
   for (const { metadata, spec, status } of await list(plane, `${CORE}/persistentvolumeclaims`)) {
     const volume = await get(plane, `/api/v1/persistentvolumes/${spec?.volumeName ?? ''}`);
     assert.deepEqual(

@@ -10,6 +10,11 @@ export const FINALIZER = 'example.test/cleanup';
 
 const DATABASE_REPLICAS = 3;
 
+interface Address {
+  readonly ip: string;
+  readonly targetRef?: { readonly uid: string };
+}
+
 /** The fields that the drill reads, of all kinds together. */
 export interface Item {
   readonly metadata: {
@@ -19,6 +24,7 @@ export interface Item {
     readonly generation?: number;
     readonly deletionTimestamp?: string;
     readonly labels?: Readonly<Record<string, string>>;
+    readonly annotations?: Readonly<Record<string, string>>;
     readonly ownerReferences?: readonly { readonly kind: string; readonly controller?: boolean }[];
   };
   readonly spec?: {
@@ -27,9 +33,12 @@ export interface Item {
     readonly volumeName?: string;
     readonly claimRef?: { readonly uid: string };
     readonly clusterIP?: string;
+    readonly selector?: Readonly<Record<string, string>>;
   };
+  readonly subsets?: readonly { readonly addresses?: readonly Address[] }[];
   readonly status?: {
     readonly phase?: string;
+    readonly podIP?: string;
     readonly observedGeneration?: number;
     readonly readyReplicas?: number;
     readonly updatedReplicas?: number;
@@ -101,6 +110,14 @@ export async function createShop(plane: ControlPlane, pods: number): Promise<voi
   await create(plane, `${CORE}/pods`, 'alone', {
     metadata: { labels: { app: 'alone' } },
     spec: podSpec(1),
+  });
+  await create(plane, `${CORE}/services`, 'alone', {
+    spec: { selector: { app: 'alone' }, ports: [{ port: 80 }] },
+  });
+  // The endpoints controller keeps this annotation, but could not create it.
+  await plane.until('the Endpoints are annotated', async () => {
+    await patch(plane, `${CORE}/endpoints/front`, { metadata: { annotations: { team: 'sales' } } });
+    return true;
   });
   await create(plane, `${APPS}/daemonsets`, 'agent', { spec: workload('agent') });
   await create(plane, `${APPS}/deployments`, 'paused', {

@@ -1,4 +1,5 @@
 /** What the user has to know about the objects that a plan creates, because a write to the store cannot take care of it. */
+import { serviceOf, staleEndpoints } from './endpoints.js';
 import { hasEnded } from './jobs.js';
 import { labelOf, listOf, type KubeObject, type State } from './objects.js';
 import { groupOf, OwnerIndex, ownersOf } from './owners.js';
@@ -16,8 +17,10 @@ const HARMLESS_FINALIZERS: ReadonlySet<string> = new Set([
 /** Their controllers create dependents, even if the past had none. */
 const OWNING = ['deployments', 'statefulsets', 'daemonsets', 'cronjobs'];
 
+type Selector = (object: KubeObject, past: State, present: State) => boolean;
+
 /** Each rule selects objects, and has the sentences that precede their list. */
-const RULES: readonly (readonly [applies: (object: KubeObject) => boolean, text: string])[] = [
+const RULES: readonly (readonly [applies: Selector, text: string])[] = [
   [
     ({ body }) => body === undefined,
     'These objects are encrypted, so they are written back unread. If one has an owner that does not exist yet, the garbage collector deletes it, and running this command again brings it back',
@@ -29,6 +32,11 @@ const RULES: readonly (readonly [applies: (object: KubeObject) => boolean, text:
   [
     ({ resource, body }) => resource === SERVICES && body?.spec?.type === 'LoadBalancer',
     'The load balancers of these Services were released, so their external addresses may change',
+  ],
+  [
+    (object, past, present) =>
+      serviceOf(object, past) === undefined && staleEndpoints(object, present).length > 0,
+    'These objects are restored without the addresses of pods that are gone, and Kubernetes does not add the new addresses to them',
   ],
   [
     (object) => object.resource === 'jobs' && !hasEnded(object),
@@ -44,9 +52,13 @@ const RULES: readonly (readonly [applies: (object: KubeObject) => boolean, text:
   ],
 ];
 
-export function cautionsOf(created: readonly KubeObject[], past: State): readonly string[] {
+export function cautionsOf(
+  created: readonly KubeObject[],
+  past: State,
+  present: State,
+): readonly string[] {
   const cautions = RULES.flatMap(([applies, text]) => {
-    const objects = created.filter(applies);
+    const objects = created.filter((object) => applies(object, past, present));
     return objects.length === 0 ? [] : [`${text}: ${listOf(objects.map(labelOf))}.`];
   });
   return [...operatorCautions(created), ...collectorCautions(created, past), ...cautions];

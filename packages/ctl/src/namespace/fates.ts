@@ -1,5 +1,6 @@
 /** Decides for each object of the past whether it is created again, and with which owners. */
 import { addressConflict, heldAddresses } from './addresses.js';
+import { serviceOf } from './endpoints.js';
 import { hasEnded, hasExpired, lostRunOf } from './jobs.js';
 import {
   isBeingDeleted,
@@ -89,7 +90,9 @@ export class Fates {
       return leftOut('--exclude names it');
     }
     const present = this.#present.get(object.path);
-    if (isRecreated(object, this.#past)) {
+    const service = serviceOf(object, this.#past);
+    if (service !== undefined) return this.#ofEndpoints(object, service, present);
+    if (isRecreated(object)) {
       if (object.resource === 'jobs' && present === undefined) return leftOut(lostRunOf(object));
       // Written before its owner and without the reference, it is safe from the garbage collector, and the owner adopts it at once.
       return present === undefined && this.#isNeeded(object) ? ADOPTED : RECREATED;
@@ -100,6 +103,20 @@ export class Fates {
     if (isBeingDeleted(object)) return leftOut('it was already being deleted');
     const obstacle = this.#obstacle(object);
     return obstacle === undefined ? this.#withOwners(object) : leftOut(obstacle);
+  }
+
+  /** The endpoints controller fills in Endpoints when their Service appears, but not when they appear. So they only come back with it. */
+  #ofEndpoints(object: KubeObject, service: KubeObject, present: KubeObject | undefined): Fate {
+    const { type } = this.of(service);
+    if (type === 'leftOut') return leftOut('its Service is not restored');
+    if (present !== undefined && present.body?.metadata?.uid !== object.body?.metadata?.uid) {
+      return leftOut(
+        'it has been replaced by the endpoints controller, which keeps the new object up to date',
+      );
+    }
+    const isMissing = type === 'create' && present === undefined;
+    if (!isMissing || object.body === undefined || isBeingDeleted(object)) return RECREATED;
+    return this.#withOwners(object);
   }
 
   #isNeeded(object: KubeObject): boolean {

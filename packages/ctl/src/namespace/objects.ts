@@ -16,7 +16,13 @@ export type OwnerReference = Readonly<{
 }>;
 
 type Names = Readonly<Record<string, string>>;
-type Reference = Readonly<{ namespace?: string; name?: string; uid?: string }>;
+export type Reference = Readonly<{
+  kind?: string;
+  namespace?: string;
+  name?: string;
+  uid?: string;
+}>;
+type Addresses = readonly Readonly<{ ip?: string; targetRef?: Reference }>[];
 
 /** The fields of all kinds together. Beyond `metadata`, a field has this type only in the built-in kinds that define it. */
 export type Body = Readonly<{
@@ -59,6 +65,8 @@ export type Body = Readonly<{
     currentRevision?: string;
     updateRevision?: string;
     phase?: string;
+    podIP?: string;
+    podIPs?: Addresses;
     conditions?: readonly Readonly<{
       type?: string;
       status?: string;
@@ -66,6 +74,9 @@ export type Body = Readonly<{
     }>[];
   }>;
   immutable?: boolean;
+  // Endpoints and EndpointSlice
+  subsets?: readonly Readonly<{ addresses?: Addresses; notReadyAddresses?: Addresses }>[];
+  endpoints?: readonly Readonly<{ addresses?: readonly string[]; targetRef?: Reference }>[];
   // Secret
   type?: string;
   // RangeAllocation

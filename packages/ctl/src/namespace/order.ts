@@ -1,5 +1,6 @@
 /** The order of the writes. The controllers keep running, and react to each object as soon as it is written. */
-import type { KubeObject } from './objects.js';
+import { serviceOf } from './endpoints.js';
+import type { KubeObject, State } from './objects.js';
 import { CLAIMS, ENDPOINTS, isCustom, NAMESPACES, SERVICES } from './paths.js';
 
 const STAGES = [
@@ -10,8 +11,10 @@ const STAGES = [
   'accounts',
   'settings',
   'claims',
+  // Once a Service with a selector exists, the endpoints controller creates new Endpoints for it. It does not react to Endpoints that appear.
+  'emptyEndpoints',
   'services',
-  // The endpoints controller deletes the Endpoints of a Service that does not exist.
+  // When that controller starts, it deletes Endpoints that have no Service. It would not create these again.
   'endpoints',
   // An operator that runs in this namespace then starts with all its objects in place.
   'custom',
@@ -49,9 +52,11 @@ const STAGE_OF: ReadonlyMap<string, Stage> = new Map([
   ['horizontalpodautoscalers', 'autoscalers'],
 ]);
 
-function stageOf({ resource, name, body }: KubeObject): Stage {
+function stageOf(object: KubeObject, past: State): Stage {
+  const { resource, name, body } = object;
   if (resource === 'serviceaccounts' && name === 'default') return 'defaultAccount';
   if (body === undefined) return 'encrypted';
+  if (serviceOf(object, past) !== undefined) return 'emptyEndpoints';
   return STAGE_OF.get(resource) ?? (isCustom(resource) ? 'custom' : 'settings');
 }
 
@@ -64,10 +69,11 @@ export interface Position {
 /** Sorts by stage, but puts each object after its owners. `ownersOf` must have no cycle. */
 export function inOrder(
   objects: readonly KubeObject[],
+  past: State,
   ownersOf: (object: KubeObject) => readonly KubeObject[],
 ): readonly Position[] {
   const rankOf = (object: KubeObject): number =>
-    Math.max(STAGES.indexOf(stageOf(object)), ...ownersOf(object).map(rankOf));
+    Math.max(STAGES.indexOf(stageOf(object, past)), ...ownersOf(object).map(rankOf));
   const depthOf = (object: KubeObject): number =>
     Math.max(0, ...ownersOf(object).map((owner) => depthOf(owner) + 1));
   const sorted = objects

@@ -1,6 +1,6 @@
 /** Who owns an object, and which objects Kubernetes' own controllers create again. */
-import type { KubeObject, OwnerReference, State } from './objects.js';
-import { CLAIMS, ENDPOINTS, SERVICES } from './paths.js';
+import type { KubeObject, OwnerReference } from './objects.js';
+import { CLAIMS } from './paths.js';
 
 /** For each resource, the built-in kinds whose controller creates its objects. */
 const CREATORS: ReadonlyMap<string, readonly string[]> = new Map([
@@ -28,14 +28,9 @@ export const isBuiltIn = (
 ): boolean => kinds.includes(kind) && !groupOf(apiVersion).includes('.');
 
 /** Whether a built-in controller creates this object, or another in its place. A restored copy would compete with that one. */
-export function isRecreated(object: KubeObject, past: State): boolean {
-  const { resource, namespace = '', name } = object;
+export function isRecreated(object: KubeObject): boolean {
+  const { resource, name } = object;
   if (resource === 'configmaps') return name === 'kube-root-ca.crt';
-  if (resource === ENDPOINTS) {
-    // Endpoints have no owner reference. Those of a Service without a selector were written by a user.
-    const selector = past.get(`${SERVICES}/${namespace}/${name}`)?.body?.spec?.selector;
-    return Object.keys(selector ?? {}).length > 0;
-  }
   const creators = CREATORS.get(resource) ?? [];
   return ownersOf(object).some((owner) => owner.controller === true && isBuiltIn(owner, creators));
 }

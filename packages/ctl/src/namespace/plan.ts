@@ -2,6 +2,7 @@
 import { ALLOCATION_PATHS, withAllocations } from './addresses.js';
 import { cautionsOf, versionCautions } from './cautions.js';
 import { checkKeys, isAnotherCluster, type KeysInUse } from './encryption.js';
+import { addressChanges, serviceOf, staleEndpoints } from './endpoints.js';
 import { canOverwrite, differenceOf, overwritten } from './existing.js';
 import { Fates, isExcludedBy } from './fates.js';
 import { deadlineChanges } from './jobs.js';
@@ -97,7 +98,11 @@ export function planNamespace(
     switch (fate.type) {
       case 'create': {
         const binding = object.resource === CLAIMS ? bindingOf(object, present.objects) : {};
-        const changes: FieldChange[] = [...(binding.changes ?? []), ...deadlineChanges(object)];
+        const changes: FieldChange[] = [
+          ...(binding.changes ?? []),
+          ...deadlineChanges(object),
+          ...addressChanges(object, past, present.objects),
+        ];
         if (fate.owners.length < ownersOf(object).length) {
           changes.push([
             ['metadata', 'ownerReferences'],
@@ -131,10 +136,10 @@ export function planNamespace(
       : []),
     ...draft.warnings,
     ...versionCautions(written, present.versionsInUse),
-    ...cautionsOf(created, past),
+    ...cautionsOf(created, past, present.objects),
     ...newcomersOf(past, present.objects, namespace),
   ];
-  const steps = stepsOf(draft.values, fates, present.objects);
+  const steps = stepsOf(draft.values, fates, past, present.objects);
   const { omissions, recreated, losses } = draft;
   return { steps, omissions, recreated, losses, warnings };
 }
@@ -210,7 +215,11 @@ function planExisting(
       return;
     }
     case 'changed':
-      if (!canOverwrite(present) || isBeingDeleted(past)) {
+      if (
+        !canOverwrite(present) ||
+        isBeingDeleted(past) ||
+        staleEndpoints(past, cluster).length > 0
+      ) {
         draft.omit(past, 'it has changed since, and only kubectl can change it back safely');
       } else if (overwrites) draft.values.set(past, overwritten(past, present));
       else draft.omit(past, 'it has changed since. --overwrite gives it its old content');
@@ -220,7 +229,7 @@ function planExisting(
 function newcomersOf(past: State, present: State, namespace: string): readonly string[] {
   const labels = [...present.values()]
     .filter((object) => object.namespace === namespace && !past.has(object.path))
-    .filter((object) => !isRecreated(object, present))
+    .filter((object) => !isRecreated(object) && serviceOf(object, present) === undefined)
     .map(labelOf);
   return labels.length === 0
     ? []
@@ -230,9 +239,10 @@ function newcomersOf(past: State, present: State, namespace: string): readonly s
 function stepsOf(
   values: ReadonlyMap<KubeObject, string>,
   fates: Fates,
+  past: State,
   present: State,
 ): readonly ObjectStep[] {
-  const positions = inOrder([...values.keys()], (object) => {
+  const positions = inOrder([...values.keys()], past, (object) => {
     const fate = fates.of(object);
     return fate.type === 'create' ? fate.after : [];
   });

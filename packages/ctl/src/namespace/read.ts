@@ -4,6 +4,7 @@ import { scan } from '../changes/scan.js';
 import { keyAfter, spanOfPrefix, type Store } from '../changes/store.js';
 import { ALLOCATION_PATHS, clusterIpsOf } from './addresses.js';
 import { keyNameOf } from './encryption.js';
+import { podPathsOf } from './endpoints.js';
 import {
   encryptionKeyOf,
   isBeingDeleted,
@@ -158,6 +159,7 @@ export async function readPresent(
     ...objects
       .filter(({ resource }) => isCustom(resource))
       .map(({ resource }) => definitionPathOf(resource)),
+    ...objects.flatMap(podPathsOf).filter((path) => !path.startsWith(`pods/${namespace}/`)),
     ...outsideOwnerPaths(objects, resources),
   ]);
   return { objects: reader.state(), ...(await reader.sample(objects)) };

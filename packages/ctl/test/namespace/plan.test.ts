@@ -76,7 +76,6 @@ describe('what is restored', () => {
         inShop('PersistentVolumeClaim', 'scratch', ownedBy('Pod:p')),
         inShop('Widget', 'of-pod', ownedBy('Pod:p')),
         inShop('Service', 's', { spec: { selector: { app: 'd' } } }),
-        inShop('Endpoints', 's'),
         inShop('EndpointSlice', 's-1', ownedBy('Service:s')),
         inShop('CronJob', 'c'),
       ],
@@ -460,6 +459,81 @@ describe('Services', () => {
       expect(labelsOf(await planOf([web], [bitmap(bytes)]))).toEqual(['Service web']);
     },
   );
+});
+
+describe('the addresses of pods', () => {
+  const service = inShop('Service', 's', { spec: { selector: { app: 'd' } } });
+  const targetOf = (name: string, namespace?: string): object => ({ kind: 'Pod', namespace, name });
+  const gone = { ip: '10.0.0.1', targetRef: targetOf('gone') };
+  const metadata = { uid: 'old', annotations: { team: 'sales' } };
+  const endpoints = inShop('Endpoints', 's', { metadata, subsets: [{ addresses: [gone] }] });
+
+  it('are not in the Endpoints of a Service with a selector, which precede it with their old UID', async () => {
+    const plan = await planOf([service, endpoints]);
+    expect(labelsOf(plan)).toEqual(['Endpoints s', 'Service s']);
+    expect(writtenAs(plan, 'Endpoints s')).toEqual({
+      apiVersion: 'v1',
+      kind: 'Endpoints',
+      metadata,
+    });
+    expect([plan.omissions, plan.warnings]).toEqual([[], []]);
+  });
+
+  it.each<[string, Entry[], string[], string[]]>([
+    ['their Service exists', [service], [], []],
+    ['an interrupted run wrote them', [inShop('Endpoints', 's', { metadata })], ['Service s'], []],
+    ['it has replaced them', [service, inShop('Endpoints', 's')], [], ['Endpoints s']],
+  ])('are left to the endpoints controller if %s', async (_, present, written, omitted) => {
+    const plan = await planOf([service, endpoints], [SHOP, ...present], { overwrites: true });
+    expect([labelsOf(plan), plan.omissions.map(({ label }) => label)]).toEqual([written, omitted]);
+  });
+
+  it('leave no Endpoints without a Service, and no encrypted ones are written', async () => {
+    const excluded = await planOf([service, endpoints], [], { exclusions: ['Service/s'] });
+    expect(labelsOf(excluded)).toEqual([]);
+    expect(textOf(excluded)).toContain('Endpoints s: its Service is not restored');
+    expect(labelsOf(await planOf([service, encrypted(endpoints)]))).toEqual(['Service s']);
+  });
+
+  it('stay in other Endpoints and EndpointSlices only while their pods have them', async () => {
+    const living = { ip: '10.0.0.2', targetRef: targetOf('living', 'other') };
+    const moved = { ip: '10.0.0.3', targetRef: targetOf('moved') };
+    const outside = { ip: '192.0.2.1' };
+    const slice = (...all: { ip: string }[]): object[] =>
+      all.map(({ ip, ...rest }) => ({ addresses: [ip], ...rest }));
+    const subsets = [
+      { addresses: [gone], notReadyAddresses: [moved] },
+      { addresses: [gone, moved, living], notReadyAddresses: [outside, gone] },
+    ];
+    const past = [
+      inShop('Endpoints', 'e', { subsets }),
+      inShop('EndpointSlice', 'e', { endpoints: slice(gone, living, moved, outside) }),
+    ];
+    const pods = [
+      stored('Pod', 'other/living', { status: { podIPs: [{ ip: '10.0.0.2' }] } }),
+      inShop('Pod', 'moved', { status: { podIPs: [{ ip: '10.0.0.4' }] } }),
+    ];
+    const plan = await planOf(past, [SHOP, ...pods]);
+    expect(writtenAs(plan, 'Endpoints e')).toHaveProperty('subsets', [
+      { addresses: [living], notReadyAddresses: [outside] },
+    ]);
+    expect(writtenAs(plan, 'EndpointSlice e')).toHaveProperty('endpoints', slice(living, outside));
+    expect(textOf(plan)).toMatch(
+      /without the addresses of pods .*: EndpointSlice e, Endpoints e\./,
+    );
+    const emptied = [SHOP, inShop('Endpoints', 'e'), inShop('EndpointSlice', 'e')];
+    expect(labelsOf(await planOf(past, emptied, { overwrites: true }))).toEqual([]);
+  });
+
+  it('are removed from a restored pod with its readiness, unless it has ended', async () => {
+    const conditions = [{ type: 'Ready', status: 'True' }];
+    const status = { podIP: gone.ip, podIPs: [{ ip: gone.ip }], conditions };
+    const plan = await planOf(
+      ['Running', 'Failed'].map((phase) => inShop('Pod', phase, { status: { ...status, phase } })),
+    );
+    expect(writtenAs(plan, 'Pod Running')).toHaveProperty('status', { phase: 'Running' });
+    expect(writtenAs(plan, 'Pod Failed')).toHaveProperty('status', { ...status, phase: 'Failed' });
+  });
 });
 
 describe('claims', () => {

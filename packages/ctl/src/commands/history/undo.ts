@@ -134,6 +134,6 @@ function warnOfKubernetes(context: CommandContext, steps: readonly Step[]): void
   const object = steps.find((step) => isKubernetesStep(step, prefix));
   if (object === undefined) return;
   context.io.stderr(
-    `Warning: This plan changes objects of Kubernetes, such as ${quote(object.key)}. It writes them in the order of their keys, whoever owns them, and a deletion bypasses finalizers. To bring back a namespace, use \`kvctl undo --namespace NAME --to REVISION\` instead.\n`,
+    `Warning: This plan changes objects of Kubernetes, such as ${quote(object.key)}. It writes them in the order of their keys, so an object may be written before its owner. A deletion bypasses finalizers. To bring back a namespace, use \`kvctl undo --namespace NAME --to REVISION\` instead.\n`,
   );
 }
