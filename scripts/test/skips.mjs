@@ -2,7 +2,15 @@
 // entry's condition holds on this machine. The runner checks the condition itself, so a test cannot go missing through a mistake in
 // its own skip condition.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, statfsSync } from 'node:fs';
+import {
+  existsSync,
+  globSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  statfsSync,
+} from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { join, matchesGlob } from 'node:path';
 import { RELEASES } from '../releases.mjs';
@@ -123,6 +131,10 @@ export const SKIP_REASONS = [
     'apps/etcd/e2e/migration/*.test.ts',
     'packages/server/src/config/former-settings.test.ts',
   ),
+  missing('etcd 3.6', () => globSync(join(REFERENCE, 'v3.6.*', 'etcd')).length > 0, [
+    'packages/console/test/kvctl.test.ts',
+    /^on etcd 3\.6/,
+  ]),
   ...['3.5.17', '3.5.37', '3.6.18'].map((release) =>
     missing(`etcd ${release} as a cluster to join`, () => hasReference(`v${release}/etcd`), [
       'apps/etcd/e2e/join/releases.test.ts',

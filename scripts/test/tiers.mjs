@@ -49,7 +49,8 @@ export const TIERS = [
   ['bench/src/pauses/measure.test.ts', 'release', 150],
   ['packages/client/test/leaks.test.ts', 'release', 50],
   ['packages/console/test/editor.test.ts', 'release', 25],
-  ['packages/console/test/kvctl.test.ts', 'release', 70],
+  ['packages/console/test/fixed-faults.test.ts', 'release', 15],
+  ['packages/console/test/kvctl.test.ts', 'release', 75],
   ['packages/embedded/test/{cluster,process}.test.ts', 'release', 60],
   ['packages/embedded/test/*.test.ts', 'release', 15],
   ['packages/testing/test/lifecycle.test.ts', 'release', 60],
@@ -86,7 +87,7 @@ export const TIERS = [
   ['apps/etcd/{conformance,e2e}/**', 'slow', 15],
 
   ['apps/etcdctl/conformance/golden.test.ts', 'slow', 110],
-  ['apps/etcdctl/e2e/{history,undo}.test.ts', 'slow', 20],
+  ['apps/etcdctl/e2e/{history,undo,undo-faults}.test.ts', 'slow', 20],
   ['apps/etcdctl/e2e/{commands,inputs,remedies,top,users}.test.ts', 'slow', 20],
   ['apps/sim/src/lifecycle/simulate.test.ts', 'slow', 40],
 

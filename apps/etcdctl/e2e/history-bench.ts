@@ -1,6 +1,7 @@
 /** A server, files and ways to run kvctl, for the tests of history and undo. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run as runKvctl, type Io } from '@kv/ctl';
@@ -10,11 +11,9 @@ import { runHere } from '../conformance/run-here.js';
 import type { Result } from '../conformance/runner.js';
 import { Server } from '../conformance/server.js';
 
-export const dir: string = mkdtempSync(join(tmpdir(), 'kvctl-history-'));
+/** Exists while a server of `useServer` runs. Several test files share this module, so it cannot belong to the first of them. */
+export const dir: string = join(tmpdir(), `kvctl-history-${randomUUID()}`);
 let files = 0;
-afterAll(() => {
-  rmSync(dir, { recursive: true, force: true });
-});
 
 export const newPath = (): string => join(dir, `file-${++files}`);
 
@@ -37,9 +36,13 @@ export const body = (text: string): string => text.slice(text.indexOf('\n'));
 export function useServer(binary: string, flags: readonly string[]) {
   let server: Server;
   beforeAll(async () => {
+    mkdirSync(dir, { recursive: true, mode: 0o700 });
     server = await Server.start(binary, undefined, flags);
   });
-  afterAll(() => server[Symbol.asyncDispose]());
+  afterAll(async () => {
+    await server[Symbol.asyncDispose]();
+    rmSync(dir, { recursive: true, force: true });
+  });
   const argsOf = (words: string): string[] => [
     `--endpoints=${server.endpoint}`,
     '--command-timeout=60s',

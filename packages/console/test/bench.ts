@@ -1,17 +1,16 @@
 /** Starts a member and Chromium for one test file, and drives the console that the member serves. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
 import { Client } from '@kv/client';
 import type axe from 'axe-core';
 import type { Browser, Page } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { chromiumPath, launchChromium } from '../../client/test/browser/chromium.js';
 import { TestServer } from '../../client/test/reference.js';
+import { OURS } from './programs.js';
 
 export const lacksChromium = chromiumPath === undefined;
 
-const DAEMON = fileURLToPath(new URL('../../../apps/etcd/dist/main.js', import.meta.url));
 const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
 
 export interface Bench {
@@ -58,7 +57,7 @@ export function useBench(flags: readonly string[] = []): Bench {
   } as Bench;
   beforeAll(async () => {
     bench.server = stack.use(
-      await TestServer.start({ name: 'ours', path: DAEMON }, ['--bcrypt-cost=4', ...flags]),
+      await TestServer.start({ name: 'ours', path: OURS }, ['--bcrypt-cost=4', ...flags]),
     );
     const auth = { user: 'root', password: 'root' };
     const limits = { timeoutMs: 60_000, dialTimeoutMs: 60_000 };
@@ -135,6 +134,13 @@ export class Tab {
       },
       text,
     );
+  }
+
+  async pressControlEnter(): Promise<void> {
+    await this.page.focus('textarea');
+    await this.page.keyboard.down('Control');
+    await this.page.keyboard.press('Enter');
+    await this.page.keyboard.up('Control');
   }
 
   /** Edits and saves the key that the tab shows. */

@@ -6,14 +6,7 @@ import { put, text } from '@kv/client';
 import { setField } from '@kv/kubernetes';
 import { describe, expect, it } from 'vitest';
 import { stored } from '../../kubernetes/test/values.js';
-import { lacksChromium, useBench, type Tab } from './bench.js';
-
-async function pressControlEnter({ page }: Tab): Promise<void> {
-  await page.focus('textarea');
-  await page.keyboard.down('Control');
-  await page.keyboard.press('Enter');
-  await page.keyboard.up('Control');
-}
+import { lacksChromium, useBench } from './bench.js';
 
 describe.skipIf(lacksChromium)('the editor of the console', () => {
   const bench = useBench();
@@ -31,9 +24,9 @@ describe.skipIf(lacksChromium)('the editor of the console', () => {
     await tab.sees(/- ?"replicas": 3 \+ ?"replicas": 5/, '.changes');
     await tab.fill('textarea', '{"replicas":5');
     await tab.sees('13 B', '.draft');
-    await pressControlEnter(tab);
+    await tab.pressControlEnter();
     await tab.sees('Not saved. This text is not valid JSON');
-    await pressControlEnter(tab);
+    await tab.pressControlEnter();
     expect(await read('json')).toBe('{"replicas":3}');
     await tab.press('Save anyway');
     await expect.poll(() => read('json')).toBe('{"replicas":5');
@@ -134,17 +127,6 @@ describe.skipIf(lacksChromium)('the editor of the console', () => {
     expect(await tab.text()).not.toMatch(/hunter|aHVudGVy/);
     await tab.press('Show secret values');
     await tab.sees(btoa('hunter-1'), '.plan .added');
-  });
-
-  it('says how many changes of a long difference are not shown', async () => {
-    const lines = (word: string): string =>
-      Array.from({ length: 30 }, (_, at) => `${word} ${at}`).join('\n');
-    for (const word of ['old', 'new']) await write('long', lines(word));
-    const tab = await bench.open('keys?key=long&tab=history');
-    await tab.sees('20 more changed lines below.', '.versions > :first-child');
-    await tab.press('Show more');
-    await tab.sees('new 29', '.added');
-    expect(await tab.page.$eval('.diff', (box) => box.scrollHeight - box.clientHeight)).toBe(0);
   });
 
   it('writes only the ticked keys of a plan, and leaves the keys of a living lease alone', async () => {

@@ -3,14 +3,12 @@ import { mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs';
 import { execFile } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { prefix, put, text } from '@kv/client';
 import { describe, expect, it } from 'vitest';
 import { lacksChromium, useBench } from './bench.js';
+import { KVCTL } from './programs.js';
 import { KUBERNETES_OBJECTS } from '../../kubernetes/test/stored-objects.js';
-
-const KVCTL = fileURLToPath(new URL('../../../apps/etcdctl/dist/main.js', import.meta.url));
 
 describe.skipIf(lacksChromium)('the keys in the console', () => {
   const bench = useBench(['--revision-times=1s']);

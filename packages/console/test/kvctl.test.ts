@@ -1,13 +1,14 @@
 /** Goal: `kvctl console` works on clusters that require certificates, ours and etcd's. Method: Chromium, and the real programs. */
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@kv/rpc/testing';
 import type { Browser } from 'puppeteer-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { launchChromium } from '../../client/test/browser/chromium.js';
-import { lacksChromium, openTab, type Tab } from './bench.js';
-import { OURS, startSecureCluster, stop, type SecureCluster } from './secure-cluster.js';
+import { lacksChromium, openTab, Tab } from './bench.js';
+import { OURS } from './programs.js';
+import { startSecureCluster, stop, type SecureCluster } from './secure-cluster.js';
 
 const REFERENCE = process.env['REF'] ?? join(homedir(), 'ref');
 /** A login may take long on a busy machine. */
@@ -132,8 +133,24 @@ describe.skipIf(lacksChromium)('kvctl console', () => {
   });
 });
 
+describe.skipIf(lacksChromium)('a user with a certificate and no password', () => {
+  it("gets a console, although the gateway of the member's own page refuses the certificate", async () => {
+    await using cluster = await startSecureCluster(OURS, 1, true);
+    const refusal = await cluster.post('root', '/v3/auth/user/list');
+    expect(refusal).toContain('CommonName');
+    const { address } = await cluster.console('root', PATIENT).catch((cause: unknown) => {
+      throw new Error(`kvctl serves no console, and the member says: ${refusal}`, { cause });
+    });
+    await using browser = await launchChromium();
+    const page = await browser.newPage();
+    await page.goto(address);
+    await new Tab(page).sees('root', '.account');
+  });
+});
+
 describe.each([
   ['3.7', join(REFERENCE, 'etcd')],
+  ['3.6', globSync(join(REFERENCE, 'v3.6.*', 'etcd'))[0] ?? ''],
   ['3.5', join(REFERENCE, 'v3.5.17', 'etcd')],
 ])('on etcd %s', (version, program) => {
   describe.skipIf(lacksChromium || !existsSync(program))('kvctl console', () => {

@@ -1,18 +1,18 @@
 /** A cluster that requires client certificates and has the users of the production guide, and `kvctl console` in front of it. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { text } from 'node:stream/consumers';
 import { Client, prefix } from '@kv/client';
 import { freePorts } from '@kv/rpc/testing';
 import { onTestFinished } from 'vitest';
 import { writeCertificatesOf } from '../../../apps/etcd/e2e/certificates.js';
-
-export const OURS = fileURLToPath(new URL('../../../apps/etcd/dist/main.js', import.meta.url));
-const KVCTL = fileURLToPath(new URL('../../../apps/etcdctl/dist/main.js', import.meta.url));
+import { KVCTL } from './programs.js';
 
 /** Long enough for a busy machine. */
 const TIMEOUT_MS = 60_000;
@@ -37,12 +37,18 @@ export interface SecureCluster extends AsyncDisposable {
   readonly members: readonly ChildProcess[];
   /** Logs in with root's certificate. */
   readonly client: Client;
+  /** Sends an empty request to the first member's JSON gateway with a user's certificate, and resolves with the response. */
+  post(user: string, path: string): Promise<string>;
   /** Starts `kvctl console` with the certificate of `root` or `app`, and resolves with the address that it prints. */
   console(user: string, ...flags: string[]): Promise<{ address: string; process: ChildProcess }>;
 }
 
 /** The user `app` may use the keys below `/app/`, and also has the password `app`. */
-export async function startSecureCluster(program: string, count: number): Promise<SecureCluster> {
+export async function startSecureCluster(
+  program: string,
+  count: number,
+  hasGateway = false,
+): Promise<SecureCluster> {
   await using stack = new AsyncDisposableStack();
   const folder = mkdtempSync(join(tmpdir(), 'kv-console-'));
   stack.defer(() => {
@@ -65,7 +71,7 @@ export async function startSecureCluster(program: string, count: number): Promis
       'key-file': server.keyFile,
       'trusted-ca-file': server.authorityFile,
       'client-cert-auth': true,
-      'enable-grpc-gateway': false,
+      'enable-grpc-gateway': hasGateway,
       'bcrypt-cost': 4,
     };
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${String(value)}`);
@@ -92,6 +98,21 @@ export async function startSecureCluster(program: string, count: number): Promis
     members,
     client,
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    async post(user, path) {
+      const { certFile, keyFile } = filesOf(user);
+      const [ca, cert, key] = [server.authorityFile, certFile, keyFile].map((file) =>
+        readFileSync(file),
+      );
+      const sent = request(new URL(path, endpoints[0]), {
+        method: 'POST',
+        ca,
+        cert,
+        key,
+        agent: false,
+      });
+      const [response] = (await once(sent.end('{}'), 'response')) as [IncomingMessage];
+      return text(response);
+    },
     async console(user, ...flags) {
       const { certFile, keyFile } = filesOf(user);
       const child = run(
