@@ -38,7 +38,7 @@ const flagsOf = (member: MemberOptions): string[] => [
   `--listen-peer-urls=${member.peerUrl}`,
   `--initial-advertise-peer-urls=${member.peerUrl}`,
   ...(member.peerUrl.startsWith('https:') ? ['--peer-auto-tls'] : []),
-  `--initial-cluster=${member.initialCluster}`,
+  ...(member.initialCluster === '' ? [] : [`--initial-cluster=${member.initialCluster}`]),
   '--quota-backend-bytes=8589934592',
   ...(member.flags ?? []),
 ];

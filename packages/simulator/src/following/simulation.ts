@@ -279,7 +279,11 @@ class FollowingSimulation extends PlainCluster<FollowingCounts> {
     const follower = this.#follower;
     if (follower.context === undefined) return;
     const damage = this.chance.pick([alterValue, flipInRecord]);
-    if (damage(follower.machine, this.chance) === undefined) return;
+    // The store of a running member has an open transaction.
+    follower.machine.kill('its disk is damaged');
+    const change = damage(follower.machine, this.chance);
+    follower.machine.start();
+    if (change === undefined) return;
     this.note(`the store of the follower is damaged by ${damage.name}`);
     this.#counts.damages++;
     follower.isDamaged = true;
