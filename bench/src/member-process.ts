@@ -15,7 +15,7 @@ export interface MemberOptions {
   readonly clientUrl: string;
   /** With https the member makes its certificate here too. */
   readonly peerUrl: string;
-  /** `m1=http://127.0.0.1:1,m2=...` */
+  /** `m1=http://127.0.0.1:1,m2=...`, or empty for a follower. */
   readonly initialCluster: string;
   /** Further flags; they win over the others. */
   readonly flags?: readonly string[] | undefined;

@@ -22,7 +22,12 @@ const options = new Command('pnpm --filter @kv/bench follow')
   .option('--rate <number>', 'writes a second, for the lag and the CPU time', positive, 1100)
   .option('--seconds <number>', 'the length of each run at that rate', positive, 30)
   .option('--rounds <number>', 'alternating runs for the CPU time', positive, 3)
-  .option('--revisions <number>', 'writes at saturation, all of which are kept', positive, 5_000_000)
+  .option(
+    '--revisions <number>',
+    'writes at saturation, all of which are kept',
+    positive,
+    5_000_000,
+  )
   .option('--flags <flags>', 'further flags of the follower, with spaces between them', '')
   .option('--dir <folder>', 'where the data directories are made', tmpdir())
   .option('--port <number>', 'the first of four', positive, 21_740)

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { kvService, PutRequest, RangeRequest, WatchRequest, watchService } from '@kv/proto';
 import { followService, type FollowStatusResponse } from '@kv/proto/follow';
 import { ControlPlane } from '../kubernetes/control-plane.js';
+import type { Acknowledged } from '../kubernetes/ledger.js';
 import { MemberProcess } from '../member-process.js';
 import { RpcClient } from '../rpc-client.js';
 import { median, quantile } from '../statistics.js';
@@ -29,12 +30,22 @@ const MIB = 1024 * 1024;
 const MILLION = 1_000_000;
 const MARKER_EVERY_MS = 20;
 const MARKER = Buffer.from('marker');
+const MARKER_WRITE: Acknowledged = {
+  resource: undefined,
+  key: 'marker',
+  isDelete: false,
+  valueBytes: 0,
+  valueCrc: 0,
+  lease: 0n,
+};
 /** At saturation, the source is compacted after this many writes. */
 const BURST = 50_000;
 const PATIENCE_MS = 600_000;
 
 const watchOf = (key: Uint8Array, rangeEnd?: Uint8Array): WatchRequest =>
-  WatchRequest.create({ requestUnion: { $case: 'createRequest', value: { key, ...(rangeEnd && { rangeEnd }) } } });
+  WatchRequest.create({
+    requestUnion: { $case: 'createRequest', value: { key, ...(rangeEnd && { rangeEnd }) } },
+  });
 
 class Measurement {
   readonly #plan: Plan;
@@ -71,7 +82,13 @@ class Measurement {
     try {
       await this.#source.start();
       const { pods } = this.#plan;
-      using plane = new ControlPlane({ urls: [this.#sourceUrl], revision: 1, pods, values: 'real', seed: 1 });
+      using plane = new ControlPlane({
+        urls: [this.#sourceUrl],
+        revision: 1,
+        pods,
+        values: 'real',
+        seed: 1,
+      });
       await plane.populate();
       return [...(await this.#sourceCost(plane)), ...(await this.#saturation(plane))];
     } finally {
@@ -94,19 +111,29 @@ class Measurement {
       await steady(cores.alone);
       const watcher = new RpcClient(this.#sourceUrl);
       const all = Uint8Array.of(0);
-      watcher.open(watchService.watch.path, () => undefined).send(watchService.watch.request.encode(watchOf(all, all)));
+      watcher
+        .open(watchService.watch.path, () => undefined)
+        .send(watchService.watch.request.encode(watchOf(all, all)));
       await steady(cores.watcher);
       watcher.close();
       await this.#follower.start();
       await this.#caughtUp();
       await steady(cores.follower);
       await this.#follower.stop();
-      say(`round ${round}: ${Object.entries(cores).map(([name, each]) => `${name} ${Math.round(each.at(-1) ?? 0)}`).join(', ')} millicores`);
+      say(
+        `round ${round}: ${Object.entries(cores)
+          .map(([name, each]) => `${name} ${Math.round(each.at(-1) ?? 0)}`)
+          .join(', ')} millicores`,
+      );
     }
     await this.#follower.start();
     await this.#caughtUp();
     const lags = await this.#lags(plane);
-    const [alone, watcher, follower] = [median(cores.alone), median(cores.watcher), median(cores.follower)];
+    const [alone, watcher, follower] = [
+      median(cores.alone),
+      median(cores.watcher),
+      median(cores.follower),
+    ];
     return [
       [`source's millicores at ${perSecond} writes/s`, alone],
       ['with one more watcher of all keys', watcher],
@@ -132,18 +159,24 @@ class Measurement {
         watch.send(watchOf(MARKER));
       });
       await plane.writeSteadily(perSecond, async () => {
-        for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; ) {
+        for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs;) {
+          const { latest } = plane.ledger;
           const { header } = await source.unary(kvService.put, PutRequest.create({ key: MARKER }));
+          plane.ledger.acknowledge(MARKER_WRITE, Number(header?.revision), latest);
           acknowledgedMs.set(header?.revision ?? 0n, performance.now());
           await delay(MARKER_EVERY_MS);
         }
       });
-      await until('a marker has not arrived', () => Promise.resolve(arrivedMs.size >= acknowledgedMs.size));
+      await until('a marker has not arrived', () =>
+        Promise.resolve(arrivedMs.size >= acknowledgedMs.size),
+      );
     } finally {
       source.close();
       follower.close();
     }
-    return Float64Array.from(acknowledgedMs, ([revision, atMs]) => Math.max(0, (arrivedMs.get(revision) ?? NaN) - atMs)).sort();
+    return Float64Array.from(acknowledgedMs, ([revision, atMs]) =>
+      Math.max(0, (arrivedMs.get(revision) ?? NaN) - atMs),
+    ).sort();
   }
 
   async #saturation(plane: ControlPlane): Promise<readonly Figure[]> {
@@ -158,7 +191,12 @@ class Measurement {
     const sizes = async () => {
       const restartSeconds = await restart('SIGTERM');
       const revision = Number((await this.#caughtUp()).header?.revision);
-      return { revision, restartSeconds, disk: follower.storeBytes(), memory: follower.residentBytes() };
+      return {
+        revision,
+        restartSeconds,
+        disk: follower.storeBytes(),
+        memory: follower.residentBytes(),
+      };
     };
     const before = await sizes();
     let writingMs = 0;
@@ -171,14 +209,18 @@ class Measurement {
       writingMs += endedMs - startedMs;
       behindMsMax = Math.max(behindMsMax, performance.now() - endedMs);
       await plane.compact(await plane.check());
-      say(`${Math.min(written + BURST, revisions)} revisions, ${Math.round(follower.residentBytes() / MIB)} MiB resident`);
+      say(
+        `${Math.min(written + BURST, revisions)} revisions, ${Math.round(follower.residentBytes() / MIB)} MiB resident`,
+      );
     }
     await plane.awaitExpiry();
     const status = await this.#caughtUp();
     const runningBytes = follower.residentBytes();
     const { difference } = await this.#call((client) => client.unary(followService.compare, {}));
     if (difference !== undefined || status.differences.length + status.keptFiles.length > 0) {
-      throw new Error(`the follower differs or needed a new store: ${difference?.text ?? status.problem}`);
+      throw new Error(
+        `the follower differs or needed a new store: ${difference?.text ?? status.problem}`,
+      );
     }
     const crashSeconds = await restart('SIGKILL');
     const after = await sizes();
@@ -189,8 +231,14 @@ class Measurement {
       ['longest lag that the follower measured, ms', Number(status.lagMaxMs)],
       ['revisions kept', after.revision - Number(status.oldestRevision)],
       ['disk per million revisions, MiB', (after.disk - before.disk) / MIB / millions],
-      ['memory per million revisions after a restart, MiB', (after.memory - before.memory) / MIB / millions],
-      ['restart per million revisions, s', (after.restartSeconds - before.restartSeconds) / millions],
+      [
+        'memory per million revisions after a restart, MiB',
+        (after.memory - before.memory) / MIB / millions,
+      ],
+      [
+        'restart per million revisions, s',
+        (after.restartSeconds - before.restartSeconds) / millions,
+      ],
       ['memory at the end of the writes, MiB', runningBytes / MIB],
       ['restart after a stop, s', after.restartSeconds],
       ['restart after a kill, s', crashSeconds],
@@ -200,12 +248,17 @@ class Measurement {
   /** Waits until the follower has the revision that the source has now. */
   async #caughtUp(): Promise<FollowStatusResponse> {
     const read = RangeRequest.create({ key: MARKER });
-    const { header } = await this.#call((client) => client.unary(kvService.range, read), this.#sourceUrl);
+    const { header } = await this.#call(
+      (client) => client.unary(kvService.range, read),
+      this.#sourceUrl,
+    );
     return this.#call(async (client) => {
       const status = (): Promise<FollowStatusResponse> => client.unary(followService.status, {});
       await until('the follower has not caught up', async () => {
         const found = await status();
-        return found.state === 'following' && (found.header?.revision ?? 0n) >= (header?.revision ?? 0n);
+        return (
+          found.state === 'following' && (found.header?.revision ?? 0n) >= (header?.revision ?? 0n)
+        );
       });
       return status();
     });
@@ -229,4 +282,5 @@ async function until(problem: string, holds: () => Promise<boolean>): Promise<vo
   }
 }
 
-export const measureFollowing = (plan: Plan): Promise<readonly Figure[]> => new Measurement(plan).run();
+export const measureFollowing = (plan: Plan): Promise<readonly Figure[]> =>
+  new Measurement(plan).run();

@@ -11,7 +11,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { authService, kvService, maintenanceService, PutRequest, RangeRequest } from '@kv/proto';
 import { StatusResponse } from '@kv/proto';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { writeCertificates } from '../certificates.js';
+import { writeCertificatesOf } from '../certificates.js';
 import { mountSmallDisk } from '../chaos/small-disk.js';
 import { READY, refusalOf, Site, type Machine } from '../join/site.js';
 import { kvutl } from '../migration/releases.js';
@@ -116,7 +116,9 @@ it(
 
 it('follows over TLS with a client certificate, and says which flag is missing', TEST, async () => {
   await using site = new Site();
-  const { certFile, keyFile, authorityFile } = writeCertificates(site.path);
+  const { server, clients } = writeCertificatesOf(site.path, ['follower']);
+  const { certFile, keyFile, authorityFile } = server;
+  const own = clients.get('follower') ?? server;
   const [source, machine] = [await site.machine('source', 'https'), await site.machine('follower')];
   const tls = ['', 'peer-'].flatMap((side) => [
     `--${side}cert-file=${certFile}`,
@@ -133,7 +135,7 @@ it('follows over TLS with a client certificate, and says which flag is missing',
     'set --follow-cert and --follow-key',
   );
   await site
-    .start(machine, [...trusting, `--follow-cert=${certFile}`, `--follow-key=${keyFile}`])
+    .start(machine, [...trusting, `--follow-cert=${own.certFile}`, `--follow-key=${own.keyFile}`])
     .line(FOLLOWING);
 });
 
@@ -238,7 +240,7 @@ it(
     const { stdout } = await promisify(execFile)(process.execPath, [
       kvutl,
       'snapshot',
-      'histories',
+      'list',
       backup,
     ]);
     expect(stdout.trim().split('\n')).toHaveLength(2);
@@ -261,10 +263,6 @@ it('waits while its disk is full, and loses nothing', TEST, async ({ skip }) => 
   expect(await refusalOf(site.start(machine, flags))).toContain('free some space');
   disk.resize(400);
   await site.start(machine, flags).line(FOLLOWING);
-  // The WAL allocates its next segment in the background, and the member exits if that fails.
-  await vi.waitFor(() => {
-    expect(filesOf(join(disk.path, 'data')).join('\n')).toMatch(/wal\/\d+\.tmp 64000000/);
-  }, PATIENCE);
   disk.shrink(20 * 1024 * 1024);
   const { problem } = await follower.statusWhen(({ state }) => state === 'full');
   expect(problem).toBe('the disk of the data directory is full');

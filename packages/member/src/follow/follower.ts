@@ -69,6 +69,8 @@ export class Follower implements FollowDriver {
   /** The failed attempts to connect since the last one that succeeded. */
   #failures = 0;
   #rebuildFailures = 0;
+  /** Whether the log is known to hold no revision that the store lacks. */
+  #isSettled = false;
   /** The revision that the store has last refused. */
   #refused = 0;
   #kept: { readonly revision: number; readonly path: string } | undefined;
@@ -217,7 +219,8 @@ export class Follower implements FollowDriver {
     const parts = this.#parts;
     const { store, following } = parts.context.state;
     // Once this entry is applied, so are the log of the last start and any entry whose proposal timed out. The revision now stands still.
-    await change(parts, {});
+    if (!this.#isSettled) await change(parts, {});
+    this.#isSettled = true;
     if (!following.isOn) {
       this.#promoted();
       return;
@@ -265,7 +268,9 @@ export class Follower implements FollowDriver {
   }
 
   async #apply(events: Buffer): Promise<void> {
+    this.#isSettled = false;
     const outcome = await propose(this.#parts, FOLLOWED_REVISIONS_FIELD, events);
+    this.#isSettled = true;
     this.#lag.applied();
     if (outcome.type !== 'featureEntry') return;
     const { store, following } = this.#parts.context.state;

@@ -124,8 +124,13 @@ export class Following {
             ...(hint !== undefined && { hint }),
           });
         }
-        report({ phase, reason: `it waits for its source: ${error.message}` });
-        if (error.message !== logged) logger.log('warn', 'waiting for the source', { error });
+        const { hint } = error;
+        report({ phase, reason: `it waits for its source: ${error.message}`, hint });
+        if (error.message !== logged)
+          logger.log('warn', 'waiting for the source', {
+            error,
+            ...(hint !== undefined && { hint }),
+          });
         logged = error.message;
         await sleep(systemClock, pauseMs);
       }

@@ -156,7 +156,12 @@ class GrpcEndpoint implements SourceEndpoint {
       return client;
     } catch (error) {
       client.close();
-      throw followError(this.url, await this.#explain(tls, error));
+      const failure = followError(this.url, await this.#explain(tls, error));
+      // A member of this store cannot send the TLS alert for a refused certificate. One that is stopping closes the connection alike.
+      const isHangUp = tls.cert !== undefined && failure.message.endsWith('closed by the server');
+      if (!isHangUp) throw failure;
+      const hint = `if this repeats, ${CONNECTION_HINTS.clientCertificateRefused ?? ''}`;
+      throw new FollowError('unavailable', failure.message, { hint });
     }
   }
 

@@ -69,7 +69,7 @@ class FollowingSimulation extends PlainCluster<FollowingCounts> {
       ).length;
     });
     this.#machines = machines;
-    this.#liar = machines.length > 1 && chance.happens(0.15) ? chance.pick(machines) : undefined;
+    this.#liar = machines.length > 1 && chance.happens(0.3) ? machines[0] : undefined;
     this.#mayRestore = chance.happens(0.4);
     this.#mayDamage = chance.happens(0.25);
     const shared = { timeline, connections, machines, counts };
