@@ -241,9 +241,10 @@ it(
       kvutl,
       'snapshot',
       'list',
+      '--write-out=json',
       backup,
     ]);
-    expect(stdout.trim().split('\n')).toHaveLength(2);
+    expect((JSON.parse(stdout) as { histories: unknown[] }).histories).toHaveLength(2);
     using kept = new Connection((await restored(site, keptFiles[0] ?? '')).clientUrl);
     expect(await get(kept, 'key')).toBe('v6');
   },

@@ -101,7 +101,7 @@ function randomRange(
   });
 }
 
-async function follow(program: string | undefined): Promise<void> {
+async function follow(program: string | undefined, isOlder = false): Promise<void> {
   const cluster = await Cluster.open([program, program, program]);
   onTestFinished(() => cluster.close());
   await using site = new Site();
@@ -162,6 +162,8 @@ async function follow(program: string | undefined): Promise<void> {
     const [theirs, ours] = await Promise.all(
       [source, follower].map((each) => each.eventually(kvService.range, request)),
     );
+    // Before 3.7, etcd includes the lease in a response to keys_only. A follower responds as 3.7 does.
+    if (isOlder && request.keysOnly) for (const pair of theirs?.kvs ?? []) pair.lease = 0n;
     expect({ ...ours, header: undefined }).toEqual({ ...theirs, header: undefined });
   }
 
@@ -196,6 +198,6 @@ it('follows this store', { timeout: TEST_MS }, () => follow(undefined));
 
 for (const release of RELEASES) {
   it.skipIf(!hasRelease(release))(`follows etcd ${release}`, { timeout: TEST_MS }, () =>
-    follow(programOf(release, 'etcd')),
+    follow(programOf(release, 'etcd'), !release.startsWith('3.7')),
   );
 }
