@@ -129,7 +129,7 @@ it.skipIf(!hasKubernetes())(
     expect(await kvctl(cluster, 'alarm', 'list')).toBe('');
 
     // With the limit just below the use, the larger object that a graceful deletion writes can fit only into the margin.
-    const lowered = (await checkedUse(cluster, '/blue/')) - 10_000;
+    const lowered = (await checkedUse(cluster, '/blue/')) - 30_000;
     await kvctl(cluster, 'quota', 'set', '/blue/', `--bytes=${lowered}`);
     const isGone = async (path: string): Promise<boolean> =>
       (await blue.api.send(path)).status === 404;
@@ -140,7 +140,10 @@ it.skipIf(!hasKubernetes())(
     await blue.until('the namespace is gone', () => isGone('/api/v1/namespaces/junk'));
 
     // No operator acts: the controllers retry, and replace the pod once there is room.
-    expect(await untilConverged(blue, 'shop')).toHaveLength(1);
+    await blue.until(
+      'the pod is replaced',
+      async () => (await untilConverged(blue, 'shop')).length === 1,
+    );
     expect((await createConfigMap(blue.api, 'shop', 100_000)).status).toBe(201);
     expect(await checkedUse(cluster, '/blue/')).toBeLessThan(lowered);
 

@@ -3,7 +3,7 @@ import type { Metrics, Observed, PrefixQuota, Usage } from '../judge/facts.js';
 
 const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
 const FREE = 'kv_disk_free_bytes';
-const QUOTA = 'kv_prefix_quota_';
+const QUOTA_BYTES = 'kv_prefix_quota_used_bytes';
 const FINDINGS = 'kv_integrity_finding';
 
 export interface Series {
@@ -36,9 +36,13 @@ function usageOf(usedBytes: number | undefined, limitBytes = 0): Usage | undefin
 
 function prefixQuotasOf(families: Families): readonly PrefixQuota[] {
   const byPrefix = (name: string): ReadonlyMap<string, number> =>
-    new Map(families.get(QUOTA + name)?.map((each) => [labelOf(each, 'prefix') ?? '', each.value]));
-  const [keys, maxBytes, maxKeys] = ['used_keys', 'limit_bytes', 'limit_keys'].map(byPrefix);
-  return Array.from(byPrefix('used_bytes'), ([prefix, usedBytes]) => ({
+    new Map(families.get(name)?.map((each) => [labelOf(each, 'prefix') ?? '', each.value]));
+  const [keys, maxBytes, maxKeys] = [
+    'kv_prefix_quota_used_keys',
+    'kv_prefix_quota_limit_bytes',
+    'kv_prefix_quota_limit_keys',
+  ].map(byPrefix);
+  return Array.from(byPrefix(QUOTA_BYTES), ([prefix, usedBytes]) => ({
     prefix,
     usedBytes,
     maxBytes: maxBytes?.get(prefix) ?? 0,
@@ -120,7 +124,7 @@ export function metricsOf(families: Families): Observed<Metrics> {
     hasAutopilot: isOn('kv_autopilot_enabled'),
     repairsInProgress: flaggedMembers('kv_repair_in_progress'),
     repairsRefused: flaggedMembers('kv_repair_refused'),
-    ...(families.has(`${QUOTA}used_bytes`) && { prefixQuotas: prefixQuotasOf(families) }),
+    ...(families.has(QUOTA_BYTES) && { prefixQuotas: prefixQuotasOf(families) }),
     ...(state !== undefined &&
       state !== 'promoted' && {
         following: {
