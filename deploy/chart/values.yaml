@@ -32,6 +32,12 @@ auth:
   enabled: false
   existingSecret: ''
   passwordKey: password
+  # With existingSecret, the members sign their tokens with the private key in it, so that tokens outlive restarts.
+  jwt:
+    existingSecret: ''
+    key: jwt-token.pem
+    signMethod: RS256
+    ttl: 10m
 
 tls:
   client:
@@ -159,3 +165,5 @@ selectorLabels: {}
 # Runs on the volumes of a cluster of etcd, and turns on nothing that would prevent the way back.
 takeover:
   enabled: false
+  # The settings of Bitnami's pods that the check may ignore: names of variables, envFrom, configuration or args.
+  ignoredSettings: []

@@ -29,7 +29,8 @@ const REFERENCE = env['REF'] ?? join(homedir(), 'ref');
 const GUIDES = 'apps/etcd/e2e/guides/guides.test.ts';
 const REHEARSAL = 'tidy/src/release.test.ts';
 const IN_CONTAINER = ['apps/etcd/e2e/fixed-faults/offline-commands.test.ts', /in a container/];
-const ON_THE_RIG = 'apps/etcd/e2e/chart/scenarios.test.ts';
+const TAKEOVER = 'apps/etcd/e2e/chart/bitnami/takeover.test.ts';
+const ON_THE_RIG = 'apps/etcd/e2e/chart/{scenarios,bitnami/takeover}.test.ts';
 const DEFINITIONS = join(root, '.toolchain', 'definitions');
 const EXT4 = 0xef53;
 /** The exit code of released.mjs when this machine cannot build a release. */
@@ -129,6 +130,7 @@ export const SKIP_REASONS = [
     ['packages/console/test/kvctl.test.ts', /^on etcd 3\.5/],
     ['apps/etcd/e2e/following/sources.test.ts', /^follows etcd 3\.5/],
     'apps/etcd/e2e/migration/*.test.ts',
+    TAKEOVER,
     'packages/server/src/config/former-settings.test.ts',
   ),
   missing('etcd 3.6', () => globSync(join(REFERENCE, 'v3.6.*', 'etcd')).length > 0, [
@@ -209,8 +211,14 @@ export const SKIP_REASONS = [
     'apps/etcd/e2e/tenants/two-apiservers.test.ts',
     'apps/etcd/e2e/promotion/drill.test.ts',
     'apps/etcd/e2e/chart/{admission,scenarios}.test.ts',
+    TAKEOVER,
   ),
-  missing('helm', () => isOnPath('helm'), guidesNeeding('helm'), 'apps/etcd/e2e/chart/*.test.ts'),
+  missing(
+    'helm',
+    () => isOnPath('helm'),
+    guidesNeeding('helm'),
+    'apps/etcd/e2e/chart/**/*.test.ts',
+  ),
   missing(
     'a definition of cert-manager or the Prometheus operator',
     () => existsSync(DEFINITIONS) && readdirSync(DEFINITIONS).length === 4,

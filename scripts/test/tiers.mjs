@@ -9,6 +9,7 @@ import { matchesGlob } from 'node:path';
 /** @type {readonly (readonly [glob: string, tier: 'quick' | 'slow' | 'release', seconds: number])[]} */
 export const TIERS = [
   ['apps/etcd/e2e/chart/admission.test.ts', 'release', 40],
+  ['apps/etcd/e2e/chart/bitnami/takeover.test.ts', 'release', 120],
   ['apps/etcd/e2e/chart/scenarios.test.ts', 'release', 150],
   ['apps/etcd/e2e/discovery.test.ts', 'release', 20],
   ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 140],

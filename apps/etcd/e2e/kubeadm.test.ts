@@ -67,6 +67,7 @@ it.skipIf(!has('kubeadm') || process.getuid?.() !== 0)(
     const [{ image, command, env, volumeMounts, startupProbe }] = containers;
     expect(image).toMatch(/^localhost\/etcd:3\.7\./);
     expect(startupProbe.httpGet.path).toBe('/livez');
+    expect(command).toContain('--autopilot=true');
     const onNode = (path: string): string => {
       const mount = volumeMounts.find(({ mountPath }) => path.startsWith(mountPath));
       const volume = volumes.find(({ name }) => name === mount?.name);
@@ -93,8 +94,7 @@ it.skipIf(!has('kubeadm') || process.getuid?.() !== 0)(
     await vi.waitFor(
       async () => {
         const { text } = await execute(process.execPath, [...kvctl, 'feature', 'list']);
-        expect(text).toMatch(/^repair, enabled/m);
-        expect(text).toMatch(/^compress\S*, enabled/m);
+        expect(text).toMatch(/^compression, enabled/m);
         const backup = readdirSync(join(root, 'mnt/etcd-backup'), { recursive: true });
         expect(backup).toContainEqual(expect.stringMatching(/\.db$/));
       },

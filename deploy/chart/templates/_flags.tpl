@@ -35,6 +35,11 @@
 - {{ printf "--peer-cert-allowed-cn=%s" . | quote }}
 {{- end }}
 {{- end }}
+{{- with .Values.auth.jwt }}
+{{- if .existingSecret }}
+- --auth-token=jwt,priv-key=/jwt/key,sign-method={{ .signMethod }},ttl={{ .ttl }}
+{{- end }}
+{{- end }}
 {{- with .Values.backup }}
 {{- if .enabled }}
 - {{ printf "--backup-dir=%s" (include "etcd.backupTarget" $) | quote }}

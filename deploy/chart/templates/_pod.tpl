@@ -36,6 +36,15 @@ securityContext:
     defaultMode: 288 # 0440
     items: [{ key: {{ .Values.auth.passwordKey | quote }}, path: password }]
 {{- end }}
+{{- with .Values.auth.jwt }}
+{{- if .existingSecret }}
+- name: jwt
+  secret:
+    secretName: {{ quote .existingSecret }}
+    defaultMode: 288 # 0440
+    items: [{ key: {{ quote .key }}, path: key }]
+{{- end }}
+{{- end }}
 {{- if and .Values.backup.enabled (not .Values.backup.s3Url) }}
 - name: backup
   persistentVolumeClaim:

@@ -1,0 +1,51 @@
+/** Goal: the flags of a founding reach the daemon, and combinations that could found the wrong cluster are refused. Method: examples. */
+import { expect, it } from 'vitest';
+import type { ParsedConfig } from './daemon-config.js';
+import { parseConfig } from './parse-config.js';
+
+const FOUNDER = [
+  ...['--name=a', '--initial-advertise-peer-urls=http://a:2380'],
+  '--initial-cluster=a=http://a:2380,b=http://b:2380',
+];
+const STRICT = [...FOUNDER, '--strict-founding'];
+const JOIN = '--join=http://b:2379';
+
+const parse = (args: readonly string[]): ParsedConfig =>
+  parseConfig(args, {}, () => ({ text: '' }));
+
+it('keeps a strict founder with --join a founder', () => {
+  expect(parse([...STRICT, '--autopilot', JOIN, '--instance-id=uid'])).toMatchObject({
+    member: { initialClusterState: 'new', instanceId: 'uid' },
+    daemon: { join: { addresses: ['http://b:2379'] } },
+  });
+});
+
+it('has an initial state only if a flag asks for one', () => {
+  expect(parse(STRICT)).not.toHaveProperty('daemon.initialState');
+  const restore = ['--initial-restore-from=/backup', '--initial-restore-at=entry:7'];
+  expect(parse([...STRICT, ...restore])).toMatchObject({
+    daemon: {
+      initialState: { restore: { address: '/backup', at: { index: 7 }, bumpRevision: 1e9 } },
+    },
+  });
+});
+
+it.each([
+  [[...FOUNDER, '--initial-restore-from=/b'], 'needs --strict-founding'],
+  [[...FOUNDER, '--initial-root-password-file=/p'], 'needs --strict-founding'],
+  [
+    [...STRICT, '--initial-restore-from=', '--initial-restore-at=7'],
+    'needs --initial-restore-from',
+  ],
+  [
+    [...STRICT, '--initial-restore-from=/b', '--initial-restore-at=noon'],
+    'is a revision, or a time',
+  ],
+  [[...STRICT, '--initial-restore-from=/b', '--wal-dir=/w'], 'cannot be combined with --wal-dir'],
+  [[...STRICT, JOIN], 'cannot be combined with --initial-cluster'],
+  [[...STRICT, '--autopilot', '--instance-id=uid'], '--instance-id needs --join'],
+])('refuses %j', (args, text) => {
+  const parsed = parse(args);
+  expect(parsed.type).not.toBe('run');
+  expect(JSON.stringify(parsed)).toContain(text);
+});
