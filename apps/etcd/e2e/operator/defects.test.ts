@@ -23,7 +23,10 @@ test.for(DEFECT_NAMES)(
       steps.findIndex((step) => step.action === action);
     let outcome;
     for (const plan of plans.toSorted((a, b) => positionIn(a) - positionIn(b))) {
-      outcome = await runPlan(plan, { defect, signal });
+      // No defect shows after the cluster has been replaced.
+      const end = plan.steps.findIndex((step) => ACTIONS[step.action].endsPlan === true);
+      const steps = end < 0 ? plan.steps : plan.steps.slice(0, end);
+      outcome = await runPlan({ ...plan, steps }, { defect, signal });
       if (outcome.failure !== undefined) break;
     }
     expect(outcome?.failure instanceof Violation && outcome.failure.promise, outcome?.report).toBe(

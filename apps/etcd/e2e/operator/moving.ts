@@ -5,6 +5,7 @@ import { ROOT } from './features.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
 import { addMember, clear, forgetBackups } from './procedures.js';
+import { setQuotas } from './quotas.js';
 import type { Site } from './site.js';
 
 /**
@@ -23,6 +24,8 @@ export async function moveToFollower(site: Site, _: Machine, variant: number): P
   forgetBackups(site);
   site.hasOutdatedToken = true;
   site.fleet = [follower];
+  // A follower copies no quotas, so the guide says to set them again.
+  if (site.has('quotas')) await setQuotas(site);
   for (const machine of old) await clear(machine);
   for (const machine of old.slice(0, 2)) {
     machine.isFenced = false;
