@@ -4,7 +4,7 @@ import { parseConfig } from './parse-config.js';
 import { withoutSecrets } from './secrets.js';
 
 const SOURCE = '--follow=https://a:2379,https://b:2379';
-const parse = (...words: readonly string[]) => parseConfig(words, {}, () => '');
+const parse = (...words: readonly string[]) => parseConfig(words, {}, () => ({ text: '' }));
 
 it('builds the settings, and records revision times', () => {
   expect(parse(SOURCE, '--follow-user=root:a:b', '--follow-history=2h')).toMatchObject({

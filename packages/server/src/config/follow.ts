@@ -55,6 +55,9 @@ function* conflictErrors(settings: Settings): Iterable<string> {
   for (const name of others) {
     yield `--follow cannot be combined with --${name}: a follower is a cluster of its own, with one member`;
   }
+  for (const name of ['initial-root-password-file', 'initial-restore-from'].filter(isSet)) {
+    yield `--follow cannot be combined with --${name}: a follower's keys and users come from its source`;
+  }
   if (isSet('wal-dir')) {
     yield '--follow cannot be combined with --wal-dir: a follower replaces its store and its log with one rename';
   }
