@@ -1,4 +1,4 @@
-/** Defects that are planted from outside the product, to show that the simulation finds them. Each imitates a fault of release 0.2.0. */
+/** Defects that are planted from outside the product, to show that the simulation finds them. Most imitate a fault of release 0.2.0. */
 import { existsSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { openStore } from '@kv/engine';
@@ -81,6 +81,16 @@ const renameBeforeCheck: Defect = {
   },
 };
 
+/** A member loses its recipients, and does not notice that the backup is encrypted. */
+const recipientsDropped: Defect = {
+  name: 'recipients-dropped',
+  backup: (real) => ({
+    ...real,
+    recipients: undefined,
+    settings: { ...real.settings, allowsPlaintext: true },
+  }),
+};
+
 export const lifecycleDefects: readonly Defect[] = [
   noFingerprints,
   retentionAcrossHistories,
@@ -88,4 +98,5 @@ export const lifecycleDefects: readonly Defect[] = [
   gapIgnored,
   writesDatedLate,
   renameBeforeCheck,
+  recipientsDropped,
 ];

@@ -44,6 +44,8 @@ const OPERATIONS: readonly (readonly [string, readonly Outcome[], readonly StepN
   ['convert', ALL, ['convert', 'damage a store row']],
   ['export', ALL, ['export and take over', 'damage a store row']],
   ['take over', ALL, ['export and take over']],
+  ['change the recipients', ALWAYS, ['change the recipients']],
+  ['restore without the key', ['refused'], ['restore without the key']],
 ];
 
 async function passing(seed: number, settings?: LifecycleSettings): Promise<OperationCounts> {
@@ -80,6 +82,7 @@ const DEFECTS: Readonly<Record<string, readonly [readonly Check[], readonly Step
   'rows-unchecked': [['undetected-damage'], ['damage a store row']],
   'gap-ignored': [['restore-point'], ['back up', 'harm a backup file', 'restore']],
   'writes-dated-late': [['restore-time'], ['crash', 'restore']],
+  'recipients-dropped': [['secrecy'], ['write']],
   'rename-before-check': [['side-effect'], ['export and take over']],
 };
 

@@ -2,6 +2,7 @@
 import type { OperationCounts } from './statistics.js';
 import * as accidents from './steps/accidents.js';
 import * as backupFolder from './steps/backup-folder.js';
+import * as encryption from './steps/encryption.js';
 import * as offline from './steps/offline.js';
 import { recoverCluster, restore } from './steps/restore.js';
 import { Scene, type Step } from './steps/scene.js';
@@ -31,7 +32,9 @@ export type StepName =
   | 'recover a cluster'
   | 'damage a store row'
   | 'convert'
-  | 'export and take over';
+  | 'export and take over'
+  | 'change the recipients'
+  | 'restore without the key';
 
 export interface LifecycleSettings {
   readonly defect?: Defect;
@@ -72,7 +75,10 @@ const STEPS: Readonly<Record<StepName, readonly [weight: number, step: Step]>> =
   'damage a store row': [4, offline.damageStore],
   convert: [1, offline.convert],
   'export and take over': [2, offline.exportAndTakeOver],
+  'change the recipients': [16, encryption.changeRecipients],
+  'restore without the key': [4, encryption.restoreWithoutKey],
 };
+const NEED_KEYS: readonly StepName[] = ['change the recipients', 'restore without the key'];
 
 const FAVOR = 5;
 const STEPS_MIN = 3;
@@ -85,7 +91,8 @@ export async function simulateLifecycle(
   const world = new World(seed, defect, print);
   let violation: Violation | undefined;
   try {
-    await live(world, steps);
+    const possible = steps.filter((name) => world.keys.areUsed || !NEED_KEYS.includes(name));
+    await live(world, possible.length > 0 ? possible : ['write']);
   } catch (cause) {
     violation =
       cause instanceof Violation ? cause : new Violation('member-exited', String(cause), { cause });

@@ -8,6 +8,7 @@ import type { ViolationKind } from '@kv/simulator';
  * - `restore-point`: a restore chose another point than the one that was asked for.
  * - `restore-time`: the state that was restored for a time is not the state of that time.
  * - `undetected-damage`: a command succeeded on damaged input.
+ * - `secrecy`: a member with recipients wrote plain text to the backup, or a command read the backup without its key.
  * - `side-effect`: a command changed something that it had to leave alone.
  * - `output`: a command printed something untrue, or refused without naming the cause.
  * - `needless-refusal`: a command refused although nothing was wrong.
@@ -21,6 +22,7 @@ export type Check =
   | 'restore-point'
   | 'restore-time'
   | 'undetected-damage'
+  | 'secrecy'
   | 'side-effect'
   | 'output'
   | 'needless-refusal'

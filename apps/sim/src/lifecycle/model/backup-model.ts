@@ -2,11 +2,11 @@
 import { demand } from '../violation.js';
 import { BackupHistory, type Author, type ModelFile } from './backup-history.js';
 
-/** `CLUSTER/HISTORY/LAST-….db`, `…/LAST-…-FIRST.log`, or a marker with another extension. */
+/** `CLUSTER/HISTORY/LAST-….db`, `…/LAST-…-FIRST.log`, either with `.age` if it is encrypted, or a marker with another extension. */
 const NAME =
-  /^[^/]+\/(?<folder>[^/]+)\/(?<index>\d{16})?.*?(?:-(?<from>\d{16}))?\.(?<extension>\w+)$/;
+  /^[^/]+\/(?<folder>[^/]+)\/(?<index>\d{16})?.*?(?:-(?<from>\d{16}))?\.(?<extension>\w+)(?:\.age)?$/;
 /** Markers that describe a history, and do not claim that the entry in their name was backed up in it. */
-const NOTES = ['origin', 'contains', 'resumed'];
+const NOTES = ['origin', 'contains', 'resumed', 'checked'];
 
 export class BackupModel {
   readonly #histories = new Map<string, BackupHistory>();

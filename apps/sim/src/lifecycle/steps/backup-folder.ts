@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { demand } from '../violation.js';
-import { changesSince, readTree } from '../world/disk.js';
+import { changesSince, filesBelow, readTree } from '../world/disk.js';
 import { demandCause, kvutl, leavingAlone, watchFiles } from './commands.js';
 import type { Step } from './scene.js';
 
@@ -23,7 +23,9 @@ export const harmBackupFile: Step = ({ world }) => {
   const harm = chance.pick(['flip a bit of', 'truncate', 'delete', 'delete']);
   const bytes = readFileSync(path);
   const position = chance.below(bytes.length);
-  if (harm === 'delete') rmSync(path);
+  // An encrypted file is deleted with its digest file, which the model does not know and which would reveal the loss.
+  const parts = filesBelow(folder.path).filter((name) => name.startsWith(file.name));
+  if (harm === 'delete') for (const name of parts) rmSync(join(folder.path, name));
   else if (harm === 'truncate') writeFileSync(path, bytes.subarray(0, position));
   else writeFileSync(path, flipBit(bytes, position, chance.below(8)));
   file.condition = harm === 'delete' ? 'lost' : 'damaged';
@@ -44,9 +46,17 @@ export const verify: Step = async ({ world }) => {
   const named = all.length > 0 && chance.happens(0.5) ? chance.pick(all) : undefined;
   const histories = named === undefined ? all : [named];
   const args = named === undefined ? [] : ['--history', named.id];
-  const result = await leavingAlone([folder.path], () =>
-    kvutl(world, 'snapshot', 'verify', folder.path, ...args),
+  const demandUnchanged = watchFiles([folder.path], /\.verified$/);
+  const result = await kvutl(
+    world,
+    'snapshot',
+    'verify',
+    folder.path,
+    ...args,
+    ...world.keys.flags,
   );
+  demandUnchanged();
+  folder.rescan();
   counts.count('verify', result.code === 0 ? 'succeeded' : 'refused');
   if (result.code === 0) {
     const bad = histories.find((history) => history.hasDamage || history.hasGap);
@@ -104,8 +114,11 @@ export const deleteHistory: Step = async ({ world }) => {
     return;
   }
   const changed = changesSince(before, folder.path).toSorted().join();
-  const expected = history.present
-    .map(({ name }) => name)
+  // The model does not know digest files, unfinished files and the notes of kvutl.
+  const unknown = [...before.keys()].filter(
+    (name) => name.includes(`-${history.id}/`) && /\.(age|digest|verified)$/.test(name),
+  );
+  const expected = [...new Set([...history.present.map(({ name }) => name), ...unknown])]
     .sort()
     .join();
   demand(changed === expected, 'side-effect', `delete changed ${changed}, not ${expected}`);

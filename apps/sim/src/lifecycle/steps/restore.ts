@@ -167,6 +167,7 @@ async function restoreMember(
   const dataDir = world.newPath(name);
   const flags = [
     ...argumentsOf(request),
+    ...world.keys.flags,
     `--data-dir=${dataDir}`,
     `--name=${name}`,
     `--initial-advertise-peer-urls=${peerUrls.join()}`,

@@ -2,6 +2,7 @@
 import { keysOf, revisionOf, type State, type Write } from '../model/state.js';
 import { demand } from '../violation.js';
 import type { Cluster } from '../world/cluster.js';
+import { SECRET } from '../world/keys.js';
 import type { World } from '../world/world.js';
 import type { Step } from './scene.js';
 
@@ -14,7 +15,8 @@ const BACKUP_INTERVALS_MAX = 10;
 export function choosePut(world: World, state: State): Write {
   const { chance } = world;
   const lease = state.leases.length > 0 && chance.happens(0.3) ? chance.pick(state.leases) : 0;
-  return { type: 'put', key: chance.pick(KEYS), value: `v${world.serial()}`, lease };
+  const value = `${world.keys.areUsed ? SECRET : ''}v${world.serial()}`;
+  return { type: 'put', key: chance.pick(KEYS), value, lease };
 }
 
 function chooseWrite(world: World, cluster: Cluster): Write {

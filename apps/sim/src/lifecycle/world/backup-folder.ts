@@ -7,14 +7,26 @@ import { dirname, join } from 'node:path';
 import type { BackupTarget } from '@kv/backup';
 import type { Author } from '../model/backup-history.js';
 import { BackupModel } from '../model/backup-model.js';
+import { demand } from '../violation.js';
 import { filesBelow, streamOf } from './disk.js';
+import { SECRET } from './keys.js';
 import type { SimulatedTime } from './time.js';
 
 /** The process that uses a target. */
 export interface TargetUser {
+  /** Whether the process has recipients. */
+  readonly encrypts: boolean;
   /** Resolves when a request has reached the folder. Rejects if the process is killed before that. */
   travel(): Promise<void>;
   author(): Author;
+}
+
+/**
+ * Returns the name under which the model and the trace know a file, or undefined if they do not. An encrypted file counts for as long as
+ * its digest file exists, whose own name is random. A note of kvutl has the real time in its name.
+ */
+function modelNameOf(name: string): string | undefined {
+  return /\.(age|verified)$/.test(name) ? undefined : name.replace(/\.[\da-f-]+\.digest$/, '');
 }
 
 export class BackupFolder {
@@ -69,7 +81,12 @@ export class BackupFolder {
         const author = user.author();
         await request();
         signal.throwIfAborted();
-        this.#write(prefix + name, Buffer.concat(parts), author);
+        const bytes = Buffer.concat(parts);
+        this.#time.check(() => {
+          const isPlain = bytes.includes(SECRET) || /\.(db|log)$/.test(name);
+          demand(!user.encrypts || !isPlain, 'secrecy', `${name} is plain text`);
+        });
+        this.#write(prefix + name, bytes, author);
       },
       remove: async (name) => {
         await request();
@@ -85,18 +102,22 @@ export class BackupFolder {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, bytes);
     this.#sizes.set(name, bytes.length);
-    this.#log(`    + ${name.slice(name.indexOf('/') + 1)}`);
+    const known = modelNameOf(name);
+    if (known === undefined) return;
+    this.#log(`    + ${known.slice(known.indexOf('/') + 1)}`);
     this.#time.check(() => {
-      this.model.written(name, author);
+      this.model.written(known, author);
     });
   }
 
   #remove(name: string, author: Author): void {
     if (!this.#sizes.delete(name)) return;
     rmSync(join(this.path, name));
-    this.#log(`    - ${name.slice(name.indexOf('/') + 1)}`);
+    const known = modelNameOf(name);
+    if (known === undefined) return;
+    this.#log(`    - ${known.slice(known.indexOf('/') + 1)}`);
     this.#time.check(() => {
-      this.model.removed(name, author);
+      this.model.removed(known, author);
     });
   }
 }

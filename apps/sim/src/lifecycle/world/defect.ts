@@ -1,5 +1,5 @@
 /** The places at which a defect can be planted without changing the product. Each hook wraps a port or a whole command. */
-import type { BackupTarget } from '@kv/backup';
+import type { BackupParts, BackupTarget } from '@kv/backup';
 import type { MemberConfig, PeerTransport } from '@kv/member';
 import type { RowAddress } from '@kv/mvcc';
 
@@ -24,6 +24,7 @@ export interface Defect {
   readonly name: string;
   readonly peers?: (real: PeerTransport) => PeerTransport;
   readonly target?: (real: BackupTarget) => BackupTarget;
+  readonly backup?: (real: BackupParts) => BackupParts;
   readonly kvutl?: (real: RunKvutl) => RunKvutl;
   readonly damageRow?: (real: DamageRow) => DamageRow;
   readonly takeOver?: (real: TakeOver) => TakeOver;

@@ -86,7 +86,10 @@ export class MemberProcess implements Host {
     this.member = member;
     void member.ready.then(() => (this.isReady = true));
     void member.failed.then((error) => (this.failure = error));
-    if (backsUp) this.#backup = new ContinuousBackup(this.#backupParts(member));
+    if (backsUp) {
+      const parts = this.#backupParts(member);
+      this.#backup = new ContinuousBackup(defect?.backup?.(parts) ?? parts);
+    }
     this.#backup?.start();
     await member.start();
   }
@@ -136,7 +139,9 @@ export class MemberProcess implements Host {
     const below = hexOf(source.clusterId);
     const chance = world.chance.fork();
     const lineage = lineageFile(config.dataDir);
+    const { recipients } = world.keys;
     const target = folder.target(below, {
+      encrypts: recipients !== undefined,
       travel: () => this.#travel(chance.between(0, settings.latencyMsMax)),
       author: () => this.#author(member),
     });
@@ -153,6 +158,11 @@ export class MemberProcess implements Host {
         write: (contents) => time.alone(() => lineage.write(contents)),
       },
       isForced: config.forceNewCluster,
+      // A header is made in libuv's pool.
+      recipients: recipients && {
+        id: recipients.id,
+        newHeader: (label) => time.alone(() => recipients.newHeader(label)),
+      },
       tryOut: (task) =>
         time.alone(async () => {
           const scratch = world.newPath('trial');

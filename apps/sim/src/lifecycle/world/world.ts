@@ -7,6 +7,7 @@ import { Chance } from '@kv/simulator';
 import { OperationCounts } from '../statistics.js';
 import { BackupFolder } from './backup-folder.js';
 import type { Defect } from './defect.js';
+import { Keys } from './keys.js';
 import { chooseSettings, type Settings } from './settings.js';
 import { SimulatedTime } from './time.js';
 
@@ -20,6 +21,7 @@ export class World {
   readonly time: SimulatedTime = new SimulatedTime();
   readonly counts: OperationCounts = new OperationCounts();
   readonly folder: BackupFolder;
+  readonly keys: Keys;
   readonly lines: string[] = [];
   /** The processes that have to be stopped before the scratch directory is removed. */
   readonly processes: Set<{ close(): Promise<void> }> = new Set();
@@ -31,6 +33,7 @@ export class World {
   constructor(seed: number, defect?: Defect, print?: (line: string) => void) {
     this.chance = new Chance(seed);
     this.settings = chooseSettings(this.chance);
+    this.keys = new Keys(seed, this.#root);
     this.defect = defect;
     this.#print = print;
     this.folder = new BackupFolder(join(this.#root, 'backup'), this.time, (line) => {
