@@ -1,4 +1,5 @@
 /** What the careless operator does. To add an action, add a row: the plans, the command line and the table of counts follow from it. */
+import { mixUpRecipients } from './encryption.js';
 import type { FeatureName } from './features.js';
 import type { Machine } from './machine.js';
 import * as membership from './membership.js';
@@ -72,6 +73,13 @@ const TABLE = {
     endsPlan: true,
     fits: (has) => !has('rocksdb') && !has('leveldb'),
     run: moveToFollower,
+  },
+  'mix-up-recipients': {
+    weight: 16,
+    variants: 2,
+    needsHealth: true,
+    fits: (has) => has('encryption'),
+    run: mixUpRecipients,
   },
   // Plans put these two after the others, so they have no weight.
   'run-advice': { weight: 0, hitsAnyProgram: true, run: runAdvice },

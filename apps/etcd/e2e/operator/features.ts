@@ -1,5 +1,6 @@
 /** The features that a seed can choose. To add one, add a row: the plans, the command line and the table of counts follow from it. */
 import { join } from 'node:path';
+import { recipientFlags } from './backup-keys.js';
 import type { Machine } from './machine.js';
 import { checkQuotas, setQuotas } from './quotas.js';
 import type { Site } from './site.js';
@@ -11,6 +12,8 @@ export interface Feature {
   readonly excludes?: readonly string[];
   /** Whether the seed decides about it after the steps. No action may depend on it, and adding it changes no other part of a plan. */
   readonly isChosenLast?: boolean;
+  /** A feature in an earlier row without which this one makes no sense. */
+  readonly needs?: string;
   /** The flags that it adds on a machine. */
   readonly flags?: (site: Site, machine: Machine) => readonly string[];
   /** Runs whenever a cluster has been founded and serves. */
@@ -97,6 +100,12 @@ const TABLE = {
     isChosenLast: true,
     afterFounding: setQuotas,
     check: checkQuotas,
+  },
+  encryption: {
+    chance: 0.8,
+    needs: 'backup',
+    excludes: ['previous-release'],
+    flags: (_, machine) => ours(machine, ...recipientFlags(machine)),
   },
 } satisfies Record<string, Feature>;
 

@@ -15,6 +15,7 @@ export type PromiseName =
   | 'no readable copy is given up'
   | 'no repair without room'
   | 'quotas hold'
+  | 'a backup stays encrypted'
   | 'no member crashes';
 
 export class Violation extends Error {

@@ -23,13 +23,17 @@ const ENDING_CHANCE = 0.6;
 
 export function planOf(seed: number): Plan {
   const random = new Random(Math.imul(seed, 0x9e3779b1));
+  // A feature that needs another has its own source of chance, so that adding one leaves the plans without it as they are.
+  const forDependents = new Random(Math.imul(seed, 0x85ebca6b));
   const features: FeatureName[] = [];
   const has = (name: string): boolean => features.some((feature) => feature === name);
   const chooseFeatures = (isLast: boolean): void => {
     for (const name of FEATURE_NAMES) {
-      const { chance, excludes = [], isChosenLast = false } = FEATURES[name];
+      const { chance, needs, excludes = [], isChosenLast = false } = FEATURES[name];
       if (isChosenLast !== isLast) continue;
-      if (random.next() < chance && !excludes.some(has)) features.push(name);
+      const isDrawn =
+        needs === undefined ? random.next() < chance : has(needs) && forDependents.next() < chance;
+      if (isDrawn && !excludes.some(has)) features.push(name);
     }
   };
   chooseFeatures(false);

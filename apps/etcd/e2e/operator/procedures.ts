@@ -1,4 +1,5 @@
 /** The procedures of the manual, carried out as it describes them. Advice refers to them, and actions use parts of them. */
+import { identityFlag } from './backup-keys.js';
 import { noteFailedSnapshot } from './gaps.js';
 import { hexOf } from './gateway.js';
 import { Violation } from './ledger.js';
@@ -212,7 +213,7 @@ export async function restore(
       .featureFlags(machine)
       .filter((flag) => flag.startsWith('--storage-engine='));
     const { code, stderr } = await site.shell(
-      `kvutl snapshot restore ${source} --name=${machine.name} --data-dir=${machine.dataDir} ${site.listFlag(site.fleet)} ` +
+      `kvutl snapshot restore ${source} ${identityFlag(site)} --name=${machine.name} --data-dir=${machine.dataDir} ${site.listFlag(site.fleet)} ` +
         `--initial-advertise-peer-urls=${machine.addresses.peerUrl} --initial-cluster-token=${token} ` +
         `--bump-revision=${BUMP} --mark-compacted ${engineFlags.join(' ')}`,
     );

@@ -5,6 +5,7 @@ import { FEATURES, FEATURE_NAMES } from './features.js';
 import { mayFound } from './gaps.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
+import { assertEncrypted, verifyWithKey } from './encryption.js';
 import { forgetBackups, saveSnapshot, saveSnapshotBy } from './procedures.js';
 import { remediesOf, type Remedy } from './remedies.js';
 import { PATIENCE_MS, type Site } from './site.js';
@@ -180,6 +181,7 @@ export async function checkTwoClusters(site: Site): Promise<void> {
 /** Compares every member's store with the ledger. */
 async function checkpoint(site: Site): Promise<void> {
   const { ledger, fleet } = site;
+  assertEncrypted(site);
   const count = ledger.size;
   let excused = 0;
   for (const machine of fleet) {
@@ -217,6 +219,8 @@ export async function keepBackup(site: Site): Promise<void> {
 
 /** At the end of a seed, `doctor` must agree that the cluster is healthy. */
 export async function expectCleanReport(site: Site): Promise<void> {
+  // The verification comes first, so that it does not use up the time that `doctor` is given.
+  if (site.has('encryption')) await verifyWithKey(site);
   let problems: readonly string[] = [];
   const isClean = await site.within(PATIENCE_MS / 2, async () => {
     const findings = await runDoctor(site);
@@ -226,6 +230,9 @@ export async function expectCleanReport(site: Site): Promise<void> {
     // A member of etcd that leads writes no backup. That is no failure of a member, so no recovery has dealt with it.
     const move = findings.find(({ command }) => command?.includes(' move-leader ') === true);
     if (typeof move?.command === 'string') await site.shell(move.command);
+    if (site.has('encryption') && findings.some(({ id }) => id === 'backup-unverified')) {
+      await verifyWithKey(site);
+    }
     if (problems.length > 0) await site.elapse(2000);
     return problems.length === 0;
   });
