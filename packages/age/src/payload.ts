@@ -15,6 +15,16 @@ export const TAG_BYTES = 16;
 const CIPHER = 'chacha20-poly1305';
 const OPTIONS = { authTagLength: TAG_BYTES };
 
+/**
+ * Node's cipher allocates a buffer for each result. Freeing it at once lets the next chunk reuse that memory. If it were left to the garbage
+ * collector, the page faults of new memory would cost almost as much as the cipher.
+ */
+function moveTo(output: Uint8Array, result: Buffer<ArrayBuffer>): void {
+  output.set(result);
+  if (result.length === CHUNK_BYTES && result.buffer.byteLength === CHUNK_BYTES)
+    result.buffer.transfer(0);
+}
+
 /** Seals or opens the chunks of one file, in their order. */
 export class ChunkCipher {
   readonly #key: Uint8Array;
@@ -24,15 +34,17 @@ export class ChunkCipher {
     this.#key = new Uint8Array(hkdfSync('sha256', fileKey, salt, 'payload', 32));
   }
 
-  seal(chunk: Uint8Array, isLast: boolean): readonly Uint8Array[] {
+  /** Writes the sealed chunk to the start of `output`, and returns its length. */
+  seal(chunk: Uint8Array, isLast: boolean, output: Uint8Array): number {
     const cipher = createCipheriv(CIPHER, this.#key, this.#nextNonce(isLast), OPTIONS);
-    const sealed = cipher.update(chunk);
+    moveTo(output, cipher.update(chunk));
     cipher.final();
-    return [sealed, cipher.getAuthTag()];
+    output.set(cipher.getAuthTag(), chunk.length);
+    return chunk.length + TAG_BYTES;
   }
 
-  /** Returns the plain text only after its tag has been checked. Throws AgeError `damaged`. */
-  open(chunk: Uint8Array, isLast: boolean): Uint8Array {
+  /** Checks the chunk's tag, then writes its plain text to the start of `output`, and returns its length. Throws AgeError `damaged`. */
+  open(chunk: Uint8Array, isLast: boolean, output: Uint8Array): number {
     const length = chunk.length - TAG_BYTES;
     // Only an empty file may end with an empty chunk.
     if (length < (this.#count === 0 ? 0 : 1)) throw new AgeError('damaged', 'it is truncated');
@@ -45,7 +57,8 @@ export class ChunkCipher {
       const message = `it was changed or truncated, in its encrypted chunk ${this.#count}`;
       throw new AgeError('damaged', message, { cause });
     }
-    return plain;
+    moveTo(output, plain);
+    return length;
   }
 
   /** The number has 11 bytes. Its lower 6 are enough for 2^64 bytes of data. */

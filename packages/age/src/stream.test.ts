@@ -23,7 +23,9 @@ function inPieces(bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
 
 async function seal(plain: Uint8Array, size = 50_000, keys = [ann.recipient]): Promise<Buffer> {
   const header = await (await parseRecipients(keys)).newHeader('a/label');
-  return buffer(encrypt(inPieces(plain, size), header));
+  const pieces: Buffer[] = [];
+  for await (const piece of encrypt(inPieces(plain, size), header)) pieces.push(Buffer.from(piece));
+  return Buffer.concat(pieces);
 }
 
 const open = async (file: Uint8Array, size = 50_000, key = ann.identity): Promise<Buffer> =>

@@ -5,28 +5,55 @@ import { headerLength, type Header } from './header.js';
 import type { Identities } from './identities.js';
 import { CHUNK_BYTES, ChunkCipher, Chunker, SALT_BYTES, TAG_BYTES } from './payload.js';
 
-/** Produces one age file. The results of all calls, in order, are its bytes. A result may be empty. */
+/** Produces one age file. The results of all calls, in order, are its bytes. A result may be empty, and is valid only until the next call. */
 export class Encrypter {
   readonly #cipher: ChunkCipher;
   readonly #chunker = new Chunker(CHUNK_BYTES);
-  readonly #output: Uint8Array[];
+  #output: Uint8Array;
+  /** How many bytes of `#output` have not been returned yet. */
+  #length: number;
 
   constructor({ bytes, fileKey }: Header) {
     const salt = randomBytes(SALT_BYTES);
     this.#cipher = new ChunkCipher(fileKey, salt);
-    this.#output = [bytes, salt];
+    this.#output = Buffer.concat([bytes, salt]);
+    this.#length = this.#output.length;
   }
 
   update(plain: Uint8Array): Uint8Array {
-    this.#chunker.push(plain, (chunk) => this.#output.push(...this.#cipher.seal(chunk, false)));
-    return Buffer.concat(this.#output.splice(0));
+    this.#reserve(Math.floor((this.#chunker.rest.length + plain.length) / CHUNK_BYTES));
+    this.#chunker.push(plain, (chunk) => {
+      this.#seal(chunk, false);
+    });
+    return this.#take();
   }
 
   final(): Uint8Array {
-    return Buffer.concat([...this.#output, ...this.#cipher.seal(this.#chunker.rest, true)]);
+    this.#reserve(1);
+    this.#seal(this.#chunker.rest, true);
+    return this.#take();
+  }
+
+  #reserve(chunks: number): void {
+    const needed = this.#length + chunks * (CHUNK_BYTES + TAG_BYTES);
+    if (needed <= this.#output.length) return;
+    const larger = new Uint8Array(needed);
+    larger.set(this.#output.subarray(0, this.#length));
+    this.#output = larger;
+  }
+
+  #seal(chunk: Uint8Array, isLast: boolean): void {
+    this.#length += this.#cipher.seal(chunk, isLast, this.#output.subarray(this.#length));
+  }
+
+  #take(): Uint8Array {
+    const result = this.#output.subarray(0, this.#length);
+    this.#length = 0;
+    return result;
   }
 }
 
+/** Yields an age file. Each piece is valid only until the next is asked for, because its memory is reused. */
 export async function* encrypt(
   chunks: AsyncIterable<Uint8Array>,
   header: Header,
@@ -64,11 +91,16 @@ export async function* decrypt(
     if (opened.length > 0) yield opened;
   }
   if (cipher === undefined) throw new AgeError('damaged', 'it is truncated');
-  yield cipher.open(chunker.rest, true);
+  const last = new Uint8Array(chunker.rest.length);
+  yield last.subarray(0, cipher.open(chunker.rest, true, last));
 }
 
 function openAll(chunker: Chunker, cipher: ChunkCipher, payload: Uint8Array): Uint8Array {
-  const opened: Uint8Array[] = [];
-  chunker.push(payload, (chunk) => opened.push(cipher.open(chunk, false)));
-  return Buffer.concat(opened);
+  const chunks = Math.floor((chunker.rest.length + payload.length) / (CHUNK_BYTES + TAG_BYTES));
+  const output = new Uint8Array(chunks * CHUNK_BYTES);
+  let length = 0;
+  chunker.push(payload, (chunk) => {
+    length += cipher.open(chunk, false, output.subarray(length));
+  });
+  return output.subarray(0, length);
 }

@@ -25,7 +25,7 @@ export interface BackupTarget {
   /**
    * Writes a file, replacing any file of the same name, and resolves when it is durable. An incomplete file is never
    * visible, even after a crash. If `chunks` throws, the write rejects with that error. Chunks are read one at a time,
-   * as fast as the target accepts them.
+   * as fast as the target accepts them. The caller may reuse a chunk's memory once the next chunk is asked for.
    *
    * `expectedBytes` is an estimate of the size, from which a bucket chooses the part size of its upload. A wrong
    * estimate does not change what is written.
