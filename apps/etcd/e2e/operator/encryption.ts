@@ -25,7 +25,10 @@ export async function verifyWithKey(site: Site): Promise<void> {
   const { code, stderr } = await site.shell(`kvutl snapshot verify ${site.backupDir} ${flags}`);
   site.note(code === 0 ? 'the backup is verified with its key' : `verify fails: ${stderr.trim()}`);
   if (code !== 0) return;
-  await site.within(KNOWN_MS, async () => !(await statusOf(site, site.fleet)).includes('"trial":null'));
+  await site.within(
+    KNOWN_MS,
+    async () => !(await statusOf(site, site.fleet)).includes('"trial":null'),
+  );
 }
 
 /** Every full backup and log file must be an age file. */
