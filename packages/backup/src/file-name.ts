@@ -129,8 +129,8 @@ const originPattern = new RegExp(
   String.raw`^-(${FORK_CAUSES.join('|')})-(${ID}|${NO_PARENT})\.origin$`,
 );
 const containsPattern = new RegExp(String.raw`^-(${ID})\.contains$`);
-const verifiedPattern = /^-([\da-f]{8})\.verified$/;
-const digestPattern = /^(.*\.age)\.([\da-f]{8})-([\da-f]{64})\.digest$/;
+const VERIFIED = /^-([\da-f]{8})\.verified$/;
+const DIGEST = /^(.*\.age)\.([\da-f]{8})-([\da-f]{64})\.digest$/;
 const folderPattern = new RegExp(String.raw`(?:history-${TIME}-([\da-f]{8})|(${TIME})-[\da-f]+)$`);
 
 export const indexText = (index: number): string => index.toString().padStart(INDEX_DIGITS, '0');
@@ -205,7 +205,7 @@ export function parseNames(stored: readonly StoredFile[]): readonly (BackupFile 
   const sizes = new Map<string, number>();
   const digested = new Map<string, Omit<Encryption, 'isMissing'>>();
   for (const { name, bytes } of stored) {
-    const [, subject, recipients = '', sha256 = ''] = digestPattern.exec(name) ?? [];
+    const [, subject, recipients = '', sha256 = ''] = DIGEST.exec(name) ?? [];
     if (subject !== undefined) {
       const digests = [...(digested.get(subject)?.digests ?? []), { name, sha256 }];
       digested.set(subject, { recipients, digests });
@@ -266,7 +266,7 @@ export function parseName(name: string, bytes: number): BackupFile | AnyNote | u
 function parseSubject(rest: string): NoteSubject | CheckSubject | undefined {
   if (rest === '.resumed') return { kind: 'resumed' };
   if (rest === '.checked') return { kind: 'checked' };
-  const [, recipients] = verifiedPattern.exec(rest) ?? [];
+  const [, recipients] = VERIFIED.exec(rest) ?? [];
   if (recipients !== undefined) return { kind: 'verified', recipients };
   const [, other] = containsPattern.exec(rest) ?? [];
   if (other !== undefined) return { kind: 'contains', other };
