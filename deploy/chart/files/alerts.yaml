@@ -97,6 +97,13 @@ groups:
         annotations:
           summary: The store has used 80 % of its quota.
           runbook_url: docs/reference/alerts.md#etcdquotanearlyused
+      - alert: EtcdPrefixQuotaNearlyUsed
+        expr: max without (instance, pod) (kv_prefix_quota_used_bytes{job=~".*etcd.*"} / kv_prefix_quota_limit_bytes{job=~".*etcd.*"} > 0.9 or kv_prefix_quota_used_keys{job=~".*etcd.*"} / kv_prefix_quota_limit_keys{job=~".*etcd.*"} > 0.9)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A prefix has used 90 % of its quota.
+          runbook_url: docs/reference/alerts.md#etcdprefixquotanearlyused
       - alert: EtcdDiskSpaceLow
         expr: kv_disk_free_bytes{job=~".*etcd.*", disk="data"} < ignoring (disk) group_left 2 * etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"} + 128 * 1024 * 1024 or ignoring (disk) kv_disk_free_bytes{job=~".*etcd.*", disk="wal"} < 128 * 1024 * 1024
         for: 10m
@@ -152,11 +159,19 @@ groups:
           summary: The continuous backup is more than 10 minutes old.
           runbook_url: docs/reference/alerts.md#etcdbackupoutdated
       - alert: EtcdBackupVerificationFailed
-        expr: increase(kv_backup_failures_total{job=~".*etcd.*", work="trial"}[1h]) > 0
+        expr: increase(kv_backup_failures_total{job=~".*etcd.*", work=~"trial|check"}[1h]) > 0
         labels: { severity: critical }
         annotations:
           summary: The continuous backup could not be restored.
           runbook_url: docs/reference/alerts.md#etcdbackupverificationfailed
+      - alert: EtcdEncryptedBackupUnverified
+        # Only members with recipients export kv_backup_plain_files.
+        expr: time() - max without (instance, pod, work) (kv_backup_last_success_timestamp_seconds{job=~".*etcd.*", work="trial"} and ignoring (work) kv_backup_plain_files{job=~".*etcd.*"}) > 2 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: No key has been shown to open the encrypted backup for two days.
+          runbook_url: docs/reference/alerts.md#etcdencryptedbackupunverified
       - alert: EtcdBackupHasOtherHistories
         expr: kv_backup_other_histories{job=~".*etcd.*"} * etcd_server_is_leader{job=~".*etcd.*"} > 0
         for: 10m
@@ -164,3 +179,16 @@ groups:
         annotations:
           summary: The backup holds a history that this cluster does not write.
           runbook_url: docs/reference/alerts.md#etcdbackuphasotherhistories
+      - alert: EtcdFollowerLagging
+        expr: kv_follow_lag_seconds{job=~".*etcd.*"} > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A follower is behind the cluster that it follows.
+          runbook_url: docs/reference/alerts.md#etcdfollowerlagging
+      - alert: EtcdFollowerStopped
+        expr: kv_follow_state{job=~".*etcd.*", state="stopped"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: A follower no longer matches its source. Keep its data directory.
+          runbook_url: docs/reference/alerts.md#etcdfollowerstopped
