@@ -4,7 +4,6 @@
  * Promise: founded
  */
 import { join } from 'node:path';
-import { MemoryBackend } from '@kv/mvcc';
 import { logExists, readLog, saveSnapshotFile } from '@kv/wal';
 import { FaultyDisk } from '@kv/wal/testing';
 import { expect, it } from 'vitest';
@@ -28,7 +27,7 @@ const configOf = (name: string) => ({
 
 function build(disk: FaultyDisk, name: string, rootHash: string): Promise<string> {
   for (const directory of [dirs.snapDir, dirs.walDir]) disk.makeDirectory(directory);
-  const openBackend = () => Promise.resolve(new MemoryBackend());
+  const openBackend = () => Promise.reject(new Error('there is no backup'));
   const ports = { fileSystem: disk, segmentBytes: 16_384, openBackend };
   return writeInitialStateOn(ports, { config: configOf(name), rootHash });
 }

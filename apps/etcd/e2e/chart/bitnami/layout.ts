@@ -174,7 +174,7 @@ export async function imageOf(parent: string, programs: string): Promise<Image> 
     mkdirSync(dirname(join(root, path)), { recursive: true });
     return join(root, path);
   };
-  const files = new Map([
+  const files = new Map<string, string>([
     ...['etcd', 'etcdctl'].map((name) => [`/bin/${name}`, join(programs, name)] as const),
     ...['sh', 'rm', 'mkdir'].map((name) => [`/bin/${name}`, `/bin/${name}`] as const),
   ]);

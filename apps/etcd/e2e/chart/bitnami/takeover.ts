@@ -84,7 +84,8 @@ async function hashesAt(
   program: string,
   revision: number,
 ): Promise<readonly string[]> {
-  const command = [program, 'endpoint', 'hashkv', `--rev=${revision}`, '--write-out=json'];
+  const patient = ['--command-timeout=60s', '--dial-timeout=60s'];
+  const command = [program, ...patient, 'endpoint', 'hashkv', `--rev=${revision}`, '--write-out=json'];
   const hashes: string[] = [];
   for (const pod of PODS) {
     await rig.until(`${pod} has the revision ${revision}`, async () => {
