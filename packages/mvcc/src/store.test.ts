@@ -64,7 +64,7 @@ describe('revisions', () => {
     const store = await open();
     put(store, 'a', 'a');
     const txn = store.begin();
-    txn.skipRevisions(1000);
+    MvccStore.skipRevisions(txn, 1000);
     txn.end();
     expect([store.revision, store.compactRevision]).toEqual([1003, 1003]);
     expect(store.read(rev(4))).toMatchObject({ type: 'compacted' });

@@ -390,6 +390,12 @@ export class MvccStore {
     return isKnown ? foreignHashTask(store.#core, hash) : undefined;
   }
 
+  /** Raises the revision by `count` without changing a key, and compacts at the new revision, as a restore with a bump does. */
+  static skipRevisions(txn: PausableTxn, count: number): void {
+    invariant(txn instanceof BatchTxn, 'a transaction comes from a store');
+    txn.skipRevisions(count);
+  }
+
   /** Returns the create revision and the version of a key that exists now. It reads only the index. */
   static generationOf(
     store: MvccStore,

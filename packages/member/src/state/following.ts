@@ -166,7 +166,7 @@ export class Following {
     }
     if (isPromoted) effects.push({ type: 'promoted' });
     if (isPromoted && set.promotedBump !== undefined) {
-      txn.skipRevisions(set.promotedBump);
+      MvccStore.skipRevisions(txn, set.promotedBump);
       effects.push({ type: 'revisionsSkipped' });
     }
     return DONE;

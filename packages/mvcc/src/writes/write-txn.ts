@@ -47,8 +47,6 @@ export interface PausableTxn extends WriteTxn {
    */
   pause(): readonly StoreEvent[];
   resume(): void;
-  /** Raises the revision by `count` without changing a key, and compacts at the new revision, as a restore with a bump does. */
-  skipRevisions(count: number): void;
   /** Opens a replicated table for writing. The store must have data format 4 or later, because older releases would ignore tables. */
   table(name: TableName): TableWriter & RowReplacer;
   /**
