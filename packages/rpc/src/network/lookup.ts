@@ -4,6 +4,7 @@ import type { LookupFunction } from 'node:net';
 import { searchDns } from '@kv/wire/dns-search';
 import { queryAddresses, querySrv } from './dns-queries.js';
 import { HostLookups } from './host-lookups.js';
+import { listedNames } from './name-files.js';
 import { resolveName, type Addresses, type NameSources } from './name-resolver.js';
 import { SharedLookups } from './shared-lookups.js';
 
@@ -55,6 +56,17 @@ export async function addressesOf(host: string, signal?: AbortSignal): Promise<A
 export async function addressOf(host: string): Promise<string> {
   const [first] = (await addressesOf(host)) as readonly [LookupAddress];
   return first.address;
+}
+
+/**
+ * Resolves with the host names of an IP address: those in the hosts file, or else those in DNS. Node's `dns.reverse` reads that file too, but
+ * returns only a line's aliases. In a pod, the name that it leaves out is the pod's own full name.
+ */
+export async function namesOf(address: string): Promise<readonly string[]> {
+  const listed = listedNames(address, sources.read('hosts'));
+  return listed.length > 0
+    ? listed
+    : process.getBuiltinModule('node:dns').promises.reverse(address);
 }
 
 /** Finds SRV records, and completes a short name with the search domains. */

@@ -20,6 +20,16 @@ export function listedAddresses(name: string, hosts: string): readonly LookupAdd
     .filter(({ family }) => family !== 0);
 }
 
+/** Returns the names and aliases of all lines that begin with the address, in lower case. `hosts` is the text of the file. */
+export function listedNames(address: string, hosts: string): readonly string[] {
+  return hosts
+    .toLowerCase()
+    .split('\n')
+    .filter((line) => line.includes(address))
+    .map(wordsOf)
+    .flatMap(([listed, ...names]) => (listed === address ? names : []));
+}
+
 /** Returns the sources of host names in their order, such as `files` and `dns`. `nsswitch` is the text of the file. */
 export function hostSources(nsswitch: string): readonly string[] {
   const line = /^[ \t]*hosts[ \t]*:(.*)$/m.exec(nsswitch)?.[1] ?? '';

@@ -3,8 +3,7 @@
  * client/pkg/transport/listener_tls.go).
  */
 import type { X509Certificate } from 'node:crypto';
-import { reverse } from 'node:dns/promises';
-import { addressesOf } from '@kv/rpc/network';
+import { addressesOf, namesOf } from '@kv/rpc/network';
 
 /** A DNS resolver: the system's, or a fake in tests. Both methods reject if the lookup finds nothing. */
 export interface Resolver {
@@ -15,7 +14,7 @@ export interface Resolver {
 }
 
 export const systemResolver: Resolver = {
-  reverse,
+  reverse: namesOf,
   forward: async (name) => (await addressesOf(name)).map(({ address }) => address),
 };
 
