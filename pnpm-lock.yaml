@@ -131,6 +131,9 @@ importers:
       '@opentelemetry/sdk-trace-node':
         specifier: 2.12.2
         version: 2.12.2(@opentelemetry/api@1.9.1)
+      age-encryption:
+        specifier: 0.3.1
+        version: 0.3.1
       better-sqlite3:
         specifier: 13.2.0
         version: 13.2.0

@@ -302,7 +302,7 @@ it.each([
 });
 
 it('times each kind of backup and restore in the short form of the benchmark', async () => {
-  const program = fileURLToPath(new URL('encryption-speed.ts', import.meta.url));
+  const program = fileURLToPath(new URL('encryption-speed/main.ts', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [
     program,
     '--mib=1',

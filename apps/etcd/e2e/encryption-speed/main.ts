@@ -1,7 +1,7 @@
 /**
  * Times backups and restores of one store with and without encryption, and prints the medians. The two kinds take turns.
  *
- *     node apps/etcd/e2e/encryption-speed.ts --mib=1024 --rounds=3
+ *     node apps/etcd/e2e/encryption-speed/main.ts --mib=1024 --rounds=3
  *
  * It needs about five times the size of the store in TMPDIR.
  */
@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { newKeyPair } from '@kv/age';
-import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.ts';
+import { DaemonProcess, memberArgs, temporaryDirectory } from '../daemon-process.ts';
 
 const WRITERS = 16;
 const { values } = parseArgs({
@@ -37,7 +37,7 @@ const { identity, recipient } = await newKeyPair();
 const times = new Map<string, { readonly plain: number[]; readonly encrypted: number[] }>();
 
 async function run(name: string, ...args: readonly string[]): Promise<void> {
-  const program = fileURLToPath(new URL(`../../${name}/dist/main.js`, import.meta.url));
+  const program = fileURLToPath(new URL(`../../../${name}/dist/main.js`, import.meta.url));
   await promisify(execFile)(process.execPath, [program, ...args]);
 }
 
