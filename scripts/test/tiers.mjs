@@ -106,7 +106,7 @@ export const TIERS = [
   ['packages/member/test/exhaustive/explore.test.ts', 'slow', 30],
   ['packages/simulator/src/simulation.test.ts', 'slow', 250],
   ['packages/simulator/src/repairs.test.ts', 'slow', 80],
-  ['packages/simulator/src/following/simulation.test.ts', 'slow', 15],
+  ['packages/simulator/src/following/simulation.test.ts', 'slow', 30],
   ['packages/simulator/src/retries/simulation.test.ts', 'slow', 15],
   ['packages/simulator/src/quotas/simulation.test.ts', 'slow', 10],
   ['apps/sim/src/outcomes.test.ts', 'slow', 10],

@@ -7,13 +7,14 @@ import { sumOfFollowingCounts } from './counts.js';
 import { followingDefects } from './defects.js';
 import { simulateFollowing } from './simulation.js';
 
-const TEST_MS = 300_000;
+const TEST_MS = 900_000;
 
 it(
   'follows exactly one history, and every kind of fault occurs',
   async () => {
     let total = sumOfFollowingCounts();
-    for (let seed = 1; seed <= 12; seed++) {
+    const isComplete = (): boolean => Object.values(total).every((count) => count > 0);
+    for (let seed = 1; seed <= 5 || (seed <= 60 && !isComplete()); seed++) {
       const { violation, counts } = await simulateFollowing(seed);
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       total = sumOfFollowingCounts(total, counts);

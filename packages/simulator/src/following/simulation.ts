@@ -226,9 +226,10 @@ class FollowingSimulation extends PlainCluster<FollowingCounts> {
         });
       } else this.#crash(this.#follower.machine, 600);
     } else if (kind < 8) this.#isolate(machine);
-    else if (kind < 13) this.#compact(machine);
-    else if (kind < 15 && this.#mayDamage) this.#damage();
-    else if (kind >= 15 && this.#mayRestore) {
+    // Few compactions give a follower the chance to resume after a restore, instead of beginning a new store.
+    else if (kind < (this.#mayRestore ? 9 : 13)) this.#compact(machine);
+    else if (kind >= 13 && kind < 15 && this.#mayDamage) this.#damage();
+    else if (this.#mayRestore) {
       if (this.#backup === undefined) this.#takeBackup(machine);
       else await this.#restore(this.#backup);
     }
@@ -243,6 +244,19 @@ class FollowingSimulation extends PlainCluster<FollowingCounts> {
     if (chance.happens(0.5)) machine.kill('killed');
     else machine.cutPower(chance.pick(['none', 'prefix'] as const), chance.below(3) / 2);
     this.#later(downMs, () => {
+      machine.start();
+    });
+  }
+
+  #keepFollowerDown(): void {
+    const { machine } = this.#follower;
+    const { standing } = machine;
+    machine.kill('killed');
+    // No other fault starts a spare machine.
+    machine.standing = 'spare';
+    if (standing === 'spare') return;
+    this.timeline.after(3_000, this.#operator, () => {
+      machine.standing = standing;
       machine.start();
     });
   }
@@ -311,7 +325,7 @@ class FollowingSimulation extends PlainCluster<FollowingCounts> {
     const token = chance.happens(0.8) ? 'etcd-cluster' : `restored-${this.#counts.restores}`;
     this.note(`the source is restored to revision ${revision} with the token ${token}`);
     // A follower that is down meanwhile finds a source that has passed its revision again.
-    if (chance.happens(0.6)) this.#crash(this.#follower.machine, 4_000);
+    if (chance.happens(0.8)) this.#keepFollowerDown();
     for (const machine of this.#machines) await machine.restore(bytes, token);
     this.#histories.restored(history, revision);
     this.#follower.hasSeenRestore = true;
