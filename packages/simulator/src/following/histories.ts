@@ -44,7 +44,8 @@ export class Histories {
 
   sourceApplied(changes: readonly RequestResult[]): void {
     for (const change of changes) {
-      this.#current[change.revision] ??= stepAfter(this.#current[change.revision - 1], change);
+      if (change.revision in this.#current) continue;
+      this.#current[change.revision] = stepAfter(this.#current[change.revision - 1], change);
     }
   }
 
