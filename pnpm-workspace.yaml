@@ -42,6 +42,7 @@ catalog:
   prom-client: 15.1.3
   publint: 0.3.25
   puppeteer-core: 26.3.0
+  rolldown: 1.2.19
   ts-proto: 2.18.0
   turbo: 2.11.11
   typedoc: 0.28.20
