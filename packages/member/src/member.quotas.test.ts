@@ -257,7 +257,9 @@ it('puts quotas and their use into a backup, so that a replay refuses the same w
   await write('a/1', 10);
   const source = member.member.backupSource();
   const image = await source.exportImage(new AbortController().signal);
-  const file = Buffer.concat(await Array.fromAsync(image.chunks));
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of image.chunks) chunks.push(chunk);
+  const file = Buffer.concat(chunks);
   await image.close();
   await write('b/1', 10);
   await setQuota('b/', { keys: 1 });
@@ -280,7 +282,7 @@ it('is off until used, keeps a member from being exported, and can be turned off
       ?.state;
   const obstacle = async (): Promise<string | undefined> => {
     await member.stop();
-    const { entries } = await recoveredFrom(member.disk, member.config);
+    const { entries } = await recoveredFrom(member.disk);
     const found = findExportObstacle(member.backend.crash(member.backend.unsyncedCommits), entries);
     await member.start();
     return found;

@@ -32,7 +32,6 @@ export type Check =
   | 'linearizability'
   | 'exactly-once'
   | 'definite-error'
-  | 'quota'
   | 'history-read'
   | 'watch-ordered'
   | 'watch-unique'

@@ -95,14 +95,14 @@ export class QuotaModel {
       // The first member to apply an entry has not applied it before, so the write must be among its changes.
       promised(
         changes.some(({ revision }) => revision === after.revision),
-        'quota',
+        'state-machine',
         () => `${member} refuses the write of entry ${index}, although it fits`,
       );
     }
     const [first, last] = [entries[0]?.index ?? 0, entries.at(-1)?.index ?? 0];
     for (const { revision, events } of changes) {
       const { index = Infinity } = this.#byRevision.get(revision) ?? {};
-      promised(first <= index && index <= last, 'quota', () => {
+      promised(first <= index && index <= last, 'state-machine', () => {
         const keys = events.map(({ kv }) => kv.key).join(' ');
         return `${member} writes ${keys} at revision ${revision}, but the quotas allow other writes in entries ${first} to ${last}`;
       });
@@ -121,7 +121,7 @@ export class QuotaModel {
       });
       const recounted = JSON.stringify(useOf(keys, prefix));
       this.#counts.recounts++;
-      promised(counted === recounted, 'quota', () => {
+      promised(counted === recounted, 'state-machine', () => {
         return `${member} has counted ${counted} for ${prefix} at revision ${revision}, but a recount gives ${recounted}`;
       });
     }

@@ -38,7 +38,7 @@ it.each(quotaDefects)(
     for (let seed = 1; seed <= 40 && check === undefined; seed++) {
       check = (await simulateQuotas(seed, { defect })).violation?.check;
     }
-    expect(check).toBe('quota');
+    expect(check).toBe('state-machine');
   },
   TEST_MS,
 );

@@ -117,7 +117,11 @@ class QuotaSimulation extends PlainCluster<QuotaCounts> {
         return [prefix, quota.bytes, quota.keys, use.bytes, use.keys].join();
       });
       const [found, wanted] = [reported, expected].map((rows) => rows.sort().join(' '));
-      promised(found === wanted, 'quota', () => `${machine.name} has ${found}, and not ${wanted}`);
+      promised(
+        found === wanted,
+        'state-machine',
+        () => `${machine.name} has ${found}, and not ${wanted}`,
+      );
       return;
     }
   }
@@ -250,7 +254,7 @@ class QuotaSimulation extends PlainCluster<QuotaCounts> {
     const { revision, keys } = this.#model.newest;
     const found = `revision ${replay.store.revision} with ${replay.store.counts.liveKeys} keys`;
     const wanted = `revision ${revision} with ${keys.size} keys`;
-    promised(found === wanted, 'quota', () => `a replay gives ${found}, and not ${wanted}`);
+    promised(found === wanted, 'state-machine', () => `a replay gives ${found}, and not ${wanted}`);
     this.#counts.replays++;
   }
 
