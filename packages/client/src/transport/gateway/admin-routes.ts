@@ -41,7 +41,12 @@ export function addAdminRoutes(): void {
       RoleGrantPermission: 'role/grant',
       RoleRevokePermission: 'role/revoke',
     }),
-    ...routesOf('kv.admin.v1.Follow', '_kv/follow/', { Status: 'status', Compare: 'compare' }),
+    ...routesOf(
+      'kv.admin.v1.Follow',
+      '_kv/follow/',
+      { Status: 'status', Compare: 'compare' },
+      'Follow',
+    ),
     ...routesOf('kv.admin.v1.History', '_kv/history/', {
       Changes: 'changes',
       RevisionAt: 'revision',
