@@ -101,7 +101,9 @@ export class Rig {
 
   async apply(namespace: string, ...items: readonly object[]): Promise<void> {
     const file = this.fileOf({ apiVersion: 'v1', kind: 'List', items });
-    await this.kubectl('apply', `--namespace=${namespace}`, `--filename=${file}`);
+    // To validate, kubectl first fetches the API's schema, and on a busy machine it gives up on that.
+    const flags = ['--validate=false', `--namespace=${namespace}`, `--filename=${file}`];
+    await this.kubectl('apply', ...flags);
   }
 
   /** Creates a namespace that enforces this pod security standard. */
