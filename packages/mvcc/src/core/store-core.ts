@@ -56,7 +56,7 @@ export class StoreCore {
   /** The writes that wait for the commit of that transaction. See `PausableTxn.beforeCommit`. */
   readonly lateWrites: Map<TableName, (table: RowReplacer) => void> = new Map();
   /** Told of every change to the keys that it tracks. Undefined while no quota by prefix exists. */
-  useTracker: UseTracker | undefined;
+  useTracker?: UseTracker | undefined;
   /** True while a batch of log entries is being applied. */
   inTransaction = false;
   /** True between `beginRequest` and `endRequest`. */
