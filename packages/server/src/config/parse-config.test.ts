@@ -104,6 +104,7 @@ describe('defaults', () => {
       'Logging',
       'Distributed tracing',
       'Backup',
+      'Following another cluster',
       'Features',
       'Unsafe feature',
     ]);
