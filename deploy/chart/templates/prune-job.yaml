@@ -34,6 +34,9 @@ spec:
             - --keep={{ include "etcd.members" . }}
             - --endpoints={{ include "etcd.clientUrls" . }}
             - --wait={{ int .Values.pruneTimeoutSeconds }}s
+            # The defaults of a few seconds are too short for a TLS handshake and a login on a busy node.
+            - --dial-timeout=60s
+            - --command-timeout=30s
           {{- with include "etcd.kvctlEnv" . | trim }}
           env: {{- nindent 12 . }}
           {{- end }}
