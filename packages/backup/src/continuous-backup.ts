@@ -95,10 +95,10 @@ const FULL_BACKUP_LOG_BYTES_MIN: number = 64 * 1024 * 1024;
 const FULL_BACKUP_RETRY_INTERVALS = 5;
 /**
  * Every member keeps in memory the entries that the backup lacks. After this much log, rounds therefore follow each other within
- * `BUSY_ROUND_MS`. The log of two rounds is counted, because a follower sees the leader's file only in its next round.
+ * a tenth of the interval. The log of two rounds is counted, because a follower sees the leader's file only in its next round.
  */
 const BUSY_LOG_BYTES: number = 4 * 1024 * 1024;
-const BUSY_ROUND_MS = 6000;
+const BUSY_ROUNDS_PER_INTERVAL = 10;
 /** `finish` needs one round to start a full backup and one to write the log after it. The others allow for a failure. */
 const FINISH_ROUNDS_MAX = 4;
 /** How long `close` waits for running tasks after it has aborted them. */
@@ -291,7 +291,8 @@ export class ContinuousBackup {
     const [{ logBytes }, atMs, last] = [source.position(), clock.monotonicMs(), this.#lastRound];
     const isUrgent =
       logBytes - last.logBytes > LOG_FILE_BYTES ||
-      (logBytes - last.logBytesBefore > BUSY_LOG_BYTES && atMs - last.atMs >= BUSY_ROUND_MS) ||
+      (logBytes - last.logBytesBefore > BUSY_LOG_BYTES &&
+        atMs - last.atMs >= settings.intervalMs / BUSY_ROUNDS_PER_INTERVAL) ||
       isLeader !== this.#wasLeader;
     if (this.#rounds.isBusy || !(this.#rounds.isDue || isUrgent)) return;
     if (isLeader !== this.#wasLeader) this.#isAdvancing = false;

@@ -698,9 +698,11 @@ describe('a command', () => {
   });
 });
 
-it('keeps `do` as the abbreviation of `downgrade`', () => {
+it('keeps the abbreviations that newer commands have made ambiguous', () => {
   expect(pathText(findKvctlCommand(['do', 'cancel']).path)).toBe('etcdctl downgrade cancel');
   expect(pathText(findKvctlCommand(['u', 'list']).path)).toBe('etcdctl user list');
+  expect(pathText(findKvctlCommand(['member', 'pr', '1']).path)).toBe('etcdctl member promote');
+  expect(pathText(findKvctlCommand(['member', 'pru']).path)).toBe('etcdctl member prune');
   expect(pathText(findKvctlCommand(['doc']).path)).toBe('etcdctl doctor');
 });
 

@@ -4,6 +4,7 @@
  */
 import { MvccStore } from '@kv/mvcc';
 import { assembleCore } from './assemble-core.js';
+import { defaultMemberConfig } from './ports/member-config.js';
 import { assembleMetrics, type MemberMetrics } from './member-metrics.js';
 import type { StateFollower } from './replication/state-follower.js';
 import { assembleAdmission, type Admission } from './pipeline/admission.js';
@@ -120,13 +121,14 @@ export interface Lifecycle {
   close(): void | Promise<void>;
 }
 
-function memoryTrimmerOf({ storage, replica, ports }: MemberParts): MemoryTrimmer {
+function memoryTrimmerOf({ config, storage, replica, ports }: MemberParts): MemoryTrimmer {
+  // An operator who raises this number wants slow followers to do without snapshots, even after a change of the leader.
+  const keepsMore = config.snapshotCatchupEntries > defaultMemberConfig.snapshotCatchupEntries;
   return new MemoryTrimmer({
     clock: ports.clock,
     trim: () => {
       MvccStore.trimMemory(storage.store);
-      const discardTo = replica.retention.trimOld();
-      if (discardTo !== undefined) storage.log.compact(discardTo);
+      if (!keepsMore) replica.trimLog();
     },
     logBytes: () => replica.retention.bytes,
     collectGarbage: ports.collectGarbage,

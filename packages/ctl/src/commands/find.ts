@@ -1,6 +1,7 @@
 /** Finds the command that the arguments name, without letting a new command break a released abbreviation. */
 import { findCommand, UnknownCommandError, type ByteString } from '@kv/cli';
 import type { Command } from '../context.js';
+import { memberCommand } from './table-cluster.js';
 import { consoleCommand } from './table-console.js';
 import { doctorCommand } from './table-doctor.js';
 import { promoteCommand, trialCommand } from './table-follower.js';
@@ -18,12 +19,21 @@ const NEWCOMERS = [
   ...historyCommands,
 ];
 
+type Found = ReturnType<typeof findCommand<Command>>;
+
+/** `member p` and `member pr` have always meant `member promote`. Below the top level, an ambiguous word is no error, but finds the group. */
+function withoutPrune(found: Found, args: readonly ByteString[]): Found {
+  if (found.path.at(-1) !== memberCommand) return found;
+  const older = memberCommand.commands?.filter(({ use }) => !use.startsWith('prune')) ?? [];
+  const member = { ...memberCommand, commands: older };
+  const again = findCommand({ ...commandTree, commands: [member] }, args);
+  return again.path.at(-1) === member ? found : again;
+}
+
 /** Throws `UnknownCommandError`. */
-export function findKvctlCommand(
-  args: readonly ByteString[],
-): ReturnType<typeof findCommand<Command>> {
+export function findKvctlCommand(args: readonly ByteString[]): Found {
   try {
-    return findCommand(commandTree, args);
+    return withoutPrune(findCommand(commandTree, args), args);
   } catch (error) {
     if (!(error instanceof UnknownCommandError)) throw error;
     const commands = commandTree.commands?.filter((each) => !NEWCOMERS.includes(each)) ?? [];

@@ -100,6 +100,7 @@ export class Replica {
   readonly #historyFile: HistoryFile;
   readonly #peerStates: PeerStates;
   readonly #node: RawNode;
+  readonly #log: Storage['log'];
   readonly #loop: ReplicaLoop;
   readonly retention: LogRetention;
   readonly #snapshots: SnapshotExchange;
@@ -182,6 +183,7 @@ export class Replica {
     this.ids = new RequestIds(memberId, Math.floor(clock.wallMs()) + random(START_SHIFT_MS));
     const { index, term } = state.store.consistentIndex;
     this.appliedIndex = new AppliedIndex(toIndex(index), toTerm(term));
+    this.#log = storage.log;
     this.#node = new RawNode(raftConfigOf(config, storage, logger), storage.log, random);
 
     const metrics = new ReplicaMetrics(ports.metrics, ports.logger);
@@ -483,6 +485,12 @@ export class Replica {
     this.#setPeers();
     this.#campaignIfAlone();
     this.#loop.start(follower);
+  }
+
+  /** Frees the old entries that no member needs. Raft reads the log from the entry after the last that it knows to be applied. */
+  trimLog(): void {
+    const discardTo = this.retention.trimOld();
+    if (discardTo !== undefined && discardTo <= this.#node.applied) this.#log.compact(discardTo);
   }
 
   /** Advances all timeouts of the replica. Called once per heartbeat interval. */

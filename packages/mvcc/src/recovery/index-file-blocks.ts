@@ -8,7 +8,7 @@
  * Each checksum continues the one before it, so a block that is missing, repeated or from another file is noticed too.
  */
 import { Buffer } from 'node:buffer';
-import type { FileHandle } from 'node:fs/promises';
+import { open, type FileHandle } from 'node:fs/promises';
 import { writeVarint } from '@kv/wire';
 import { crc32c } from '@kv/wire/crc32c';
 
@@ -58,6 +58,20 @@ export class BlockWriter {
   #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#bytes.length) return;
     this.#bytes = Buffer.concat([this.#bytes], 2 * (this.#at + bytes));
+  }
+}
+
+/** Overwrites `to`, and syncs it as often as `BlockWriter` does. An interrupted copy leaves a file that `readBlocks` or its caller refuses. */
+export async function copyInSteps(from: string, to: string, signal: AbortSignal): Promise<void> {
+  await using source = await open(from, 'r');
+  await using target = await open(to, 'w', 0o600);
+  const part = Buffer.allocUnsafeSlow(SYNC_BYTES);
+  for (;;) {
+    const { bytesRead } = await source.read(part);
+    if (bytesRead === 0) return;
+    signal.throwIfAborted();
+    await target.writeFile(part.subarray(0, bytesRead));
+    await target.datasync();
   }
 }
 

@@ -12,10 +12,10 @@
  *
  * Keys ascend, and so do the revisions of a key. The other fields are those of its newest record.
  */
-import { copyFile, open, rm, truncate } from 'node:fs/promises';
+import { open, rm, truncate } from 'node:fs/promises';
 import { invariant } from '@kv/wire';
 import { VarintReader } from '../codec/head-numbers.js';
-import { BlockWriter, readBlocks } from './index-file-blocks.js';
+import { BlockWriter, copyInSteps, readBlocks } from './index-file-blocks.js';
 import type { Key, LeaseId } from '../model.js';
 import { MvccError } from '../errors.js';
 import type { StoreCore } from '../core/store-core.js';
@@ -78,9 +78,7 @@ export async function writeIndexFile(
       await out.endBlock();
     }
     // Both names stay, because one that vanishes makes `cp -r` of the data directory fail. A copy that a crash cuts off is recognized.
-    await copyFile(draft, path);
-    await using saved = await open(path, 'r+');
-    await saved.datasync();
+    await copyInSteps(draft, path, signal);
     return header;
   } finally {
     // The draft does not exist if it could not be created, and that error is the one to report.

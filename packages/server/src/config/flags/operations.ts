@@ -266,7 +266,7 @@ export const FEATURE_FLAGS = [
     name: 'snapshot-catchup-entries',
     type: 'u64',
     default: '5000',
-    text: 'Number of log entries that stay in memory after a snapshot, so that a slow follower can catch up without receiving the snapshot. With 0, the default is used.',
+    text: 'Number of log entries that stay in memory after a snapshot, so that a slow follower can catch up without receiving the snapshot. Unless this is above the default, entries go after half a minute at most while all members are connected. With 0, the default is used.',
     fields: { member: 'snapshotCatchupEntries' },
     convert: (count: bigint, notes: Note[]): number =>
       countOrDefault('snapshot-catchup-entries', count, 5000, notes),
