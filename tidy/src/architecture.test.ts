@@ -368,7 +368,7 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
     expect(undeclared).toEqual([]);
     // The daemon imports nothing of the console. It only looks up where its files are.
     const resolved = sources.flatMap(({ text }) =>
-      [...text.matchAll(/import\.meta\.resolve\('(@kv\/[\w-]+)/g)].map(([, name]) => name),
+      [...text.matchAll(/\.resolve\('(@kv\/[\w-]+)/g)].map(([, name]) => name),
     );
     const used = new Set([...sources.flatMap(external), ...resolved]);
     expect([...declared].filter((name) => !used.has(name))).toEqual([]);
