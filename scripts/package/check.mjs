@@ -7,7 +7,15 @@ import { root } from '../toolchain.mjs';
 import { unpackLibraries } from './debian.mjs';
 import { layFiles } from './image.mjs';
 import { makeProgramFolder, programs } from './program-folder.mjs';
-import { expect, has, inImage, openConsole, putAndGet, withMember } from './programs.mjs';
+import {
+  expect,
+  has,
+  inImage,
+  openConsole,
+  putAndGet,
+  restoreNamespace,
+  withMember,
+} from './programs.mjs';
 import { run } from './run.mjs';
 
 const { version: packageVersion } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -33,6 +41,7 @@ try {
   run('cp', ['-al', `${upper}/.`, system]);
   await withMember(inImage(system), [], async (member) => {
     putAndGet(member);
+    restoreNamespace(member);
     await openConsole(member);
   });
 } finally {

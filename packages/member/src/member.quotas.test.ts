@@ -282,7 +282,7 @@ it('is off until used, keeps a member from being exported, and can be turned off
       ?.state;
   const obstacle = async (): Promise<string | undefined> => {
     await member.stop();
-    const { entries } = await recoveredFrom(member.disk);
+    const { entries } = recoveredFrom(member.disk);
     const found = findExportObstacle(member.backend.crash(member.backend.unsyncedCommits), entries);
     await member.start();
     return found;

@@ -145,7 +145,9 @@ async function dump(
   const [program, ...first] = kvutlCommand();
   const point = at === undefined ? [] : [`--at=${at}`];
   const args = [...first, 'snapshot', 'dump', selection, ...point, ...flags, '--', place];
-  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  // An ignored stdin would need /dev/null, which the bare files of the image lack.
+  const child = spawn(program, args);
+  child.stdin.destroy();
   const errorLines: string[] = [];
   createInterface({ input: child.stderr.setEncoding('latin1') }).on('line', (line) => {
     if (errorLines.length > 0 || line.startsWith(ERROR_START)) errorLines.push(reworded(line));

@@ -85,7 +85,14 @@ async function hashesAt(
   revision: number,
 ): Promise<readonly string[]> {
   const patient = ['--command-timeout=60s', '--dial-timeout=60s'];
-  const command = [program, ...patient, 'endpoint', 'hashkv', `--rev=${revision}`, '--write-out=json'];
+  const command = [
+    program,
+    ...patient,
+    'endpoint',
+    'hashkv',
+    `--rev=${revision}`,
+    '--write-out=json',
+  ];
   const hashes: string[] = [];
   for (const pod of PODS) {
     await rig.until(`${pod} has the revision ${revision}`, async () => {
