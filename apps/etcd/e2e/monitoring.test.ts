@@ -4,6 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { newKeyPair } from '@kv/age';
 import { fileURLToPath } from 'node:url';
 import { execute, has } from '@kv/bench/command';
 import { expect, it, onTestFinished } from 'vitest';
@@ -68,7 +69,11 @@ it('a cluster and its follower have every series that they use', async () => {
   );
   onTestFinished(() => cluster.close());
   const urls = cluster.members.map(({ clientUrl }) => clientUrl);
-  urls.push((await Node.start('follower', `--follow=${urls.join()}`)).url);
+  const encrypted = [
+    `--backup-dir=${newDirectory()}`,
+    `--backup-recipient=${(await newKeyPair()).recipient}`,
+  ];
+  urls.push((await Node.start('follower', `--follow=${urls.join()}`, ...encrypted)).url);
   const fill = async (): Promise<string> =>
     (await fetch(`${urls[0] ?? ''}/kv/key`, { method: 'PUT', body: 'x'.repeat(500_000) })).text();
   await expect.poll(fill).toContain('database space exceeded');
