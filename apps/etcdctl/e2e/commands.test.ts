@@ -164,7 +164,7 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
       return (await run('/usr/bin/bash', ['-c', script])).stdout;
     };
     expect(await complete('mem')).toBe('member,');
-    expect(await complete('member ')).toBe('add,list,promote,remove,update,');
+    expect(await complete('member ')).toBe('add,list,promote,prune,remove,update,');
     expect(await complete('get --key')).toBe('--keys-only,');
     expect(await complete('get --order = D')).toBe('DESCEND,');
     expect(await complete('get --order =')).toBe('ASCEND,DESCEND,');
