@@ -134,7 +134,7 @@ async function untilCounted(
   prefix: ByteString,
   waitMs: number,
 ): Promise<QuotaRow> {
-  for (const endMs = performance.now() + waitMs; ; await sleep(POLL_MS)) {
+  for (const endMs = performance.now() + waitMs; ;) {
     // The quota is set, so a request that fails, as during an election, is only a reason to wait.
     const response = await listQuotas(session, prefix).catch(() => undefined);
     const row = response && quotaRows(response).find((each) => each.prefix === prefix);
@@ -148,6 +148,7 @@ async function untilCounted(
         'the quota is set, and takes effect when the leader has counted its keys. Run `kvctl quota list` to see its state',
       );
     }
+    await sleep(POLL_MS);
   }
 }
 
