@@ -98,13 +98,13 @@ describe('a cluster', () => {
 describe('a burst of writes', () => {
   it('is saved long before the interval ends, so that the members can forget its entries', async () => {
     const memory = await openMember();
-    const backup = start(memory, new MemoryTarget(), { intervalMs: 3_600_000 });
+    const backup = start(memory, new MemoryTarget(), { intervalMs: 200_000 });
     await reaches(memory, backup, 1);
     const startedMs = memory.clock.monotonicMs();
     let revision = 0;
     for (let n = 0; n < 5; n++) revision = await put(memory, 'a', 1024 * 1024);
     await reaches(memory, backup, revision);
-    expect(memory.clock.monotonicMs() - startedMs).toBeLessThan(1_800_000 / 2);
+    expect(memory.clock.monotonicMs() - startedMs).toBeLessThan(50_000);
   });
 });
 
