@@ -461,6 +461,9 @@ const slowRows: Readonly<Record<string, () => Promise<void>>> = {
   },
 };
 
+/** Only a large store streams its snapshot, so `snapshot-stream.test.ts` of the member tests this row on a fake clock. */
+const TESTED_ELSEWHERE = ['a snapshot that holds one back'];
+
 it('has a test for each row of the table', () => {
   const page = readFileSync(new URL('../../../docs/reference/limits.md', import.meta.url), 'utf8');
   const table = /## Table of limits\n\n(.*?)\n\n/s.exec(page)?.[1] ?? '';
@@ -468,7 +471,9 @@ it('has a test for each row of the table', () => {
     .split('\n')
     .slice(2)
     .map((line) => line.split('|')[1]?.trim());
-  expect(names.toSorted()).toEqual(Object.keys({ ...rows, ...slowRows }).toSorted());
+  expect(names.toSorted()).toEqual(
+    [...Object.keys({ ...rows, ...slowRows }), ...TESTED_ELSEWHERE].toSorted(),
+  );
 });
 
 it.each(Object.entries({ ...rows, ...(process.env['KV_LIMITS'] === 'all' && slowRows) }))(
