@@ -15,18 +15,18 @@ const OUTSIDE = /\/(etcd\/dist\/heap|import-package)\.js$/;
 const isOurs = (specifier) => /^(\.|\/|@kv\/)/.test(specifier);
 
 /** Makes each bundled module find files and packages as it would from its own place. */
-function keepPlaces(target) {
+function keepPlaces(target, isPacked) {
   const fromBundle = (path) => relative(target, path);
   return {
     name: 'keep-places',
     async resolveId(specifier, importer) {
       if (importer === undefined) return null;
       if (isBuiltin(specifier) || specifier.startsWith('node:')) return false;
+      // In a lib/, a third-party package is visible to all of ours. In the workspace, it is visible only to the one that depends on it.
+      if (isPacked && !isOurs(specifier)) return false;
       const found = await this.resolve(specifier, importer);
       if (isOurs(specifier) && !OUTSIDE.test(found.id)) return found;
-      // In the workspace, a third-party package is visible only to the package that depends on it. In a lib/, it is visible to all.
-      const staysAsItIs = !isOurs(specifier) && !found?.id.includes('/node_modules/.pnpm/');
-      return staysAsItIs ? false : { id: fromBundle(found.id), external: 'absolute' };
+      return { id: fromBundle(found.id), external: 'absolute' };
     },
     transform(code, path) {
       if (/import\.meta\.(?!url\b)/.test(code)) {
@@ -53,8 +53,8 @@ const asciiOnly = {
   },
 };
 
-/** `dist` is the folder with the daemon's compiled modules. */
-async function bundleDaemon(dist) {
+/** `dist` is the folder with the daemon's compiled modules. With `isPacked` it lies in a lib/, which will be installed elsewhere. */
+async function bundleDaemon(dist, isPacked) {
   const target = join(dist, 'bundle');
   rmSync(target, { recursive: true, force: true });
   await using build = await rolldown({
@@ -62,7 +62,7 @@ async function bundleDaemon(dist) {
     cwd: dist,
     platform: 'node',
     makeAbsoluteExternalsRelative: false,
-    plugins: [keepPlaces(target), asciiOnly],
+    plugins: [keepPlaces(target, isPacked), asciiOnly],
     checks: { ineffectiveDynamicImport: false, pluginTimings: false },
     experimental: { attachDebugInfo: 'none' },
   });
@@ -75,4 +75,4 @@ async function bundleDaemon(dist) {
   });
 }
 
-await bundleDaemon(realpathSync(process.argv[2]));
+await bundleDaemon(realpathSync(process.argv[2]), process.argv[3] === '--packed');

@@ -122,6 +122,7 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
     run(nodeBin, [
       join(root, 'scripts', 'bundle-daemon.mjs'),
       join(target, shortName(DAEMON), 'dist'),
+      '--packed',
     ]);
   }
   for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
