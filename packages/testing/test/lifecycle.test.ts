@@ -26,7 +26,14 @@ describe('in a process of its own', () => {
     { timeout: 120_000 },
     async () => {
       const seen = (await inProcess(`
-      const heap = () => { for (let n = 0; n < 3; n++) gc(); return process.memoryUsage().heapUsed; };
+      const { getHeapSpaceStatistics } = await import('node:v8');
+      // Compiled code is left out: V8 adds 3 MiB of it once the functions that run once per cluster become hot.
+      const heap = () => {
+        for (let n = 0; n < 3; n++) gc();
+        return getHeapSpaceStatistics()
+          .filter((space) => !/code|trusted/.test(space.space_name))
+          .reduce((sum, space) => sum + space.space_used_size, 0);
+      };
       const sizes = [];
       for (let n = 0; n < 1000; n++) {
         const cluster = await createTestCluster({ members: n % 50 === 0 ? 3 : 1, seed: n });
