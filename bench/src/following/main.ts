@@ -1,33 +1,39 @@
-/** `pnpm --filter @kv/bench follow`: measures a follower of etcd, and prints a table. */
+/** `pnpm --filter @kv/bench follow`: measures a follower, and prints a table for each part. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
+import { join, resolve } from 'node:path';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { describeMachine } from '../machine.js';
 import { findReference, root } from '../reference.js';
 import { figure, markdownTable } from '../report.js';
-import { measureFollowing } from './measure.js';
+import { fill, measureRestarts } from './history.js';
+import { measureCost, measureSaturation } from './load.js';
+
+const PARTS = { cost: measureCost, saturation: measureSaturation, fill, restart: measureRestarts };
 
 function positive(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Not a whole number above 0.');
   return Number(text);
 }
 
-type Options = Record<'pods' | 'rate' | 'seconds' | 'rounds' | 'revisions' | 'port', number> &
-  Record<'flags' | 'dir', string>;
+type Count = 'pods' | 'rate' | 'seconds' | 'rounds' | 'revisions' | 'port';
+type Options = Record<Count, number> &
+  Record<'flags' | 'dir', string> & { only?: readonly string[]; filled?: string; writes?: number };
 
 const options = new Command('pnpm --filter @kv/bench follow')
   .description("Measures a follower's lag, what it costs etcd, and its size per million revisions.")
+  .addOption(new Option('--only <parts...>', 'the parts to run').choices(Object.keys(PARTS)))
   .option('--pods <number>', 'the size of the cluster whose traffic is written', positive, 5000)
-  .option('--rate <number>', 'writes a second, for the lag and the CPU time', positive, 1100)
-  .option('--seconds <number>', 'the length of each run at that rate', positive, 30)
-  .option('--rounds <number>', 'alternating runs for the CPU time', positive, 3)
+  .option('--rate <number>', 'cost: writes a second', positive, 1100)
+  .option('--seconds <number>', 'cost: the length of each run', positive, 30)
+  .option('--rounds <number>', 'cost and restart: the runs whose median counts', positive, 3)
   .option(
-    '--revisions <number>',
-    'writes at saturation, all of which are kept',
+    '--writes <number>',
+    'saturation: writes (default: 200000, or --revisions if that is less)',
     positive,
-    5_000_000,
   )
+  .option('--revisions <number>', 'fill: writes, all of which are kept', positive, 5_000_000)
+  .option('--filled <folder>', 'fill and restart: a folder that keeps the follower between them')
   .option('--flags <flags>', 'further flags of the follower, with spaces between them', '')
   .option('--dir <folder>', 'where the data directories are made', tmpdir())
   .option('--port <number>', 'the first of four', positive, 21_740)
@@ -39,21 +45,28 @@ const say = (line: string): void => {
 };
 
 const { etcd } = await findReference(say);
-const directory = mkdtempSync(join(options.dir, 'kv-bench-follow-'));
+const scratch = mkdtempSync(join(options.dir, 'kv-bench-follow-'));
 try {
-  const figures = await measureFollowing({
-    ...options,
-    etcd,
-    ours: join(root, 'bin', 'etcd'),
-    followerFlags: options.flags.split(' ').filter((flag) => flag !== ''),
-    directory,
-    firstPort: options.port,
-    perSecond: options.rate,
-    say,
-  });
-  const rows = figures.map(([name, value]) => [name, figure(value)]);
-  const table = markdownTable(['figure', 'value'], rows);
-  process.stdout.write(`${describeMachine().join('\n')}\n\n${table}\n`);
+  process.stdout.write(`${describeMachine().join('\n')}\n`);
+  for (const [name, measure] of Object.entries(PARTS)) {
+    if (options.only?.includes(name) === false) continue;
+    const directory = mkdtempSync(join(scratch, `${name}-`));
+    const figures = await measure({
+      ...options,
+      etcd,
+      ours: join(root, 'bin', 'etcd'),
+      followerFlags: options.flags.split(' ').filter((flag) => flag !== ''),
+      directory,
+      filled: resolve(options.filled ?? join(scratch, 'filled')),
+      firstPort: options.port,
+      perSecond: options.rate,
+      writes: options.writes ?? Math.min(200_000, options.revisions),
+      say,
+    });
+    rmSync(directory, { recursive: true });
+    const rows = figures.map(([label, value]) => [label, figure(value)]);
+    process.stdout.write(`\n${markdownTable([name, 'value'], rows)}\n`);
+  }
 } finally {
-  rmSync(directory, { recursive: true, force: true });
+  rmSync(scratch, { recursive: true, force: true });
 }

@@ -78,7 +78,7 @@ function receiverOf(cutter: FieldCutter, onEnd: (trailers: Buffer) => void): Rec
 export interface ApiserverOptions {
   readonly name: string;
   readonly url: string;
-  readonly ledger: Ledger;
+  readonly ledger: Pick<Ledger, 'latest' | 'acknowledge' | 'grant'>;
   /** Receives failed checks and lost connections. Promises that are pending then never settle. */
   readonly onFailure: (error: unknown) => void;
 }
