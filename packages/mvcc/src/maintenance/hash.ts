@@ -14,6 +14,7 @@ import { doubtfulTimesKey } from '../formats/doubtful-times.js';
 import { joinChecksums } from '../records/join-checksums.js';
 import type { Key, Revision } from '../model.js';
 import type { KeyValueHash, SlicedTask } from '../api/options.js';
+import { LARGE_RECORD_BYTES } from '../records/large-records.js';
 import type { RecordRun } from '../records/record-run.js';
 import { keyOf } from '../core/store-core.js';
 import type { StoreCore } from '../core/store-core.js';
@@ -21,6 +22,8 @@ import type { StoreCore } from '../core/store-core.js';
 /** The most records and bytes that one step hashes, which takes about two milliseconds. */
 const STEP_RECORDS_MAX = 2000;
 const STEP_BYTES_MAX = 1024 * 1024;
+/** The most sequence numbers that one step sorts. */
+const SORTED_SEQS_MAX = 16_384;
 
 const UNDERSCORE = 0x5f;
 const TOMBSTONE_MARK = 0x74;
@@ -135,24 +138,82 @@ export interface ForeignHash {
 
 /** Like `hashKvTask`, but leaves out the records that the other store has removed. This store must still have `compactRevision`. */
 export function foreignHashTask(core: StoreCore, hash: ForeignHash): SlicedTask<KeyValueHash> {
-  const steps = hashKvSteps(core, hash.revision, hash.compactRevision, hash.isOfCompaction);
+  const steps = hashKvSteps(core, hash.revision, hash.compactRevision, hash);
   return new GeneratorTask(steps, core.pin(hash.compactRevision));
+}
+
+/**
+ * Hashes those records up to `compactRevision` that a read at `keepAt` would return, and returns the sequence number after which the
+ * later records begin. A follower has hours of history before the compact revision of its source, and hashes after each compaction
+ * there. So the index finds these records, and the others are not read.
+ */
+function* feedKept(
+  core: StoreCore,
+  hasher: RecordHasher,
+  compactRevision: number,
+  keepAt: number,
+): Generator<undefined, number> {
+  const { index } = core;
+  // The sequence numbers are sorted in groups, because one sort of all would block the event loop.
+  const groups = new Map<number, number[]>();
+  let last = 0;
+  for (let start = '' as Key | undefined; start !== undefined;) {
+    const from = start;
+    let visits = 0;
+    start = undefined;
+    index.walk(from, undefined, (entry) => {
+      if (visits++ === STEP_RECORDS_MAX) {
+        start = index.key(entry);
+        return false;
+      }
+      const seq = index.signedSeqAt(entry, compactRevision);
+      last = Math.max(last, Math.abs(seq));
+      if (seq <= 0 || index.seqAt(entry, keepAt) !== seq) return true;
+      const group = Math.floor(seq / SORTED_SEQS_MAX);
+      if (groups.get(group)?.push(seq) === undefined) groups.set(group, [seq]);
+      return true;
+    });
+    yield undefined;
+    core.guard();
+  }
+  for (const [, seqs] of [...groups].sort(([a], [b]) => a - b)) {
+    seqs.sort((a, b) => a - b);
+    for (let at = 0; at < seqs.length;) {
+      const step: number[] = [];
+      for (let size = 0; at < seqs.length && size < STEP_BYTES_MAX; at++) {
+        const seq = seqs[at] as number;
+        step.push(seq);
+        size += core.large.bytesOf(seq) ?? LARGE_RECORD_BYTES / 4;
+      }
+      const bytes = core.backend.readRecords(step);
+      const run = core.records(bytes, 0);
+      for (const seq of step) {
+        if (!run.next() || run.seq !== seq) throw core.corruptRecord(seq, 'it is missing');
+        hasher.record(run, bytes);
+      }
+      yield undefined;
+      core.guard();
+    }
+  }
+  return last;
 }
 
 function* hashKvSteps(
   core: StoreCore,
   revision: number,
   compactRevision: number,
-  keepsAny = false,
+  foreign?: ForeignHash,
 ): Generator<undefined, KeyValueHash> {
   const hasher = new RecordHasher();
   hasher.name('key');
   // Of the records at or below the compact revision, etcd hashes only those in its "keep set": those that a compaction
   // at `revision` would retain. If that set is empty, etcd skips nothing, and so hashes all that the compaction at
   // `compactRevision` has left. We hash those same records, whether or not our removal has finished.
+  const keepsAny = foreign?.isOfCompaction === true;
   const keepAt =
     compactRevision >= 0 && (keepsAny || anyKeyAt(core, revision)) ? revision : compactRevision;
-  for (let after = 0; ;) {
+  const hasOlder = foreign !== undefined && compactRevision > 0;
+  for (let after = hasOlder ? yield* feedKept(core, hasher, compactRevision, keepAt) : 0; ;) {
     const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
     if (bytes.length === 0) break;
     const run = core.records(bytes, after);
