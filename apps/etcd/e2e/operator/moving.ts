@@ -98,20 +98,19 @@ async function asPlanned(site: Site, follower: Machine, isCareless: boolean): Pr
   site.note('the clients stop');
   for (const machine of fleet) machine.isFenced = true;
   const args = [...site.kvctl([follower]).split(' ').slice(1), 'promote'];
+  if (isCareless) {
+    await using first = new RunningKvctl(args, site.directory);
+    await first.prints(STOP_THE_SOURCE);
+    await first.interrupt();
+    await follower.kill();
+    site.start(follower);
+    await catchUp(site, follower);
+  }
   await using command = new RunningKvctl(args, site.directory);
   await command.prints(STOP_THE_SOURCE);
-  if (isCareless) {
-    await command.interrupt();
-    await follower.kill();
-  }
   await stopSource();
-  if (isCareless) {
-    site.start(follower);
-    await site.until(`${follower.label} has started`, () => follower.isReady);
-  } else {
-    const { code, stderr } = await command.result;
-    if (code !== 0) throw new Violation('advice helps', `the promotion fails: ${stderr}`);
-  }
-  // If the first command has completed, this one must change nothing.
+  const { code, stderr } = await command.result;
+  if (code !== 0) throw new Violation('advice helps', `the promotion fails: ${stderr}`);
+  // A second command must change nothing.
   await promote(site, follower);
 }

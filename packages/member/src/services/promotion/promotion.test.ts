@@ -151,10 +151,12 @@ describe('a planned promotion', () => {
     expect(world.snapshots).toBe(2);
   });
 
-  it('completes after a restart of the follower, although the source is gone by then', async () => {
+  it('completes after a restart of the follower, once it has reached the source again', async () => {
     const world = await prepared();
-    world.running = [];
     world.restart();
+    expect(await world.phases(1)).toEqual(['sourceAnswers']);
+    expect(world.snapshots).toBe(1);
+    world.running = [];
     expect(await world.phases(1)).toEqual(['promoted']);
   });
 
@@ -166,6 +168,14 @@ describe('a planned promotion', () => {
       'clients wrote until the end',
       (world) => (world.stored.revision = world.source.push('write')),
       /clients wrote to it/,
+    ],
+    [
+      'a client wrote while the follower was down',
+      (world) => {
+        world.source.push('write');
+        world.restart();
+      },
+      /has restarted since/,
     ],
     ['the follower has stopped', (world) => (world.stopReason = 'it went back'), /it went back/],
   ])('is refused without the source if %s', async (_, change, message) => {
@@ -245,10 +255,14 @@ it('loses no write and no user of an operator who follows it, whenever the follo
       if (random(25) === 0) throw new Crash();
     };
     for (let steps = 0, phase = ''; phase !== 'promoted'; steps++) {
-      expect(steps, `seed ${seed} makes no progress`).toBeLessThan(300);
+      expect(steps, `seed ${seed} makes no progress`).toBeLessThan(3000);
       try {
         ({ phase } = await world.advance());
       } catch (error) {
+        if (error instanceof PromotionRefusal && error.message.includes('has restarted since')) {
+          world.running = ['m1', 'm2', 'm3'];
+          continue;
+        }
         if (!(error instanceof Crash)) throw error;
         crashes++;
         world.restart();

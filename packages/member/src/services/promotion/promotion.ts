@@ -1,7 +1,7 @@
 /**
  * The steps of a follower's promotion. `DESIGN.md` in this folder argues why they lose no acknowledged write.
  *
- * Nothing is kept in memory that a step needs for safety. Each step starts from the stored record, so a crash or a second caller at any
+ * Each step starts from the stored record, and what a crash forgets only makes it more careful. So a crash or a second caller at any
  * point only repeats work.
  */
 
@@ -71,6 +71,8 @@ export class Promotion {
   #queue: Promise<unknown> = Promise.resolve();
   /** Whether a caller has been told that the snapshot comes next. It may take minutes, and the operator must not stop the source meanwhile. */
   #isAnnounced = false;
+  /** Whether a step of this process has reached the source's revision. Clients may have written while the follower was down. */
+  #hasCaughtUp = false;
 
   constructor(ports: PromotionPorts) {
     this.#ports = ports;
@@ -98,7 +100,11 @@ export class Promotion {
     }
     if (isPlanned) {
       this.#refuseIfStopped();
-      const obstacle = this.#findObstacle();
+      const obstacle =
+        this.#findObstacle() ??
+        (this.#hasCaughtUp
+          ? undefined
+          : 'the follower has restarted since the promotion was prepared');
       if (obstacle !== undefined) {
         throw new PromotionRefusal(
           `no member of the source answers, and ${obstacle}, so the follower may lack its last writes. ${RESTART_OR_GIVE_UP}`,
@@ -119,6 +125,11 @@ export class Promotion {
 
   async #prepare(answering: readonly string[]): Promise<Progress> {
     const ports = this.#ports;
+    // This fails if the operator has already stopped most members. The promotion is then refused once the last one has stopped.
+    this.#hasCaughtUp ||= await ports.catchUp().then(
+      () => true,
+      () => false,
+    );
     if (this.#findObstacle() !== undefined) {
       const wasAnnounced = this.#isAnnounced;
       this.#isAnnounced = false;
@@ -139,6 +150,7 @@ export class Promotion {
       // The announcement may have been made to another caller long ago, so the quiet time is observed again.
       await ports.sleep(QUIET_MS);
       if (await this.#haveClientsWritten(revision)) return { phase: 'clientsWrite' };
+      this.#hasCaughtUp = true;
       const timeMs = ports.wallMs();
       await ports.commit({ type: 'prepared', revision: compared.revision, bump: 0, timeMs });
     }
