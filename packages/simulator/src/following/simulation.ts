@@ -291,7 +291,8 @@ class FollowingSimulation extends PlainCluster<FollowingCounts> {
 
   #damage(): void {
     const follower = this.#follower;
-    if (follower.context === undefined) return;
+    // Altering a value reads all records, and would fail at one that has a flipped bit.
+    if (follower.context === undefined || follower.isDamaged) return;
     const damage = this.chance.pick([alterValue, flipInRecord]);
     // The store of a running member has an open transaction.
     follower.machine.kill('its disk is damaged');
