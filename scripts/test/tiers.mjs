@@ -51,6 +51,7 @@ export const TIERS = [
   ['packages/client/test/leaks.test.ts', 'release', 50],
   ['packages/console/test/editor.test.ts', 'release', 25],
   ['packages/console/test/fixed-faults.test.ts', 'release', 15],
+  ['packages/console/test/follower.test.ts', 'release', 15],
   ['packages/console/test/kvctl.test.ts', 'release', 75],
   ['packages/embedded/test/{cluster,process}.test.ts', 'release', 60],
   ['packages/embedded/test/*.test.ts', 'release', 15],

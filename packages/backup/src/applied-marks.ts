@@ -7,7 +7,7 @@
  */
 import type { Clock } from '@kv/base';
 import type { BackupSource } from '@kv/member';
-import type { EntryId } from './file-name.js';
+import type { EntryId, LagChange } from './file-name.js';
 import type { Mark } from './log-file.js';
 import type { OwnLog } from './own-log.js';
 
@@ -37,6 +37,7 @@ export class AppliedMarks {
    * wall clock was set.
    */
   #offsetMs = 0;
+  #lagChanges: LagChange[] = [];
 
   constructor(source: BackupSource, log: OwnLog, clock: Clock) {
     this.#source = source;
@@ -66,7 +67,25 @@ export class AppliedMarks {
       this.#marks.push({ ...position, ...entry, timeMs, untilMs });
     }
     this.#offsetMs = offsetMs;
+    const lagMs = this.#source.laggingSinceMs?.();
+    const kind = lagMs === undefined ? 'current' : 'lagging';
+    const before = this.#lagChanges.at(-1);
+    if (kind !== before?.kind) {
+      // A lag is noticed after it has begun. Its date must still follow the end of the previous one.
+      const sinceMs = Math.max(lagMs ?? timeMs, Math.min(timeMs, (before?.timeMs ?? 0) + 1));
+      this.#lagChanges.push({ ...position, ...entry, kind, timeMs: Math.floor(sinceMs) });
+    }
     return entry;
+  }
+
+  /** The samples at which the member began or ceased to lag behind a cluster that it follows. The first sample counts as a change. */
+  get lagChanges(): readonly LagChange[] {
+    return this.#lagChanges;
+  }
+
+  /** Drops the oldest changes. The newest one stays, because it is the present state. */
+  trimLagChanges(count: number): void {
+    this.#lagChanges.splice(0, Math.min(count, this.#lagChanges.length - 1));
   }
 
   /**

@@ -6,10 +6,11 @@ import type { Run } from './runs.js';
 
 const holdsData = ({ kind }: BackupFile): boolean => kind === 'db' || kind === 'log';
 
-export const allNotesOf = ({ notes, encryptionNotes = [] }: BackupHistory): readonly AnyNote[] => [
-  ...notes,
-  ...encryptionNotes,
-];
+export const allNotesOf = ({
+  notes,
+  encryptionNotes = [],
+  lagNotes = [],
+}: BackupHistory): readonly AnyNote[] => [...notes, ...lagNotes, ...encryptionNotes];
 
 /** Returns the full backups and log files that anybody can read who can read the target. */
 export const plainFilesOf = (histories: readonly BackupHistory[]): readonly BackupFile[] =>

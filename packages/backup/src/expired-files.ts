@@ -73,5 +73,7 @@ export function expiredFiles(
   const unfinished = notes.filter(
     ({ kind, index }) => kind === 'unfinished' && index <= expiredIndex,
   );
-  return [...fullBackups.slice(kept), ...others, ...unfinished].flatMap(storedNamesOf);
+  // The last of the earlier notes says whether a follower lagged when it wrote the oldest full backup.
+  const lags = (history.lagNotes ?? []).filter(({ index }) => index < oldest.index).slice(0, -1);
+  return [...fullBackups.slice(kept), ...others, ...unfinished, ...lags].flatMap(storedNamesOf);
 }

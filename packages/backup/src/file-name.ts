@@ -10,6 +10,8 @@
  *     INDEX-TERM-CHECKSUM-REVISION-TIME-CAUSE-PARENT.origin   the history forked from this entry of PARENT
  *     INDEX-TERM-CHECKSUM-REVISION-TIME-OTHER.contains     the history includes the history OTHER, which ends with this entry
  *     INDEX-TERM-CHECKSUM-REVISION-TIME.resumed            the log resumes here, because the leader no longer had the entries before
+ *     INDEX-TERM-CHECKSUM-REVISION-TIME.lagging            from TIME on, the member lagged behind the cluster that it follows
+ *     INDEX-TERM-CHECKSUM-REVISION-TIME.current            at TIME, that lag had ended
  *
  *     NAME.db.age, NAME.log.age                            the file NAME.db or NAME.log, encrypted
  *     NAME.age.RECIPIENTS-SHA256.digest                    NAME.age is complete, has this SHA-256, and is for the recipients with this id
@@ -110,7 +112,14 @@ type CheckSubject =
  */
 export type EncryptionNote = Moment & Place & (CheckSubject | { readonly kind: 'unfinished' });
 
-export type AnyNote = Note | EncryptionNote;
+/** The beginning or the end of a period in which the member lagged behind the cluster that it follows. */
+export type LagChange = Moment & { readonly kind: 'lagging' | 'current' };
+export type LagNote = LagChange & Place;
+
+export type AnyNote = Note | EncryptionNote | LagNote;
+
+export const isLagNote = (note: AnyNote): note is LagNote =>
+  note.kind === 'lagging' || note.kind === 'current';
 
 export const isEncryptionNote = (note: AnyNote): note is EncryptionNote =>
   note.kind === 'checked' || note.kind === 'verified' || note.kind === 'unfinished';
@@ -183,7 +192,7 @@ export const digestName = (name: string, recipients: string, sha256: string): st
 export function noteName(
   folder: string,
   state: Moment,
-  subject: NoteSubject | CheckSubject,
+  subject: NoteSubject | CheckSubject | Pick<LagChange, 'kind'>,
 ): string {
   const start = stem(folder, state);
   switch (subject.kind) {
@@ -193,6 +202,8 @@ export function noteName(
       return `${start}-${subject.other}.contains`;
     case 'resumed':
     case 'checked':
+    case 'lagging':
+    case 'current':
       return `${start}.${subject.kind}`;
     case 'verified':
       return `${start}-${subject.recipients}.verified`;
@@ -263,7 +274,11 @@ export function parseName(name: string, bytes: number): BackupFile | AnyNote | u
   return subject && { ...common, ...subject };
 }
 
-function parseSubject(rest: string): NoteSubject | CheckSubject | undefined {
+function parseSubject(
+  rest: string,
+): NoteSubject | CheckSubject | Pick<LagChange, 'kind'> | undefined {
+  if (rest === '.lagging') return { kind: 'lagging' };
+  if (rest === '.current') return { kind: 'current' };
   if (rest === '.resumed') return { kind: 'resumed' };
   if (rest === '.checked') return { kind: 'checked' };
   const [, recipients] = VERIFIED.exec(rest) ?? [];

@@ -17,6 +17,7 @@ import {
   fullBackupName,
   noteName,
   type EntryId,
+  type LagChange,
   type Moment,
   type NoteSubject,
 } from './file-name.js';
@@ -67,6 +68,8 @@ export class HistoryWriter {
    * how long their entry was the newest.
    */
   #idleFiles: readonly string[] = [];
+  /** The newest note about a lag that this member wrote. The listing may not show it yet. */
+  #lastLag: { readonly folder: string; readonly kind: LagChange['kind'] } | undefined;
 
   constructor(parts: WriterParts) {
     this.#parts = parts;
@@ -112,6 +115,7 @@ export class HistoryWriter {
       this.keepFrom(base.index);
       const later = marks.after(base.index, LOG_FILE_BYTES);
       const end = later.at(-1);
+      await this.#noteLags(folder, history);
       if (end === undefined) break;
       await this.#remember(end);
       const part = { base, end, marks: [...marks.at(base.index), ...later] };
@@ -166,6 +170,7 @@ export class HistoryWriter {
       if (isOpening && history !== undefined) {
         await this.#writeNote(folder, state, { kind: 'resumed' });
       }
+      await this.#noteLags(folder, history);
       if (isOpening) this.#opening = { folder, entry: state };
       const name = fullBackupName(folder, state);
       written = await writeData(this.#parts, name, fullBackup.chunks, signal, fullBackup.bytes);
@@ -226,6 +231,19 @@ export class HistoryWriter {
     await this.#writeNote(folder, fullBackup, { kind: 'resumed' });
   }
 
+  /** Records when a follower began or ceased to lag. That precedes the time marks of those times, so that no crash leaves them unexplained. */
+  async #noteLags(folder: string, history: BackupHistory | undefined): Promise<void> {
+    const { marks } = this.#parts;
+    const changes = [...marks.lagChanges];
+    for (const change of changes) {
+      const last = this.#lastLag?.folder === folder ? this.#lastLag : history?.lagNotes?.at(-1);
+      if (change.kind === (last?.kind ?? 'current')) continue;
+      await this.#writeNote(folder, change, change);
+      this.#lastLag = { folder, kind: change.kind };
+    }
+    marks.trimLagChanges(changes.length);
+  }
+
   /**
    * Writes an idle file, whose name records how long the entry `index` has been the newest. That makes times restorable
    * at which nothing was written. The file also names the newest entry a second time, so that the loss of the newest
@@ -246,7 +264,7 @@ export class HistoryWriter {
     for (const name of before.filter((each) => !names.includes(each))) await listing.remove(name);
   }
 
-  async #writeNote(folder: string, state: Moment, subject: NoteSubject): Promise<void> {
+  async #writeNote(folder: string, state: Moment, subject: NoteSubject | LagChange): Promise<void> {
     const { target, listing, signal } = this.#parts;
     const name = noteName(folder, state, subject);
     await writeEmpty(target, name, signal);

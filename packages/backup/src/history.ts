@@ -6,12 +6,14 @@
 import {
   historyIdOf,
   isEncryptionNote,
+  isLagNote,
   isLegacyFolder,
   isSameEntry,
   type AnyNote,
   type BackupFile,
   type EncryptionNote,
   type ForkCause,
+  type LagNote,
   type Moment,
   type Note,
 } from './file-name.js';
@@ -68,6 +70,8 @@ export class BackupHistory {
   readonly notes: readonly Note[];
   /** These are apart from `notes`, whose kinds were released as a closed type. */
   readonly encryptionNotes?: readonly EncryptionNote[];
+  /** The beginnings and ends of a follower's lags, in the order in which they were recorded. */
+  readonly lagNotes?: readonly LagNote[];
   readonly runs: readonly Run[];
 
   constructor(folder: string, files: readonly BackupFile[], notes: readonly AnyNote[]) {
@@ -76,8 +80,11 @@ export class BackupHistory {
     this.cluster = (files[0] ?? notes[0])?.cluster ?? '';
     this.isLegacy = isLegacyFolder(folder);
     this.files = files.toSorted((a, b) => a.index - b.index || a.timeMs - b.timeMs);
-    this.notes = notes.filter((note) => !isEncryptionNote(note));
+    this.notes = notes.filter((note) => !isEncryptionNote(note) && !isLagNote(note));
     this.encryptionNotes = notes.filter(isEncryptionNote);
+    this.lagNotes = notes
+      .filter(isLagNote)
+      .sort((a, b) => a.index - b.index || a.timeMs - b.timeMs);
     this.runs = runsOf(this.files);
   }
 
@@ -132,7 +139,8 @@ export class BackupHistory {
   /** Returns a view of this backup history without the named files, for example because they are damaged. */
   without(names: ReadonlySet<string>): BackupHistory {
     const files = this.files.filter(({ name }) => !names.has(name));
-    return new BackupHistory(this.folder, files, [...this.notes, ...(this.encryptionNotes ?? [])]);
+    const { notes, encryptionNotes = [], lagNotes = [] } = this;
+    return new BackupHistory(this.folder, files, [...notes, ...encryptionNotes, ...lagNotes]);
   }
 
   /**

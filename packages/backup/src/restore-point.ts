@@ -20,6 +20,7 @@ import { isEncrypted } from './encryption-state.js';
 import { BackupError, DamagedFile } from './errors.js';
 import type { BackupFile } from './file-name.js';
 import { counterOf, type BackupHistory, type Goal } from './history.js';
+import { assertNoLagAt } from './lags.js';
 import { readLogFile } from './log-file.js';
 import { restoreMoment, type OpenStore } from './replay-run.js';
 import { entryAtTime } from './restore-time.js';
@@ -112,6 +113,7 @@ async function goalOf(
   if (end === undefined) throw new BackupError('missing', `the history ${id} holds no data`);
   if (query === undefined) return { index: end.index };
   if (!('timeMs' in query)) return query;
+  assertNoLagAt(history.lagNotes ?? [], query.timeMs);
   const index = await entryAtTime(target, files, query.timeMs, systemClock.wallMs());
   // The time marks in the oldest log file may refer to states from before the oldest full backup, which cannot be
   // restored.

@@ -151,3 +151,50 @@ it.each([0, 1, 2, 3].map((n) => firstSeed + n))('seed %i: exact or refused', asy
   }
   expect(restored).toBeGreaterThan(times / 4);
 });
+
+describe('in the backup of a follower', () => {
+  async function openFollower(settings: Parameters<Site['startBackup']>[0] = {}) {
+    const site = await Site.open(new MemoryTarget());
+    const lag: { sinceMs: number | undefined } = { sinceMs: undefined };
+    const source = { ...site.memory.member.backupSource(), laggingSinceMs: () => lag.sinceMs };
+    const start = (): Site => site.startBackup(settings, { source });
+    await start().save('first');
+    await site.wait(INTERVAL_MS);
+    return { site, lag, start };
+  }
+
+  it('the times of a lag are refused while it lasts, after a crash, and after its end', async () => {
+    const { site, lag, start } = await openFollower();
+    const beforeMs = site.nowMs - 1000;
+    lag.sinceMs = site.nowMs;
+    await site.save('late');
+    const duringMs = site.nowMs;
+    await site.wait(INTERVAL_MS);
+    await expect(stateAt(site, duringMs)).rejects.toThrow(/the follower .* lagged from \S+ on/);
+    expect((await restore(site.target)).state).toBe('k0=late');
+    await site.stopBackup();
+    lag.sinceMs = undefined;
+    await start().save('current');
+    const afterMs = site.nowMs;
+    await site.wait(INTERVAL_MS);
+    await expect(stateAt(site, duringMs)).rejects.toThrow(/lagged from \S+ to /);
+    expect(await stateAt(site, beforeMs)).toBe('k0=first');
+    expect(await stateAt(site, afterMs)).toBe('k0=current');
+  });
+
+  it('the notes of past lags expire, but not that of a lag in which the oldest full backup was made', async () => {
+    const { site, lag } = await openFollower({ keep: 1, fullIntervalMs: 2 * INTERVAL_MS });
+    for (const isLagging of [true, false, true]) {
+      lag.sinceMs = isLagging ? site.nowMs : undefined;
+      await site.save('changed');
+    }
+    const notes = (): readonly string[] =>
+      [...site.target.files.keys()].flatMap((name) => /\.(lagging|current)$/.exec(name)?.[1] ?? []);
+    await site.save('a', 'b');
+    await site.until(() => notes().length === 1, 'the notes have expired');
+    expect(notes()).toEqual(['lagging']);
+    const timeMs = site.nowMs;
+    await site.wait(INTERVAL_MS);
+    await expect(stateAt(site, timeMs)).rejects.toThrow('lagged');
+  });
+});

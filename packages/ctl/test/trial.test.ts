@@ -62,6 +62,15 @@ describe('the report of a trial', () => {
     expect(lines.join('\n')).toMatch(/does not test:\n {2}- The evaluation of transactions/);
   });
 
+  it('says what a promotion would lose, unless a member is known to run etcd', () => {
+    const ours = { ...ETCD, isEtcd: false };
+    expect(textOf(trial({}, [ours, ours, 'it refuses']))).toMatch(
+      /would lose:\n {2}- The source's quotas .*\n.* idempotency keys/,
+    );
+    expect(trial({}, ['it refuses']).notCopied[0]).toMatch(/^If the source runs this store/);
+    expect(textOf(trial({}, [ours, ours, ETCD]))).not.toContain('would lose');
+  });
+
   it('survives JSON unchanged', () => {
     const report = trial({ sourceMembers: [member(1n, { version: '' })] }, ['no response']);
     expect(JSON.parse(JSON.stringify(report))).toStrictEqual(report);

@@ -11,6 +11,7 @@ export function backupSource(
   { store, log, wal, identity }: Storage,
   replica: Replica,
   hasher: StoreHasher,
+  laggingSinceMs: () => number | undefined,
 ): BackupSource {
   const { appliedIndex, leadership, readIndex, retention } = replica;
   return {
@@ -22,6 +23,7 @@ export function backupSource(
       logBytes: wal.bytesWritten,
     }),
     isLeader: () => leadership.isLeader,
+    laggingSinceMs,
     confirmLeader: (signal) => linearizableRead(readIndex, signal),
     entries: (from, to, bytesMax) => {
       const isThere = from >= log.firstIndex() && from <= to && to <= appliedIndex.index;

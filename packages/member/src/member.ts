@@ -214,7 +214,10 @@ export class Member implements MemberHandle, RevisionSource {
    * until the backup asks for it.
    */
   backupSource(): BackupSource {
-    return backupSource(this.#storage, this.#parts.replica, this.#parts.hashes.hasher);
+    const { follower, ports } = Member.contextOf(this);
+    return backupSource(this.#storage, this.#parts.replica, this.#parts.hashes.hasher, () =>
+      follower.laggingSinceMs(ports.clock.wallMs()),
+    );
   }
 
   /**

@@ -247,8 +247,12 @@ export class FollowerBench {
       );
       return this.rewrite(method.name, response as object, number) as R;
     };
+    const hasToken = (): boolean => 'token' in this.login;
     return {
       url,
+      get isLoggedIn() {
+        return hasToken();
+      },
       call,
       stream: (method, request, signal) => this.#read(method, request, signal, failure),
     };

@@ -36,13 +36,20 @@ it('a planned promotion survives an interruption and a crash, and keeps revision
 
   {
     await using first = follower.begin('promote');
+    await first.prints("The source's quotas are not copied.");
     await first.prints(`The hashes are equal at revision ${revision}. ${STOP_THE_SOURCE}`);
     await first.interrupt();
   }
   expect(await follower.refused('put', 'key', 'early')).toContain('read-only follower');
   await source.kill();
   await follower.restart();
-  expect(await follower.ok('promote')).toContain(`Clients continue at revision ${revision}.`);
+  expect(await follower.refused('promote')).toContain('the follower has restarted since');
+  await source.restart();
+  await follower.catchUp();
+  await using again = follower.begin('promote');
+  await again.prints(STOP_THE_SOURCE);
+  await source.kill();
+  expect((await again.result).stdout).toContain(`Clients continue at revision ${revision}.`);
   expect(await follower.ok('promote', '--source-lost', '--yes')).toContain('already promoted');
 
   follower.credentials = ['--user=late:word'];
@@ -81,6 +88,7 @@ it('after a disaster, a promotion needs its flag, bumps the revision once, and l
   const unconfirmed = await follower.run('promote', '--source-lost');
   expect(unconfirmed.stderr).toContain('give --yes');
   expect(unconfirmed.stdout).toMatch(/may be lost[^]*Users, roles and passwords are those of 2/);
+  expect(unconfirmed.stdout).toContain('If the source runs this store, its quotas are not copied.');
   const flags = ['--source-lost', '--yes', '--bump-revision=1000', '-w=json'];
   const results = await Promise.all([1, 2].map(() => follower.ok('promote', ...flags)));
   for (const result of results) {

@@ -12,6 +12,8 @@ import type { Command, CommandContext } from '../context.js';
 import { counted, durationText, timeText } from '../doctor/judge/text.js';
 import { badArgs, ExitCode, ExitError } from '../exit.js';
 import { revisionIn, shown } from '../follower/ask.js';
+import { sourceUsages } from '../follower/source-usage.js';
+import { notCopiedFrom, type Usage } from '../follower/trial-report.js';
 import { isFailedPrecondition } from './history/revision.js';
 import { openFollower } from './shared/follower.js';
 
@@ -25,12 +27,18 @@ const NEVER_AGAIN =
 export const promote: Command = async (context) => {
   const { io } = context;
   const bumpRevision = bumpOf(context);
-  const { client, status, isJson } = await openFollower(context, 'promote');
+  const { client, config, status, isJson } = await openFollower(context, 'promote');
   const say = (text: ByteString): void => {
     if (isJson) io.stderr(`${text}\n`);
     else io.stdout(`${text}\n`);
   };
   const wasPromoted = status.state === 'promoted';
+  if (!wasPromoted) {
+    // A lost source would only delay the command with its timeouts.
+    const usages =
+      bumpRevision > 0n ? new Map<bigint, Usage>() : await sourceUsages(status, config);
+    for (const note of notCopiedFrom(usages)) say(note);
+  }
   if (bumpRevision > 0n && !wasPromoted) {
     say(lossText(status, bumpRevision, Date.now()));
     confirm(context);

@@ -65,6 +65,8 @@ export interface Trial {
   };
   readonly leases: number;
   readonly takeover: readonly string[];
+  /** What a promotion of the follower would lose. */
+  readonly notCopied: readonly string[];
   readonly notTested: readonly string[];
 }
 
@@ -138,8 +140,20 @@ export function trialOf({ nowMs, status, usages }: TrialFacts): Trial {
     },
     leases: Number(status.leases),
     takeover: takeoverNotes(members, status.sourceAuthEnabled, [...usages.values()]),
+    notCopied: notCopiedFrom(usages),
     notTested: NOT_TESTED,
   };
+}
+
+/** Only a cluster whose members all run this store can have its features. A member whose program is unknown may be one of those. */
+export function notCopiedFrom(usages: TrialFacts['usages']): readonly string[] {
+  const programs = [...usages.values()].filter((usage) => typeof usage === 'object');
+  if (programs.some(({ isEtcd }) => isEtcd)) return [];
+  const start = programs.length > 0 ? "The source's" : 'If the source runs this store, its';
+  return [
+    `${start} quotas are not copied. Set them again with \`kvctl quota set\` after the promotion.`,
+    `${start} results of idempotency keys are not copied, so the promoted member refuses the retry of a write that was sent to the source.`,
+  ];
 }
 
 function memberOf(member: FollowSourceMember, usage: Usage | string | undefined): TrialMember {
@@ -242,7 +256,10 @@ export function trialLines(trial: Trial): readonly string[] {
         `${lag.nowMs} ms and ${counted(lag.revisions, 'revision')} now; median ${lag.p50Ms} ms, p99 ${lag.p99Ms} ms, maximum ${lag.maxMs} ms`,
       ],
       ['History', `back to revision ${history.oldestRevision}${at(history.oldestTime)}`],
-      ...history.keptFiles.map((file) => ['Gap', `the history before it is in ${file}`]),
+      ...history.keptFiles.map((file) => [
+        'Gap',
+        `an earlier store is in ${file}. If the source was restored, that file may hold writes that the source has lost`,
+      ]),
       ['Differences', differences.length === 0 ? 'none' : String(differences.length)],
     ]),
     ...differences,
@@ -254,6 +271,9 @@ export function trialLines(trial: Trial): readonly string[] {
     `  - Users${at(auth.asOf)}: ${list(auth.users)}. Roles: ${list(auth.roles)}. Authentication is ${auth.isEnabled ? 'on' : 'off'}.`,
     ...trial.takeover.map((note) => `  - ${note}`),
     '',
+    ...(trial.notCopied.length === 0
+      ? []
+      : ['What a promotion would lose:', ...trial.notCopied.map((note) => `  - ${note}`), '']),
     'What a trial does not test:',
     ...trial.notTested.map((note) => `  - ${note}`),
   ].map(printable);

@@ -19,6 +19,8 @@ export type DriverStatus = Partial<Omit<FollowStatusResponse, 'header'>>;
 
 export interface FollowDriver {
   readonly endpoints: readonly string[];
+  /** The store has every write that the source had acknowledged by this time. */
+  readonly currentMs: number;
   start(): void;
   close(): void;
   status(): DriverStatus;
@@ -65,5 +67,10 @@ export class FollowerLink {
   /** Whether a lookup of this time must be refused, because the follower is lagging. Earlier lags are among the doubtful times. */
   lagsAt(timeMs: number): boolean {
     return this.#following.isOn && this.driver?.knowsTime(timeMs) !== true;
+  }
+
+  /** While the follower lags, returns the time at which it was last known to be current. */
+  laggingSinceMs(nowMs: number): number | undefined {
+    return this.lagsAt(nowMs) ? (this.driver?.currentMs ?? 0) : undefined;
   }
 }

@@ -183,8 +183,10 @@ describe('following', () => {
       await bench.clock.advance(8000);
       const timeMs = bench.clock.wallMs();
       await expect(at(timeMs)).rejects.toThrow('lagged');
+      expect(bench.member.backupSource().laggingSinceMs?.()).toBeLessThanOrEqual(timeMs - 8000);
       bench.cut(false);
       await bench.clock.advance(8000);
+      expect(bench.member.backupSource().laggingSinceMs?.()).toBeUndefined();
       return timeMs;
     };
     await bench.clock.advance(3000);
@@ -427,6 +429,23 @@ describe('serving', () => {
       users: ['reader', 'root'],
       sourceAuthEnabled: true,
     });
+  });
+
+  it('checks for authentication as soon as its requests need a login, but not in every tick', async () => {
+    const bench = await following({ checkIntervalMs: 60_000 });
+    const watch = bench.stream(watchService.watch, WATCH_ALL);
+    await bench.clock.advance(5000);
+    const checks = (): number => bench.requests.filter(({ name }) => name === 'AuthStatus').length;
+    const before = checks();
+    // etcd keeps the follower's watch open when authentication is enabled, so only the responses change here.
+    bench.rewrite = (name, response) =>
+      name === 'AuthStatus' ? { ...response, enabled: true } : response;
+    bench.login = { token: 'granted' };
+    await bench.clock.advance(2000);
+    expect(watch.finished?.type).toBe('failed');
+    await bench.clock.advance(20_000);
+    // One check notices the change, and the snapshot of the users makes another.
+    expect(checks() - before).toBe(2);
   });
 
   it('accepts writes after a promotion, expires leases after their full TTL, and never follows again', async () => {

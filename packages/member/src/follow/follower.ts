@@ -139,6 +139,10 @@ export class Follower implements FollowDriver {
     };
   }
 
+  get currentMs(): number {
+    return this.#lag.current.timeMs;
+  }
+
   knowsTime(timeMs: number): boolean {
     return this.#lag.knowsTime(timeMs);
   }

@@ -56,6 +56,8 @@ export const wireKeyIn = (error: unknown): WireErrorKey | undefined =>
 /** One endpoint of the source. It connects and logs in as needed, and fails with a FollowError. */
 export interface SourceEndpoint {
   readonly url: string;
+  /** Whether its requests carry a token. The source grants one only while it has authentication enabled. */
+  readonly isLoggedIn?: boolean;
   call<Q, R>(method: UnaryMethod<Q, R>, request: Q, timeoutMs: number): Promise<R>;
   /** Sends one request and yields the encoded responses, which stay valid. A stream is never resumed. It ends when `signal` is aborted. */
   stream<Q>(

@@ -31,6 +31,7 @@ export class Upkeep {
   readonly #lastErrors = new Map<TaskName, string>();
   #snapshotFailures = 0;
   #snapshotDueMs = 0;
+  #wasLoggedIn = false;
 
   /** `failed` receives the error of every task that fails. The task runs again when it is next due. */
   constructor(parts: FollowerParts, tasks: UpkeepTasks, failed: (error: unknown) => void) {
@@ -48,6 +49,13 @@ export class Upkeep {
     if (this.#isRecordOld()) this.#run('record', 0, () => this.#saveRecord());
     if (watched === undefined) return;
     this.#run('new leases', 0, () => leases.confirmNew(watched));
+    // The read of the source's revision in each tick has to log in as soon as the source requires it. That reveals the change at no cost.
+    const isLoggedIn = watched.isLoggedIn === true;
+    const usersTask = this.#running.get('users');
+    if (usersTask?.isBusy !== true) {
+      if (isLoggedIn && !this.#wasLoggedIn) usersTask?.postponeBy(0);
+      this.#wasLoggedIn = isLoggedIn;
+    }
     this.#run('users', checkMs, () => users.check(watched));
     this.#run('hashes', checkMs, () => hashes.check(watched));
     this.#run('lists', LIST_CHECKS * checkMs, async () => {

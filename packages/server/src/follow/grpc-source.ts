@@ -76,6 +76,10 @@ class GrpcEndpoint implements SourceEndpoint {
     this.#settings = settings;
   }
 
+  get isLoggedIn(): boolean {
+    return (this.#client?.token ?? '') !== '';
+  }
+
   async call<Q, R>(method: UnaryMethod<Q, R>, request: Q, timeoutMs: number): Promise<R> {
     const client = await this.#connect();
     try {
