@@ -4,6 +4,7 @@ import type { Status as RaftStatus } from '@kv/raft';
 import type { Service } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import { describeIdentity } from './startup/founding.js';
+import type { PrefixQuota } from './state/prefix-quotas.js';
 import { findStorageVersion } from './state/storage-version.js';
 import { isRepairable } from './autopilot/founding-and-repair/member-io/damage.js';
 import { sealFounding } from './autopilot/founding-and-repair/founding-file.js';
@@ -226,6 +227,11 @@ export class Member implements MemberHandle, RevisionSource {
    */
   static leaseTimes(member: Member): LeaseTimes | undefined {
     return member.#parts.leases.engine.times();
+  }
+
+  /** Returns the quotas by prefix with their use, as of the last applied entry. The simulator compares them with a recount. */
+  static prefixQuotas(member: Member): readonly Readonly<PrefixQuota>[] {
+    return member.#parts.state.quotas.all;
   }
 
   /** Sets the one function that is called before a lease is renewed or granted. */

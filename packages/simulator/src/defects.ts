@@ -27,7 +27,7 @@ import {
   outvotedByOne,
 } from './planted-detection.js';
 import { eagerSync } from './planted-disk.js';
-import { cutsInMemoryOnly, featuresForAll } from './planted-feature.js';
+import { cutsInMemoryOnly, featuresForAll, useInMemoryOnly } from './planted-feature.js';
 import { oneLine, waitingForOneOnly } from './planted-lock.js';
 import { forgottenVotes, reusedReadIds, updatesThatMakeVoters } from './planted-raft.js';
 import {
@@ -507,6 +507,14 @@ export const defects: readonly Defect[] = [
     seedsMax: 40,
     overrides: damagedBy('alteration'),
     install: () => ({ remove: noComparison() }),
+  },
+  {
+    name: 'quota-use-not-stored',
+    row: '+',
+    caughtBy: ['state-machine'],
+    seedsMax: 10,
+    overrides: { machines: 3, faultEveryMs: often('kill'), quotaEveryMs: 300 },
+    install: () => ({ remove: useInMemoryOnly() }),
   },
   {
     name: 'outvoted-by-one',

@@ -98,6 +98,8 @@ export interface SimulationOptions {
    * The mean time between two requests to disable or enable revision times. If absent or 0, there are no such requests.
    */
   readonly featureSwitchEveryMs?: number;
+  /** The mean time between two changes of quotas by prefix. If absent or 0, there are no quotas. */
+  readonly quotaEveryMs?: number;
   readonly watchers: number;
   /** The mean pause between a client's requests. */
   readonly thinkMs: number;
@@ -138,7 +140,8 @@ const FEATURE_SWITCH_EVERY_MS: readonly [number, number] = [300, 4000];
 const CLOCK_RATES: readonly number[] = [0.8, 0.9, 1, 1, 1.1, 1.2];
 
 export function drawOptions(seed: number, chance: Chance): SimulationOptions {
-  const drawn = drawUndamaged(seed, chance);
+  // Quotas follow from the seed alone, so that they change no other option.
+  const drawn = { ...drawUndamaged(seed, chance), ...(seed % 5 === 2 && { quotaEveryMs: 300 }) };
   // Damage is drawn last, so that it does not change the seed's other options.
   if (!chance.happens(0.25)) return drawn;
   const damageEveryMs = new Map([[chance.pick(damageKinds), chance.between(...FAULT_EVERY_MS)]]);

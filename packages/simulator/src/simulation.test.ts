@@ -19,10 +19,14 @@ describe('clusters under all faults together', () => {
   it.each(chunks)(
     'seeds %i and the next 19 keep every promise',
     async (first) => {
+      const total = new Statistics();
       for (let seed = first; seed < first + CHUNK; seed++) {
-        const { violation, lines } = await simulate(seed);
+        const { violation, lines, statistics } = await simulate(seed);
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+        total.add(statistics);
       }
+      expect(total.quotaRefusals).toBeGreaterThan(0);
+      expect(total.quotaRecounts).toBeGreaterThan(0);
     },
     600_000,
   );

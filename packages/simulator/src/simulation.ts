@@ -11,6 +11,7 @@
 import type { Entry } from '@kv/raft';
 import type { RequestResult } from '@kv/mvcc';
 import { MemberError, type MemberConfig, type MemberId } from '@kv/member';
+import { quotas, revisionTimes } from '@kv/member/internals';
 import { Actor } from '@kv/member/testing';
 import { Administrator, userOf } from './administrator.js';
 import { Chance } from './chance.js';
@@ -46,6 +47,7 @@ import {
   type SimulationOptions,
 } from './options.js';
 import { noDetection } from './planted-detection.js';
+import { QuotaOperator } from './quota-operator.js';
 import { Recovery, type RecoveryEnd } from './recovery.js';
 import { Repairs } from './repairs.js';
 import type { Sabotage } from './sabotage.js';
@@ -117,6 +119,8 @@ class Simulation {
   readonly #administrator: Administrator | undefined;
   /** The operator who switches features, or undefined in a simulation without feature switches. */
   readonly #featureOperator: FeatureOperator | undefined;
+  /** Undefined in a simulation without quotas. */
+  readonly #quotaOperator: QuotaOperator | undefined;
   /** Undefined in a simulation without the careless operator. */
   readonly #operator: CarelessOperator | undefined;
   readonly #foundings: FoundingChecker;
@@ -141,10 +145,10 @@ class Simulation {
     const chance = new Chance(seed);
     this.#chance = chance;
     this.#trace = new Trace(print);
-    // With a planted defect, lockers and feature switches are off unless the defect asks for them, so that its known
+    // With a planted defect, lockers, feature switches and quotas are off unless the defect asks for them, so that its known
     // seeds keep catching it.
     const asked = {
-      ...(defect && { lockers: 0, featureSwitchEveryMs: 0 }),
+      ...(defect && { lockers: 0, featureSwitchEveryMs: 0, quotaEveryMs: 0 }),
       ...defect?.overrides,
       ...overrides,
     };
@@ -207,6 +211,12 @@ class Simulation {
     this.#lockers = this.#makeLockers(workload);
     this.#featureOperator = this.#makeFeatureOperator();
     this.#operator = this.#makeOperator();
+    const { quotaEveryMs: everyMs = 0 } = this.#options;
+    const { features } = this.#log;
+    this.#quotaOperator =
+      everyMs === 0
+        ? undefined
+        : new QuotaOperator({ ...common, chance: chance.fork(), features, everyMs });
   }
 
   get #founders(): number {
@@ -240,6 +250,9 @@ class Simulation {
     this.#statistics.logPurges = this.#log.features.purges;
     this.#statistics.usersChanged = this.#log.auth.changes;
     this.#statistics.entriesForbidden = this.#log.auth.refused;
+    const { counts: rules, recounts } = this.#log.model.quotas;
+    this.#statistics.quotaRefusals = rules.refusedForBytes + rules.refusedForKeys;
+    this.#statistics.quotaRecounts = recounts;
     return {
       seed: this.#options.seed,
       options: this.#options,
@@ -260,6 +273,7 @@ class Simulation {
     this.#faults.start();
     this.#administrator?.start();
     this.#featureOperator?.start();
+    this.#quotaOperator?.start();
     this.#operator?.start();
     await this.#timeline.run(safetyMs);
     this.#calmDown();
@@ -291,6 +305,7 @@ class Simulation {
     this.#faults.stop();
     this.#administrator?.stop();
     this.#featureOperator?.stop();
+    this.#quotaOperator?.stop();
     this.#operator?.calmDown();
     for (const locker of this.#lockers) locker.stop();
     this.#network.conditions = CALM_NETWORK;
@@ -326,6 +341,9 @@ class Simulation {
     if (end === 'recovered') {
       checkLeasesGone(this.#log);
       this.#checkFeatures();
+      if (this.#log.model.quotas.isCounting) {
+        throw new Violation('liveness', 'progress', 'a quota is never counted');
+      }
     }
   }
 
@@ -340,10 +358,12 @@ class Simulation {
     const { stored } = features;
     if (stored !== undefined && members.length === membership.members.length) {
       const wantsTimes = members.some(({ config }) => (config.revisionTimesIntervalMs ?? 0) > 0);
-      if (stored.purgeIndex > 0 || (stored.times === 'unused' && wantsTimes)) {
+      const isDisabled = stored.disabled.includes(revisionTimes.name);
+      const isUnused = !isDisabled && !features.isEnabled(revisionTimes.name);
+      if (stored.purgeIndex > 0 || (isUnused && wantsTimes)) {
         throw new Violation('liveness', 'progress', 'the last switch of a feature never completes');
       }
-      if (stored.times === 'disabled') checkPurged(members, Infinity);
+      if (isDisabled && !features.isEnabled(quotas.name)) checkPurged(members, Infinity);
     }
     if (features.isRaised) this.#statistics.formatsRaised += 1;
     else if (
@@ -425,6 +445,9 @@ class Simulation {
       this.#log.features.compareFormat(actor.name, machine.backend, last.index);
       this.#log.features.compareStored(actor.name, machine.backend, last.index);
       this.#log.auth.compare(actor.name, machine.backend, last.index);
+      if (member !== undefined && machine.damage?.kind !== 'alteration') {
+        this.#log.model.quotas.compare(actor.name, member, last.index);
+      }
       if (member !== undefined && entries.some(({ type }) => type !== 'normal')) {
         this.#log.membership.compare(actor.name, last.index, member.peerApi.members());
       }

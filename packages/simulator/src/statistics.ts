@@ -68,6 +68,9 @@ export class Statistics {
    */
   usersChanged = 0;
   entriesForbidden = 0;
+  /** The number of writes that a quota refused. `quotaRecounts` counts how often a member's use was compared with a recount. */
+  quotaRefusals = 0;
+  quotaRecounts = 0;
   /** The number of processes that exited because of an injected disk fault. */
   diskFailures = 0;
   /** The number of disks that were rolled back, altered or had a bit flipped. `damageFound` counts the members that exited for it. */

@@ -19,6 +19,8 @@ const ALL: readonly Outcome[] = ['succeeded', 'refused', 'interrupted'];
 /** Each operation with the outcomes that it can have, and the steps that lead to them. */
 const OPERATIONS: readonly (readonly [string, readonly Outcome[], readonly StepName[]])[] = [
   ['write', ['succeeded', 'interrupted'], ['crash']],
+  ['write', ['refused'], ['write']],
+  ['set a quota', ALWAYS, ['write']],
   ['back up', ['succeeded', 'interrupted'], ['crash']],
   ['compact', ALWAYS, ['compact']],
   ['crash', ALWAYS, ['crash']],

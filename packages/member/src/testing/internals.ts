@@ -18,7 +18,7 @@ export { RollbackGuard } from '../replication/rollback/rollback-guard.js';
 export { decodeCommand, RequestField } from '../requests/entry-codec.js';
 export { revisionTimes, usersAndRoles } from '../requests/features.js';
 export { idempotencyKeys } from '../requests/features/idempotency-keys.js';
-export { COUNT_QUOTA, DELETE_QUOTA, SET_QUOTA } from '../requests/features/quotas.js';
+export { COUNT_QUOTA, DELETE_QUOTA, quotas, SET_QUOTA } from '../requests/features/quotas.js';
 export type { QuotaCount, QuotaLimits, SetQuota } from '../requests/quota-changes.js';
 export { repair, type RepairState } from '../requests/features/repair.js';
 export { KeyAccess } from '../pipeline/access/key-access.js';

@@ -3,7 +3,7 @@
  * member's store must match the model, and no feature may be enabled before all members support it.
  */
 import type { MemberId } from '@kv/member';
-import { decodeCommand, repair, type RepairState } from '@kv/member/internals';
+import { repair, type decodeCommand, type RepairState } from '@kv/member/internals';
 import type { SimulatedStore } from '../stores.js';
 import { promised } from '../violation.js';
 
@@ -12,11 +12,11 @@ interface Mark {
   readonly revision: number;
 }
 
-/** The state of revision times in the stored set of features, and the log index from which it holds. */
+/** The stored set of features, and the log index from which it holds. */
 interface StoredState {
   readonly index: number;
-  readonly times: 'enabled' | 'disabled' | 'unused';
   readonly enabled: readonly string[];
+  readonly disabled: readonly string[];
   /** The index up to which all members must cut their logs, or 0 once they have. */
   readonly purgeIndex: number;
 }
@@ -67,7 +67,12 @@ export class FeatureModel {
   #repairsVersion = 0;
 
   get canRepair(): boolean {
-    return this.stored?.enabled.includes(repair.name) === true;
+    return this.isEnabled(repair.name);
+  }
+
+  /** Whether the stored set has this feature enabled. */
+  isEnabled(name: string): boolean {
+    return this.stored?.enabled.includes(name) === true;
   }
 
   get isRepairing(): boolean {
@@ -96,27 +101,24 @@ export class FeatureModel {
   }
 
   /** Applies the next log entry to the model. `revision` is the store's revision after that entry. */
-  apply(index: number, data: Buffer, revision: number): void {
-    const command = decodeCommand(data);
+  apply(index: number, command: ReturnType<typeof decodeCommand>, revision: number): void {
     const { stored } = this;
-    if (command.type === 'featureSwitch') this.#switch(index, command.isAllowed);
+    if (command.type === 'featureSwitch') this.#switch(index, command.name, command.isAllowed);
     else if (command.type === 'featuresPurged') {
       if (stored?.purgeIndex !== command.index) return;
       this.#states.push({ ...stored, index, purgeIndex: 0 });
       this.purges += 1;
       this.purged(command.index);
-    } else if (command.type === 'featureOn' && command.feature === repair)
-      this.#allowRepairs(index);
-    else if (command.type === 'featureEntry' && command.feature === repair) {
-      this.#setRepairs(Buffer.from(command.request as Uint8Array).toString());
     } else if (command.type === 'featureOn') {
-      if (stored === undefined) this.#raiseForAll(index, command.format);
-      else if (stored.times === 'disabled') this.#needsPurge(index, stored.times);
-      else this.#states.push({ ...stored, index, times: 'enabled', enabled: this.#with(NAME) });
-    } else if (command.type === 'featureEntry' && command.feature.name === NAME) {
-      const { timeMs } = command.request as { readonly timeMs: number };
-      if (stored === undefined || stored.times === 'enabled') this.#mark(timeMs, revision);
-      else this.#needsPurge(index, stored.times);
+      const { name } = command.feature;
+      if (name === NAME && stored === undefined) this.#raiseForAll(index, command.format);
+      else this.#turnOn(index, name);
+    } else if (command.type === 'featureEntry') {
+      const { name } = command.feature;
+      if (command.feature === repair) {
+        this.#setRepairs(Buffer.from(command.request as Uint8Array).toString());
+      } else if (stored?.enabled.includes(name) === false) this.#needsPurge(index, stored);
+      else if (name === NAME) this.#mark((command.request as Mark).timeMs, revision);
     }
   }
 
@@ -127,7 +129,7 @@ export class FeatureModel {
       state &&
       JSON.stringify({
         enabled: state.enabled,
-        disabled: state.times === 'disabled' ? [NAME] : [],
+        disabled: state.disabled,
         purgeIndex: state.purgeIndex,
       });
     const row = store.readRow('meta', Buffer.from('kvFeatures'));
@@ -135,7 +137,7 @@ export class FeatureModel {
     promised(actual === expected, 'state-machine', () => {
       return `${who} has the features ${actual ?? 'none'} after entry ${index}, not ${expected ?? 'none'}`;
     });
-    if (state?.times !== 'disabled') return;
+    if (state?.disabled.includes(NAME) !== true) return;
     promised(store.formats.scanTimes(-1, 1).length === 0, 'state-machine', () => {
       return `${who} has revision times after entry ${index}, although they are disabled`;
     });
@@ -179,27 +181,30 @@ export class FeatureModel {
     });
   }
 
-  #switch(index: number, isAllowed: boolean): void {
+  #switch(index: number, name: string, isAllowed: boolean): void {
     this.switches += 1;
-    this.#raiseForAll(index, FEATURE_SET_FORMAT);
+    const before = this.#storeSet(index);
     if (isAllowed) {
       // The network may deliver a proposal twice, the second time after the feature has been enabled.
-      this.#needsPurge(index, this.stored?.times === 'enabled' ? 'enabled' : 'unused');
+      this.#needsPurge(index, { ...before, disabled: without(before.disabled, name) });
       return;
     }
-    this.#marks = [];
-    this.#replaced = [];
-    this.#needsPurge(index, 'disabled');
+    if (name === NAME) [this.#marks, this.#replaced] = [[], []];
+    const [enabled, disabled] = [without(before.enabled, name), including(before.disabled, name)];
+    this.#needsPurge(index, { ...before, enabled, disabled });
   }
 
-  #needsPurge(index: number, times: StoredState['times']): void {
-    const before = this.stored?.enabled ?? [];
-    const enabled = before.filter((name) => name !== NAME || times === 'enabled');
-    this.#states.push({ index, times, enabled, purgeIndex: index });
+  #turnOn(index: number, name: string): void {
+    const before = this.#storeSet(index);
+    if (before.disabled.includes(name)) this.#needsPurge(index, before);
+    else this.#states.push({ ...before, index, enabled: including(before.enabled, name) });
+  }
+
+  #needsPurge(index: number, state: StoredState): void {
+    this.#states.push({ ...state, index, purgeIndex: index });
     this.purgeBegan();
   }
 
-  /** Until now, the data format may have implied whether revision times are on. */
   #setRepairs(json: string): void {
     const { version, current } = JSON.parse(json, (key, value: unknown) =>
       key === 'memberId' || key === 'replacedId' ? BigInt(`0x${String(value)}`) : value,
@@ -212,21 +217,11 @@ export class FeatureModel {
     this.granted(current);
   }
 
-  #allowRepairs(index: number): void {
+  /** Raises the data format for a stored set, and returns that set. Until now, the format may have implied whether revision times are on. */
+  #storeSet(index: number): StoredState {
     const hasTimes = this.#formatAt(index) === TIMES_FORMAT || this.#marks.length > 0;
-    const times = hasTimes ? 'enabled' : 'unused';
-    const before: StoredState = this.stored ?? {
-      index,
-      times,
-      enabled: hasTimes ? [NAME] : [],
-      purgeIndex: 0,
-    };
     this.#raiseForAll(index, FEATURE_SET_FORMAT);
-    this.#states.push({ ...before, index, enabled: this.#with(repair.name, before) });
-  }
-
-  #with(name: string, state: StoredState | undefined = this.stored): readonly string[] {
-    return [...(state?.enabled ?? []).filter((each) => each !== name), name].toSorted();
+    return this.stored ?? { index, enabled: hasTimes ? [NAME] : [], disabled: [], purgeIndex: 0 };
   }
 
   #formatAt(index: number): number {
@@ -242,6 +237,14 @@ export class FeatureModel {
     else this.#replaced.push(...this.#marks.splice(-1));
     this.#marks.push({ timeMs, revision });
   }
+}
+
+function without(names: readonly string[], name: string): readonly string[] {
+  return names.filter((each) => each !== name);
+}
+
+function including(names: readonly string[], name: string): readonly string[] {
+  return [...without(names, name), name].toSorted();
 }
 
 function isSame(mark: Mark, row: Mark | undefined): boolean {

@@ -8,7 +8,7 @@ import { KeyValue } from '@kv/proto';
 import { InternalRaftRequest } from '@kv/proto/internal';
 import type { RequestResult } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
-import { usersAndRoles } from '@kv/member/internals';
+import { decodeCommand, quotas, usersAndRoles } from '@kv/member/internals';
 import { promised } from '../violation.js';
 import { AuthModel } from './auth-model.js';
 import { FeatureModel } from './feature-model.js';
@@ -78,7 +78,10 @@ export class LogChecker {
     // Copy the entry's data, because the member owns the original bytes.
     this.#log.push({ entry: { ...entry, data: entry.data.slice() }, firstMs: nowMs, step });
     if (isRequest) {
-      this.features.apply(entry.index, bufferOver(entry.data), this.model.revision);
+      const { features, model } = this;
+      const command = decodeCommand(bufferOver(entry.data));
+      features.apply(entry.index, command, model.revision);
+      model.quotas.apply(entry.index, command, model.revision, features.isEnabled(quotas.name));
     }
     if (entry.type !== 'normal') this.membership.apply(entry);
     else if (step !== undefined) this.membership.request(step.request);

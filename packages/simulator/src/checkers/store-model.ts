@@ -7,7 +7,15 @@ import type { DeleteRangeRequest, Event, PutRequest, RequestOp, ResponseOp } fro
 import { AlarmRequest_AlarmAction, AlarmType, type AlarmRequest } from '@kv/proto';
 import type { InternalRaftRequest } from '@kv/proto/internal';
 import { KeyModel, keyText } from './key-model.js';
-import { planOf, refusalOf, type Refusal, type TxnGround, type TxnPlan } from './txn-model.js';
+import { QuotaChecker } from './quota-checker.js';
+import {
+  leavesOf,
+  planOf,
+  refusalOf,
+  type Refusal,
+  type TxnGround,
+  type TxnPlan,
+} from './txn-model.js';
 
 export type ModelAnswer =
   | { readonly type: 'put'; readonly response: PutResponse }
@@ -30,8 +38,11 @@ export interface ModelStep {
 /** The requests that the CORRUPT alarm refuses. */
 const WRITES = ['put', 'deleteRange', 'txn', 'compaction', 'leaseGrant', 'leaseRevoke'] as const;
 
+const OVER_QUOTA: ModelAnswer = { type: 'refused', refused: 'over quota' };
+
 export class StoreModel {
   readonly keys: KeyModel = new KeyModel();
+  readonly quotas: QuotaChecker = new QuotaChecker(this.keys);
   /** The lowest revision that can still be read, or -1 before the first compaction. */
   compactRevision = -1;
   #revision = 1;
@@ -94,6 +105,7 @@ export class StoreModel {
       const plan = planOf(request.txn, ground);
       const refusal = refusalOf(plan, ground);
       if (refusal !== undefined) return { type: 'refused', ...refusal };
+      if (!this.quotas.allows(leavesOf(plan), this.#revision)) return OVER_QUOTA;
       return { type: 'txn', response: this.#run(plan, events) };
     }
     if (request.compaction !== undefined) return this.#compact(Number(request.compaction.revision));
@@ -120,6 +132,8 @@ export class StoreModel {
     if ((put.ignoreValue || put.ignoreLease) && previous === undefined) {
       return { type: 'refused', refused: 'key not found' };
     }
+    if (!this.quotas.allows([{ $case: 'requestPut', value: put }], this.#revision))
+      return OVER_QUOTA;
     return { type: 'put', response: this.#write(put, events) };
   }
 

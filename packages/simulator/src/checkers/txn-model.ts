@@ -8,7 +8,13 @@ import { keyText, type KeyModel } from './key-model.js';
 /** The reason why the model rejected a request. A rejected request changes nothing. */
 export interface Refusal {
   readonly refused:
-    'lease not found' | 'lease exists' | 'key not found' | 'compacted' | 'future' | 'not allowed';
+    | 'lease not found'
+    | 'lease exists'
+    | 'key not found'
+    | 'compacted'
+    | 'future'
+    | 'not allowed'
+    | 'over quota';
 }
 
 /** The state that a Txn's compares and checks read, as of just before the Txn. */
@@ -33,6 +39,11 @@ export function planOf(txn: TxnRequest, ground: TxnGround): TxnPlan {
     nested: op.request?.$case === 'requestTxn' ? planOf(op.request.value, ground) : undefined,
   }));
   return { succeeded, ops };
+}
+
+/** Returns the planned operations in their order, with those of a nested Txn in its place. */
+export function leavesOf({ ops }: TxnPlan): readonly RequestOp['request'][] {
+  return ops.flatMap(({ op, nested }) => (nested === undefined ? [op.request] : leavesOf(nested)));
 }
 
 /** Returns the first reason to reject one of the planned operations, or undefined if all can run. */

@@ -3,18 +3,11 @@
  * it. So it shares neither the bookkeeping nor the shortcuts of a member, and ignores the numbers that the leader has counted.
  */
 import { bufferOver } from '@kv/base';
-import {
-  COUNT_QUOTA,
-  decodeCommand,
-  DELETE_QUOTA,
-  SET_QUOTA,
-  type QuotaCount,
-  type QuotaLimits,
-  type SetQuota,
-} from '@kv/member/internals';
+import { decodeCommand } from '@kv/member/internals';
 import { rangeEnd, rangeStart, type RequestResult } from '@kv/mvcc';
 import type { QuotaListResponse } from '@kv/proto/quotas';
 import type { Entry } from '@kv/raft';
+import { changeQuotas, fits, useOf, type Quotas } from '../checkers/quota-rules.js';
 import { promised } from '../violation.js';
 import type { QuotaCounts } from './counts.js';
 
@@ -22,25 +15,12 @@ type Command = ReturnType<typeof decodeCommand>;
 type Op = Extract<Command, { type: 'txn' }>['success'][number];
 type Keys = ReadonlyMap<string, { readonly valueBytes: number; readonly lease: bigint }>;
 
-interface Quota extends QuotaLimits {
-  /** The revision at which it was created, or undefined once it is in effect. */
-  readonly since: number | undefined;
-}
-
 export interface State {
   readonly revision: number;
   readonly keys: Keys;
   readonly leases: ReadonlySet<bigint>;
   readonly feature: 'unused' | 'enabled' | 'disabled';
-  readonly quotas: ReadonlyMap<string, Quota>;
-}
-
-const NO_LIMITS: QuotaLimits = { bytes: 0, marginBytes: 0, keys: 0, bytesPerSecond: 0 };
-
-export function useOf(keys: Keys, prefix: string): { bytes: number; keys: number } {
-  const own = [...keys].filter(([key]) => key.startsWith(prefix));
-  const bytes = own.reduce((sum, [key, { valueBytes }]) => sum + key.length + valueBytes, 0);
-  return { bytes, keys: own.length };
+  readonly quotas: Quotas;
 }
 
 export class QuotaModel {
@@ -149,29 +129,10 @@ export class QuotaModel {
         return state.feature === 'disabled' ? { ...state, feature: 'unused' } : state;
       case 'featureEntry':
         if (state.feature !== 'enabled') return state;
-        return { ...state, quotas: this.#changeQuotas(state, command.entry, command.request) };
+        return { ...state, quotas: changeQuotas(state, command, this.#counts) };
       default:
         return state;
     }
-  }
-
-  #changeQuotas(state: State, entry: unknown, request: unknown): State['quotas'] {
-    const quotas = new Map(state.quotas);
-    if (entry === SET_QUOTA) {
-      const { prefix, limits } = request as SetQuota;
-      const known = quotas.get(prefix) ?? { ...NO_LIMITS, since: state.revision };
-      quotas.set(prefix, { ...known, ...limits });
-      this.#counts.quotasSet++;
-    } else if (entry === DELETE_QUOTA) {
-      if (quotas.delete(request as string)) this.#counts.quotasDeleted++;
-    } else if (entry === COUNT_QUOTA) {
-      const { prefix, since } = request as QuotaCount;
-      const quota = quotas.get(prefix);
-      if (quota?.since !== since) return quotas;
-      quotas.set(prefix, { ...quota, since: undefined });
-      if (state.revision > since) this.#counts.countedAfterWrites++;
-    }
-    return quotas;
   }
 
   #write(state: State, request: Op): State {
@@ -197,33 +158,9 @@ export class QuotaModel {
       }
     }
     const putKeys = puts.map(({ key }) => key);
-    if (!hasChanged || !this.#fits(state, keys, putKeys)) return state;
+    if (!hasChanged || !fits(state, keys, putKeys, this.#counts)) return state;
     this.#counts.writes++;
     return { ...state, keys, revision: state.revision + 1 };
-  }
-
-  /** The promise itself: a write may raise the use only up to the limit, or up to its margin if it creates no key. */
-  #fits(state: State, keys: Keys, putKeys: readonly string[]): boolean {
-    const counts = this.#counts;
-    for (const [prefix, quota] of state.quotas) {
-      if (quota.since !== undefined) continue;
-      const [before, after] = [useOf(state.keys, prefix), useOf(keys, prefix)];
-      const creates = putKeys.some(
-        (k) => k.startsWith(prefix) && keys.has(k) && !state.keys.has(k),
-      );
-      if (quota.keys > 0 && after.keys > Math.max(before.keys, quota.keys)) {
-        counts.refusedForKeys++;
-        return false;
-      }
-      if (quota.bytes === 0 || after.bytes <= quota.bytes) continue;
-      if (after.bytes <= before.bytes) counts.fittedByDeleting += Number(creates);
-      else if (!creates && after.bytes <= 1.1 * quota.bytes) counts.grownIntoMargin++;
-      else {
-        counts.refusedForBytes++;
-        return false;
-      }
-    }
-    return true;
   }
 }
 

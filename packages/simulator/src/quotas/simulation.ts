@@ -9,13 +9,14 @@ import { Actor, bytes } from '@kv/member/testing';
 import { kvService, PutRequest, RangeRequest, type UnaryMethod } from '@kv/proto';
 import { featuresService } from '@kv/proto/features';
 import { quotasService, type QuotaListResponse } from '@kv/proto/quotas';
+import { useOf } from '../checkers/quota-rules.js';
 import type { CallOutcome } from '../connection.js';
 import type { Machine } from '../machine.js';
 import { CALM_NETWORK } from '../network.js';
 import { PlainCluster, type PlainResult, type PlainSettings } from '../plain-cluster.js';
 import { promised, Violation } from '../violation.js';
 import { sumOfQuotaCounts, type QuotaCounts } from './counts.js';
-import { QuotaModel, useOf, type State } from './model.js';
+import { QuotaModel, type State } from './model.js';
 import { PREFIXES, Tenant } from './tenant.js';
 
 const FAULTS_MS = 7_000;

@@ -10,6 +10,17 @@ export interface Pair {
   readonly lease: number;
 }
 
+/** A quota on the number of keys. The bytes of its keys are counted, but not limited. */
+export interface Quota {
+  readonly prefix: string;
+  readonly keysMax: number;
+}
+
+export interface QuotaUse extends Quota {
+  readonly keys: number;
+  readonly bytes: number;
+}
+
 export interface State {
   /** The keys at each revision. The first element is revision 1. */
   readonly revisions: readonly (readonly Pair[])[];
@@ -17,6 +28,7 @@ export interface State {
   readonly compactRevision: number;
   readonly leases: readonly number[];
   readonly users: readonly string[];
+  readonly quotas: readonly Quota[];
 }
 
 export type Write =
@@ -24,6 +36,8 @@ export type Write =
   | { readonly type: 'delete'; readonly key: string }
   | { readonly type: 'grant' | 'revoke'; readonly lease: number }
   | { readonly type: 'add-user' | 'delete-user'; readonly user: string }
+  | ({ readonly type: 'set-quota' } & Quota)
+  | { readonly type: 'delete-quota'; readonly prefix: string }
   | { readonly type: 'compact'; readonly revision: number };
 
 /** What a client can read of a store. */
@@ -35,15 +49,37 @@ export interface Contents {
   readonly oldest: readonly Pair[];
   readonly leases: readonly number[];
   readonly users: readonly string[];
+  readonly quotas: readonly QuotaUse[];
 }
 
-export const EMPTY_STATE: State = { revisions: [[]], compactRevision: 0, leases: [], users: [] };
+export const EMPTY_STATE: State = {
+  revisions: [[]],
+  compactRevision: 0,
+  leases: [],
+  users: [],
+  quotas: [],
+};
 
 export const revisionOf = (state: State): number => state.revisions.length;
 
 export const keysOf = (state: State): readonly Pair[] => state.revisions.at(-1) ?? [];
 
+function useOf(state: State, quota: Quota): QuotaUse {
+  const own = keysOf(state).filter(({ key }) => key.startsWith(quota.prefix));
+  const bytes = own.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  return { ...quota, keys: own.length, bytes };
+}
+
+/** Such a write is in the log, but changes nothing, also when a restore replays it. */
+export function exceedsQuota(state: State, write: Write): boolean {
+  if (write.type !== 'put' || keysOf(state).some(({ key }) => key === write.key)) return false;
+  return state.quotas.some(
+    (quota) => write.key.startsWith(quota.prefix) && useOf(state, quota).keys >= quota.keysMax,
+  );
+}
+
 export function applyWrite(state: State, write: Write): State {
+  if (exceedsQuota(state, write)) return state;
   switch (write.type) {
     case 'put': {
       const { key, value, lease } = write;
@@ -68,6 +104,13 @@ export function applyWrite(state: State, write: Write): State {
       return { ...state, users: [...state.users, write.user] };
     case 'delete-user':
       return { ...state, users: state.users.filter((user) => user !== write.user) };
+    case 'set-quota': {
+      const { prefix, keysMax } = write;
+      const others = state.quotas.filter((quota) => quota.prefix !== prefix);
+      return { ...state, quotas: [...others, { prefix, keysMax }] };
+    }
+    case 'delete-quota':
+      return { ...state, quotas: state.quotas.filter(({ prefix }) => prefix !== write.prefix) };
     case 'compact':
       return { ...state, compactRevision: write.revision };
   }
@@ -84,7 +127,8 @@ export function contentsOf(state: State): Contents {
   const { compactRevision, leases, users } = state;
   const oldest = state.revisions[Math.max(compactRevision, 1) - 1] ?? [];
   const revision = revisionOf(state);
-  return { revision, compactRevision, newest: keysOf(state), oldest, leases, users };
+  const quotas = state.quotas.map((quota) => useOf(state, quota));
+  return { revision, compactRevision, newest: keysOf(state), oldest, leases, users, quotas };
 }
 
 /** Equal contents give equal text, whatever the order of their lists. */
@@ -102,5 +146,6 @@ export function describeContents(contents: Contents): string {
     `compacted ${contents.compactRevision} [${pairs(contents.oldest)}]`,
     `leases [${list(contents.leases)}]`,
     `users [${list(contents.users)}]`,
+    `quotas [${list(contents.quotas.map((q) => `${q.prefix}(${q.keys}/${q.keysMax},${q.bytes})`))}]`,
   ].join(', ');
 }

@@ -87,6 +87,13 @@ export const exportAndTakeOver: Step = (scene) =>
     const output = world.newPath(machine.name);
     const exported = await exportTo(world, machine.dataDir, output);
     const wantsTimes = world.settings.member.revisionTimesIntervalMs !== undefined;
+    // The feature stays on after the last quota is deleted, and a restore point can lie between turning it on and the first quota.
+    const hasQuotas = cluster.timeline.newest.state.quotas.length > 0;
+    if (hasQuotas || (world.hasQuotas && exported.stderr.includes('quotas'))) {
+      demand(exported.code !== 0, 'undetected-damage', 'etcd would ignore the exported quotas');
+      demandCause(exported, /quotas|revision.times/);
+      return;
+    }
     // The feature waits for all members, so it may still be off in a cluster whose third member has never started.
     if (wantsTimes && (cluster.machines.length !== 2 || exported.code !== 0)) {
       demand(exported.code !== 0, 'undetected-damage', 'etcd cannot apply the exported log');

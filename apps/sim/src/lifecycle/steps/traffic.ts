@@ -1,5 +1,5 @@
 /** The steps of an ordinary day: clients write, the store is compacted, and the leader backs up. */
-import { keysOf, revisionOf, type State, type Write } from '../model/state.js';
+import { exceedsQuota, keysOf, revisionOf, type State, type Write } from '../model/state.js';
 import { demand } from '../violation.js';
 import type { Cluster } from '../world/cluster.js';
 import { SECRET } from '../world/keys.js';
@@ -7,6 +7,9 @@ import type { World } from '../world/world.js';
 import type { Step } from './scene.js';
 
 const KEYS = ['w', 'x', 'y', 'z'];
+/** A seed with quotas has these keys instead, below two nested prefixes. */
+const TENANT_KEYS = ['w', 'w/1', 'w/2', 'w/3', 'x'];
+const PREFIXES = ['w', 'w/'];
 /** Large, so that the bytes of an id do not occur in another log entry by chance. */
 const FIRST_LEASE = 7_000_000_000;
 /** A full backup that has failed is tried again after five intervals. */
@@ -16,18 +19,24 @@ export function choosePut(world: World, state: State): Write {
   const { chance } = world;
   const lease = state.leases.length > 0 && chance.happens(0.3) ? chance.pick(state.leases) : 0;
   const value = `${world.keys.areUsed ? SECRET : ''}v${world.serial()}`;
-  return { type: 'put', key: chance.pick(KEYS), value, lease };
+  return { type: 'put', key: chance.pick(world.hasQuotas ? TENANT_KEYS : KEYS), value, lease };
 }
 
 function chooseWrite(world: World, cluster: Cluster): Write {
   const { chance } = world;
   const { state } = cluster.timeline.newest;
+  // The first user or quota is refused until every member has said that it knows about them.
+  const isComplete = cluster.running.length !== 2;
+  if (world.hasQuotas && isComplete && chance.happens(state.quotas.length === 0 ? 0.5 : 0.1)) {
+    const prefix = chance.pick(PREFIXES);
+    const isDeleted = state.quotas.some((quota) => quota.prefix === prefix) && chance.happens(0.3);
+    if (isDeleted) return { type: 'delete-quota', prefix };
+    return { type: 'set-quota', prefix, keysMax: chance.between(1, 2) };
+  }
   if (chance.happens(0.6)) return choosePut(world, state);
   const { leases, users } = state;
   const keys = keysOf(state);
   const choices: Write[] = [{ type: 'grant', lease: FIRST_LEASE + world.serial() }];
-  // The first user is refused until every member has said that it knows about users.
-  const isComplete = cluster.running.length !== 2;
   if (isComplete) choices.push({ type: 'add-user', user: `user-${world.serial()}` });
   if (keys.length > 0) choices.push({ type: 'delete', key: chance.pick(keys).key });
   if (leases.length > 0) choices.push({ type: 'revoke', lease: chance.pick(leases) });
@@ -37,10 +46,15 @@ function chooseWrite(world: World, cluster: Cluster): Write {
 }
 
 async function perform(world: World, cluster: Cluster, write: Write): Promise<void> {
+  const isRefused = exceedsQuota(cluster.timeline.newest.state, write);
   await cluster.write(write);
   const { entry, state } = cluster.timeline.newest;
   world.log(`  ${Object.values(write).join(' ')}: entry ${entry}, revision ${revisionOf(state)}`);
-  world.counts.count(write.type === 'compact' ? 'compact' : 'write', 'succeeded');
+  const operations: Partial<Record<Write['type'], string>> = {
+    compact: 'compact',
+    'set-quota': 'set a quota',
+  };
+  world.counts.count(operations[write.type] ?? 'write', isRefused ? 'refused' : 'succeeded');
 }
 
 /** Makes one to `countMax` writes. No time passes after the last one, so it is not backed up yet. */

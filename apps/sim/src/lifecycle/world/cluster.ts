@@ -3,14 +3,17 @@ import { errorOf } from '@kv/base';
 import { defaultMemberConfig } from '@kv/member';
 import type { InitialMember, Member, MemberConfig, Witness } from '@kv/member';
 import { MachineClock, MemberNetwork } from '@kv/member/testing';
-import { contentsOf, describeContents, type Write } from '../model/state.js';
+import { contentsOf, describeContents, exceedsQuota, type Write } from '../model/state.js';
 import type { Point, Timeline } from '../model/timeline.js';
 import { demand, Violation } from '../violation.js';
 import { walDirOf } from './disk.js';
 import { MemberProcess } from './member-process.js';
-import { readContents, requestFor } from './requests.js';
+import { isCounting, readContents, requestFor } from './requests.js';
 import { START_MS } from './time.js';
 import type { World } from './world.js';
+
+const COUNT_POLL_MS = 100;
+const COUNT_MS_MAX = 10_000;
 
 export interface Machine {
   readonly name: string;
@@ -154,8 +157,18 @@ export class Cluster {
     };
     this.#pending = pending;
     const { process } = through;
-    return request.send(memberOn(through)).then(() => {
+    const mustBeRefused = exceedsQuota(this.timeline.newest.state, write);
+    const isRefused = request.send(memberOn(through)).then(
+      () => false,
+      (error: unknown) => {
+        if (!errorOf(error).message.includes('prefix quota exceeded')) throw error;
+        return true;
+      },
+    );
+    return isRefused.then((wasRefused) => {
       if (process?.isKilled === true) return;
+      const verdict = wasRefused ? 'refused, although it fits' : 'accepted, although it exceeds';
+      demand(wasRefused === mustBeRefused, 'state', `a write was ${verdict} its quota`);
       demand(pending.point !== undefined, 'state', 'a write was acknowledged but not applied');
       pending.point.acknowledgedMs = time.nowMs;
     });
@@ -165,11 +178,24 @@ export class Cluster {
     await this.leader();
     const through = this.#world.chance.pick(this.running);
     await this.#world.time.finish(this.send(write, through), 'the response to a write');
+    if (write.type === 'set-quota') await this.#awaitCounts();
+  }
+
+  /** The model takes a quota to be in effect from its first entry on, so no client writes or reads until the leader has counted it. */
+  async #awaitCounts(): Promise<void> {
+    if (this.timeline.newest.state.quotas.length === 0) return;
+    const { time } = this.#world;
+    for (let waitedMs = 0; ; waitedMs += COUNT_POLL_MS) {
+      if (!(await time.finish(isCounting(memberOn(await this.leader())), 'a read'))) return;
+      demand(waitedMs < COUNT_MS_MAX, 'progress', 'a quota is never counted');
+      await time.pass(COUNT_POLL_MS);
+    }
   }
 
   /** Checks that every running member serves exactly the newest state of the timeline. */
   async check(): Promise<void> {
     await this.leader();
+    await this.#awaitCounts();
     for (const machine of this.running) {
       const reading = readContents(memberOn(machine));
       const found = describeContents(await this.#world.time.finish(reading, 'a read'));

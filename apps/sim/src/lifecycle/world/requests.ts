@@ -9,6 +9,7 @@ import {
   type KeyValue,
   type UnaryMethod,
 } from '@kv/proto';
+import { quotasService } from '@kv/proto/quotas';
 import type { Contents, Pair, Write } from '../model/state.js';
 
 /** No lease expires while a seed runs. */
@@ -62,9 +63,28 @@ export function requestFor(write: Write): Request {
     }
     case 'delete-user':
       return request(authService.userDelete, { name: write.user });
+    // The entries of quotas hold JSON.
+    case 'set-quota': {
+      const { prefix, keysMax } = write;
+      const setting = request(quotasService.set, {
+        prefix: bytes(prefix),
+        maxKeys: BigInt(keysMax),
+      });
+      return { ...setting, mark: Buffer.from(`"${prefix}","limits"`) };
+    }
+    case 'delete-quota': {
+      const deleting = request(quotasService.delete, { prefix: bytes(write.prefix) });
+      return { ...deleting, mark: Buffer.from(`"${write.prefix}"`) };
+    }
     case 'compact':
       return request(kvService.compact, { revision: BigInt(write.revision) });
   }
+}
+
+/** Whether a new quota has yet to be counted. */
+export async function isCounting(member: Member): Promise<boolean> {
+  const { quotas } = await request(quotasService.list, {}).send(member);
+  return quotas.some(({ counting }) => counting);
 }
 
 /** The first read is linearizable, so a member that is cut off from its cluster does not answer. */
@@ -77,6 +97,7 @@ export async function readContents(member: Member): Promise<Contents> {
   const oldest = await request(kvService.range, old).send(member);
   const { leases } = await request(leaseService.leaseLeases, {}).send(member);
   const { users } = await request(authService.userList, {}).send(member);
+  const { quotas } = await request(quotasService.list, { serializable: true }).send(member);
   return {
     revision: Number(newest.header?.revision),
     compactRevision,
@@ -84,6 +105,12 @@ export async function readContents(member: Member): Promise<Contents> {
     oldest: oldest.kvs.map(pairOf),
     leases: leases.map(({ ID }) => Number(ID)),
     users,
+    quotas: quotas.map(({ prefix, maxKeys, usedKeys, usedBytes }) => ({
+      prefix: Buffer.from(prefix).toString(),
+      keysMax: Number(maxKeys),
+      keys: Number(usedKeys),
+      bytes: Number(usedBytes),
+    })),
   };
 }
 

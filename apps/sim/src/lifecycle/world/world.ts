@@ -22,6 +22,8 @@ export class World {
   readonly counts: OperationCounts = new OperationCounts();
   readonly folder: BackupFolder;
   readonly keys: Keys;
+  /** Whether the clients also set and delete quotas. It follows from the seed's number, so that it changes no other seed. */
+  readonly hasQuotas: boolean;
   readonly lines: string[] = [];
   /** The processes that have to be stopped before the scratch directory is removed. */
   readonly processes: Set<{ close(): Promise<void> }> = new Set();
@@ -34,6 +36,7 @@ export class World {
     this.chance = new Chance(seed);
     this.settings = chooseSettings(this.chance);
     this.keys = new Keys(seed, this.#root);
+    this.hasQuotas = seed % 3 === 0;
     this.defect = defect;
     this.#print = print;
     this.folder = new BackupFolder(join(this.#root, 'backup'), this.time, (line) => {
