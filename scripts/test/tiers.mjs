@@ -13,7 +13,7 @@ export const TIERS = [
   ['apps/etcd/e2e/chart/scenarios.test.ts', 'release', 150],
   ['apps/etcd/e2e/discovery.test.ts', 'release', 20],
   ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 140],
-  ['apps/etcd/e2e/encrypted-backup.test.ts', 'release', 45],
+  ['apps/etcd/e2e/encrypted-backup.test.ts', 'release', 60],
   ['apps/etcd/e2e/operator/encryption.test.ts', 'release', 60],
   ['apps/etcd/e2e/feature-switches.test.ts', 'release', 90],
   ['apps/etcd/e2e/fixed-faults/*.test.ts', 'release', 30],

@@ -54,6 +54,31 @@ const kvctl = (...args: readonly string[]): Promise<Result> =>
     ...args,
   ]);
 
+/** The settings of `signal-at-call.mjs`. */
+interface SignalAt {
+  readonly call: string;
+  readonly pattern: string;
+  readonly signal: NodeJS.Signals;
+  readonly toParent?: boolean;
+  readonly withoutJanitor?: boolean;
+}
+/** At this point `verify` and `dump` have decrypted the snapshot into their first folder, and read it for the first time. */
+const DECRYPTED = { call: 'openSync', pattern: 'kvutl-\\w+/decrypted$' };
+/** At this point `restore` has built the whole member, and writes its last file. */
+const STAGED = { call: 'writeFileSync', pattern: 'member\\.staging/.*/member/[^/]+$' };
+
+/** Runs a command that gets a signal in the middle of its work, and checks that the signal has terminated it. */
+async function interrupt(name: string, args: readonly string[], when: SignalAt): Promise<void> {
+  const preload = `--import=${new URL('signal-at-call.mjs', import.meta.url).href}`;
+  const env = { ...options.env, NODE_OPTIONS: preload, SIGNAL_AT: JSON.stringify(when) };
+  const child = spawn(process.execPath, [programOf(name), ...args], {
+    cwd: WORK,
+    env,
+    stdio: 'ignore',
+  });
+  expect(await once(child, 'exit')).toEqual([null, when.signal]);
+}
+
 const filesBelow = (folder: string): readonly string[] =>
   fs
     .globSync('**', { cwd: folder, withFileTypes: true })
@@ -147,6 +172,20 @@ describe('while the member runs', () => {
     const done = await kvctl(...undo, KEY);
     expect(done.stdout, done.stderr).toContain('Done: 1 object.');
     expect(await client.get(key)).toContain(SECRET);
+  });
+
+  it('leaves no part of a snapshot, and no copy of the backup, when a signal ends kvctl', async () => {
+    const flags = [`--endpoints=${address}`, '--dial-timeout=60s', '--command-timeout=120s'];
+    const opened = { call: 'openSync', pattern: '\\.part$', signal: 'SIGINT' } as const;
+    await interrupt('etcdctl', [...flags, 'snapshot', 'save', 'plain.db'], opened);
+    expect(leftovers()).toEqual([]);
+    const undo = ['undo', '--namespace=shop', `--backup=${SNAPSHOT}`, KEY, '--dry-run'];
+    await interrupt('etcdctl', [...flags, ...undo], {
+      ...DECRYPTED,
+      signal: 'SIGTERM',
+      toParent: true,
+    });
+    expect(leftovers()).toEqual([]);
   });
 
   it('saves no snapshot if --recipient is empty', async () => {
@@ -248,6 +287,47 @@ describe('after the member has stopped', () => {
     expect(filesWithSecret()).toEqual([]);
   });
 
+  it.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)(
+    'removes its own files at %s',
+    async (signal) => {
+      const restore = ['snapshot', 'restore', BACKUP, KEY, '--data-dir=restored'];
+      await interrupt('etcdutl', restore, { ...STAGED, signal, withoutJanitor: true });
+      const verify = ['snapshot', 'verify', SNAPSHOT, KEY];
+      await interrupt('etcdutl', verify, { ...DECRYPTED, signal, withoutJanitor: true });
+      expect(leftovers()).toEqual([]);
+    },
+  );
+
+  it('leaves no decrypted member when a restore is killed', async () => {
+    const restore = ['snapshot', 'restore', BACKUP, KEY, `--data-dir=${at('killed')}`];
+    await interrupt('etcdutl', restore, { ...STAGED, signal: 'SIGKILL' });
+    await vi.waitFor(() => {
+      expect(fs.readdirSync(at('killed', 'member.staging'))).toEqual(['lock']);
+    }, POLLING);
+  });
+
+  it.each([
+    ['verify', DECRYPTED, []],
+    ['restore', STAGED, ['--data-dir=restored']],
+  ])(
+    'removes at the next %s what was left when the helper was killed too',
+    async (command, when, flags) => {
+      const args = [command, SNAPSHOT, KEY, ...flags];
+      await interrupt('etcdutl', ['snapshot', ...args], {
+        ...when,
+        signal: 'SIGKILL',
+        withoutJanitor: true,
+      });
+      expect(filesWithSecret()).not.toEqual([]);
+      const { code, stderr } = await kvutl(...args);
+      expect(code, stderr).toBe(0);
+      // Only the restored member remains.
+      fs.rmSync(join(WORK, 'restored', 'member'), { recursive: true, force: true });
+      expect(filesBelow(WORK).filter((path) => !path.startsWith(BACKUP))).toEqual([SNAPSHOT]);
+      fs.rmSync(join(WORK, 'restored'), { recursive: true, force: true });
+    },
+  );
+
   it.skipIf(!hasAge)(
     'the age program decrypts every file with contents, into a plain backup',
     async () => {
@@ -292,13 +372,14 @@ it.each([
     ann.recipient.slice(0, -1),
     '--backup-recipient: the recipient is not a public key',
   ],
+  ['an SSH key', 'ssh-ed25519 AAAA', '--backup-recipient: the recipient is an SSH key, but only'],
 ])('a member refuses %s as its recipient', async (name, recipient, message) => {
   const args = memberArgs(at(name), `--backup-dir=${at('unused')}`);
   const refused = new DaemonProcess({ args, env: { ETCD_BACKUP_RECIPIENT: recipient } });
   expect((await refused.exit).code).not.toBe(0);
   expect(refused.stderr).toContain(message);
   expect(refused.stderr + refused.stdout).not.toContain(ann.identity);
-  expect(fs.existsSync(at('unused'))).toBe(false);
+  expect([at('unused'), at(name)].filter((path) => fs.existsSync(path))).toEqual([]);
 });
 
 it('times each kind of backup and restore in the short form of the benchmark', async () => {

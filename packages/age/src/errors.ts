@@ -4,9 +4,12 @@ import { brandError, CodedError } from '@kv/wire';
 /**
  * - `badKey`: a recipient or an identity file is malformed or cannot be read.
  * - `wrongKey`: the file was encrypted for none of the identities.
- * - `damaged`: the file was changed or truncated, or is no binary age file.
+ * - `damaged`: the file was changed or truncated, or is no binary age file for an X25519 key.
  */
 export type AgeErrorCode = 'badKey' | 'wrongKey' | 'damaged';
+
+export const ONLY_X25519 =
+  'but only the X25519 keys that `age-keygen` creates by default are supported';
 
 export class AgeError extends CodedError<AgeErrorCode> {
   static {

@@ -1,7 +1,7 @@
 /** The public keys for which files are encrypted. The library of age's authors parses them, and makes the header of each file. */
 import { createHash } from 'node:crypto';
 import { invariant } from '@kv/wire';
-import { AgeError } from './errors.js';
+import { AgeError, ONLY_X25519 } from './errors.js';
 import { headerLength, LABEL_STANZA, type Header } from './header.js';
 
 export interface Recipients {
@@ -13,6 +13,13 @@ export interface Recipients {
 
 /** Other kinds of recipient are refused, because they need a plugin or a newer `age` program to be decrypted. */
 const X25519_RECIPIENT = /^age1[02-9ac-hj-np-z]{58}$/;
+
+/** Bech32 has no 1 in its data, so a second 1 ends the name of a plugin. */
+const OTHER_KINDS: readonly (readonly [RegExp, string])[] = [
+  [/^(ssh-|ecdsa-sha2-|sk-)/, 'an SSH key'],
+  [/^age1(tag)?pq1/, 'a post-quantum key'],
+  [/^age1[a-z][a-z0-9.+_-]*1[02-9ac-hj-np-z]{32,}$/, 'the key of a plugin'],
+];
 
 /** Throws AgeError `badKey` unless each text is a public key of age, and there is at least one. */
 export async function parseRecipients(texts: readonly string[]): Promise<Recipients> {
@@ -32,10 +39,14 @@ export async function parseRecipients(texts: readonly string[]): Promise<Recipie
 }
 
 async function problemOf(text: string): Promise<string | undefined> {
-  if (/AGE-SECRET-KEY-/i.test(text)) {
+  if (/AGE-(SECRET-KEY|PLUGIN)-/i.test(text)) {
     return 'is a secret key. Give its public key, which `age-keygen -y FILE` prints';
   }
   if (!X25519_RECIPIENT.test(text)) {
+    // A key of the usual length is more likely to have an l mistyped as 1.
+    const kind =
+      text.length === 62 ? undefined : OTHER_KINDS.find(([form]) => form.test(text))?.[1];
+    if (kind !== undefined) return `is ${kind}, ${ONLY_X25519}`;
     return 'is not a public key of age, which has 62 characters and begins with age1';
   }
   // The library is loaded first, so that a failure to load it is not reported as a bad key.

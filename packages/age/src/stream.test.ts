@@ -106,7 +106,10 @@ const mistyped = (key: string): string =>
 it.each<[string, readonly string[]]>([
   ['no recipient was given', []],
   ['the recipient is not a public key of age', ['']],
-  ['the recipient is not a public key of age', ['ssh-ed25519 AAAA']],
+  ['the recipient is an SSH key, but only the X25519 keys', ['ssh-ed25519 AAAA']],
+  ['the recipient is a post-quantum key, but only', [`age1pq1${'q'.repeat(1952)}`]],
+  ['the recipient is the key of a plugin, but only', [`age1yubikey1${'q'.repeat(59)}`]],
+  ['the recipient is a secret key', ['AGE-PLUGIN-YUBIKEY-1QQQQ']],
   ['recipient 2 is not a valid public key', [ann.recipient, mistyped(bob.recipient)]],
   ['the recipient is a secret key', [ann.identity]],
 ])('refuses recipients: %s', async (message, keys) => {
@@ -119,11 +122,25 @@ it.each([
   ['holds no key', '# only a comment\n'],
   ['holds a public key', ann.recipient],
   ['is itself encrypted', 'age-encryption.org/v1\n-> scrypt'],
+  ['is itself encrypted, and passphrases are not', '-----BEGIN AGE ENCRYPTED FILE-----\n'],
+  ['holds an SSH key, but only the X25519 keys', '-----BEGIN OPENSSH PRIVATE KEY-----\n'],
+  ['holds a post-quantum key, but only', '# comment\nAGE-SECRET-KEY-PQ-1QQQQ\n'],
+  ['holds the key of a plugin, but only', `${ann.identity}\nAGE-PLUGIN-YUBIKEY-1QQQQ\n`],
   ['has no valid secret key of age in line 2', `\n${mistyped(ann.identity)}`],
 ])('refuses an identity file that %s', async (message, text) => {
   const error = await identitiesIn(text).catch((thrown: unknown) => thrown);
   expect(String(error)).toContain(`the identity file keys.txt ${message}`);
   expect(error).not.toHaveProperty('cause');
+});
+
+it('says that no identity opens a file with a passphrase', async () => {
+  const encrypter = new (await import('age-encryption')).Encrypter();
+  encrypter.setPassphrase('passphrase');
+  encrypter.setScryptWorkFactor(1);
+  const file = Buffer.from(await encrypter.encrypt('text'));
+  const header = file.subarray(0, file.indexOf('\n', file.indexOf('\n--- ') + 1) + 1);
+  const identities = await identitiesIn(ann.identity);
+  await expect(identities.fileKeyOf(header)).rejects.toThrow('encrypted with a passphrase');
 });
 
 it('does not repeat a key that was given in place of its file', async () => {

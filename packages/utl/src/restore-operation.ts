@@ -1,4 +1,5 @@
 /** A restore as an offline operation: the member is built in a staging folder inside the data directory, and appears with one rename. */
+import { randomUUID } from 'node:crypto';
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Identities } from '@kv/age';
@@ -26,6 +27,7 @@ import {
 } from './continuous-backup.js';
 import { DIGEST_BYTES, isStore, storeBytes, withDatabase } from './database-file.js';
 import { withDigest } from './digest.js';
+import { tellJanitor } from './janitor.js';
 import { takeTo } from './storage-engine.js';
 import { checkTarget } from './target-folder.js';
 import { unpackedBytes, withDecrypted } from './unpack.js';
@@ -132,14 +134,25 @@ function bytesNeeded({ source, config }: RestoreRequest): number {
   return hasRoom ? database.bytes : importedBytes(database);
 }
 
+/**
+ * Returns a folder that the janitor removes if the command is killed, so that no decrypted member stays behind. Its name is unique, because
+ * the operator may repeat the command while the janitor is still at work. The commit moves the member out of it.
+ */
+async function guardedFolderIn(stage: Stage): Promise<string> {
+  const folder = join(stage.path, `decrypted-${randomUUID()}`);
+  await tellJanitor(folder);
+  makeDirectory(folder);
+  return folder;
+}
+
 async function build(request: RestoreRequest, stage: Stage): Promise<StagedMember> {
   const { utility, progress, source, at, identities, config } = request;
   request.onBuild();
-  const memberDir = join(stage.path, 'member');
+  const path = identities === undefined ? stage.path : await guardedFolderIn(stage);
+  const memberDir = join(path, 'member');
   makeDirectory(memberDir);
-  const log = stageLog(stage, join(config.dataDir, 'member'), config.walDir);
-  const make = (reading: Reading): Promise<BuiltHash> =>
-    writeMember(request, stage.path, log, reading);
+  const log = stageLog({ ...stage, path }, join(config.dataDir, 'member'), config.walDir);
+  const make = (reading: Reading): Promise<BuiltHash> => writeMember(request, path, log, reading);
   const scratch = stage.path;
   const fromFile = (file: string): Promise<BuiltHash> =>
     withDigest(file, utility.flags.bool('skip-hash-check'), (digest) =>

@@ -1,8 +1,9 @@
-/** Folders for intermediate files. They are removed when the work ends, also by an error or a signal. */
+/** Folders for intermediate files. They are removed when the work ends, also by an error or a signal, or else by the next command. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { checkSpace, followLinks, withSignalListener } from '@kv/mvcc/offline';
+import { claim, removeAbandoned, SCRATCH_PREFIX as PREFIX } from './abandoned-scratch.js';
 import { tellJanitor } from './janitor.js';
 import { failure } from './utility.js';
 
@@ -18,8 +19,6 @@ export interface AnyPlace {
 /** The folder in which to create the scratch folder, or what is needed to choose one. */
 export type ScratchPlace = string | AnyPlace;
 
-const PREFIX = 'kvutl-';
-
 /** Runs `work` with a new, private folder. */
 export function withScratch<T>(
   work: (folder: string) => Promise<T>,
@@ -31,6 +30,8 @@ export function withScratch<T>(
   };
   return withSignalListener(remove, async () => {
     folder = typeof place === 'string' ? mkdtempSync(join(place, PREFIX)) : createAnywhere(place);
+    // A given place is a staging or scratch folder, which is removed as a whole.
+    using _claim = typeof place === 'string' ? undefined : claim(folder);
     try {
       await tellJanitor(folder);
       return await work(folder);
@@ -43,7 +44,9 @@ export function withScratch<T>(
 function createAnywhere({ source, bytes, bytesAtLeast }: AnyPlace): string {
   const beside = source === undefined ? [] : [dirname(followLinks(source))];
   const problems: string[] = [];
-  for (const parent of new Set([tmpdir(), ...beside, '.'])) {
+  const parents = new Set([tmpdir(), ...beside, '.']);
+  for (const parent of parents) removeAbandoned(parent);
+  for (const parent of parents) {
     try {
       checkSpace([{ folder: parent, bytes }]);
       return mkdtempSync(join(parent, PREFIX));

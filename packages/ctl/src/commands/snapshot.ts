@@ -3,6 +3,7 @@
  * synced. With `--recipient`, no plain text reaches the disk.
  */
 import type { Encrypter } from '@kv/age';
+import { withSignalListener } from '@kv/base/signals';
 import { fromText, toBytes, toText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { maintenanceService } from '@kv/proto/maintenance';
@@ -84,26 +85,31 @@ async function download(
   }
   const client = await connect([endpoint]);
   const partPath = `${path}.part`;
-  const fd = attempt(
-    () => fs.openSync(fileName(partPath), 'w', PRIVATE_MODE),
-    (reason) => `could not open ${partPath} (open ${partPath}: ${reason})`,
-  );
-  try {
-    log(io, 'created temporary db file', { path: partPath });
-    const version = await fetch(io, client, endpoint, fd, encrypter, signal);
-    attempt(
-      () => {
-        fs.renameSync(fileName(partPath), fileName(path));
-      },
-      // Go first checks whether the target is a folder, and then reports that it exists.
-      (reason) =>
-        `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${reason === 'is a directory' ? 'file exists' : reason})`,
-    );
-    log(io, 'saved', { path });
-    return version;
-  } finally {
+  const discard = (): undefined => {
     fs.rmSync(fileName(partPath), { force: true });
-  }
+  };
+  return withSignalListener(discard, async () => {
+    const fd = attempt(
+      () => fs.openSync(fileName(partPath), 'w', PRIVATE_MODE),
+      (reason) => `could not open ${partPath} (open ${partPath}: ${reason})`,
+    );
+    try {
+      log(io, 'created temporary db file', { path: partPath });
+      const version = await fetch(io, client, endpoint, fd, encrypter, signal);
+      attempt(
+        () => {
+          fs.renameSync(fileName(partPath), fileName(path));
+        },
+        // Go first checks whether the target is a folder, and then reports that it exists.
+        (reason) =>
+          `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${reason === 'is a directory' ? 'file exists' : reason})`,
+      );
+      log(io, 'saved', { path });
+      return version;
+    } finally {
+      discard();
+    }
+  });
 }
 
 /** Writes the stream to the file, and closes it. */

@@ -1,7 +1,8 @@
 /** Reads the past of a namespace from a backup. The code that reads backups is in a package above this one, so this runs kvutl. */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { raise, withSignalListener } from '@kv/base/signals';
 import { fileURLToPath } from 'node:url';
 import { readExport } from '../changes/export-format.js';
 import { parseLine, readBytes, type JsonRecord } from '../changes/json-lines.js';
@@ -136,18 +137,50 @@ export function reworded(line: string): string {
   return `${level === 'info' ? '' : 'Warning: '}kvutl: ${message} ${fields}`.trimEnd();
 }
 
-/** Runs `kvutl snapshot dump`, and returns the lines of its output that `keeps` accepts. */
+/**
+ * Runs `kvutl snapshot dump`, and returns the lines of its output that `keeps` accepts. A signal is passed on to kvutl, and terminates
+ * kvctl only after kvutl has exited, so that its copy of the store does not outlive the command.
+ */
 async function dump(
-  { place, at, flags, log }: BackupRequest,
+  request: BackupRequest,
   selection: string,
   keeps: (line: string) => boolean = () => true,
 ): Promise<readonly string[]> {
+  let child: ChildProcessWithoutNullStreams | undefined;
+  let received: NodeJS.Signals | undefined;
+  const passOn = (signal: NodeJS.Signals): 'later' => {
+    received = signal;
+    child?.kill(signal);
+    return 'later';
+  };
+  try {
+    return await withSignalListener(passOn, () => {
+      child = startDump(request, selection);
+      return readDump(child, request, keeps);
+    });
+  } finally {
+    if (received !== undefined) raise(received);
+  }
+}
+
+function startDump(
+  { place, at, flags }: BackupRequest,
+  selection: string,
+): ChildProcessWithoutNullStreams {
   const [program, ...first] = kvutlCommand();
   const point = at === undefined ? [] : [`--at=${at}`];
   const args = [...first, 'snapshot', 'dump', selection, ...point, ...flags, '--', place];
   // An ignored stdin would need /dev/null, which the bare files of the image lack.
   const child = spawn(program, args);
   child.stdin.destroy();
+  return child;
+}
+
+async function readDump(
+  child: ChildProcessWithoutNullStreams,
+  { log }: BackupRequest,
+  keeps: (line: string) => boolean,
+): Promise<readonly string[]> {
   const errorLines: string[] = [];
   createInterface({ input: child.stderr.setEncoding('latin1') }).on('line', (line) => {
     if (errorLines.length > 0 || line.startsWith(ERROR_START)) errorLines.push(reworded(line));

@@ -5,7 +5,7 @@ export { remove, rename, sizeOf, sync } from './files.js';
 export { runOperation, settleOperation, STAGING_NAME } from './operation.js';
 export type { Operation, Stage } from './operation.js';
 export type { Move } from './plan.js';
-export { withSignalListener } from './signals.js';
+export { withSignalListener } from '@kv/base/signals';
 export { checkSpace, freeSpace } from './space.js';
 export type { SpaceNeed } from './space.js';
 export { stageLog } from './staged-log.js';

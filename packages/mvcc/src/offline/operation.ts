@@ -10,10 +10,10 @@
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemCode } from '@kv/base/files';
+import { deliverSignals, raise, withSignalListener } from '@kv/base/signals';
 import { MvccError } from '../errors.js';
 import { exists, followLinks, isInside, seal, sync, type Owner } from './files.js';
 import { DONE_NAME, Plan, type Move } from './plan.js';
-import { deliverSignals, raise, withSignalListener } from './signals.js';
 import { checkSpace, describeSpace, type SpaceNeed } from './space.js';
 import { StagingFolder } from './staging-folder.js';
 import { announce } from './steps.js';

@@ -9,7 +9,7 @@ const HIDDEN = '***';
 export function shown(flag: FlagSpec, value: string): string {
   if (flag.isSecret === true && value !== '') return HIDDEN;
   // An operator may give the secret key of a backup where its public key belongs.
-  if (/AGE-SECRET-KEY-/i.test(value)) return HIDDEN;
+  if (/AGE-(SECRET-KEY|PLUGIN)-/i.test(value)) return HIDDEN;
   // These flags take `name[:password]`.
   const isUser = ['discovery-user', 'join-user', 'follow-user'].includes(flag.name);
   return isUser ? value.replace(/:.*/s, `:${HIDDEN}`) : redactUrls(value);

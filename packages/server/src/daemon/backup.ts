@@ -1,5 +1,5 @@
 /** Starts the continuous backup if `--backup-dir` is set, and completes it when a standalone member stops. */
-import { AgeError, BackupError } from '@kv/backup';
+import { AgeError, BackupError, parseRecipients } from '@kv/backup';
 import type { ContinuousBackup } from '@kv/backup';
 import { systemClock, type Logger, type Metrics } from '@kv/base';
 import { Member } from '@kv/member';
@@ -19,6 +19,17 @@ export interface BackupOptions {
   readonly daemon: Pick<DaemonConfig, 'backup'>;
   readonly logger: Logger;
   readonly isStandalone?: boolean;
+}
+
+/** The backup starts only after a join or a founding, which a member with an unusable recipient must not begin. */
+export async function checkRecipients({ backup }: BackupOptions['daemon']): Promise<void> {
+  if (backup?.recipients === undefined) return;
+  await parseRecipients(backup.recipients).catch((error: unknown) => {
+    if (!(error instanceof AgeError)) throw error;
+    throw new StartError('discovery failed', `--backup-recipient: ${error.message}`, {
+      cause: error,
+    });
+  });
 }
 
 export async function backupPort(
@@ -43,9 +54,8 @@ export async function backupPort(
     });
   } catch (error) {
     await member.close();
-    if (!(error instanceof BackupError || error instanceof AgeError)) throw error;
-    const flag = error instanceof AgeError ? '--backup-recipient' : '--backup-dir';
-    throw new StartError('discovery failed', `${flag}: ${error.message}`, { cause: error });
+    if (!(error instanceof BackupError)) throw error;
+    throw new StartError('discovery failed', `--backup-dir: ${error.message}`, { cause: error });
   }
 }
 

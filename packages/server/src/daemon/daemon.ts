@@ -45,7 +45,7 @@ import type { Joiner } from './joiner.js';
 import { LateRoutes } from './late-routes.js';
 import { resumeLeaseTimes, saveLeaseTimes } from './lease-times.js';
 import { adoptEtcd } from './adopt-etcd.js';
-import { backupPort, finishBackup } from './backup.js';
+import { backupPort, checkRecipients, finishBackup } from './backup.js';
 import { allOf, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
@@ -157,6 +157,7 @@ export class Daemon {
   /** Resolves once clients are served. If the start fails, closes everything that it opened and rejects. */
   static async start(options: DaemonOptions): Promise<Daemon> {
     const { member: config, daemon, logger, isStandalone = false, collectYoungGarbage } = options;
+    await checkRecipients(daemon);
     const first = options.previousClosed === undefined ? inspect(config, logger) : undefined;
     using claim = new DataDirClaim(config.dataDir, isStandalone);
     if (first !== undefined) claim.take();

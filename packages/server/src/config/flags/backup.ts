@@ -53,7 +53,7 @@ export const BACKUP_FLAGS = [
     isRepeatable: true,
     check: (keys: readonly string[]): string | undefined =>
       // This is checked before the member logs its settings.
-      keys.some((key) => /AGE-SECRET-KEY-/i.test(key))
+      keys.some((key) => /AGE-(SECRET-KEY|PLUGIN)-/i.test(key))
         ? '--backup-recipient was given a secret key. Give its public key, which `age-keygen -y FILE` prints'
         : undefined,
   },

@@ -1,5 +1,5 @@
 /**
- * Lets an offline operation clean up before SIGINT, SIGTERM or SIGHUP terminates the process. The signal handlers are
+ * Lets a command clean up before SIGINT, SIGTERM or SIGHUP terminates the process. The signal handlers are
  * installed only while a listener is registered.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
