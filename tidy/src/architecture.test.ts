@@ -17,7 +17,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/threads': [],
   '@kv/proto': [],
   '@kv/raft': [],
-  '@kv/mvcc': ['@kv/base/files', '@kv/threads'],
+  '@kv/mvcc': ['@kv/base/signals', '@kv/base/files', '@kv/threads'],
   '@kv/lease': [],
   '@kv/auth': [],
   '@kv/bolt': [],
@@ -82,6 +82,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/ctl': [
     '@kv/age',
     '@kv/kubernetes',
+    '@kv/base/signals',
     '@kv/base/files',
     '@kv/base/sizes',
     '@kv/cli',
