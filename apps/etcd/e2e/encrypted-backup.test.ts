@@ -188,6 +188,12 @@ describe('while the member runs', () => {
     expect(leftovers()).toEqual([]);
   });
 
+  it('warns of a plain snapshot whose name says that it is encrypted', async () => {
+    const saved = await kvctl('snapshot', 'save', at('plain.age'));
+    expect(saved.stderr).toContain('plain.age will not be encrypted');
+    expect((await kvutl('verify', at('plain.age'), KEY)).stderr).toContain('is not encrypted');
+  });
+
   it('saves no snapshot if --recipient is empty', async () => {
     const { code, stderr } = await kvctl('snapshot', 'save', 'plain.db', '--recipient=');
     expect([code, stderr]).toEqual([128, 'Error: --recipient: no recipient was given\n']);
@@ -259,6 +265,14 @@ describe('after the member has stopped', () => {
       expect(stderr).toMatch(/Error: .*\.db\.age .*it was changed or truncated/);
       expect([code, leftovers()]).toEqual([1, []]);
     }
+  });
+
+  it('names a file that lacks only its digest file, before a loss is accepted', async () => {
+    fs.cpSync(BACKUP, at('bare'), { recursive: true });
+    for (const path of filesBelow(at('bare')))
+      if (/\.db\.age\..*digest$/.test(path)) fs.rmSync(path);
+    const { stderr } = await kvutl('restore', at('bare'), '--data-dir=restored', KEY);
+    expect(stderr).toMatch(/Hint: the data may not be lost: \S+\.db\.age .*has no digest file/);
   });
 
   // A dump whose output is not read cannot end, and it has decrypted everything by the time that it prints.

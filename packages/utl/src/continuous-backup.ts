@@ -84,6 +84,19 @@ function noBackup({ address }: BackupTarget, stored: readonly StoredFile[]): Err
   return failure('there is no backup', new Hint(hint));
 }
 
+/** An encrypted file without its digest file is ignored, so the error may report a loss although the data is there. */
+function namingIgnoredFiles(error: unknown, stored: readonly StoredFile[]): unknown {
+  if (!(error instanceof Error) || !/gap in the log|no usable full backup/.test(error.message))
+    return error;
+  const names = stored.map(({ name }) => name);
+  const digested = new Set(names.map((name) => /^(.*\.age)\.[^.]+\.digest$/.exec(name)?.[1]));
+  const [first, ...others] = names.filter((name) => name.endsWith('.age') && !digested.has(name));
+  if (first === undefined) return error;
+  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+  const hint = `the data may not be lost: ${first}${more} was ignored, because it has no digest file. Before you accept a loss, put that file back, or recreate it as "Encryption" in the reference on backups describes.`;
+  return failure(error.message, new Hint(hint));
+}
+
 /** A running leader expires files. If one goes between the listing and its reading, `work` begins again with a new listing. */
 async function withListing<T>(
   target: BackupTarget,
@@ -103,7 +116,7 @@ async function withListing<T>(
       return await work({ target: keyed, catalogue });
     } catch (error) {
       const { unfinished } = reading;
-      if (unfinished === undefined) throw error;
+      if (unfinished === undefined) throw namingIgnoredFiles(error, stored);
       if ((await target.list()).some(({ name }) => name === unfinished)) throw error;
       if (attempt === LISTINGS_MAX)
         throw failure(`${unfinished} expired while it was read: run the command again`, error);

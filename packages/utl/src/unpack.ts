@@ -97,6 +97,8 @@ async function gunzip(path: string, folder: string): Promise<string> {
   const file = join(folder, 'backup');
   await pipeline(createReadStream(path), createGunzip(), createWriteStream(file, { mode: 0o600 }));
   if (isBackup(file)) return file;
+  if (isAgeFile(file))
+    throw failure(`${path} unpacks to an encrypted file. Unpack it with gunzip first`);
   throw failure(`${path} does not unpack to a snapshot. If it is a tar archive, extract it first`);
 }
 

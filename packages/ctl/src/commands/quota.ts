@@ -125,7 +125,8 @@ export function parseSize(text: string): bigint | undefined {
 function sizeFlag(flags: FlagSet, name: string): bigint {
   if (!flags.isSet(name)) return UNCHANGED;
   const size = parseSize(flags.string(name));
-  if (size === undefined) throw badArgs(`--${name} must be a size such as 1000000, 500MB or 2GiB`);
+  if (size === undefined)
+    throw badArgs(`--${name} must be a size such as 1000000, 500MB or 2GiB, and at most 1000TB`);
   return size;
 }
 

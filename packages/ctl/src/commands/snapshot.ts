@@ -32,6 +32,11 @@ const PRIVATE_MODE = 0o600;
 export async function save(context: CommandContext): Promise<ExitCode> {
   const path = oneArgument(context.args, 'snapshot save expects one argument <filename>');
   const encrypter = await encrypterOf(context);
+  if (encrypter === undefined && path.endsWith('.age')) {
+    context.io.stderr(
+      `Warning: ${path} will not be encrypted, because --recipient is not given.\n`,
+    );
+  }
   const configuration = await context.configure();
   const timeout = limit(explicitTimeoutMs(context.flags, configuration.config));
   try {

@@ -1,6 +1,6 @@
 /** `snapshot verify`: whether a member could be made of a backup. Nothing is left out: what restoring would read is read, and compared. */
 import { join } from 'node:path';
-import type { Identities } from '@kv/age';
+import { isAgeFile, type Identities } from '@kv/age';
 import { checkHistory, describeSpans, historyFor, recordVerification } from '@kv/backup';
 import { errorOf, systemClock } from '@kv/base';
 import { BoltReader, checkDatabase, type ByteSource } from '@kv/bolt';
@@ -49,6 +49,9 @@ async function verifyWith(utility: Utility, identities: Identities | undefined):
       return found;
     }),
   );
+  if (identities !== undefined && !isAgeFile(path)) {
+    logTo(io, 'warn', 'the snapshot is not encrypted, so --identity was not used', { path });
+  }
   io.stdout(fromText(`${path} is intact: revision ${revision}, ${liveKeys} keys\n`));
   return ExitCode.success;
 }
