@@ -1,6 +1,7 @@
 /** `member prune`: shrinks a cluster to the members of a list. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fromText, quote, toText, type ByteString } from '@kv/cli';
+import { KvError } from '@kv/client/raw';
 import { clusterService, type MemberListResponse } from '@kv/proto/cluster';
 import { maintenanceService } from '@kv/proto/maintenance';
 import type { Session } from '../connect/session.js';
@@ -12,18 +13,30 @@ import { ask, noArguments } from './shared/calls.js';
 import { planRemoval, type Kept } from './surplus.js';
 
 const PAUSE_MS = 500;
-/** Waiting does not cure these errors of the server. */
-const FINAL = /permission denied|authentication failed|user name is empty/;
+const REFUSED = /permission denied|authentication failed|user name is empty/;
+
+/** Waiting cures neither a refused login nor wrong options. */
+function isFinal({ code, cause, message }: ExitError): boolean {
+  const isFromClient = cause instanceof KvError && cause.code !== 'config';
+  return REFUSED.test(message) || (code !== ExitCode.error && !isFromClient);
+}
 
 export async function prune(context: CommandContext): Promise<ExitCode> {
   const { args, flags, io } = context;
   noArguments(args, 'member prune takes no arguments: name the members that stay with --keep');
   const keep = parseKeep(flags.string('keep'));
   const endMs = performance.now() + Number(flags.duration('wait') / 1_000_000n);
-  const session = await context.open();
+  const configuration = await context.configure();
+  const { endpoints } = configuration.config;
+  let session: Session | undefined;
+  // The first connection and the login fail for the same passing reasons as any later request.
+  const connectAndStep = async (): ReturnType<typeof step> => {
+    session ??= { ...configuration, client: await configuration.connect(endpoints) };
+    return step(session, keep);
+  };
   for (let told: ByteString | undefined; ;) {
-    const result = await step(session, keep).catch((error: unknown) => {
-      if (!(error instanceof ExitError) || FINAL.test(error.message)) throw error;
+    const result = await connectAndStep().catch((error: unknown) => {
+      if (!(error instanceof ExitError) || isFinal(error)) throw error;
       return { reason: error.message };
     });
     if (result === 'done') return ExitCode.success;
