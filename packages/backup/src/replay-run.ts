@@ -2,8 +2,8 @@
  * Rebuilds a store from one run of the backup (a full backup and the log files after it): loads the full backup, then
  * applies the log files with the same code that a member uses.
  */
-import { rmSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { truncateSync } from 'node:fs';
+import { open, readdir, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '@kv/base';
 import { BoltError, FileSource } from '@kv/bolt';
@@ -31,7 +31,7 @@ const STORE = 'store';
 /**
  * Rebuilds the store from a run (a full backup and the log files after it), as it was at the requested point, or after
  * the last log file if there is no query. A revision means the first state that had that revision. The store is built
- * in `folder`, which must be empty and which the caller removes.
+ * in `folder`, which must be new or emptied by `emptyScratch`, and which the caller cleans up.
  *
  * This blocks the event loop for a long time, so it is meant for commands and worker threads. Throws BackupError
  * `damaged`, LockedFile, BackupError `missing` for a time that cannot be resolved to within a second, BoltError or MvccError.
@@ -68,6 +68,18 @@ export async function restoreMoment(
 
 /** Returns the path of the restored store in the scratch folder. It can be used once the store is closed. */
 export const storeIn = (folder: string): string => join(folder, STORE);
+
+/**
+ * Frees the space of a scratch folder, but keeps its file names. A member's scratch folder is in its data directory, and a name that
+ * vanishes there makes `cp -r` fail, which `kubeadm upgrade` runs.
+ */
+export async function emptyScratch(folder: string): Promise<void> {
+  for (const name of await readdir(folder)) {
+    const path = join(folder, name);
+    // Only an earlier release leaves other files, such as a journal that SQLite would apply to the next store.
+    await (name === FULL_BACKUP || name === STORE ? truncate(path) : rm(path, { recursive: true }));
+  }
+}
 
 async function goalOf(target: BackupTarget, run: Run, query?: RestoreQuery): Promise<Goal> {
   if (query === undefined) return { index: run.end.index };
@@ -110,7 +122,7 @@ async function readFullBackup(
   openStore: OpenStore,
 ): Promise<Backend> {
   const path = join(folder, FULL_BACKUP);
-  const file = await open(path, 'wx', 0o600);
+  const file = await open(path, 'w', 0o600);
   try {
     for await (const chunk of readData(target, fullBackup)) await file.writeFile(chunk);
   } finally {
@@ -127,7 +139,8 @@ async function readFullBackup(
     throw new DamagedFile(fullBackup.name, error.message, { cause: error });
   } finally {
     source.close();
-    rmSync(path);
+    // The name stays, for the reason that `emptyScratch` gives.
+    truncateSync(path);
   }
   return backend;
 }

@@ -23,7 +23,7 @@ export interface TrialTask {
    * hashes cover the same revisions.
    */
   readonly compactRevision: number;
-  /** An empty folder for the scratch store. The caller removes it afterwards. */
+  /** A folder without data, for the scratch store. The caller cleans it up afterwards. */
   readonly folder: string;
   /** Whether the files are only checked against their digests, because a restore would need a key. The resulting hash is then 0. */
   readonly isKeyless?: boolean;

@@ -1,10 +1,11 @@
 /** Runs restore verifications in a worker thread, with a scratch store on the member's disk, so that the member goes on serving. */
 import { createRequire } from 'node:module';
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import type { BackupSource } from '@kv/member';
 import { runJob } from '@kv/threads';
 import type { BackupParts } from '../continuous-backup.js';
 import { BackupError } from '../errors.js';
+import { emptyScratch } from '../replay-run.js';
 import type { TargetPlace } from '../target/open-target.js';
 import type { TrialResult } from './restore-and-hash.js';
 import type { ThreadTask } from './thread.js';
@@ -14,7 +15,7 @@ const SCRATCH_PER_BACKUP_BYTE = 3;
 
 /** Where a restore verification reads the backup, and where it builds its scratch store. */
 export interface TrialPlace extends TargetPlace {
-  /** A scratch folder that is used for nothing else. It is deleted before and after each verification. */
+  /** A scratch folder that is used for nothing else. Its files are emptied before and after each verification. */
   readonly folder: string;
 }
 
@@ -24,10 +25,10 @@ export function tryOutInThread(
   source: Pick<BackupSource, 'assertRoom'>,
 ): BackupParts['tryOut'] {
   return async (verification, fullBackupBytes, signal) => {
-    // A verification that was interrupted by a crash may have left files behind.
-    await rm(folder, { recursive: true, force: true });
-    await source.assertRoom(SCRATCH_PER_BACKUP_BYTE * fullBackupBytes);
     await mkdir(folder, { recursive: true });
+    // A verification that was interrupted by a crash may have left data behind.
+    await emptyScratch(folder);
+    await source.assertRoom(SCRATCH_PER_BACKUP_BYTE * fullBackupBytes);
     try {
       const task: ThreadTask = { ...verification, address, below, isIsolated, folder };
       // The module is resolved by its package name, because a worker thread runs compiled code only.
@@ -35,7 +36,7 @@ export function tryOutInThread(
       const name = 'the verification thread';
       return await runJob<TrialResult>({ module, name, errorClasses: [BackupError], signal }, task);
     } finally {
-      await rm(folder, { recursive: true, force: true });
+      await emptyScratch(folder);
     }
   };
 }

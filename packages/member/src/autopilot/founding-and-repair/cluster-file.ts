@@ -8,7 +8,7 @@ import { fieldsOf, parseJson, textIn, textsIn } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
 import { identityIn } from '../../ports/cluster-identity.js';
 import { clusterIdIn, idIn, jsonWithIds, type ClusterId, type MemberId } from '../../ports/ids.js';
-import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
+import { readJournaledFile, writeJournaledFile } from '../../ports/journaled-file.js';
 
 export interface KnownCluster {
   readonly clusterId?: ClusterId | undefined;
@@ -28,7 +28,9 @@ export const clusterFilePath = (memberDir: string): string => join(memberDir, 'c
 
 /** A file that is missing or damaged names no id and no peer. */
 export function readClusterFile(fileSystem: FileSystem, memberDir: string): KnownCluster {
-  const fields = fieldsOf(parseJson(readSmallFile(fileSystem, clusterFilePath(memberDir)) ?? ''));
+  const fields = fieldsOf(
+    parseJson(readJournaledFile(fileSystem, clusterFilePath(memberDir)) ?? ''),
+  );
   return {
     clusterId: clusterIdIn(fields['clusterId']),
     memberId: idIn(fields['memberId']),
@@ -44,5 +46,5 @@ export function writeClusterFile(
   memberDir: string,
   known: KnownCluster,
 ): Promise<void> {
-  return replaceSmallFile(fileSystem, clusterFilePath(memberDir), `${jsonWithIds(known)}\n`);
+  return writeJournaledFile(fileSystem, clusterFilePath(memberDir), `${jsonWithIds(known)}\n`);
 }

@@ -175,6 +175,8 @@ export class SqliteBackend extends SqliteContents implements Backend {
       checkEngineVersion(String(database.prepare('SELECT sqlite_version()').pluck().get()));
       const pageBytes =
         options.expectsCompression === true ? COMPRESSED_PAGE_BYTES : DEFAULT_PAGE_BYTES;
+      // The first settings are written to the file, for which SQLite would briefly create a journal beside it.
+      if (options.isDraft === true) database.pragma('journal_mode = memory');
       configureNewFile(database, options.pageBytes ?? pageBytes);
       configureConnection(
         database,
