@@ -162,6 +162,9 @@ spec:
             - name: CLIENT_URLS
               valueFrom:
                 configMapKeyRef: { name: etcd-members, key: clientUrls }
+            - name: ETCD_JOIN_ALLOWED_NAMES
+              valueFrom:
+                configMapKeyRef: { name: etcd-allowed, key: names, optional: true }
             # These configure kvctl in the container, as in `kubectl exec etcd-0 -- kvctl endpoint health --cluster`.
             - name: ETCDCTL_ENDPOINTS
               value: https://$(POD_NAME).etcd:2379

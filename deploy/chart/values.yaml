@@ -87,6 +87,10 @@ restore:
   identitySecret: ''
   identityKey: identity
 
+# After the loss of the quorum: the pod that goes on alone. Follow "Recover a lost quorum" in the guide, because writes can be lost.
+recovery:
+  survivor: ''
+
 # Access to the buckets of backup and restore. Each key of the Secret becomes a variable, such as AWS_ACCESS_KEY_ID.
 s3:
   existingSecret: ''

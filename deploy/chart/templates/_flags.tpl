@@ -52,6 +52,13 @@
 {{- end }}
 {{- if .Values.takeover.enabled }}
 - --initial-cluster-state=existing
+{{- else if .Values.recovery.survivor }}
+{{- /* A survivor that turns out to have no data exits, and founds no empty cluster. */}}
+- --initial-cluster-state=existing
+- --autopilot
+{{- if .Values.compression }}
+- --compression
+{{- end }}
 {{- else }}
 {{- include "etcd.autonomyFlags" . }}
 {{- end }}

@@ -90,3 +90,16 @@ labels: {{- merge (dict) (index . 2 | default dict) (include "etcd.selectorLabel
 {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" (include "etcd.fullname" $) $number) }}true{{ break }}{{ end -}}
 {{- end -}}
 {{- end -}}
+
+{{/* The names of the pods that run after this install or upgrade. */}}
+{{- define "etcd.pods" -}}
+{{- $pods := list -}}
+{{- range until (int .Values.replicaCount) }}{{ $pods = printf "%s-%d" (include "etcd.fullname" $) . | append $pods }}{{ end -}}
+{{- .Values.recovery.survivor | default (join "," $pods) -}}
+{{- end -}}
+
+{{/* A size such as 1.5Gi in bytes. Kubernetes may store it in another unit than it was given in. */}}
+{{- define "etcd.bytes" -}}
+{{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "m" 0.001 -}}
+{{- round (mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[a-zA-Z]*$" .))) 0 | int64 -}}
+{{- end -}}

@@ -60,7 +60,7 @@
 
 {{- /* The last of two flags wins, so one of these could make a pod found a second cluster, or lose its data. */ -}}
 {{- range .Values.extraFlags -}}
-{{- if regexMatch "^--(name|data-dir|initial-cluster(-state|-token)?|initial-advertise-peer-urls|strict-founding|force-new-cluster|config-file|join|instance-id)(=|$)" . -}}
+{{- if regexMatch "^--(name|data-dir|initial-cluster(-state|-token)?|initial-advertise-peer-urls|strict-founding|force-new-cluster|config-file|join|join-allowed-names|instance-id)(=|$)" . -}}
 {{- fail (printf "extraFlags: the chart decides how a member finds its cluster. Remove %s." .) -}}
 {{- end -}}
 {{- end -}}
@@ -74,5 +74,36 @@
 {{- end -}}
 {{- if and (lt (int .Values.replicaCount) (len $members)) (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) -}}
 {{- fail (printf "replicaCount: the existing volumes hold a cluster of %d members, which must run before it can shrink. Install with replicaCount=%d." (len $members) (len $members)) -}}
+{{- end -}}
+{{- /* Kubernetes or the members would refuse these changes only after the Job has removed members, or halfway through the rollout. */ -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- if and $set (not .Values.takeover.enabled) -}}
+{{- $claim := (first $set.spec.volumeClaimTemplates).spec -}}
+{{- $size := $claim.resources.requests.storage -}}
+{{- $class := $claim.storageClassName | default "" -}}
+{{- $scheme := printf "%s://" (include "etcd.clientScheme" .) -}}
+{{- if ne (include "etcd.bytes" $size) (include "etcd.bytes" .Values.persistence.size) -}}
+{{- fail (printf "persistence.size: Kubernetes cannot change it in a StatefulSet. Set it back to %s." $size) -}}
+{{- else if ne $class .Values.persistence.storageClass -}}
+{{- fail (printf "persistence.storageClass: Kubernetes cannot change it in a StatefulSet. Set it back to %q." $class) -}}
+{{- else if and (ne (int .Values.replicaCount) (len $members)) (not (hasPrefix $scheme (include "etcd.installed" . | fromYaml).clientUrls)) -}}
+{{- fail (printf "replicaCount: it cannot change in the same upgrade as tls.client.enabled. Upgrade with replicaCount=%d first." (len $members)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- with .Values.recovery.survivor -}}
+{{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace $name -}}
+{{- $isRecovering := (include "etcd.installed" $ | fromYaml).forceNewCluster -}}
+{{- if not (contains (printf ",%s=" .) (printf ",%s" (include "etcd.members" $))) -}}
+{{- fail (printf "recovery.survivor: %s is not a pod of this release. Name one such as %s-0." . $name) -}}
+{{- else if $.Values.takeover.enabled -}}
+{{- fail "recovery.survivor: with takeover.enabled, no member could join the survivor. Set takeover.enabled to false, which gives up the way back to etcd." -}}
+{{- else if and (ne . (printf "%s-0" $name)) (semverCompare "<1.27.0-0" $.Capabilities.KubeVersion.Version) -}}
+{{- fail "recovery.survivor: before Kubernetes 1.27, a StatefulSet can run only its first pod alone. Restore a backup instead." -}}
+{{- else if and $before (not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s" .))) -}}
+{{- fail (printf "recovery.survivor: the claim data-%s does not exist. Name a pod that has its data." .) -}}
+{{- else if and (not $isRecovering) (gt (mul 2 (dig "status" "readyReplicas" 0 $set)) (splitList "," (toString $before) | len)) -}}
+{{- fail "recovery.survivor: most pods are ready, so the cluster has a quorum and needs no recovery. Remove this value." -}}
 {{- end -}}
 {{- end -}}

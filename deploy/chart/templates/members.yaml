@@ -7,3 +7,6 @@ metadata:
 data:
   members: {{ include "etcd.members" . }}
   clientUrls: {{ include "etcd.clientUrls" . }}
+  {{- if .Values.recovery.survivor }}
+  forceNewCluster: 'true'
+  {{- end }}

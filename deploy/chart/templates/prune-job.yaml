@@ -2,9 +2,27 @@
 {{- /*
 An upgrade that does not shrink the cluster runs no Job, so that it can repair a cluster that is down. A rollback uses the hooks that were
 stored with its target, which could not know the later size, so it always runs the Job.
+
+A rollback to a recovery would force a working cluster apart. Its Job therefore first shrinks the cluster to the survivor, which loses no write.
 */ -}}
 {{- $before := (include "etcd.installed" . | fromYaml).members -}}
 {{- $mayShrink := or (not $before) (gt (splitList "," (toString $before) | len) (int .Values.replicaCount)) -}}
+{{- $survivor := .Values.recovery.survivor -}}
+{{- $host := printf "%s.%s" $survivor (include "etcd.memberDomain" .) -}}
+{{- $keep := $survivor | empty | ternary (include "etcd.members" .) (printf "%s=%s://%s:2380" $survivor (include "etcd.peerScheme" .) $host) -}}
+{{- $endpoints := $survivor | empty | ternary (include "etcd.clientUrls" .) (printf "%s://%s:2379" (include "etcd.clientScheme" .) $host) -}}
+# Helm writes this before it runs the Job. A surplus pod that is created again after its removal reads it, and does not join again.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "etcd.metadata" (list . (printf "%s-allowed" (include "etcd.fullname" .)) nil) | nindent 2 }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: '-1'
+    helm.sh/hook-delete-policy: before-hook-creation
+data:
+  names: {{ include "etcd.pods" . }}
+---
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -12,7 +30,7 @@ metadata:
   namespace: {{ quote .Release.Namespace }}
   labels: {{- include "etcd.pruneLabels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-rollback{{ if $mayShrink }},pre-upgrade{{ end }}
+    helm.sh/hook: pre-rollback{{ if and $mayShrink (not $survivor) }},pre-upgrade{{ end }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 0
@@ -31,11 +49,11 @@ spec:
             - kvctl
             - member
             - prune
-            - --keep={{ include "etcd.members" . }}
-            - --endpoints={{ include "etcd.clientUrls" . }}
+            - --keep={{ $keep }}
+            - --endpoints={{ $endpoints }}
             - --wait={{ int .Values.pruneTimeoutSeconds }}s
             # The defaults of a few seconds are too short for a TLS handshake and a login on a busy node.
-            - --dial-timeout=60s
+            - --dial-timeout=30s
             - --command-timeout=30s
           {{- with include "etcd.kvctlEnv" . | trim }}
           env: {{- nindent 12 . }}

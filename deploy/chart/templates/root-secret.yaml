@@ -9,7 +9,7 @@
 {{- fail "auth.existingSecret: a restored cluster keeps the users of its backup, so a generated password would be wrong. Name a Secret with root's password." -}}
 {{- end -}}
 {{- if and (include "etcd.hasData" .) (not $password) -}}
-{{- fail "auth.existingSecret: root is created only when the cluster is founded, so a password that is generated now would be wrong. Name a Secret with root's password." -}}
+{{- fail "auth.existingSecret: root is created only when the cluster is founded, so a password that is generated now would be wrong. Follow \"Give clients access\" in docs/guides/helm.md, which turns authentication on by hand first." -}}
 {{- end -}}
 apiVersion: v1
 kind: Secret

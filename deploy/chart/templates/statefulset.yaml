@@ -4,7 +4,16 @@ kind: StatefulSet
 metadata: {{- include "etcd.metadata" (list . $name nil) | nindent 2 }}
 spec:
   serviceName: {{ include "etcd.headlessName" . }}
+  {{- with .Values.recovery.survivor }}
+  # Only the survivor runs, so that no other member can go on with the old membership.
+  replicas: 1
+  {{- $number := splitList "-" . | last | atoi }}
+  {{- if $number }}
+  ordinals: { start: {{ $number }} }
+  {{- end }}
+  {{- else }}
   replicas: {{ int .Values.replicaCount }}
+  {{- end }}
   # All pods start together, because no member becomes ready until the others are running.
   podManagementPolicy: Parallel
   updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
@@ -58,6 +67,16 @@ spec:
             - name: CLIENT_URLS
               valueFrom:
                 configMapKeyRef: { name: {{ $name }}-members, key: clientUrls }
+            {{- if .Values.recovery.survivor }}
+            # The key goes before other members start, so that no later restart of this container removes them again.
+            - name: ETCD_FORCE_NEW_CLUSTER
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}-members, key: forceNewCluster, optional: true }
+            {{- else if not .Values.takeover.enabled }}
+            - name: ETCD_JOIN_ALLOWED_NAMES
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}-allowed, key: names, optional: true }
+            {{- end }}
             {{- with .Values.s3.region }}
             - { name: AWS_REGION, value: {{ quote . }} }
             {{- end }}

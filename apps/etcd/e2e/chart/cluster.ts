@@ -78,16 +78,28 @@ export class Cluster {
     });
   }
 
-  /** Deletes a pod and its claim, and waits until its successor runs on an empty volume. */
-  async loseVolume(number: number): Promise<void> {
+  /** Deletes a pod and its claim, and waits until both have a successor. */
+  async replaceVolume(number: number): Promise<void> {
     const claim = `data-${this.pod(number)}`;
     const before = (await this.uids('persistentvolumeclaims')).get(claim);
     await this.kubectl('delete', 'persistentvolumeclaim', '--wait=false', claim);
     await this.deletePods(number);
+    await this.rig.until(`${claim} is created again`, async () => {
+      return ((await this.uids('persistentvolumeclaims')).get(claim) ?? before) !== before;
+    });
+  }
+
+  /** Deletes a pod and its claim, and waits until its successor runs on an empty volume. */
+  async loseVolume(number: number): Promise<void> {
+    await this.replaceVolume(number);
     await this.rig.until(`${this.pod(number)} runs`, () =>
       this.rig.kubelet.addresses(this.namespace).has(this.pod(number)),
     );
-    assert.notEqual((await this.uids('persistentvolumeclaims')).get(claim), before);
+  }
+
+  async hasRestarted(number: number): Promise<boolean> {
+    const restarts = '--output=jsonpath={.status.containerStatuses[0].restartCount}';
+    return Number(await this.kubectl('get', 'pod', this.pod(number), restarts)) > 0;
   }
 
   /** A new cluster turns the feature on within seconds. Until then it would refuse a repair. */

@@ -1,4 +1,6 @@
 /** A release of the chart, either with its defaults or with TLS and users, and a writer that has access to it. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { makeAuthority, tlsSecret } from './certificates.js';
 import { Cluster } from './cluster.js';
 import { dataOf } from './rig/objects.js';
@@ -79,6 +81,15 @@ export class Release extends Cluster {
     const values = { ...this.#values, ...changes };
     await this.helm(verb, this.#chart, `--values=${this.rig.fileOf(values)}`, '--timeout=10m');
     this.#values = values;
+  }
+
+  /** Writes the objects of one template to a file, with these top-level values changed, and returns its path. */
+  async render(changes: object, template: string): Promise<string> {
+    const values = `--values=${this.rig.fileOf({ ...this.#values, ...changes })}`;
+    const text = await this.helm('template', this.#chart, values, `-s=templates/${template}`);
+    const file = join(this.rig.folder, `${this.namespace}.${template}`);
+    writeFileSync(file, text);
+    return file;
   }
 
   async uninstall(): Promise<void> {

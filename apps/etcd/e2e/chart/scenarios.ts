@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import { restoreWith } from './restores.js';
 import { Release, TAGS, type Setting } from './release.js';
+import { textOf } from './rig/helm.js';
 
 /** Several times as long as a member would need to found a cluster, once it has asked its peers in vain. */
 const TEMPTATION_MS = 8000;
@@ -16,6 +17,16 @@ async function install(release: Release): Promise<void> {
     const allowed = '--output=jsonpath={.status.disruptionsAllowed}';
     return (await release.kubectl('get', 'poddisruptionbudget', name, allowed)) === '1';
   });
+  const refuses = (changes: object, name: RegExp): Promise<void> =>
+    assert.rejects(release.deploy('upgrade', { replicaCount: 2, ...changes }), name);
+  await refuses({ persistence: { size: '20Gi' } }, /persistence\.size: /);
+  await refuses({ persistence: { storageClass: 'other' } }, /persistence\.storageClass: /);
+  if (namespace.startsWith('plain')) {
+    await refuses(
+      { tls: { client: { enabled: true, secretName: 'client' } } },
+      /tls\.client\.enabled/,
+    );
+  }
   await rig.until('kvctl in a pod finds all members healthy', async () => {
     const health = await release.kvctl('endpoint', 'health', '--cluster');
     return health.match(/is healthy/g)?.length === 3;
@@ -94,16 +105,72 @@ async function kubectlScale(release: Release): Promise<void> {
   const scale = (size: number): Promise<string> =>
     release.kubectl('scale', `statefulset/${name}`, `--replicas=${size}`);
   await scale(4);
-  await rig.until('the fourth pod has exited', async () => {
-    const restarts = '--output=jsonpath={.status.containerStatuses[0].restartCount}';
-    return Number(await release.kubectl('get', 'pod', release.pod(3), restarts)) > 0;
-  });
+  await rig.until('the fourth pod has exited', () => release.hasRestarted(3));
   await scale(2);
   await rig.untilRolledOut(namespace, name);
   assert.deepEqual(await release.members(), members);
   await scale(3);
   await release.check(3);
   assert.deepEqual(await release.members(), members);
+}
+
+/** Two of three volumes are lost, and the steps of the guide bring the cluster back from the third. */
+async function loseQuorum(release: Release): Promise<void> {
+  const { rig, namespace, name, writer } = release;
+  const survivor = release.pod(1);
+  const recovery = { survivor };
+  await assert.rejects(release.deploy('upgrade', { recovery }), /needs no recovery/);
+  // The survivor need not have the very last writes, so only a pause lets it hold every acknowledged one.
+  await writer.stop();
+  await writer.verify();
+  const resumes = await Promise.all([0, 2].map((n) => rig.kubelet.hold(namespace, release.pod(n))));
+  await Promise.all([0, 2].map((number) => release.replaceVolume(number)));
+  for (const resume of resumes) resume();
+  await rig.until('no pod is ready', async () => {
+    const ready = '--output=jsonpath={.status.readyReplicas}';
+    return Number(await release.kubectl('get', 'statefulset', name, ready)) === 0;
+  });
+  const dump = ['kvutl', 'wal', 'dump', '/var/lib/etcd/data/member/wal'];
+  assert.match(await textOf(rig.kubelet.exec(namespace, survivor, dump)), /term.*\n*$/);
+
+  // A pod without data is the wrong choice, and must not found an empty cluster.
+  const acknowledged = writer.count;
+  writer.resume();
+  await release.deploy('upgrade', { recovery: { survivor: release.pod(2) } });
+  await rig.until('the empty survivor has exited', () => release.hasRestarted(2));
+  assert.equal(writer.count, acknowledged, 'the empty survivor has accepted a write');
+  await writer.stop();
+  await release.deploy('upgrade', { recovery });
+  await rig.until('only the survivor is left', async () => {
+    return [...(await release.uids('pods')).keys()].join() === survivor;
+  });
+  await rig.untilRolledOut(namespace, name);
+  writer.expectNewIdentity();
+  await writer.verify();
+  writer.resume();
+  await writer.progress();
+  const others = [0, 2].map((number) => `data-${release.pod(number)}`);
+  await release.kubectl('delete', 'persistentvolumeclaim', ...others);
+  await release.deploy('upgrade', { recovery: { survivor: '' } });
+  await release.check(3);
+}
+
+/** A shrink has removed two members and then failed. Their pods are created again, one of them on an empty volume, and must stay out. */
+async function recreateSurplus(release: Release): Promise<void> {
+  const { rig, namespace, name } = release;
+  const hooks = await release.render({ replicaCount: 1 }, 'prune-job.yaml');
+  await release.kubectl('apply', '--validate=false', `--filename=${hooks}`);
+  const job = `job/${name}-prune`;
+  await release.kubectl('wait', '--for=condition=Complete', '--timeout=10m', job);
+  await release.kubectl('delete', job);
+  await Promise.all([release.deletePods(1), release.replaceVolume(2)]);
+  for (const number of [1, 2]) {
+    await rig.until('the surplus pod has exited', () => release.hasRestarted(number));
+  }
+  assert.match(rig.logOf(namespace, release.pod(2)), /--join-allowed-names does not name/);
+  assert.equal((await release.members()).length, 1);
+  await release.deploy('upgrade');
+  await release.check(3);
 }
 
 /** These begin and end with three members, so they can follow each other on one release. */
@@ -116,6 +183,8 @@ export const ON_THREE_MEMBERS: Readonly<Record<string, (release: Release) => Pro
   reinstall,
   restore,
   'kubectl-scale': kubectlScale,
+  'recreate-surplus': recreateSurplus,
+  'lose-quorum': loseQuorum,
 };
 
 /** Founds a cluster of one member, gives it each of the `sizes`, and ends with a rollback to the first release. */

@@ -116,6 +116,7 @@ describe.skipIf(!hasHelm())('helm', { timeout: 120_000 }, () => {
     ['tls.client.enabled=true', 'tls.client.secretName'],
     ['tls.peer.secretName=peer', 'tls.peer.enabled'],
     ['compaction.mode=revision', 'compaction.retention'],
+    ['recovery.survivor=shop-etcd-3', 'recovery.survivor'],
     ['extraFlags={--force-new-cluster}', 'extraFlags'],
   ])('refuses %s, and names %s', async (values, name) => {
     const { ok, text } = await helm('template', 'shop', CHART, '--set', values);

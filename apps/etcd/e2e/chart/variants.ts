@@ -65,6 +65,7 @@ export const VARIANTS: Readonly<Record<string, object>> = {
   encrypted: { backup: { enabled: true, existingClaim: 'backup', recipients: [RECIPIENT] } },
   restore: { restore: { enabled: true, existingClaim: 'old' } },
   'restore-s3': { restore: { enabled: true, s3Url: 's3://bucket/old' }, s3 },
+  recovery: { recovery: { survivor: 'recovery-etcd-1' } },
   monitor: { monitoring: { serviceMonitor } },
   alerts: { monitoring: { alerts } },
   dashboard: { monitoring: { dashboard: { enabled: true } } },

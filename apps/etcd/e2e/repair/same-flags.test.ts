@@ -65,9 +65,16 @@ it('begins with root, grows, shrinks and grows again', SETTINGS, async () => {
     expect(process.stderr).toContain('the cluster has removed it');
   }
   expect(existsSync(join(c.dataDir, 'member', 'set-aside'))).toBe(false);
+  // A surplus pod is created again before the list is shortened, once with its data and once on an empty volume.
+  const shrinking = [...three(2), '--join-allowed-names=a'];
+  const recreated = site.start(c, shrinking);
+  await recreated.exit;
+  expect(recreated.stderr).toContain('the cluster has removed it');
+  await wipe(b);
+  expect(await refusalOf(site.start(b, shrinking))).toContain('does not name b');
   await site.expectVoters(a, 'a');
 
-  await ready(site.start(b, three(2)), site.start(c, three(2)));
+  await ready(site.start(b, three(2)), site.start(c, [...three(2), '--join-allowed-names=a,b,c']));
   await site.expectVoters(a, 'a', 'b', 'c');
   expect(await site.kvctl(c, 'get', 'greeting')).toContain('hello');
   expect(readdirSync(join(c.dataDir, 'member', 'set-aside'))).toHaveLength(1);

@@ -57,6 +57,8 @@ export interface MemberConfig {
    * removed member sets its data aside and joins again only under another one. It needs a `SelfRepair` with a join procedure.
    */
   readonly instanceId?: string;
+  /** If set, a founder that also has a join procedure adds itself to a running cluster only if this list has its name. */
+  readonly joinAllowedNames?: readonly string[];
   readonly forceNewCluster: boolean;
 
   /** The interval between the leader's heartbeats, which is also the length of a Raft tick. */

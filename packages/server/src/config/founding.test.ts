@@ -14,8 +14,10 @@ const parse = (args: readonly string[]): ParsedConfig =>
   parseConfig(args, {}, () => ({ text: '' }));
 
 it('keeps a strict founder with --join a founder', () => {
-  expect(parse([...STRICT, '--autopilot', JOIN, '--instance-id=uid'])).toMatchObject({
-    member: { initialClusterState: 'new', instanceId: 'uid' },
+  expect(
+    parse([...STRICT, '--autopilot', JOIN, '--instance-id=uid', '--join-allowed-names=a, b']),
+  ).toMatchObject({
+    member: { initialClusterState: 'new', instanceId: 'uid', joinAllowedNames: ['a', 'b'] },
     daemon: { join: { addresses: ['http://b:2379'] } },
   });
 });
@@ -44,6 +46,7 @@ it.each([
   [[...STRICT, '--initial-restore-from=/b', '--wal-dir=/w'], 'cannot be combined with --wal-dir'],
   [[...STRICT, JOIN], 'cannot be combined with --initial-cluster'],
   [[...STRICT, '--autopilot', '--instance-id=uid'], '--instance-id needs --join'],
+  [[...STRICT, '--join-allowed-names=a'], '--join-allowed-names needs --join'],
 ])('refuses %j', (args, text) => {
   const parsed = parse(args);
   expect(parsed.type).not.toBe('run');

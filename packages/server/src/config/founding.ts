@@ -64,7 +64,9 @@ function* errorsIn(settings: Settings): Iterable<string> {
   if (settings.integer('initial-restore-bump-revision') > BUMP_MAX) {
     yield `--initial-restore-bump-revision must be at most ${BUMP_MAX}`;
   }
-  if (settings.text('instance-id') !== '' && !isJoiningFounder(settings)) {
-    yield '--instance-id needs --join, --initial-cluster, --strict-founding and --autopilot';
+  for (const name of ['instance-id', 'join-allowed-names'] as const) {
+    if (settings.text(name) !== '' && !isJoiningFounder(settings)) {
+      yield `--${name} needs --join, --initial-cluster, --strict-founding and --autopilot`;
+    }
   }
 }

@@ -8,11 +8,18 @@ import { dataDirOf } from '../../startup/data-dir.js';
 const pathOf = ({ dataDir, walDir }: MemberConfig): string =>
   join(dataDirOf(dataDir, walDir).memberDir, 'instance');
 
-/** Returns undefined if the member has no instance id, or if its flags do not list it, so that it could not join anyway. */
+/** Returns the `Instance` of the member's state machine. */
 export function readInstance(
   fileSystem: FileSystem,
   config: MemberConfig,
-): 'fresh' | 'spent' | undefined {
+): 'fresh' | 'spent' | 'surplus' | undefined {
+  return config.joinAllowedNames?.includes(config.name) === false
+    ? 'surplus'
+    : readRecord(fileSystem, config);
+}
+
+/** Returns undefined if the member has no instance id, or if its flags do not list it, so that it could not join anyway. */
+function readRecord(fileSystem: FileSystem, config: MemberConfig): 'fresh' | 'spent' | undefined {
   const { instanceId, initialCluster, name } = config;
   if (instanceId === undefined || initialCluster.every((member) => member.name !== name)) {
     return undefined;
@@ -21,6 +28,6 @@ export function readInstance(
 }
 
 export async function spendInstance(fileSystem: FileSystem, config: MemberConfig): Promise<void> {
-  if (readInstance(fileSystem, config) !== 'fresh') return;
+  if (readRecord(fileSystem, config) !== 'fresh') return;
   await replaceSmallFile(fileSystem, pathOf(config), `${config.instanceId ?? ''}\n`);
 }

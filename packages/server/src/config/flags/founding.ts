@@ -52,4 +52,14 @@ export const FOUNDING_FLAGS = [
     fields: { member: 'instanceId' },
     convert: (id: string): string | undefined => (id === '' ? undefined : id),
   },
+  {
+    name: 'join-allowed-names',
+    type: 'string',
+    default: '',
+    text: 'Comma-separated names of the members of --initial-cluster that may add themselves with --join. Before you shrink a cluster, set it to those that stay. If empty, all may.',
+    isOwn: true,
+    fields: { member: 'joinAllowedNames' },
+    convert: (names: string): readonly string[] | undefined =>
+      names === '' ? undefined : names.split(',').map((name) => name.trim()),
+  },
 ] as const;

@@ -2,7 +2,14 @@
 import { hexOf } from '@kv/base';
 import type { Move } from './moves.js';
 import { isAdded } from './seen-cluster.js';
-import { cannotRepair, hasRunBefore, instanceWasRemoved, wasAdded, wasRemoved } from './texts.js';
+import {
+  cannotRepair,
+  hasRunBefore,
+  instanceWasRemoved,
+  isSurplus,
+  wasAdded,
+  wasRemoved,
+} from './texts.js';
 import type { MemberStep, SeenCluster } from './types.js';
 
 export function enter(move: Move, { clusterId, members, place }: SeenCluster): MemberStep {
@@ -17,6 +24,9 @@ export function enter(move: Move, { clusterId, members, place }: SeenCluster): M
   if (entry.type === 'join' || (joins && mayBeOwn)) {
     if (place === undefined && memory.instance === 'spent') {
       return move.refuse(instanceWasRemoved(clusterId));
+    }
+    if (place === undefined && memory.instance === 'surplus') {
+      return move.refuse(isSurplus(flags, clusterId));
     }
     const { failedJoin } = memory;
     const wasBlocked = failedJoin?.peerUrls !== undefined;

@@ -131,6 +131,14 @@ export function instanceWasRemoved(clusterId: ClusterId): Refusal {
   };
 }
 
+export function isSurplus({ name }: Flags, clusterId: ClusterId): Refusal {
+  return {
+    code: 'bootstrap_failed',
+    message: `--join-allowed-names does not name ${name}, so this member does not join the cluster ${hexOf(clusterId)}`,
+    hint: 'to let it join, add its name to that flag. With the Helm chart, run helm upgrade with a replicaCount that includes its pod',
+  };
+}
+
 function describeFlags({ entry, name, listedUrls }: Flags): string {
   switch (entry.type) {
     case 'found':

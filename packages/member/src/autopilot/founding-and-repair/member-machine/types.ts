@@ -26,8 +26,9 @@ export interface FounderEntry {
 /**
  * What the data directory says about `--instance-id`. An instance is `spent` once it has had a place in the cluster. If it then finds itself
  * removed, an operator has just done that on purpose, so it must not join again. A `fresh` one was started after the removal.
+ * A `surplus` one is left out by `--join-allowed-names`, and does not join whatever its id is.
  */
-export type Instance = 'fresh' | 'spent';
+export type Instance = 'fresh' | 'spent' | 'surplus';
 
 /** How the flags say that a member without data enters its cluster. */
 export type Entry =
