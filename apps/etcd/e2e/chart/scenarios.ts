@@ -182,9 +182,10 @@ export const ON_THREE_MEMBERS: Readonly<Record<string, (release: Release) => Pro
   'lose-first-volume': loseFirstVolume,
   reinstall,
   restore,
-  'kubectl-scale': kubectlScale,
   'recreate-surplus': recreateSurplus,
   'lose-quorum': loseQuorum,
+  // This is last, because kubectl then owns the number of replicas, and Helm 4 refuses to change it.
+  'kubectl-scale': kubectlScale,
 };
 
 /** Founds a cluster of one member, gives it each of the `sizes`, and ends with a rollback to the first release. */
