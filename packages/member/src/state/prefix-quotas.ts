@@ -19,6 +19,7 @@ import { invariant } from '@kv/wire';
 import { isReadyFor } from '../requests/features.js';
 import { QUOTA_LIMITS, QUOTA_USE, quotas } from '../requests/features/quotas.js';
 import type { QuotaChanges, QuotaCount, QuotaLimits, SetQuota } from '../requests/quota-changes.js';
+import { PrefixTable } from './prefix-table.js';
 
 /** Members decide by this number when they apply an entry, so it must never change. */
 export const QUOTAS_MAX = 10_000;
@@ -80,6 +81,7 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
   readonly #lessor: Pick<Lessor, 'leaseOf'>;
   /** Sorted by prefix. */
   #all: PrefixQuota[] = [];
+  #table = new PrefixTable<PrefixQuota>([]);
   /** Whether the use has changed since the last `flush`. */
   #hasChanged = false;
   /** The last lookup. A put looks its key up twice: to check it, and to count it. */
@@ -119,12 +121,8 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
   find(key: Key): PrefixQuota | undefined {
     if (this.#all.length === 0) return undefined;
     if (key === this.#lastKey) return this.#lastFound;
-    // Every prefix of the key is also a prefix of the last quota that does not sort after the key.
-    const position = this.#countUpTo(key);
-    let quota = position === 0 ? undefined : this.#all[position - 1];
-    while (quota !== undefined && !key.startsWith(quota.prefix)) quota = quota.parent;
     this.#lastKey = key;
-    return (this.#lastFound = quota);
+    return (this.#lastFound = this.#table.longestOf(key));
   }
 
   /** Returns the quota that has exactly this prefix. */
@@ -149,7 +147,8 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
     const quota = known ?? new PrefixQuota(prefix, { limits: NO_LIMITS, countingSince: revision });
     quota.limits = { ...quota.limits, ...limits };
     save(table, quota);
-    this.#replace(known ? this.#all : this.#all.toSpliced(this.#countUpTo(prefix), 0, quota));
+    const position = this.#all.findLastIndex((each) => each.prefix < prefix) + 1;
+    this.#replace(known ? this.#all : this.#all.toSpliced(position, 0, quota));
     return true;
   }
 
@@ -196,18 +195,6 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
     table.replace(USE_KEY, use.length === 0 ? undefined : use, undefined);
   };
 
-  /** Returns how many quotas have a prefix that does not sort after `key`. */
-  #countUpTo(key: Key): number {
-    const all = this.#all;
-    let low = 0;
-    for (let high = all.length; low < high;) {
-      const middle = (low + high) >>> 1;
-      if ((all[middle]?.prefix ?? key) <= key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
   #replace(all: PrefixQuota[]): void {
     let previous: PrefixQuota | undefined;
     for (const quota of all) {
@@ -217,6 +204,7 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
       quota.parent = previous;
       previous = quota;
     }
+    if (all !== this.#all) this.#table = new PrefixTable(all);
     this.#all = all;
     this.#lastKey = undefined;
     this.#hasChanged = true;

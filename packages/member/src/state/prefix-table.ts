@@ -1,0 +1,64 @@
+/**
+ * Finds the longest of many prefixes that a key begins with. The key is hashed once from left to right, and looked up at each length that
+ * some prefix has. A binary search would touch ten prefixes that are rarely in the CPU's cache, at a twentieth of the cost of a put.
+ */
+
+const FNV_OFFSET = 0x811c9dc5 | 0;
+const FNV_PRIME = 0x01000193;
+
+/** Continues an FNV-1a hash with the characters in `[from, to)`. */
+function hashOn(hash: number, text: string, from: number, to: number): number {
+  for (let at = from; at < to; at++) hash = Math.imul(hash ^ text.charCodeAt(at), FNV_PRIME);
+  return hash;
+}
+
+export class PrefixTable<Item extends { readonly prefix: string }> {
+  readonly #items: readonly Item[];
+  /** The distinct lengths of the prefixes, ascending. */
+  readonly #lengths: Int32Array;
+  /** An open-addressing table that is at most half full. Each slot has a hash and an item's position plus 1, or 0 if it is free. */
+  readonly #slots: Int32Array;
+  /** The upper bits of a hash choose its slot, after one more multiplication has spread the last character to them. */
+  readonly #shift: number;
+
+  constructor(items: readonly Item[]) {
+    this.#items = items;
+    this.#lengths = Int32Array.from(new Set(items.map(({ prefix }) => prefix.length))).sort();
+    this.#shift = Math.clz32(2 * items.length + 1);
+    this.#slots = new Int32Array(2 * 2 ** (32 - this.#shift));
+    items.forEach(({ prefix }, n) => {
+      const hash = hashOn(FNV_OFFSET, prefix, 0, prefix.length);
+      let at = this.#firstSlot(hash);
+      while (this.#slots[at + 1] !== 0) at = this.#nextSlot(at);
+      this.#slots[at] = hash;
+      this.#slots[at + 1] = n + 1;
+    });
+  }
+
+  longestOf(key: string): Item | undefined {
+    const slots = this.#slots;
+    let found: Item | undefined;
+    let hash = FNV_OFFSET;
+    let hashed = 0;
+    for (const length of this.#lengths) {
+      if (length > key.length) break;
+      hash = hashOn(hash, key, hashed, length);
+      hashed = length;
+      for (let at = this.#firstSlot(hash); slots[at + 1] !== 0; at = this.#nextSlot(at)) {
+        const item = slots[at] === hash ? this.#items[(slots[at + 1] ?? 0) - 1] : undefined;
+        if (item?.prefix.length !== length || !key.startsWith(item.prefix)) continue;
+        found = item;
+        break;
+      }
+    }
+    return found;
+  }
+
+  #firstSlot(hash: number): number {
+    return 2 * (Math.imul(hash, FNV_PRIME) >>> this.#shift);
+  }
+
+  #nextSlot(at: number): number {
+    return (at + 2) & (this.#slots.length - 1);
+  }
+}
