@@ -35,3 +35,6 @@ export function writeRateError(prefix: string, bytesPerSecond: number): WireErro
     message: `etcdserver: too many requests: "${prefixText(prefix)}" is limited to ${bytesPerSecond} bytes per second; write more slowly`,
   };
 }
+
+export const isWriteRateExceeded = (message: string): boolean =>
+  message.startsWith('etcdserver: too many requests: "');

@@ -129,7 +129,7 @@ export class BackupReports {
     }
     const hint = isLeader
       ? 'the target is slow, or a full backup is still being written'
-      : 'only the leader writes it, so check that there is a leader, that it is not etcd, and that it has the same --backup-dir';
+      : 'only the leader writes it, so ask the leader for its status, and check that it is not etcd, and that it has the same --backup-dir and --backup-recipient';
     this.#outdated = `${OUTDATED}: ${hint}`;
     if (!wasOutdated) this.#logger.log('warn', OUTDATED, { hint });
   }

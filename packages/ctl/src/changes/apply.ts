@@ -2,6 +2,7 @@
  * Carries out a plan. Every write is guarded by the mod_revision that the plan saw, so a write may be repeated after an unknown outcome
  * or a crash. Only the present state is read, so a compaction does not matter.
  */
+import { isQuotaExceeded, isWriteRateExceeded } from '@kv/proto/quota-errors';
 import { KUBERNETES_PREFIX, stepsOfOneRevision } from './kubernetes.js';
 import { detached, goneLeases } from './plan.js';
 import {
@@ -17,6 +18,7 @@ import {
 const BATCH_STEPS = 128;
 const BATCH_BYTES = 1024 * 1024;
 const ATTEMPTS_MAX = 3;
+const PAUSE_MS = 1000;
 
 /** What to do with a key whose lease no longer exists: report it as not written, leave it out, or write it without a lease. */
 export type GoneLeasePolicy = 'fail' | 'skip' | 'detach';
@@ -94,6 +96,8 @@ export interface ApplyOptions {
   readonly isOneTransaction?: boolean;
   /** Stops the run once the transaction in flight is settled. */
   readonly signal?: { readonly aborted: boolean };
+  /** Waits before a write that was ahead of its quota's rate is repeated. The default waits a second. */
+  readonly pause?: () => Promise<void>;
   /** Called after each transaction, and before the next one. If it throws, the run stops. */
   readonly onBatch?: (batch: Batch) => void;
 }
@@ -113,7 +117,7 @@ export interface Outcome {
 
 /**
  * Makes the steps in the given order, each guarded by its `guard`, and never rejects. A transaction begins only when the one before it is
- * settled. A step that cannot be made is left, and the run goes on. Running the same steps again finishes an incomplete run.
+ * settled. Only if a quota is full do the remaining deletions go first. A step that cannot be made is left, and the run goes on. Running the same steps again finishes an incomplete run.
  */
 export async function applyPlan(
   store: Store,
@@ -168,15 +172,31 @@ class UnknownOutcome extends Error {
 async function* batches(
   store: Store,
   steps: readonly Step[],
-  { policy, kubernetesPrefix = KUBERNETES_PREFIX, isOneTransaction = false }: ApplyOptions,
+  options: ApplyOptions,
 ): AsyncGenerator<Batch> {
+  const { policy, kubernetesPrefix = KUBERNETES_PREFIX, isOneTransaction = false } = options;
+  const { signal, pause = waitASecond } = options;
   let stepsMax = BATCH_STEPS;
+  let order = steps.map((_, position) => position);
+  let mayReorder = !isOneTransaction;
   for (let from = 0; from < steps.length;) {
-    const next = fitting(steps.slice(from, from + stepsMax));
+    const next = fitting(adjacent(steps, order.slice(from, from + stepsMax)));
     const batch = isOneTransaction
       ? steps
       : next.slice(0, stepsOfOneRevision(next, kubernetesPrefix));
-    let left = await applyBatch(store, batch, policy);
+    let left: Awaited<ReturnType<typeof applyBatch>>;
+    try {
+      left = await applyBatch(store, batch, policy);
+    } catch (error) {
+      const message = serverMessageOf(error);
+      if (isWriteRateExceeded(message)) await pause();
+      else if (isQuotaExceeded(message) && mayReorder) {
+        mayReorder = false;
+        order = [...order.slice(0, from), ...deletionsFirst(steps, order.slice(from))];
+      } else throw error;
+      if (signal?.aborted === true) return;
+      continue;
+    }
     if (left === 'tooLarge') {
       if (batch.length > 1 && !isOneTransaction) {
         stepsMax = Math.floor(batch.length / 2);
@@ -187,6 +207,25 @@ async function* batches(
     from += batch.length;
     yield { settled: batch, left };
   }
+}
+
+const waitASecond = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+
+/** An `UnknownOutcome` has no such message, so only a write that surely had no effect is repeated. */
+function serverMessageOf(error: unknown): string {
+  return error instanceof Error && 'details' in error ? String(error.details) : '';
+}
+
+function deletionsFirst(steps: readonly Step[], positions: readonly number[]): readonly number[] {
+  const rankOf = (position: number): number => (steps[position]?.after === undefined ? 0 : 1);
+  return positions.toSorted((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Returns the steps at the first positions that follow each other. A saved plan records a batch by its first and its last step. */
+function adjacent(steps: readonly Step[], positions: readonly number[]): readonly Step[] {
+  const [first = 0] = positions;
+  const gap = positions.findIndex((position, n) => position !== first + n);
+  return steps.slice(first, first + (gap < 0 ? positions.length : gap));
 }
 
 function fitting(steps: readonly Step[]): readonly Step[] {

@@ -30,10 +30,11 @@ export function checkPrefixQuotas(cluster: Cluster, notes: Notes): void {
   if (full.length > 0) {
     notes.find({
       id: 'prefix-quota-nearly-full',
-      summary: 'A prefix is near its quota, at which its new keys are refused.',
+      summary:
+        'A prefix has reached its quota or is near it. At the quota, its new keys are refused.',
       evidence: shortened(full.map(useText)),
       advice:
-        'Have its tenant delete keys; `kvctl top PREFIX` shows which take the space. Other prefixes are not affected.',
+        'Have its tenant delete keys; `kvctl top PREFIX` shows which take the space. If it needs them all, raise its limit with `kvctl quota set`. Other prefixes are not affected.',
     });
   }
   checkHistory(cluster, notes);
