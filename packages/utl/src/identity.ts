@@ -5,7 +5,7 @@ import { withJanitor } from './janitor.js';
 import { failure, type Utility } from './utility.js';
 
 export const GIVE_IDENTITY =
-  'add --identity with the file that holds a secret key of this backup, as `age-keygen` wrote it.';
+  'add --identity with the file that holds a secret key of this backup, as `age-keygen` wrote it. If the recipients have changed, `kvutl snapshot list` shows which revisions each key opens.';
 
 /** Runs `work` with the keys of `--identity`, or with undefined if that flag is not given. */
 export async function withIdentityFlag<T>(

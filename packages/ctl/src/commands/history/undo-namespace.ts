@@ -93,7 +93,7 @@ function optionsOf(context: CommandContext): PlanOptions {
   const namespace = flags.string('namespace');
   if (!flags.isSet('namespace'))
     throw badArgs(
-      '--backup, --history, --identity, --skip-hash-check and --known-encryption-key need --namespace',
+      '--backup, --history, --identity, --skip-hash-check and --known-encryption-key need --namespace. For other keys, run kvutl snapshot dump --prefix on the backup, and then kvctl import',
     );
   if (!NAME.test(namespace)) throw badArgs(`${quote(namespace)} is not the name of a namespace`);
   const other = FLAGS_FOR_KEYS.find((name) => flags.isSet(name));
