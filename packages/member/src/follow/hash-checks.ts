@@ -2,11 +2,11 @@
  * Compares the follower's hash with the source's. etcd remembers the hash that each compaction computed, and returns it at no cost. For any
  * other hash a member scans its store, and applies no write meanwhile, so those are rare and go to a member that does not lead.
  */
-import { errorOf } from '@kv/base';
+import { errorOf, textOf } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
 import { maintenanceService } from '@kv/proto';
 import type { Comparison } from '../context/follower-link.js';
-import type { Difference } from '../requests/features/following.js';
+import { FOLLOW_BUMP_KEY, FOLLOW_TABLE, type Difference } from '../requests/features/following.js';
 import { change, recordOf, wallMsOf, type FollowerParts } from './parts.js';
 import { wireKeyIn, type SourceEndpoint } from './ports.js';
 import { hasCompacted } from './resumption.js';
@@ -181,19 +181,25 @@ export class HashChecks {
     members.checkHeader(endpoint, response.header);
     const compactRevision = Number(response.compactRevision);
     const theirs = response.hash;
-    let ours = await this.#hash(revision, compactRevision, true);
-    // The response does not say whether a compaction or a scan computed the hash. The two differ if no key exists at the revision.
-    if (ours !== theirs) ours = await this.#hash(revision, compactRevision, false);
+    const bump = this.#parts.context.state.store.table(FOLLOW_TABLE).get(FOLLOW_BUMP_KEY);
+    const variants = [
+      // etcd hashes the empty record of a bump. A member that this store has since taken over does not.
+      ...(bump ? [{ isOfCompaction: true, bumpedAt: Number(textOf(bump)) }] : []),
+      // The response does not say whether a compaction or a scan computed the hash. The two differ if no key exists at the revision.
+      { isOfCompaction: true },
+      { isOfCompaction: false },
+    ];
+    let ours = 0;
+    for (const variant of variants) {
+      ours = await this.#hash({ revision, compactRevision, ...variant });
+      if (ours === theirs) break;
+    }
     return { endpoint, theirs, ours, compactRevision };
   }
 
-  async #hash(revision: number, compactRevision: number, isOfCompaction: boolean): Promise<number> {
+  async #hash(hash: Parameters<typeof MvccStore.hashLike>[1]): Promise<number> {
     const { context, clock, signal } = this.#parts;
-    const task = MvccStore.hashLike(context.state.store, {
-      revision,
-      compactRevision,
-      isOfCompaction,
-    });
+    const task = MvccStore.hashLike(context.state.store, hash);
     if (task === undefined) throw new NotComparable();
     try {
       for (;;) {

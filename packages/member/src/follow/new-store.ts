@@ -7,6 +7,7 @@ import type { Row } from '@kv/snapshot';
 import type { MemberConfig } from '../ports/member-config.js';
 import {
   encodeJson,
+  FOLLOW_BUMP_KEY,
   FOLLOW_RECORD_KEY,
   FOLLOW_TABLE,
   following,
@@ -19,6 +20,11 @@ import type { SourceMembers } from './source-members.js';
 
 /** A snapshot is given up after this time without a byte. While it is open, etcd cannot reuse free pages, so its file grows. */
 const STALL_MS = 30_000;
+/**
+ * The limits of endpoints that need more than `STALL_MS`. A member of this store sends nothing while it prepares its snapshot, which takes
+ * long if its store is large or its machine is busy. So each limit is twice the longest silence of the endpoint's last transfer.
+ */
+const stallLimitsMs = new WeakMap<SourceEndpoint, number>();
 const SNAPSHOT_BACKOFF_CHECKS_MAX = 60;
 
 export interface SnapshotParts {
@@ -50,8 +56,11 @@ export async function fetchSnapshot(
   const startedMs = clock.monotonicMs();
   let heardMs = startedMs;
   let doneBytes = 0;
+  let longestSilenceMs = 0;
+  const limitMs = Math.max(STALL_MS, stallLimitsMs.get(endpoint) ?? 0);
   const timer = clock.every(STALL_MS / 10, () => {
-    if (clock.monotonicMs() - heardMs < STALL_MS) return;
+    if (clock.monotonicMs() - heardMs < limitMs) return;
+    stallLimitsMs.set(endpoint, 2 * limitMs);
     stall.abort(new FollowError('unavailable', `the snapshot from ${url} has stalled`));
   });
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -62,7 +71,9 @@ export async function fetchSnapshot(
       AbortSignal.any([signal, stall.signal]),
     )) {
       const { blob, remainingBytes } = snapshot.response.decode(message);
-      heardMs = clock.monotonicMs();
+      const nowMs = clock.monotonicMs();
+      longestSilenceMs = Math.max(longestSilenceMs, nowMs - heardMs);
+      heardMs = nowMs;
       doneBytes += blob.length;
       onProgress?.(doneBytes, doneBytes + Number(remainingBytes));
       yield blob;
@@ -72,6 +83,7 @@ export async function fetchSnapshot(
     new FollowError('unavailable', `the snapshot from ${url} is incomplete or damaged`);
   try {
     const received = await files.receive(stripDigest(chunks(), createHash('sha256'), damaged));
+    stallLimitsMs.set(endpoint, 2 * longestSilenceMs);
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
     logger.log('info', 'received a snapshot of the source', {
       endpoint: url,
@@ -130,7 +142,7 @@ export async function stageNewStore(
       await snapshot.stage(founder, (founded) => ({
         ...founded,
         buckets: { ...founded.buckets, lease, alarm: [], cluster: [] },
-        onlyFeature: { name: following.name, table: FOLLOW_TABLE, rows },
+        onlyFeature: { name: following.name, table: FOLLOW_TABLE, rows, bumpKey: FOLLOW_BUMP_KEY },
       }));
     } finally {
       await snapshot.discard();

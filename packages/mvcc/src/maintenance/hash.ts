@@ -110,6 +110,11 @@ export class RecordHasher {
     this.#crc = joinChecksums(this.#crc, head.tailChecksum, head.tailBytes);
   }
 
+  /** Adds a record without a KeyValue at sub-revision 0. */
+  emptyRecord(main: number): void {
+    this.bytes(revisionKey(main));
+  }
+
   get value(): number {
     return this.#crc;
   }
@@ -134,6 +139,11 @@ export interface ForeignHash {
    * tombstones of that revision, so its keep set is not empty.
    */
   readonly isOfCompaction: boolean;
+  /**
+   * The revision of the empty record that etcd's last restore with a bump has left in the other store. It is at most `compactRevision`.
+   * etcd indexes that record under the empty key, which no client can delete, so it is in the keep set of every later hash.
+   */
+  readonly bumpedAt?: number | undefined;
 }
 
 /** Like `hashKvTask`, but leaves out the records that the other store has removed. This store must still have `compactRevision`. */
@@ -152,6 +162,7 @@ function* feedKept(
   hasher: RecordHasher,
   compactRevision: number,
   keepAt: number,
+  bumpedAt: number | undefined,
 ): Generator<undefined, number> {
   const { index } = core;
   // The sequence numbers are sorted in groups, because one sort of all would block the event loop.
@@ -176,6 +187,7 @@ function* feedKept(
     yield undefined;
     core.guard();
   }
+  let emptyAt = bumpedAt;
   for (const [, seqs] of [...groups].sort(([a], [b]) => a - b)) {
     seqs.sort((a, b) => a - b);
     for (let at = 0; at < seqs.length;) {
@@ -189,12 +201,17 @@ function* feedKept(
       const run = core.records(bytes, 0);
       for (const seq of step) {
         if (!run.next() || run.seq !== seq) throw core.corruptRecord(seq, 'it is missing');
+        if (emptyAt !== undefined && run.head.main > emptyAt) {
+          hasher.emptyRecord(emptyAt);
+          emptyAt = undefined;
+        }
         hasher.record(run, bytes);
       }
       yield undefined;
       core.guard();
     }
   }
+  if (emptyAt !== undefined) hasher.emptyRecord(emptyAt);
   return last;
 }
 
@@ -209,11 +226,15 @@ function* hashKvSteps(
   // Of the records at or below the compact revision, etcd hashes only those in its "keep set": those that a compaction
   // at `revision` would retain. If that set is empty, etcd skips nothing, and so hashes all that the compaction at
   // `compactRevision` has left. We hash those same records, whether or not our removal has finished.
-  const keepsAny = foreign?.isOfCompaction === true;
+  const bumpedAt = foreign?.bumpedAt;
+  const keepsAny = foreign?.isOfCompaction === true || bumpedAt !== undefined;
   const keepAt =
     compactRevision >= 0 && (keepsAny || anyKeyAt(core, revision)) ? revision : compactRevision;
   const hasOlder = foreign !== undefined && compactRevision > 0;
-  for (let after = hasOlder ? yield* feedKept(core, hasher, compactRevision, keepAt) : 0; ;) {
+  for (
+    let after = hasOlder ? yield* feedKept(core, hasher, compactRevision, keepAt, bumpedAt) : 0;
+    ;
+  ) {
     const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
     if (bytes.length === 0) break;
     const run = core.records(bytes, after);

@@ -47,6 +47,8 @@ export interface StoreChanges {
     readonly name: string;
     readonly table: TableName;
     readonly rows: readonly Row[];
+    /** If etcd has restored the database with a bump, the table also gets this key, with the revision of the last bump in decimal. */
+    readonly bumpKey?: Uint8Array;
   };
 }
 
@@ -74,7 +76,7 @@ export function readDatabase(
     format: features === undefined ? impliedFormat : formatForFeatures(features, source.name),
     rows: rowsOf(bucketOf, changes, features),
     tableRows:
-      onlyFeature?.rows.map((row) => [onlyFeature.table, row] as const) ??
+      (onlyFeature && featureRows(onlyFeature, bucketOf)) ??
       (keepsTables && features !== undefined ? keptRows(database, source.name, changes) : []),
     records,
     position,
@@ -100,6 +102,29 @@ export function readRows(source: ByteSource, name: BucketName): readonly Row[] {
 export function readRowsOfFile(path: string, name: BucketName): readonly Row[] {
   using source = new FileSource(path);
   return readRows(source, name);
+}
+
+function* featureRows(
+  { table, rows, bumpKey }: NonNullable<StoreChanges['onlyFeature']>,
+  bucketOf: (name: string) => BoltBucket,
+): Generator<readonly [TableName, Row]> {
+  for (const row of rows) yield [table, row];
+  if (bumpKey === undefined) return;
+  const bumpedAt = findLastBump(bucketOf);
+  if (bumpedAt !== undefined) yield [table, [bumpKey, nameOf(String(bumpedAt))]];
+}
+
+/** Returns the revision of the newest empty record. A restore compacts at its bump, so the later history is not searched. */
+function findLastBump(bucketOf: (name: string) => BoltBucket): number | undefined {
+  const compacted = new MetaRows(bucketOf('meta')).revision(META_KEYS.scheduledCompact);
+  const pairs = bucketOf(RECORD_BUCKET).cursor();
+  const key = new RevisionReader();
+  let found: number | undefined;
+  while (pairs.next() && key.read(pairs.bytes, pairs.keyStart, pairs.valueStart)) {
+    if (key.main > compacted) break;
+    if (pairs.valueEnd === pairs.valueStart) found = key.main;
+  }
+  return found;
 }
 
 function* keptRows(

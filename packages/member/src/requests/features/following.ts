@@ -11,6 +11,8 @@ import { defineFeature, featureField, type Decoders } from './define.js';
 /** Holds the row of the `FollowRecord`, and one row for each lease whose TTL the source has not reported yet. */
 export const FOLLOW_TABLE: TableName = 'table/following';
 export const FOLLOW_RECORD_KEY: Uint8Array = utf8('record');
+/** This row of the table holds the revision to which etcd has last bumped the source, in decimal. Most sources have none. */
+export const FOLLOW_BUMP_KEY: Uint8Array = utf8('bump');
 
 export const FOLLOWED_REVISIONS_FIELD: FeatureField = featureField(20_041);
 export const FOLLOW_CHANGE_FIELD: FeatureField = featureField(20_042);
