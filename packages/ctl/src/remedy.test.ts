@@ -59,3 +59,11 @@ it('names the argument of the compaction that frees space', () => {
   const error = new KvError('noSpace', 'failed', { outcome: 'definite' });
   expect(remedyOf(error)).toContain('`kvctl compaction REVISION`');
 });
+
+it('names the flag that a follower needs once its source has enabled authentication', () => {
+  const message =
+    'the source has enabled authentication, and this follower does not have its users yet';
+  expect(remedyOf(new KvError('timeout', message, { outcome: 'definite' }))).toContain(
+    '--follow-user',
+  );
+});

@@ -63,6 +63,8 @@ const READ_ONLY =
   'Give that cluster in --endpoints. `kvctl undo` still reads the old state from this follower if you name it with --follower.';
 const SOURCE_UNKNOWN =
   "`kvctl trial` says why. `kvctl get --consistency=s` reads the follower's own copy, which may be out of date.";
+const USERS_MISSING =
+  'The follower needs --follow-user or --follow-cert of a user with the role root at its source. If it has one, wait until it has taken a snapshot. `kvctl trial` without --user shows its state.';
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** The client's message ends with the last error of each endpoint, in parentheses. */
@@ -79,6 +81,7 @@ function noConnectionSentence(message: string): string {
 function sentenceFor({ code, message, methodPath, reason }: KvError): string | undefined {
   if (message.includes('is a read-only follower of')) return READ_ONLY;
   if (message.includes('follower cannot confirm that it is current')) return SOURCE_UNKNOWN;
+  if (message.includes('follower does not have its users yet')) return USERS_MISSING;
   // OpenSSL says `unsuitable certificate purpose`, or `unsupported` in older versions.
   if (reason === 'noConnection' && message.includes('certificate purpose')) return WRONG_PURPOSE;
   if (code === 'deadline' && reason === 'noConnection') return noConnectionSentence(message);

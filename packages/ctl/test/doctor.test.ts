@@ -731,4 +731,18 @@ describe('a follower', () => {
   ])('in the state %s, %d s behind, with %d differences, gives %j', (state, lag, count, ids) => {
     expect(findingsOf(state, lag, count)).toEqual(ids);
   });
+
+  it('is reported with its own reason and its kept files', () => {
+    const following = { state: 'rebuilding', lagMs: 5000, lagRevisions: 0, differences: 0 };
+    const value = { problem: 'no room', hint: 'free some space', keptFiles: ['/kept/a.db'] };
+    const { findings } = judge({ state: { following }, endpoint: { followerReport: { value } } });
+    expect(findings.find(({ id }) => id === 'follower-kept-file')).toMatchObject({
+      severity: 'warning',
+      evidence: ['it keeps the snapshot /kept/a.db'],
+    });
+    const lagging = findings.find(({ id }) => id === 'follower-lagging');
+    expect(lagging?.evidence).toContain('it reports: no room');
+    expect(lagging?.evidence.join()).not.toContain('0 revisions');
+    expect(lagging?.advice).toMatch(/^Free some space\. It continues/);
+  });
 });

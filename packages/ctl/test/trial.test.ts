@@ -62,6 +62,26 @@ describe('the report of a trial', () => {
     expect(lines.join('\n')).toMatch(/does not test:\n {2}- The evaluation of transactions/);
   });
 
+  it('names the revisions between a kept file and the history', () => {
+    const keptFiles = ['/kept/revision-11-ab.db', '/kept/revision-9-cd.db'];
+    expect(textOf(trial({ keptFiles, oldestRevision: 15n }))).toContain(
+      'revisions 12 to 14 are neither',
+    );
+    expect(textOf(trial({ keptFiles, oldestRevision: 12n }))).not.toContain('Missing');
+  });
+
+  it('has only what is still true after a promotion', () => {
+    const promoted = { state: 'promoted', promotedMs: ago(0), promotedRevision: 8900n };
+    expect(trialLines(trial({ ...promoted, endpoints: [], sourceMembers: [] }, []))).toEqual([
+      'The member was promoted (2030-01-31T12:00:00Z), and no longer follows.',
+      '',
+      'Source       cluster abc',
+      'Followed     for 3 days, up to revision 8900',
+      'Compared     8000 revisions and 12 hashes, last equal at revision 8500 (2030-01-31T11:59:00Z)',
+      'Differences  none',
+    ]);
+  });
+
   it('says what a promotion would lose, unless a member is known to run etcd', () => {
     const ours = { ...ETCD, isEtcd: false };
     expect(textOf(trial({}, [ours, ours, 'it refuses']))).toMatch(

@@ -49,7 +49,9 @@ it('a planned promotion survives an interruption and a crash, and keeps revision
   await using again = follower.begin('promote');
   await again.prints(STOP_THE_SOURCE);
   await source.kill();
-  expect((await again.result).stdout).toContain(`Clients continue at revision ${revision}.`);
+  const { stdout } = await again.result;
+  expect(stdout).toContain(`Clients continue at revision ${revision}.`);
+  expect(stdout).toMatch(/Users, roles and leases are those of the preparation at 2\d{3}-/);
   expect(await follower.ok('promote', '--source-lost', '--yes')).toContain('already promoted');
 
   follower.credentials = ['--user=late:word'];

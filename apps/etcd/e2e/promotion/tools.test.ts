@@ -30,7 +30,7 @@ it('reports on a follower, reads its history, and undoes from it', async () => {
   expect(await findingsAt(follower)).not.toContain('single-voter');
 
   const from = `--follower=${follower.url}`;
-  expect(await source.refused('undo', String(bad), '--yes')).toContain('compacted');
+  expect(await source.refused('undo', String(bad), '--yes')).toMatch(/compacted[^]*--follower/);
   expect(await stranger.refused('undo', String(bad), from, '--yes')).toContain(
     'the follower copies the cluster',
   );
@@ -67,5 +67,8 @@ it('reports on a follower, reads its history, and undoes from it', async () => {
   expect(await follower.ok('top', '--once', '--interval=100ms', '--depth=1')).toContain('/app/');
   await expect.poll(() => findingsAt(follower), PATIENT).toContain('follower-lagging');
   expect(await findingsAt(follower)).not.toContain('no-quorum');
+  await expect
+    .poll(() => follower.refused('get', '/app/a', '--command-timeout=1s'), PATIENT)
+    .toMatch(/Error: .*cannot confirm that it is current.*\nHint: .*--consistency=s/);
   expect((await follower.run('trial')).code).toBe(6);
 }, 900_000);

@@ -15,6 +15,7 @@ import type { CheckedOptions } from './options.js';
 import type { Lent, Pool } from './pool.js';
 import {
   ATTEMPTS_MAX,
+  isFollowerRefusal,
   isRead,
   mayHedge,
   mayRepeat,
@@ -61,6 +62,8 @@ export interface Call {
   write: KeyedWrite | undefined;
   attempts: number;
   endpoint: Endpoint | undefined;
+  /** The last status that the call has received, if that is a follower's refusal of a read. */
+  refusal: StatusError | undefined;
 }
 
 export class Caller {
@@ -105,6 +108,8 @@ export class Caller {
         call.attempts = attempt + 1;
         return await this.#attempt(call, token);
       } catch (error) {
+        if (error instanceof StatusError)
+          call.refusal = isFollowerRefusal(call.path, error) ? error : undefined;
         const next = error instanceof StatusError ? call.write?.failed(error) : undefined;
         if (error instanceof StatusError && outcomeOf(error) === 'definite')
           call.handedOver = false;

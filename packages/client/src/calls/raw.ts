@@ -281,6 +281,7 @@ export class RawClient implements AsyncDisposable {
       write: undefined,
       attempts: 0,
       endpoint: undefined,
+      refusal: undefined,
     };
     try {
       if (!this.#beginnings.isEmpty && !isRead(method.path))
@@ -290,7 +291,8 @@ export class RawClient implements AsyncDisposable {
       this.#ended(call, answer.length, undefined);
       return response;
     } catch (error) {
-      const last = this.#explain(error, method.path, timeoutMs, call.handedOver, named);
+      const reason = error instanceof DeadlineReached ? (call.refusal ?? error) : error;
+      const last = this.#explain(reason, method.path, timeoutMs, call.handedOver, named);
       // A refusal of a retry says nothing about the attempts before it.
       const known = call.write?.isRetry === true ? withOutcome(last, 'unknown') : last;
       const explained = isDenied(known) ? await this.#denied(known, bytes) : known;

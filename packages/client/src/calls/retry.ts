@@ -65,6 +65,11 @@ export function mayRepeat(methodPath: string, error: StatusError, endpointCount:
   return error.grpcCode === RpcCode.unavailable && isRead(methodPath);
 }
 
+/** Whether a follower (`etcd --follow`) has refused a read for now. If that lasts until the deadline, it says more than a timeout would. */
+export function isFollowerRefusal(methodPath: string, error: StatusError): boolean {
+  return isRead(methodPath) && /^etcdserver: .*\bthis follower /.test(error.message);
+}
+
 /** Pause before attempt number `attempt` (from 0), in milliseconds. `random` is in [0, 1). */
 export function pauseBeforeMs(attempt: number, endpointCount: number, random: number): number {
   const quorum = Math.floor(endpointCount / 2) + 1;

@@ -125,7 +125,7 @@ function failureOf(error: unknown): ExitError {
 }
 
 function resultText(response: PromotionResponse, wasPromoted: boolean): ByteString {
-  const { revision, bumpRevision, timeMs } = response;
+  const { revision, bumpRevision, timeMs, preparedMs } = response;
   const continues =
     bumpRevision === 0n
       ? `Clients continue at revision ${revision}.`
@@ -135,6 +135,11 @@ function resultText(response: PromotionResponse, wasPromoted: boolean): ByteStri
   }
   return [
     `The follower is promoted, and accepts writes. ${continues} Leases have restarted with their full TTL.`,
+    ...(preparedMs > 0n
+      ? [
+          `Users, roles and leases are those of the preparation at ${timeText(Number(preparedMs))}. If any were added, changed or removed at the source since its snapshot, repeat that here.`,
+        ]
+      : []),
     NEVER_AGAIN,
     'Point the clients at this member, and start more members with --join.',
   ].join('\n');
@@ -146,5 +151,6 @@ function resultJson(response: PromotionResponse, wasPromoted: boolean): ByteStri
     time: timeText(Number(response.timeMs)),
     sourceRevision: String(response.revision),
     bumpRevision: String(response.bumpRevision),
+    preparedTime: response.preparedMs > 0n ? timeText(Number(response.preparedMs)) : null,
   });
 }

@@ -191,6 +191,9 @@ export class Clients {
   }
 
   #log(target: ByteString, { methodPath, attempt, endpoint, error }: FailedAttempt): void {
+    // A follower refuses at once, so one command would otherwise print the same warning dozens of times.
+    if (attempt > 0 && error instanceof StatusError && error.message.includes('this follower '))
+      return;
     // 4 is DEADLINE_EXCEEDED. An error that is not a status comes from a time limit in the client.
     const code = error instanceof StatusError ? error.grpcCode : 4;
     const fields = {

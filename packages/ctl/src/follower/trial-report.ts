@@ -38,6 +38,8 @@ export interface Trial {
   readonly hint: string;
   readonly source: { readonly clusterId: string; readonly endpoints: readonly string[] };
   readonly since: string | null;
+  /** When the member was promoted. `revision` is then the last one that came from the source. */
+  readonly promoted: string | null;
   readonly followedSeconds: number;
   readonly revision: string;
   readonly revisionsCompared: number;
@@ -82,13 +84,14 @@ const BLAMES: Readonly<Record<string, string>> = {
   'source-member': 'one member of the source differs from the follower and from a second member',
   follower: 'the follower differs from two members of the source',
   history: "the source's revisions do not continue the follower's",
-  undecided: 'no second member could be asked which side is right',
+  undecided: 'it is unknown which side is right',
 };
 
 const timeOf = (ms: bigint): string | null => (ms > 0n ? timeText(Number(ms)) : null);
 
 export function trialOf({ nowMs, status, usages }: TrialFacts): Trial {
   const { state, hashesCompared, differences, sinceMs } = status;
+  const isPromoted = state === 'promoted';
   const isComplete = state === 'following' && hashesCompared > 0n;
   // A follower that does not follow now has been following only until it was last current.
   const untilMs = state === 'following' ? nowMs : Number(status.currentMs);
@@ -100,8 +103,9 @@ export function trialOf({ nowMs, status, usages }: TrialFacts): Trial {
     hint: status.hint,
     source: { clusterId: status.sourceClusterId.toString(16), endpoints: status.endpoints },
     since: timeOf(sinceMs),
+    promoted: timeOf(status.promotedMs),
     followedSeconds: sinceMs > 0n ? Math.max(0, Math.round((untilMs - Number(sinceMs)) / 1000)) : 0,
-    revision: String(status.header?.revision ?? 0n),
+    revision: String(isPromoted ? status.promotedRevision : (status.header?.revision ?? 0n)),
     revisionsCompared: Number(status.revisionsFollowed),
     hashesCompared: Number(hashesCompared),
     lastEqualHash:
@@ -139,8 +143,10 @@ export function trialOf({ nowMs, status, usages }: TrialFacts): Trial {
       asOf: timeOf(status.usersMs),
     },
     leases: Number(status.leases),
-    takeover: takeoverNotes(members, status.sourceAuthEnabled, [...usages.values()]),
-    notCopied: notCopiedFrom(usages),
+    takeover: isPromoted
+      ? []
+      : takeoverNotes(members, status.sourceAuthEnabled, [...usages.values()]),
+    notCopied: isPromoted ? [] : notCopiedFrom(usages),
     notTested: NOT_TESTED,
   };
 }
@@ -236,21 +242,35 @@ export function trialLines(trial: Trial): readonly string[] {
     ({ revision, time, blame, text }) =>
       `  - at revision ${revision}${at(time)}, ${BLAMES[blame] ?? blame}: ${text}`,
   );
+  const followed = [
+    'Followed',
+    `for ${durationText(1000 * trial.followedSeconds)}, up to revision ${trial.revision}`,
+  ];
+  const compared = [
+    'Compared',
+    `${counted(trial.revisionsCompared, 'revision')} and ${trial.hashesCompared} ${trial.hashesCompared === 1 ? 'hash' : 'hashes'}` +
+      (hash === null ? '' : `, last equal at revision ${hash.revision}${at(hash.time)}`),
+  ];
+  const differenceCount = [
+    'Differences',
+    differences.length === 0 ? 'none' : String(differences.length),
+  ];
+  if (trial.state === 'promoted') {
+    return [
+      `The member was promoted${at(trial.promoted)}, and no longer follows.`,
+      '',
+      ...columns([['Source', `cluster ${source.clusterId}`], followed, compared, differenceCount]),
+      ...differences,
+    ].map(printable);
+  }
   return [
     VERDICTS[trial.verdict],
     ...stateLines(trial),
     '',
     ...columns([
       ['Source', `cluster ${source.clusterId} at ${source.endpoints.join(',')}`],
-      [
-        'Followed',
-        `for ${durationText(1000 * trial.followedSeconds)}, up to revision ${trial.revision}`,
-      ],
-      [
-        'Compared',
-        `${counted(trial.revisionsCompared, 'revision')} and ${trial.hashesCompared} ${trial.hashesCompared === 1 ? 'hash' : 'hashes'}` +
-          (hash === null ? '' : `, last equal at revision ${hash.revision}${at(hash.time)}`),
-      ],
+      followed,
+      compared,
       [
         'Lag',
         `${lag.nowMs} ms and ${counted(lag.revisions, 'revision')} now; median ${lag.p50Ms} ms, p99 ${lag.p99Ms} ms, maximum ${lag.maxMs} ms`,
@@ -260,7 +280,8 @@ export function trialLines(trial: Trial): readonly string[] {
         'Gap',
         `an earlier store is in ${file}. If the source was restored, that file may hold writes that the source has lost`,
       ]),
-      ['Differences', differences.length === 0 ? 'none' : String(differences.length)],
+      ...missingRows(history),
+      differenceCount,
     ]),
     ...differences,
     '',
@@ -279,8 +300,17 @@ export function trialLines(trial: Trial): readonly string[] {
   ].map(printable);
 }
 
+/** Names the revisions between the newest kept file, whose name has its last revision, and the present history. */
+function missingRows({ keptFiles, oldestRevision }: Trial['history']): readonly string[][] {
+  const ends = keptFiles.flatMap((file) => /revision-(\d+)-\w+\.db$/.exec(file)?.[1] ?? []);
+  const first = Math.max(...ends.map(Number)) + 1;
+  const last = Number(oldestRevision) - 1;
+  if (ends.length === 0 || first > last) return [];
+  const span = first === last ? `revision ${first} is` : `revisions ${first} to ${last} are`;
+  return [['Missing', `${span} neither in a kept file nor in the history`]];
+}
+
 function stateLines({ state, problem, hint, hashesCompared }: Trial): readonly string[] {
-  if (state === 'promoted') return ['The member was promoted, and no longer follows.'];
   if (state !== 'following') {
     const why = problem === '' ? '' : `: ${problem}`;
     return [`It is not following now (${state})${why}`, ...(hint === '' ? [] : [`Hint: ${hint}`])];

@@ -17,10 +17,12 @@ import {
   watchService,
 } from '@kv/proto';
 import type { HashKVRequest, HashKVResponse, StatusResponse } from '@kv/proto';
+import { featuresService } from '@kv/proto/features';
 import { followService } from '@kv/proto/follow';
 import { historyService } from '@kv/proto/history';
 import { describe, expect, it } from 'vitest';
 import { FollowerBench } from '../../test/follower-bench.js';
+import { findExportObstacle } from '../startup/export-obstacle.js';
 import type { MemoryMember } from '../testing/memory-member.js';
 import { bytes, deletion, pairs, put, putOp, range, rangeOp } from '../testing/requests.js';
 
@@ -330,6 +332,19 @@ describe('the first snapshot', () => {
     await expect(bench.follow()).rejects.toThrow('has stalled');
   });
 
+  it('gets more time at the next attempt, so that a source may take 40 s to prepare it', async () => {
+    const bench = await FollowerBench.open();
+    bench.isSlow = true;
+    await expect(bench.follow()).rejects.toThrow('has stalled');
+    const timer = bench.clock.every(40_000, () => {
+      bench.release();
+    });
+    await bench.follow();
+    timer.cancel();
+    await bench.clock.advance(1000);
+    expect((await bench.status()).state).toBe('following');
+  });
+
   it.each(['3.4.35', '3.5.16', '3.8.0'])('is not taken from etcd %s', async (version) => {
     const bench = await FollowerBench.open();
     bench.rewrite = (name, response) => (name === 'Status' ? { ...response, version } : response);
@@ -341,6 +356,15 @@ describe('the first snapshot', () => {
 });
 
 describe('serving', () => {
+  it('does not send an operator who wants to export it to the features of the source', async () => {
+    const bench = await following();
+    await expect(bench.call(featuresService.disable, { name: 'revision-times' })).rejects.toThrow(
+      /^etcdserver: the features of a follower cannot be changed until it is promoted$/,
+    );
+    const { memory } = bench.files.staged as NonNullable<typeof bench.files.staged>;
+    expect(findExportObstacle(memory, [])).toContain('`kvctl snapshot save` at the follower');
+  });
+
   it('refuses every change with the address of the source, and serves a transaction that only reads', async () => {
     const bench = await following();
     const refusal = 'read-only follower of http://source-0:2379';

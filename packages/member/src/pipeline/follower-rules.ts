@@ -54,6 +54,13 @@ export function followerRefusal(
   if (path === '/etcdserverpb.KV/Txn' && 'request' in call && onlyReads(call.request)) {
     return undefined;
   }
+  // The features are the follower's own. Disabling one at the source would delete the source's data of it.
+  if (service === 'kv.admin.v1.Features') {
+    return new RpcError(
+      RpcCode.failedPrecondition,
+      'etcdserver: the features of a follower cannot be changed until it is promoted',
+    );
+  }
   const source = follower.driver?.endpoints.join(',') ?? 'another cluster';
   return new RpcError(
     RpcCode.failedPrecondition,

@@ -8,6 +8,7 @@ import {
   releaseWith,
   switchableFeatures,
 } from '../requests/features.js';
+import { following } from '../requests/features/following.js';
 import { featuresOf } from './store-features.js';
 
 /**
@@ -31,9 +32,12 @@ export function findExportObstacle(
   );
   if (inUse.length > 0) {
     const commands = inUse.map((name) => `\`kvctl feature disable ${name}\``).join(' and ');
+    const ifFollower = inUse.includes(following.name)
+      ? '. A follower refuses these commands until it is promoted. To get its data into etcd without a promotion, run `kvctl snapshot save` at the follower and restore that file'
+      : '';
     return (
       `the cluster uses ${inUse.join(', ')}, which etcd does not have. Start this member again, run ${commands} ` +
-      `(all members need ${releaseWith([featureSet.name, ...inUse])}), then stop the member and export it`
+      `(all members need ${releaseWith([featureSet.name, ...inUse])}), then stop the member and export it${ifFollower}`
     );
   }
   if (purgeIndex === 0 && logged.size === 0) return undefined;

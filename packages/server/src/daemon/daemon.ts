@@ -574,7 +574,7 @@ async function openFollowing(
 async function refuseFollower(member: Member, dataDir: string): Promise<void> {
   if (!Member.isFollower(member)) return;
   await member.close();
-  throw new StartError('discovery failed', `data directory ${dataDir} belongs to a follower`, {
+  throw new StartError('failed to start', `data directory ${dataDir} belongs to a follower`, {
     hint: 'start it with --follow, even if the source is gone. It then serves reads, and can be promoted',
   });
 }

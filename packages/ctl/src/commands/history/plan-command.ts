@@ -12,17 +12,22 @@ import { reportingFailures, RESUME_HINT } from './output.js';
 export const failure = (message: ByteString, cause?: unknown): ExitError =>
   new ExitError(ExitCode.error, message, { cause });
 
-export function planCommand(command: Command): Command {
-  return reportingFailures(async (context) => {
-    const { flags } = context;
-    checkFlags(context);
-    if (flags.bool('dry-run')) return command(context);
-    if (flags.bool('yes')) return despiteLostOutput(context, command);
-    return command(context).catch((error: unknown) => {
-      if (!(error instanceof OutputClosed)) throw error;
-      throw failure('the output was closed before the whole plan was shown. Nothing was written');
-    });
-  }, RESUME_HINT);
+/** `ifCompacted` adds sentences to the hint for a compacted revision. */
+export function planCommand(command: Command, ...ifCompacted: readonly string[]): Command {
+  return reportingFailures(
+    async (context) => {
+      const { flags } = context;
+      checkFlags(context);
+      if (flags.bool('dry-run')) return command(context);
+      if (flags.bool('yes')) return despiteLostOutput(context, command);
+      return command(context).catch((error: unknown) => {
+        if (!(error instanceof OutputClosed)) throw error;
+        throw failure('the output was closed before the whole plan was shown. Nothing was written');
+      });
+    },
+    RESUME_HINT,
+    ...ifCompacted,
+  );
 }
 
 function checkFlags(context: CommandContext): void {

@@ -28,6 +28,9 @@ const NAMESPACE_FLAGS = [
   'known-encryption-key',
 ];
 
+const FOLLOWER_HINT =
+  'If a follower of the cluster still has that revision, name it with --follower.';
+
 export const undo: Command = planCommand(async (context) => {
   const { flags } = context;
   if (NAMESPACE_FLAGS.some((name) => flags.isSet(name))) {
@@ -43,7 +46,7 @@ export const undo: Command = planCommand(async (context) => {
   }
   const to = pointOf(context, 'to');
   return to === undefined ? revert(context) : rollBack(context, to);
-});
+}, FOLLOWER_HINT);
 
 async function rollBack(context: CommandContext, to: Point): Promise<ExitCode> {
   const { flags, args, io } = context;
@@ -79,7 +82,7 @@ async function rollBack(context: CommandContext, to: Point): Promise<ExitCode> {
     // A script that would turn to a backup next must not take "nothing to change" for proof that no key is missing.
     if (chosen.length === 0 && revision !== wanted && !scopes.every(({ isKey }) => isKey)) {
       throw failure(
-        `revision ${wanted} was compacted, and the history that is left has nothing to restore\nHint: \`kvutl snapshot dump\` reads older keys from a snapshot or a backup. ${RESUME_HINT}`,
+        `revision ${wanted} was compacted, and the history that is left has nothing to restore\nHint: \`kvutl snapshot dump\` reads older keys from a snapshot or a backup. ${RESUME_HINT} ${FOLLOWER_HINT}`,
       );
     }
     warnOfKubernetes(context, chosen);

@@ -2,11 +2,12 @@
 import { fromBytes, toBytes } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { MemberListRequest, clusterService } from '@kv/proto/cluster';
+import { followService } from '@kv/proto/follow';
 import { RangeRequest, kvService } from '@kv/proto/kv';
 import { maintenanceService } from '@kv/proto/maintenance';
 import { prefixText } from '@kv/proto/quota-errors';
 import { quotasService } from '@kv/proto/quotas';
-import type { Failed, Member, Observed, Status } from '../judge/facts.js';
+import type { Failed, FollowerReport, Member, Observed, Status } from '../judge/facts.js';
 import { failed, membersIn, statusOf } from './responses.js';
 import { NO_RESPONSE } from './target.js';
 
@@ -53,6 +54,11 @@ export async function getStatus(client: RawClient): Promise<Status> {
 export async function getMembers(client: RawClient): Promise<readonly Member[]> {
   const request = MemberListRequest.create({ linearizable: false });
   return membersIn(await client.call(clusterService.memberList, request));
+}
+
+export async function getFollowerReport(client: RawClient): Promise<FollowerReport> {
+  const { problem, hint, keptFiles } = await client.call(followService.status, {});
+  return { problem, hint, keptFiles };
 }
 
 /** The member reads the key of every stored version for this. */

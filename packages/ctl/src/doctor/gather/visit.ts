@@ -3,7 +3,7 @@ import type { RawClient, TlsOptions } from '@kv/client/raw';
 import { stateOf } from '../judge/cluster.js';
 import type { EndpointFacts, Failed, Observed, Sample, Waiting } from '../judge/facts.js';
 import { addressOf } from '../judge/urls.js';
-import { getMembers, getStatus, observe, readLinearizably } from './calls.js';
+import { getFollowerReport, getMembers, getStatus, observe, readLinearizably } from './calls.js';
 import { covers, shakeHands, type Handshake } from './certificates.js';
 import { metricsOf, parseMetrics } from './metrics.js';
 import { getBackup, getHealth, getHeartbeatFlagMs, getPage } from './pages.js';
@@ -46,8 +46,11 @@ export async function visit(place: Place, access: Access, signal: AbortSignal): 
     getHeartbeatFlagMs(target, signal),
     getBackup(target, signal),
   ]);
+  const followerReport =
+    before.metrics.value?.following && (await ask(connecting, getFollowerReport, signal));
   const facts: EndpointFacts = {
     ...reported,
+    ...(followerReport && { followerReport }),
     address: addressOf(place.url),
     members,
     before,

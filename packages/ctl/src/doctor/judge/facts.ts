@@ -64,6 +64,15 @@ export interface EndpointFacts {
   readonly backup: Observed<Backup>;
   /** The bytes of old versions below each quota by prefix. At most one member is asked for them, and only if its store is filling up. */
   readonly quotaHistory?: Observed<readonly { readonly prefix: string; readonly bytes: number }[]>;
+  /** Only a follower is asked for this. */
+  readonly followerReport?: Observed<FollowerReport>;
+}
+
+/** What a follower reports beyond its metrics. `problem` and `hint` are empty while it follows. */
+export interface FollowerReport {
+  readonly problem: string;
+  readonly hint: string;
+  readonly keptFiles: readonly string[];
 }
 
 /** The response of `/_kv/waiting`. */

@@ -54,6 +54,7 @@ export const SEVERITIES = {
   'slow-watchers': 'warning',
   follower: 'info',
   'follower-lagging': 'warning',
+  'follower-kept-file': 'warning',
   'follower-stopped': 'critical',
   'follower-found-difference': 'critical',
   'backup-missing': 'info',

@@ -19,6 +19,7 @@ type LaterId =
   | 'backup-older-release'
   | 'follower'
   | 'follower-lagging'
+  | 'follower-kept-file'
   | 'follower-stopped'
   | 'follower-found-difference';
 
@@ -29,6 +30,7 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'member-waiting': 'member-down',
   follower: 'single-voter',
   'follower-lagging': 'member-lagging',
+  'follower-kept-file': 'backup-partial',
   'follower-stopped': 'stores-disagree',
   'follower-found-difference': 'stores-disagree',
   'disk-space-low': 'quota-nearly-full',

@@ -63,6 +63,14 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
     }
     const measured = `${syncs.slow} of its ${syncs.total} WAL syncs since it started took longer than ${syncs.boundMs} ms`;
     if (state.id === cluster.leader?.state.id) leaderEvidence = measured;
+    // A follower refuses --wal-dir, and has no elections.
+    const remedy = metrics.following
+      ? { advice: 'Move other work off that disk.' }
+      : {
+          advice:
+            'Move other work off that disk, or put the WAL on a faster disk with --wal-dir. Failing that, raise --heartbeat-interval and --election-timeout on all members, which makes a failover slower.',
+          restarts: slowerHeartbeats(cluster, members),
+        };
     notes.find({
       id: 'slow-disk',
       summary: `The disk of ${label} is too slow for the heartbeat interval.`,
@@ -72,9 +80,7 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
           ? `it does not report its heartbeat interval, so the default of ${HEARTBEAT_MS_DEFAULT} ms is assumed`
           : `its heartbeat interval is ${configuredMs} ms`,
       ],
-      advice:
-        'Move other work off that disk, or put the WAL on a faster disk with --wal-dir. Failing that, raise --heartbeat-interval and --election-timeout on all members, which makes a failover slower.',
-      restarts: slowerHeartbeats(cluster, members),
+      ...remedy,
     });
   }
   const { leader } = cluster;

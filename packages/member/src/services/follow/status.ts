@@ -42,6 +42,7 @@ export function followStatus(context: MemberContext): FollowStatusResponse {
     dbSize: BigInt(size.bytes),
     dbSizeInUse: BigInt(size.inUseBytes),
     promotedMs: BigInt(record.promotedMs ?? 0),
+    promotedRevision: BigInt(record.promotedRevision ?? 0),
     ...(following.isOn && follower.driver?.status()),
   });
 }

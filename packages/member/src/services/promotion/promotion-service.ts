@@ -40,7 +40,8 @@ export class PromotionService {
     }
     try {
       const progress = await this.#advance(Number(bumpRevision), () => call.cancelled);
-      call.reply(PromotionResponse.encode(responseOf(progress)).finish());
+      const preparedMs = this.#context.state.following.record?.prepared?.timeMs ?? 0;
+      call.reply(PromotionResponse.encode(responseOf(progress, preparedMs)).finish());
     } catch (error) {
       const { message } = errorOf(error);
       call.fail(
@@ -63,7 +64,7 @@ export class PromotionService {
   }
 }
 
-function responseOf(progress: Progress): PromotionResponse {
+function responseOf(progress: Progress, preparedMs: number): PromotionResponse {
   const phase = PHASES[progress.phase];
   if (progress.phase === 'sourceAnswers') {
     const { answering, revision } = progress;
@@ -80,6 +81,7 @@ function responseOf(progress: Progress): PromotionResponse {
     revision: BigInt(revision),
     bumpRevision: BigInt(bump),
     timeMs: BigInt(Math.round(timeMs)),
+    preparedMs: BigInt(bump === 0 ? Math.round(preparedMs) : 0),
   });
 }
 
