@@ -68,7 +68,7 @@ it('reports on a follower, reads its history, and undoes from it', async () => {
   await expect.poll(() => findingsAt(follower), PATIENT).toContain('follower-lagging');
   expect(await findingsAt(follower)).not.toContain('no-quorum');
   await expect
-    .poll(() => follower.refused('get', '/app/a', '--command-timeout=1s'), PATIENT)
+    .poll(() => follower.refused('get', '/app/a'), PATIENT)
     .toMatch(/Error: .*cannot confirm that it is current.*\nHint: .*--consistency=s/);
   expect((await follower.run('trial')).code).toBe(6);
 }, 900_000);
