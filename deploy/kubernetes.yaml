@@ -87,6 +87,8 @@ spec:
       automountServiceAccountToken: false
       # Kubernetes would otherwise set variables such as ETCD_PORT, which a member takes for its own settings.
       enableServiceLinks: false
+      # If an upgrade left this out, Kubernetes would fill in the previous account from the deprecated field serviceAccount.
+      serviceAccountName: "default"
       securityContext:
         fsGroup: 65534
         fsGroupChangePolicy: OnRootMismatch

@@ -3,7 +3,9 @@
 automountServiceAccountToken: false
 # Kubernetes would otherwise set variables such as ETCD_PORT, which a member takes for its own settings.
 enableServiceLinks: false
-{{- range $field := list "imagePullSecrets" "nodeSelector" "priorityClassName" "serviceAccountName" "tolerations" }}
+# If an upgrade left this out, Kubernetes would fill in the previous account from the deprecated field serviceAccount.
+serviceAccountName: {{ .Values.serviceAccountName | default "default" | quote }}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "priorityClassName" "tolerations" }}
 {{- with index $.Values $field }}
 {{ dict $field . | toYaml }}
 {{- end }}

@@ -17,6 +17,28 @@
 {{- if and $isOwn (ne (get $annotations "helm.sh/resource-policy") "keep") }}true{{ end -}}
 {{- end -}}
 
+{{/* The objects to which the spec of a pod refers, as a JSON list. Each item has `kind`, `name`, and `optional` if the pod starts without it. */}}
+{{- define "etcd.objectsOfPod" -}}
+{{- $sources := list (dict "serviceAccount" (dict "name" .serviceAccountName)) -}}
+{{- range .imagePullSecrets }}{{ $sources = append $sources (dict "secret" (dict "name" .name "optional" true)) }}{{ end -}}
+{{- range .volumes }}{{ $sources = concat $sources (list .) (dig "projected" "sources" list . | default list) }}{{ end -}}
+{{- range concat .containers (.initContainers | default list) -}}
+{{- $sources = concat $sources (.envFrom | default list) -}}
+{{- range .env }}{{ with .valueFrom }}{{ $sources = append $sources . }}{{ end }}{{ end -}}
+{{- end -}}
+{{- $kinds := dict "serviceAccount" "ServiceAccount" "secret" "Secret" "configMap" "ConfigMap" "persistentVolumeClaim" "PersistentVolumeClaim" -}}
+{{- $objects := list -}}
+{{- range $sources -}}
+{{- range $field, $reference := . -}}
+{{- with get $kinds (regexReplaceAll "(Key)?Ref$" $field "") -}}
+{{- $name := coalesce $reference.name $reference.secretName $reference.claimName -}}
+{{- if $name }}{{ $objects = append $objects (dict "kind" . "name" $name "optional" ($reference.optional | default false)) }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- uniq $objects | toJson -}}
+{{- end -}}
+
 {{/*
 Compares the values with a pod of Bitnami's chart. Arguments: the chart's context, and the pod's spec. The result is JSON with the lists
 `problems` and `wanted`, as takeover.yaml uses them.
@@ -28,7 +50,6 @@ Compares the values with a pod of Bitnami's chart. Arguments: the chart's contex
 {{- $namespace := $root.Release.Namespace -}}
 {{- $problems := list -}}
 {{- $wanted := list -}}
-{{- $secrets := list -}}
 {{- $container := include "etcd.containerOf" $spec | fromJson -}}
 {{- $env := dict -}}
 {{- $sources := dict -}}
@@ -68,7 +89,6 @@ Compares the values with a pod of Bitnami's chart. Arguments: the chart's contex
 {{- if $certificate -}}
 {{- $secret := dig (printf "etcd-%s-certs" $port) "secret" "secretName" "" $volumes -}}
 {{- $ca := get $env (print $prefix "TRUSTED_CA_FILE") -}}
-{{- $secrets = append $secrets $secret -}}
 {{- $wanted = append $wanted (list (print $value "secretName") $own.secretName $secret) -}}
 {{- $wanted = append $wanted (list (print $value "certKey") $own.certKey (base $certificate)) -}}
 {{- $wanted = append $wanted (list (print $value "keyKey") $own.keyKey (base (get $env (print $prefix "KEY_FILE")))) -}}
@@ -87,7 +107,6 @@ Compares the values with a pod of Bitnami's chart. Arguments: the chart's contex
 {{- $password = dict "name" (first (dig "etcd-secrets" "projected" "sources" list $volumes)).secret.name "key" (base .) -}}
 {{- end -}}
 {{- if $password -}}
-{{- $secrets = append $secrets $password.name -}}
 {{- $wanted = append $wanted (list "auth.enabled" $values.auth.enabled true) -}}
 {{- $wanted = append $wanted (list "auth.existingSecret" $values.auth.existingSecret $password.name) -}}
 {{- $wanted = append $wanted (list "auth.passwordKey" $values.auth.passwordKey $password.key) -}}
@@ -103,22 +122,19 @@ Compares the values with a pod of Bitnami's chart. Arguments: the chart's contex
 {{- $jwtSecret := dig "etcd-jwt-token" "secret" "secretName" "" $volumes -}}
 {{- $wanted = append $wanted (list "auth.jwt.existingSecret" $values.auth.jwt.existingSecret $jwtSecret) -}}
 {{- if $jwtSecret -}}
-{{- $secrets = append $secrets $jwtSecret -}}
 {{- range $value, $option := dict "key" "priv-key" "signMethod" "sign-method" "ttl" "ttl" -}}
 {{- $text := regexFind (printf ",%s=[^,]*" $option) (get $env "ETCD_AUTH_TOKEN") | splitList "=" | last | base -}}
 {{- $wanted = append $wanted (list (print "auth.jwt." $value) (get $values.auth.jwt $value) $text) -}}
 {{- end -}}
 {{- end -}}
 
-{{- $needed := list -}}
-{{- range $secrets }}{{ $needed = append $needed (list "Secret" .) }}{{ end -}}
-{{- with dig "snapshot-volume" "persistentVolumeClaim" "claimName" "" $volumes }}{{ $needed = append $needed (list "PersistentVolumeClaim" .) }}{{ end -}}
-{{- range $needed -}}
-{{- $object := lookup "v1" (first .) $namespace (last .) -}}
-{{- if not $object -}}
-{{- $problems = append $problems (printf "The %s %s of these pods no longer exists. Put it back." (first .) (last .)) -}}
+{{- /* Until its turn comes, a pod that is evicted or deleted is created again from Bitnami's template. */ -}}
+{{- range include "etcd.objectsOfPod" $spec | fromJsonArray -}}
+{{- $object := lookup "v1" .kind $namespace .name -}}
+{{- if and (not $object) (not .optional) -}}
+{{- $problems = append $problems (printf "The %s %s of these pods no longer exists. Put it back." .kind .name) -}}
 {{- else if include "etcd.wouldBeDeleted" (list $root $object) -}}
-{{- $problems = append $problems (printf "Helm would delete the %s %s. Keep it: kubectl -n %s annotate %s %s helm.sh/resource-policy=keep" (first .) (last .) $namespace (lower (first .)) (last .)) -}}
+{{- $problems = append $problems (printf "Helm would delete the %s %s. Keep it: kubectl -n %s annotate %s %s helm.sh/resource-policy=keep" .kind .name $namespace (lower .kind) .name) -}}
 {{- end -}}
 {{- end -}}
 

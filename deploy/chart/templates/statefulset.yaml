@@ -16,7 +16,12 @@ spec:
   {{- end }}
   # All pods start together, because no member becomes ready until the others are running.
   podManagementPolicy: Parallel
-  updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
+  {{- $strategy := deepCopy .Values.updateStrategy }}
+  {{- /* Without a partition, `kubectl rollout status` compares only revisions, and a StatefulSet that has adopted its pods has no older one. */}}
+  {{- if and .Values.takeover.enabled (eq $strategy.type "RollingUpdate") }}
+  {{- $strategy = merge $strategy (dict "rollingUpdate" (dict "partition" 0)) }}
+  {{- end }}
+  updateStrategy: {{- toYaml $strategy | nindent 4 }}
   selector:
     matchLabels: {{- include "etcd.selectorLabels" . | nindent 6 }}
   template:

@@ -84,6 +84,21 @@ the running pods, because they show what etcd really uses. It renders no object,
 {{- $wanted = concat $wanted $found.wanted -}}
 {{- end -}}
 
+{{- /* Our Service replaces Bitnami's, so clients outside Kubernetes would lose their address at once. */ -}}
+{{- $service := lookup "v1" "Service" $namespace $name -}}
+{{- if and $theirs $service -}}
+{{- if $values.service.enabled -}}
+{{- $wanted = append $wanted (list "service.type" $values.service.type $service.spec.type) -}}
+{{- range $field := list "externalIPs" "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" -}}
+{{- if get $service.spec $field -}}
+{{- $problems = append $problems (printf "service.enabled: the Service %s has %s, which this chart cannot set. Set it to false, and keep that Service." $name $field) -}}
+{{- end -}}
+{{- end -}}
+{{- else if include "etcd.wouldBeDeleted" (list . $service) -}}
+{{- $problems = append $problems (printf "Helm would delete the Service %s. Keep it: kubectl -n %s annotate service %s helm.sh/resource-policy=keep" $name $namespace $name) -}}
+{{- end -}}
+{{- end -}}
+
 {{- range $wanted -}}
 {{- if ne (toJson (index . 1)) (toJson (index . 2)) -}}
 {{- $problems = append $problems (printf "%s is %s, but the running cluster needs %s." (first .) (toJson (index . 1)) (toJson (index . 2))) -}}

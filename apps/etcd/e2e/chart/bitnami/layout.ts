@@ -98,13 +98,17 @@ function podOf(layout: Layout): object {
     ],
   };
   return {
+    serviceAccountName: NAME,
     securityContext: { fsGroup: 1001 },
     containers: [container],
     volumes: secrets.map(({ name, secretName }) => ({ name, secret: { secretName } })),
   };
 }
 
-/** The objects of a release with three pods and Bitnami's defaults: root with a password, and signed tokens. */
+/**
+ * The objects of a release with three pods and Bitnami's defaults: root with a password, and signed tokens. Both layouts have the
+ * ServiceAccount of chart 12, so that both ways to take over a release meet it.
+ */
 export function objectsOf(layout: Layout): readonly object[] {
   const labels = {
     'app.kubernetes.io/name': 'etcd',
@@ -123,6 +127,7 @@ export function objectsOf(layout: Layout): readonly object[] {
   const key = privateKey.export({ type: 'pkcs1', format: 'pem' });
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '8Gi' } } };
   return [
+    object('ServiceAccount', NAME, { automountServiceAccountToken: false }),
     object('Secret', NAME, { stringData: { 'etcd-root-password': PASSWORD } }),
     object('Secret', `${NAME}-jwt-token`, { stringData: { 'jwt-token.pem': key } }),
     object('Service', NAME, { spec: { selector: labels, ports } }),
@@ -150,6 +155,7 @@ export function valuesOf({ hasTls }: Layout): object {
     image: { repository: 'bitnami/etcd', tag: 'stand-in' },
     replicaCount: 3,
     usePasswordFiles: false,
+    serviceAccount: { create: true },
     auth: { rbac: { rootPassword: PASSWORD }, ...tls },
     readinessProbe: { initialDelaySeconds: 1, timeoutSeconds: 30 },
     livenessProbe: { enabled: false },

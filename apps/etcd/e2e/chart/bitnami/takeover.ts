@@ -8,7 +8,16 @@ import { Cluster } from '../cluster.js';
 import { CHART, ROOT, textOf } from '../rig/helm.js';
 import type { Rig } from '../rig/rig.js';
 import { Writer, type Access } from '../rig/writer.js';
-import { chartOf, NAME, objectsOf, PASSWORD, RELEASE, valuesOf, VARIABLES } from './layout.js';
+import {
+  chartOf,
+  IMAGE,
+  NAME,
+  objectsOf,
+  PASSWORD,
+  RELEASE,
+  valuesOf,
+  VARIABLES,
+} from './layout.js';
 import type { Layout } from './layout.js';
 
 export const OUR_TAG = 'current';
@@ -107,9 +116,30 @@ async function hashesAt(
   return hashes;
 }
 
-async function disarmHook(cluster: Cluster): Promise<void> {
+/** Runs the guide's command that annotates these kinds of objects. It is found by the first kind. */
+async function keep(cluster: Cluster, firstKind: string): Promise<void> {
+  const kinds = new RegExp(`annotate (${firstKind},\\S+) -l`).exec(guide)?.[1] ?? 'none';
+  await cluster.kubectl('annotate', kinds, OWN_OBJECTS, 'helm.sh/resource-policy=keep');
+}
+
+/** The pods that still have Bitnami's image. */
+async function theirPods(cluster: Cluster): Promise<readonly string[]> {
+  const names = `--output=jsonpath={.items[?(@.spec.containers[0].image=="${IMAGE}")].metadata.name}`;
+  return (await cluster.kubectl('get', 'pods', names)).match(/\S+/g) ?? [];
+}
+
+/** Waits as the guide does, but repeats the command so that no timeout of kubectl matters. */
+function untilKubectlSeesRollout(cluster: Cluster): Promise<void> {
+  return cluster.rig.until('kubectl reports the rollout as complete', async () =>
+    (await cluster.kubectl('rollout', 'status', `statefulset/${NAME}`, '--watch=false')).includes(
+      'complete',
+    ),
+  );
+}
+
+async function disarmHook(cluster: Cluster, pods: readonly string[]): Promise<void> {
   const script = /-- sh -c '(.*member_removal.*)'/.exec(guide)?.[1] ?? 'exit 1';
-  for (const pod of PODS) {
+  for (const pod of pods) {
     await textOf(cluster.rig.kubelet.exec(cluster.namespace, pod, ['sh', '-c', script]));
     await cluster.kubectl('annotate', 'pod', pod, 'etcd/pre-stop-disarmed=true');
   }
@@ -148,23 +178,26 @@ export async function takeOver(rig: Rig, plan: Plan): Promise<string> {
   const pods = await cluster.uids('pods');
   await refuses({ takeover: { enabled: false } }, 'takeover.enabled: pods of Bitnami');
   await refuses({ fullnameOverride: 'other' }, 'fullnameOverride:');
+  await refuses({ service: { type: 'NodePort' } }, 'service.type is "NodePort", but');
   await refuses(
     { replicaCount: 5, persistence: { size: '1Gi' }, clusterDomain: 'other', extraEnv: [] },
     'replicaCount is 5, but the running cluster needs 3.',
     'persistence.size is "1Gi", but the running cluster needs "8Gi".',
     'The peer URL',
     'these pods set ETCD_ELECTION_TIMEOUT to "2500"',
-    isSubchart
-      ? 'cannot change this StatefulSet in place'
-      : `would delete the Secret ${NAME}-jwt-token`,
+    ...(isSubchart
+      ? ['cannot change this StatefulSet in place']
+      : [`Secret ${NAME}.`, `Secret ${NAME}-jwt-token.`, `ServiceAccount ${NAME}.`].map(
+          (object) => `would delete the ${object}`,
+        )),
     ...(version === 8 ? [`${NAME}-2 has a preStop hook`] : []),
   );
   assert.deepEqual(await cluster.uids('pods'), pods);
 
-  const kinds = `secret,pvc${isSubchart ? ',statefulset,service,serviceaccount' : ''}`;
-  await cluster.kubectl('annotate', kinds, OWN_OBJECTS, 'helm.sh/resource-policy=keep');
-  if (version === 8) await disarmHook(cluster);
+  await keep(cluster, 'secret');
+  if (version === 8) await disarmHook(cluster, PODS);
   if (isSubchart) {
+    await keep(cluster, 'statefulset');
     const application = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'application' } };
     await rig.helm(
       'upgrade',
@@ -173,8 +206,23 @@ export async function takeOver(rig: Rig, plan: Plan): Promise<string> {
       `--namespace=${namespace}`,
     );
     await cluster.kubectl('delete', 'statefulset', NAME, '--cascade=orphan');
+  } else {
+    await deploy({ updateStrategy: { rollingUpdate: { partition: 2 } } });
+    await untilKubectlSeesRollout(cluster);
+    // A pod below the partition is created again from Bitnami's template, with all the objects that it names.
+    await cluster.deletePods(0);
+    await rig.until(`${NAME}-0 is ready again`, async () => {
+      const ready = '--output=jsonpath={.status.conditions[?(@.type=="Ready")].status}';
+      return (await cluster.kubectl('get', 'pod', `${NAME}-0`, ready)) === 'True';
+    });
+    assert.deepEqual(await theirPods(cluster), PODS.slice(0, 2));
+    if (version === 8) await disarmHook(cluster, PODS.slice(0, 1));
   }
   await deploy();
+  await untilKubectlSeesRollout(cluster);
+  assert.deepEqual(await theirPods(cluster), []);
+  const accounts = '--output=jsonpath={.items[*].spec.serviceAccountName}';
+  assert.equal(await cluster.kubectl('get', 'pods', accounts), 'default default default');
   await cluster.check(3);
   assert.deepEqual(
     (await cluster.members()).map(({ ID }) => ID),
