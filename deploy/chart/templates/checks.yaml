@@ -89,6 +89,23 @@
 {{- else if and (ne (int .Values.replicaCount) (len $members)) (not (hasPrefix $scheme (include "etcd.installed" . | fromYaml).clientUrls)) -}}
 {{- fail (printf "replicaCount: it cannot change in the same upgrade as tls.client.enabled. Upgrade with replicaCount=%d first." (len $members)) -}}
 {{- end -}}
+{{- /*
+With server-side apply, Helm cannot change a field that another program owns, as kubectl does after `kubectl scale`. A template cannot see
+--force-conflicts, so the remedy is to end that ownership.
+*/ -}}
+{{- $owners := $set.metadata.managedFields | default list -}}
+{{- $isApplied := false -}}
+{{- range $owners }}{{ if and (contains "helm" .manager) (eq .operation "Apply") }}{{ $isApplied = true }}{{ end }}{{ end -}}
+{{- $count := int .Values.replicaCount -}}
+{{- if and $isApplied (lt $count (len $members)) (ne $count (int $set.spec.replicas)) (not .Values.recovery.survivor) -}}
+{{- range $index, $owner := $owners -}}
+{{- if and (not (contains "helm" .manager)) (hasKey (dig "fieldsV1" "f:spec" dict $owner) "f:replicas") -}}
+{{- $path := printf "/metadata/managedFields/%d" $index -}}
+{{- $patch := list (dict "op" "test" "path" (print $path "/manager") "value" .manager) (dict "op" "remove" "path" $path) -}}
+{{- fail (printf "replicaCount: %s has set the replicas of the StatefulSet, so Helm would fail after it has removed members. Give the field back to Helm, and repeat the upgrade: kubectl -n %s patch statefulset %s --type=json --patch='%s'" .manager $.Release.Namespace $name (toJson $patch)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

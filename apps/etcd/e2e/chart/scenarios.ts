@@ -111,7 +111,16 @@ async function kubectlScale(release: Release): Promise<void> {
   assert.deepEqual(await release.members(), members);
   await scale(3);
   await release.check(3);
+  // kubectl now owns the field, so Helm could not shrink the StatefulSet after its Job has removed a member.
+  const refusal = await release.deploy('upgrade', { replicaCount: 2 }).then(String, String);
+  const patch = /--patch='(.*)'/.exec(refusal)?.[1];
+  assert.ok(patch, `the shrink was not refused with a remedy: ${refusal}`);
   assert.deepEqual(await release.members(), members);
+  await release.kubectl('patch', 'statefulset', name, '--type=json', `--patch=${patch}`);
+  await release.deploy('upgrade', { replicaCount: 2 });
+  await release.check(2);
+  await release.deploy('upgrade', { replicaCount: 3 });
+  await release.check(3);
 }
 
 /** Two of three volumes are lost, and the steps of the guide bring the cluster back from the third. */
@@ -184,7 +193,6 @@ export const ON_THREE_MEMBERS: Readonly<Record<string, (release: Release) => Pro
   restore,
   'recreate-surplus': recreateSurplus,
   'lose-quorum': loseQuorum,
-  // This is last, because kubectl then owns the number of replicas, and Helm 4 refuses to change it.
   'kubectl-scale': kubectlScale,
 };
 
