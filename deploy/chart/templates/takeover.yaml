@@ -36,6 +36,20 @@ the running pods, because they show what etcd really uses. It renders no object,
 {{- fail (printf "fullnameOverride: there is no claim data-%s-0 to take over. Set the value to the name of Bitnami's StatefulSet." $name) -}}
 {{- end -}}
 
+{{- /*
+Helm deletes by name what an application's release no longer has, even if this release has adopted it since. A template cannot read what
+another release lists. But the guide has the user keep the Services, and the application's upgrade then deletes the two policies.
+*/ -}}
+{{- $headless := include "etcd.headlessName" . -}}
+{{- $signs := list (list "v1" "Service" $name) (list "v1" "Service" $headless) (list "policy/v1" "PodDisruptionBudget" $name) (list "networking.k8s.io/v1" "NetworkPolicy" $name) -}}
+{{- range $signs -}}
+{{- $annotations := dig "metadata" "annotations" dict (lookup (index . 0) (index . 1) $namespace (index . 2)) -}}
+{{- $owner := get $annotations "meta.helm.sh/release-name" -}}
+{{- if and $owner (ne $owner $.Release.Name) (ne (get $annotations "helm.sh/resource-policy") "keep") -}}
+{{- $problems = append $problems (printf "The release %s still has the %s %s, so its next upgrade could delete this cluster. Do steps 1 and 2 of \"etcd as a subchart\" in docs/guides/bitnami.md first." $owner (index . 1) (index . 2)) -}}
+{{- end -}}
+{{- end -}}
+
 {{- if $set -}}
 {{- $claims := $set.spec.volumeClaimTemplates | default list -}}
 {{- $isOwn := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $set) .Release.Name -}}

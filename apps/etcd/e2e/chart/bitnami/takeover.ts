@@ -186,7 +186,7 @@ export async function takeOver(rig: Rig, plan: Plan): Promise<string> {
     'The peer URL',
     'these pods set ETCD_ELECTION_TIMEOUT to "2500"',
     ...(isSubchart
-      ? ['cannot change this StatefulSet in place']
+      ? ['cannot change this StatefulSet in place', `${RELEASE} still has the Service ${NAME},`]
       : [`Secret ${NAME}.`, `Secret ${NAME}-jwt-token.`, `ServiceAccount ${NAME}.`].map(
           (object) => `would delete the ${object}`,
         )),
