@@ -261,6 +261,10 @@ export class PeerLink {
 
   heartbeat(): void {
     for (const stream of this.#outgoing.values()) stream.heartbeat();
+    // A POST request from before the streams were opened can fail after that. No further one is sent that could correct the status.
+    const isWhole =
+      this.#outgoing.size === KINDS.length && this.#incoming.every(({ isOpen }) => isOpen);
+    if (isWhole) this.#status.reached();
   }
 
   async call(request: PeerRequest): Promise<PeerAnswer> {
