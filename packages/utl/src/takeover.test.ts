@@ -172,6 +172,14 @@ it('starts again from what etcd has written after an interrupted takeover', asyn
   expect((await mustRun('wal', 'dump', wal)).stdout).toContain('"index":2');
 });
 
+it("dumps a log that the leader's snapshot has replaced, and changes no file", async () => {
+  await recordSnapshot();
+  fs.writeFileSync(join(snap, 'unfinished.snap.tmp'), '');
+  const before = contentsOf(root);
+  expect((await mustRun('wal', 'dump', wal)).stdout).toContain('"from":32');
+  expect(contentsOf(root)).toEqual(before);
+});
+
 it('does not replace a member that has appeared between its two renames', async () => {
   await killAt(({ to }) => to === member);
   fs.cpSync(join(folder, 'etcd/member'), member, { recursive: true });

@@ -167,7 +167,9 @@ async function loseQuorum(release: Release): Promise<void> {
 /** A shrink has removed two members and then failed. Their pods are created again, one of them on an empty volume, and must stay out. */
 async function recreateSurplus(release: Release): Promise<void> {
   const { rig, namespace, name } = release;
-  const hooks = await release.render({ replicaCount: 1 }, 'prune-job.yaml');
+  // Without the cluster, the chart cannot see root's Secret, and would refuse the restore that an earlier scenario has left on.
+  const values = { replicaCount: 1, restore: { enabled: false } };
+  const hooks = await release.render(values, 'prune-job.yaml');
   await release.kubectl('apply', '--validate=false', `--filename=${hooks}`);
   const job = `job/${name}-prune`;
   await release.kubectl('wait', '--for=condition=Complete', '--timeout=10m', job);
