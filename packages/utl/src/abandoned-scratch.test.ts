@@ -1,9 +1,10 @@
 /** Which scratch folders a command removes for others. `apps/etcd/e2e/encrypted-backup.test.ts` kills real commands. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { claim } from './abandoned-scratch.js';
+import { withJanitor } from './janitor.js';
 import { withScratch } from './scratch.js';
 
 afterEach(() => {
@@ -36,4 +37,16 @@ it('removes an abandoned folder, but none that is in use, was never claimed, or 
 
   expect(fs.readdirSync(parent.path).sort()).toEqual(kept);
   expect(kept.filter((name) => !fs.existsSync(join(parent.path, name, 'db')))).toEqual([]);
+});
+
+it('never puts decrypted data beside the backup', async () => {
+  using volume = fs.mkdtempDisposableSync(join(tmpdir(), 'kv-scratch-'));
+  const source = join(fs.realpathSync(volume.path), 'snapshot');
+  fs.writeFileSync(source, '');
+  vi.stubEnv('TMPDIR', join(source, 'unusable'));
+  const parent = (): Promise<string> =>
+    withScratch((folder) => Promise.resolve(dirname(folder)), { source, bytes: 1 });
+
+  expect(await parent()).toBe(dirname(source));
+  await expect(withJanitor(parent)).rejects.toThrow('set TMPDIR');
 });

@@ -153,9 +153,14 @@ export function withRestorePoint<T>(
   work: (database: FileSource, point: RestorePoint, bypassed: readonly string[]) => Promise<T>,
   scratch?: string,
 ): Promise<T> {
+  const [run] = catalogue.runs;
+  const imageBytes = run?.image.bytes ?? 0;
+  const logBytes = (run?.logs ?? []).reduce((sum, { bytes }) => sum + bytes, 0);
   const place = scratch ?? {
     ...(isBucket(target.address) ? {} : { source: target.address }),
-    bytes: 3 * (catalogue.runs[0]?.image.bytes ?? 0),
+    bytes: 3 * (imageBytes + logBytes),
+    // The log may also have deleted or compacted what it wrote.
+    bytesAtLeast: () => 3 * imageBytes,
   };
   return withScratch(async (folder) => {
     const { replay, point, bypassed } = await restorePoint(target, catalogue, request, folder);

@@ -36,6 +36,9 @@ export async function withJanitor<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
+/** Whether a command is running that may write decrypted data. */
+export const isDecrypting = (): boolean => pipes.size > 0;
+
 /** Resolves when the janitor, if there is one, is certain to learn of this folder. */
 export async function tellJanitor(folder: string): Promise<void> {
   const line = `${JSON.stringify(resolve(folder))}\n`;

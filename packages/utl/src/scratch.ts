@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { checkSpace, followLinks, withSignalListener } from '@kv/mvcc/offline';
 import { claim, removeAbandoned, SCRATCH_PREFIX as PREFIX } from './abandoned-scratch.js';
-import { tellJanitor } from './janitor.js';
+import { isDecrypting, tellJanitor } from './janitor.js';
 import { failure } from './utility.js';
 
-/** A command without a target of its own uses the first of these that has room: the temporary folder, the source's, the current one. */
+/** A command without a target of its own uses the first of these that has room: the temporary folder, the source's, the current one. With keys, only the first. */
 export interface AnyPlace {
   /** The file that the command reads, if it is on a local disk. */
   readonly source?: string;
@@ -44,7 +44,8 @@ export function withScratch<T>(
 function createAnywhere({ source, bytes, bytesAtLeast }: AnyPlace): string {
   const beside = source === undefined ? [] : [dirname(followLinks(source))];
   const problems: string[] = [];
-  const parents = new Set([tmpdir(), ...beside, '.']);
+  // The others may be the backup's own volume, which must never hold decrypted data.
+  const parents = new Set(isDecrypting() ? [tmpdir()] : [tmpdir(), ...beside, '.']);
   for (const parent of parents) removeAbandoned(parent);
   for (const parent of parents) {
     try {
