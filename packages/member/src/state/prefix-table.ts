@@ -14,6 +14,9 @@ function hashOn(hash: number, text: string, from: number, to: number): number {
 
 export class PrefixTable<Item extends { readonly prefix: string }> {
   readonly #items: readonly Item[];
+  /** All prefixes side by side, and where each begins. These stay in the CPU's cache, unlike the items' own strings. */
+  readonly #bytes: Uint8Array;
+  readonly #starts: Int32Array;
   /** The distinct lengths of the prefixes, ascending. */
   readonly #lengths: Int32Array;
   /** An open-addressing table that is at most half full. Each slot has a hash and an item's position plus 1, or 0 if it is free. */
@@ -21,8 +24,11 @@ export class PrefixTable<Item extends { readonly prefix: string }> {
   /** The upper bits of a hash choose its slot, after one more multiplication has spread the last character to them. */
   readonly #shift: number;
 
+  /** A prefix has only characters up to 255. */
   constructor(items: readonly Item[]) {
     this.#items = items;
+    this.#bytes = Buffer.from(items.map(({ prefix }) => prefix).join(''), 'latin1');
+    this.#starts = new Int32Array(items.length + 1);
     this.#lengths = Int32Array.from(new Set(items.map(({ prefix }) => prefix.length))).sort();
     this.#shift = Math.clz32(2 * items.length + 1);
     this.#slots = new Int32Array(2 * 2 ** (32 - this.#shift));
@@ -32,6 +38,7 @@ export class PrefixTable<Item extends { readonly prefix: string }> {
       while (this.#slots[at + 1] !== 0) at = this.#nextSlot(at);
       this.#slots[at] = hash;
       this.#slots[at + 1] = n + 1;
+      this.#starts[n + 1] = (this.#starts[n] ?? 0) + prefix.length;
     });
   }
 
@@ -45,13 +52,22 @@ export class PrefixTable<Item extends { readonly prefix: string }> {
       hash = hashOn(hash, key, hashed, length);
       hashed = length;
       for (let at = this.#firstSlot(hash); slots[at + 1] !== 0; at = this.#nextSlot(at)) {
-        const item = slots[at] === hash ? this.#items[(slots[at + 1] ?? 0) - 1] : undefined;
-        if (item?.prefix.length !== length || !key.startsWith(item.prefix)) continue;
-        found = item;
+        const position = (slots[at + 1] ?? 0) - 1;
+        if (slots[at] !== hash || !this.#matches(position, key, length)) continue;
+        found = this.#items[position];
         break;
       }
     }
     return found;
+  }
+
+  /** Whether the prefix at `position` equals the first `length` characters of the key. */
+  #matches(position: number, key: string, length: number): boolean {
+    const bytes = this.#bytes;
+    const start = this.#starts[position] ?? 0;
+    if (this.#starts[position + 1] !== start + length) return false;
+    for (let n = 0; n < length; n++) if (bytes[start + n] !== key.charCodeAt(n)) return false;
+    return true;
   }
 
   #firstSlot(hash: number): number {
