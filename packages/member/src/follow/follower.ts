@@ -1,6 +1,7 @@
 /** Follows the source: connects, verifies that its history continues the store, and proposes its revisions. DESIGN.md argues why that is safe. */
 import { createHash } from 'node:crypto';
 import { appendDigest, errorOf, hexOf, PeriodicTask, sleep, textOf } from '@kv/base';
+import { MvccError } from '@kv/mvcc';
 import { databaseImage } from '@kv/snapshot';
 import type { Comparison, DriverStatus, FollowDriver } from '../context/follower-link.js';
 import { Member } from '../member.js';
@@ -36,6 +37,8 @@ type State = (typeof STATES)[number];
 
 const STOPPED_HINT =
   'the follower keeps its data, which may be the only good copy. Save them with "kvctl snapshot save" before you change anything';
+
+const DAMAGED_HINT = 'start a new follower with an empty data directory';
 
 export interface FollowerOptions {
   readonly source: Source;
@@ -289,7 +292,11 @@ export class Follower implements FollowDriver {
   async #recover(error: Error): Promise<number> {
     const { settings, context } = this.#parts;
     const kind = kindOf(error);
-    if (kind === 'otherCluster') this.#halt(error);
+    if (error instanceof MvccError && error.code === 'corrupt') {
+      // No peer can repair a follower, so every further attempt would fail in the same way.
+      const text = `the follower's own store is damaged: ${error.message}`;
+      this.#halt(new FollowError('diverged', text, { hint: DAMAGED_HINT }));
+    } else if (kind === 'otherCluster') this.#halt(error);
     else if (kind === 'diverged') {
       const { revision } = context.state.store;
       const timeMs = wallMsOf(this.#parts);

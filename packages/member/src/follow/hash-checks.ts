@@ -160,8 +160,11 @@ export class HashChecks {
       blame,
       text: `${found}. ${reason}`,
     });
+    const failures: unknown[] = [];
     for (const other of others) {
-      const second = await this.#ask(other, revision).catch(() => undefined);
+      const second = await this.#ask(other, revision).catch((error: unknown) => {
+        failures.push(error);
+      });
       if (second === undefined) continue;
       return second.theirs === second.ours
         ? verdict(
@@ -169,6 +172,13 @@ export class HashChecks {
             `${other.url} agrees with the follower, so the store of ${endpoint.url} differs`,
           )
         : verdict('follower', `${other.url} disagrees with the follower too`);
+    }
+    // A member that responds can decide at a later revision, which is better than to stop for good.
+    if (failures.some((error) => error instanceof NotComparable)) {
+      this.#parts.logger.log('warn', 'no second member can check a difference yet', {
+        difference: found,
+      });
+      throw new NotComparable();
     }
     return verdict('undecided', 'No second member of the source could be asked');
   }

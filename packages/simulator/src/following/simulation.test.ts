@@ -24,6 +24,17 @@ it(
   TEST_MS,
 );
 
+it.each([
+  ['stops if its damaged store cannot be compared after a reconnect', 144],
+  ['goes on if a second member can check a difference only later', 240],
+])(
+  'a follower %s',
+  async (_, seed) => {
+    expect((await simulateFollowing(seed)).violation?.message).toBeUndefined();
+  },
+  TEST_MS,
+);
+
 it(
   'repeats a run exactly from its seed',
   async () => {
