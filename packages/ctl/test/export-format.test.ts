@@ -148,6 +148,8 @@ test('the planning modules use nothing of Node', () => {
   const folder = new URL('../src/changes/', import.meta.url);
   for (const name of readdirSync(folder)) {
     const source = readFileSync(new URL(name, folder), 'utf8');
-    expect(source, name).not.toMatch(/from '(?!\.\/|@kv\/wire')|\bBuffer\b|\bprocess\./);
+    expect(source, name).not.toMatch(
+      /from '(?!\.\/|@kv\/wire'|@kv\/proto\/quota-errors')|\bBuffer\b|\bprocess\./,
+    );
   }
 });
