@@ -15,7 +15,8 @@ it.each([
   [['msgapp'], false],
 ] as const)('after a late failure of a POST, with the streams %j', async (kinds, isConnected) => {
   const dials: HttpStreamListener[] = [];
-  const post = Promise.withResolvers<never>();
+  let failPost: (error: Error) => void = () => undefined;
+  const post = new Promise((_, reject) => (failPost = reject));
   const link = new PeerLink(2n as MemberId, ['http://peer:1'], {
     local: { memberId: 1n, clusterId: 3n, peerUrls: ['http://self:1'] },
     client: {
@@ -23,7 +24,7 @@ it.each([
         dials.push(listener);
         return () => undefined;
       },
-      send: () => post.promise,
+      send: () => post,
     },
     clock: new FakeClock(),
     logger: silentLogger,
@@ -43,7 +44,7 @@ it.each([
   for (const kind of kinds) link.attach(kind, sink, true);
   expect(link.connectedSinceMs).toBeDefined();
 
-  post.reject(new Error('no response within 5000 ms'));
+  failPost(new Error('no response within 5000 ms'));
   await vi.waitFor(() => {
     expect(link.connectedSinceMs).toBeUndefined();
   });
