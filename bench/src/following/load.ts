@@ -142,7 +142,12 @@ async function lagsDuring(
       });
       watch.send(watchOf(MARKER));
     });
-    await Promise.all([putMarkers(), work().finally(() => working.abort())]);
+    await Promise.all([
+      putMarkers(),
+      work().finally(() => {
+        working.abort();
+      }),
+    ]);
     await until('a marker has not arrived', () =>
       Promise.resolve(arrivedMs.size >= acknowledgedMs.size),
     );
