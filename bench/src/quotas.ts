@@ -1,6 +1,7 @@
 /**
  * `pnpm --filter @kv/bench quotas`: the CPU time of a put on one member without quotas, with many, and with many that also have a rate. All
- * members run from the start and take turns, so that a machine whose speed drifts affects them alike. Exits with 1 if quotas cost over 5 %.
+ * members run from the start and take turns, so that a machine whose speed drifts affects them alike. Each side has several processes,
+ * because two that are set up alike differ by up to 5 % for as long as they run. Exits with 1 if quotas cost over 5 %.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,14 +31,17 @@ function positive(text: string): number {
 const options = new Command('pnpm --filter @kv/bench quotas')
   .description('Compares the CPU time of a put with and without quotas by prefix.')
   .option('--quotas <number>', 'prefixes, over which the puts are spread', positive, 1000)
-  .option('--puts <number>', 'puts of each member in a round', positive, 100_000)
+  .option('--puts <number>', 'puts of each member in a round', positive, 50_000)
   .option('--rounds <number>', 'rounds after the first, which only warms up', positive, 11)
+  .option('--processes <number>', 'members of each kind', positive, 6)
   .option('--streams <number>', 'puts in flight', positive, 64)
   .option('--baseline <program>', 'also measures this bin/etcd of another build, without quotas')
-  .option('--port <number>', 'the first of eight', positive, 21_750)
+  .option('--port <number>', 'the first of two for each member', positive, 21_750)
   .parse()
   .opts<
-    Record<'quotas' | 'puts' | 'rounds' | 'streams' | 'port', number> & { baseline?: string }
+    Record<'quotas' | 'puts' | 'rounds' | 'processes' | 'streams' | 'port', number> & {
+      baseline?: string;
+    }
   >();
 
 const prefixOf = (n: number): string => `/tenant-${String(n % options.quotas).padStart(5, '0')}/`;
@@ -58,15 +62,19 @@ const sides = [
   ...(options.baseline === undefined
     ? []
     : [{ name: 'baseline', program: resolve(options.baseline), rate: undefined }]),
-].map((side, n) => ({
-  ...side,
-  port: options.port + 2 * n,
-  service: new Service(`m${n}`, directory, side.program),
-  micros: [] as number[],
-}));
+].map((side) => ({ ...side, micros: new Array<number>(options.rounds).fill(0) }));
 type Side = (typeof sides)[number];
 
-async function start({ service, port, rate }: Side): Promise<void> {
+const members = Array.from({ length: options.processes }, () => sides)
+  .flat()
+  .map((side, n) => ({
+    side,
+    port: options.port + 2 * n,
+    service: new Service(`m${n}`, directory, side.program),
+  }));
+type Member = (typeof members)[number];
+
+async function start({ service, port, side: { rate } }: Member): Promise<void> {
   const url = `http://127.0.0.1:${port}`;
   service.start([
     `--data-dir=${join(directory, service.name)}`,
@@ -94,7 +102,7 @@ async function start({ service, port, rate }: Side): Promise<void> {
 }
 
 /** Returns the microseconds of CPU time for one put, in all threads of the member. */
-async function measure({ service, port }: Side): Promise<number> {
+async function measure({ service, port }: Member): Promise<number> {
   const before = processorMicrosOf(service.pid);
   let sent = 0;
   await new LoadConnection({
@@ -114,16 +122,17 @@ process.once('exit', () => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 try {
-  for (const side of sides) await start(side);
+  for (const member of members) await start(member);
   for (let round = 0; round <= options.rounds; round++) {
-    const first = round % sides.length;
-    for (const side of [...sides.slice(first), ...sides.slice(0, first)]) {
-      const micros = await measure(side);
-      if (round > 0) side.micros.push(micros);
+    const first = round % members.length;
+    for (const member of [...members.slice(first), ...members.slice(0, first)]) {
+      const share = (await measure(member)) / options.processes;
+      const { micros } = member.side;
+      if (round > 0) micros[round - 1] = (micros[round - 1] ?? 0) + share;
     }
   }
 } finally {
-  await Promise.all(sides.map(({ service }) => service.stop()));
+  await Promise.all(members.map(({ service }) => service.stop()));
 }
 
 /** The median of the rounds' own ratios, because the members grow, and with them the cost of a put. */

@@ -51,7 +51,7 @@ export { describeDamage, MvccError } from './errors.js';
 export type { MvccErrorCode } from './errors.js';
 export { InvariantError } from '@kv/wire';
 export { keyFromBytes, keyToBytes } from './api/key.js';
-export type { UseCounter, UseTracker } from './api/key-use.js';
+export { NO_ACCOUNT, type UseTracker } from './api/key-use.js';
 export { KvHashBuilder } from './copies/kv-hash-builder.js';
 export type { BuiltHash } from './copies/kv-hash-builder.js';
 export { rangeEnd, rangeStart } from './key-range.js';

@@ -39,14 +39,6 @@ function excessOf(
   return undefined;
 }
 
-/** Whether the quota and all that enclose it have room for these new keys. */
-function hasRoom(innermost: PrefixQuota | undefined, bytes: number, keys: number): boolean {
-  for (let quota = innermost; quota !== undefined; quota = quota.parent) {
-    if (excessOf(quota, bytes, keys, true) !== undefined) return false;
-  }
-  return true;
-}
-
 function firstExcess(changes: ReadonlyMap<PrefixQuota, Change>): QuotaExcess | undefined {
   for (const [quota, { bytes, keys, createsKey }] of changes) {
     const excess = excessOf(quota, bytes, keys, createsKey);
@@ -85,10 +77,11 @@ export function excessOfPut(
   quotas: PrefixQuotas,
   store: MvccStore,
 ): QuotaExcess | undefined {
-  const quota = quotas.find(put.key);
-  if (quota === undefined || hasRoom(quota, put.key.length + put.value.length, 1)) return undefined;
+  const { key, value } = put;
+  if (quotas.accounts.hasRoom(quotas.accountOf(key), key.length + value.length, 1))
+    return undefined;
   const changes = new Map<PrefixQuota, Change>();
-  addChange(changes, quota, changeOfPut(put, store, false));
+  addChange(changes, quotas.find(key), changeOfPut(put, store, false));
   return firstExcess(changes);
 }
 
@@ -111,7 +104,9 @@ export function surelyFits(path: TxnPath, quotas: PrefixQuotas): boolean {
   const puts = writesOf(path).filter((write) => write.type === 'put');
   let bytes = 0;
   for (const { key, value } of puts) bytes += key.length + value.length;
-  return puts.every(({ key }) => hasRoom(quotas.find(key), bytes, puts.length));
+  return puts.every(({ key }) =>
+    quotas.accounts.hasRoom(quotas.accountOf(key), bytes, puts.length),
+  );
 }
 
 /** Returns a limit that the transaction would exceed, or undefined if it fits. The store must not be written between the steps. */

@@ -4,7 +4,7 @@
  */
 import { bufferOver, textOf, utf8 } from '@kv/base';
 import type { Lessor } from '@kv/lease';
-import { keyFromBytes, keyToBytes, MvccStore } from '@kv/mvcc';
+import { keyFromBytes, keyToBytes, MvccStore, NO_ACCOUNT } from '@kv/mvcc';
 import type {
   Key,
   LeaseId,
@@ -12,7 +12,6 @@ import type {
   Revision,
   RowReplacer,
   TableWriter,
-  UseCounter,
   UseTracker,
 } from '@kv/mvcc';
 import { invariant } from '@kv/wire';
@@ -20,6 +19,7 @@ import { isReadyFor } from '../requests/features.js';
 import { QUOTA_LIMITS, QUOTA_USE, quotas } from '../requests/features/quotas.js';
 import type { QuotaChanges, QuotaCount, QuotaLimits, SetQuota } from '../requests/quota-changes.js';
 import { PrefixTable } from './prefix-table.js';
+import { Field, QuotaAccounts } from './quota-accounts.js';
 
 /** Members decide by this number when they apply an entry, so it must never change. */
 export const QUOTAS_MAX = 10_000;
@@ -36,57 +36,79 @@ interface Definition {
   readonly countingSince: number;
 }
 
-export class PrefixQuota implements Definition, UseCounter {
+export class PrefixQuota implements Definition {
   readonly prefix: Key;
   limits: QuotaLimits;
   countingSince: number;
   /** The quota with the longest prefix that also covers all keys of this one. */
   parent: PrefixQuota | undefined = undefined;
-  /** The use. While the quota is being counted, this is only the change since it was created. */
-  bytes = 0;
-  keys = 0;
-  /** These counts are for metrics. They are not replicated, and start at 0 when the member starts or installs a snapshot. */
-  writtenBytes = 0;
+  /** These counts and `writtenBytes` are for metrics. They are not replicated, and start at 0 when the member starts or installs a snapshot. */
   refusedWrites = 0;
   delayedWrites = 0;
+  #accounts = new QuotaAccounts(1);
+  #account = 0;
 
   constructor(prefix: Key, { limits, countingSince }: Definition) {
     this.prefix = prefix;
     this.limits = limits;
     this.countingSince = countingSince;
+    this.add(Field.paidAtMs, -Infinity);
   }
 
   get isCounting(): boolean {
     return this.countingSince > 0;
   }
 
-  added(bytes: number): void {
-    this.bytes += bytes;
-    this.keys++;
-    this.writtenBytes += bytes;
-    this.parent?.added(bytes);
+  /** The position in `PrefixQuotas.all`. It changes when a quota is added or deleted. */
+  get account(): number {
+    return this.#account;
   }
 
-  removed(bytes: number): void {
-    this.bytes -= bytes;
-    this.keys--;
-    this.parent?.removed(bytes);
+  /** The use. While the quota is being counted, this and `keys` are only the change since it was created. */
+  get bytes(): number {
+    return this.#accounts.get(this.#account, Field.bytes);
+  }
+
+  get keys(): number {
+    return this.#accounts.get(this.#account, Field.keys);
+  }
+
+  get writtenBytes(): number {
+    return this.#accounts.get(this.#account, Field.writtenBytes);
+  }
+
+  add(field: Field, amount: number): void {
+    this.#accounts.add(this.#account, field, amount);
+  }
+
+  /** Moves the quota's numbers to another account, and enters its limits there. Its parent must have moved already. */
+  moveTo(accounts: QuotaAccounts, account: number): void {
+    const limitOf = (limit: number): number => (limit === 0 || this.isCounting ? Infinity : limit);
+    accounts.copy(account, this.#accounts, this.#account);
+    accounts.set(account, Field.bytesMax, limitOf(this.limits.bytes));
+    accounts.set(account, Field.keysMax, limitOf(this.limits.keys));
+    accounts.set(account, Field.bytesPerSecond, this.limits.bytesPerSecond);
+    accounts.set(account, Field.parent, this.parent?.account ?? NO_ACCOUNT);
+    this.#accounts = accounts;
+    this.#account = account;
   }
 }
 
 export class PrefixQuotas implements QuotaChanges, UseTracker {
   /** Whether any quota limits the write rate. */
   hasRates = false;
+  /** The accounts of `all`, in the same order. They are replaced when a quota is added or deleted. */
+  accounts: QuotaAccounts = new QuotaAccounts(0);
   readonly #store: MvccStore;
   readonly #lessor: Pick<Lessor, 'leaseOf'>;
   /** Sorted by prefix. */
   #all: PrefixQuota[] = [];
-  #table = new PrefixTable<PrefixQuota>([]);
+  #table = new PrefixTable([]);
   /** Whether the use has changed since the last `flush`. */
   #hasChanged = false;
   /** The last lookup. A put looks its key up twice: to check it, and to count it. */
   #lastKey: Key | undefined;
-  #lastFound: PrefixQuota | undefined;
+  #lastAccount = NO_ACCOUNT;
 
   constructor(store: MvccStore, lessor: Pick<Lessor, 'leaseOf'>) {
     this.#store = store;
@@ -109,8 +131,8 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
       const use = bufferOver(store.table(QUOTA_USE).get(USE_KEY) ?? new Uint8Array(0));
       invariant(use.length === USE_BYTES * all.length, 'the use of every quota is stored');
       all.forEach((quota, n) => {
-        quota.bytes = use.readDoubleLE(USE_BYTES * n);
-        quota.keys = use.readDoubleLE(USE_BYTES * n + 8);
+        quota.add(Field.bytes, use.readDoubleLE(USE_BYTES * n));
+        quota.add(Field.keys, use.readDoubleLE(USE_BYTES * n + 8));
       });
     }
     this.#replace(all);
@@ -119,10 +141,16 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
 
   /** Returns the quota with the longest prefix of the key. Its `parent` leads to the other quotas that cover the key. */
   find(key: Key): PrefixQuota | undefined {
-    if (this.#all.length === 0) return undefined;
-    if (key === this.#lastKey) return this.#lastFound;
+    const account = this.accountOf(key);
+    return account === NO_ACCOUNT ? undefined : this.#all[account];
+  }
+
+  /** Like `find`, but returns the quota's account. */
+  accountOf(key: Key): number {
+    if (this.#all.length === 0) return NO_ACCOUNT;
+    if (key === this.#lastKey) return this.#lastAccount;
     this.#lastKey = key;
-    return (this.#lastFound = this.#table.longestOf(key));
+    return (this.#lastAccount = this.#table.longestOf(key));
   }
 
   /** Returns the quota that has exactly this prefix. */
@@ -131,10 +159,14 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
     return quota?.prefix === prefix ? quota : undefined;
   }
 
-  counterOf(key: Key): UseCounter | undefined {
-    const quota = this.find(key);
-    if (quota !== undefined) this.#hasChanged = true;
-    return quota;
+  added(account: number, bytes: number): void {
+    this.accounts.added(account, bytes);
+    this.#hasChanged = true;
+  }
+
+  removed(account: number, bytes: number): void {
+    this.accounts.removed(account, bytes);
+    this.#hasChanged = true;
   }
 
   leaseOf(key: Key): LeaseId {
@@ -149,6 +181,8 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
     save(table, quota);
     const position = this.#all.findLastIndex((each) => each.prefix < prefix) + 1;
     this.#replace(known ? this.#all : this.#all.toSpliced(position, 0, quota));
+    // A raised rate must not inherit the debt from the lower one.
+    this.accounts.set(quota.account, Field.paidAtMs, -Infinity);
     return true;
   }
 
@@ -160,8 +194,9 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
     const quota = this.get(prefix);
     if (quota?.countingSince !== since) return;
     quota.countingSince = 0;
-    quota.bytes += bytes;
-    quota.keys += keys;
+    quota.add(Field.bytes, bytes);
+    quota.add(Field.keys, keys);
+    quota.moveTo(this.accounts, quota.account);
     this.#hasChanged = true;
     save(table, quota);
   }
@@ -188,23 +223,27 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
   readonly #writeUse = (table: RowReplacer): void => {
     const use = Buffer.allocUnsafe(USE_BYTES * this.#all.length);
     const view = new DataView(use.buffer, use.byteOffset, use.length);
-    this.#all.forEach(({ bytes, keys }, n) => {
-      view.setFloat64(USE_BYTES * n, bytes, true);
-      view.setFloat64(USE_BYTES * n + 8, keys, true);
-    });
+    for (let n = 0; n < this.#all.length; n++) {
+      view.setFloat64(USE_BYTES * n, this.accounts.get(n, Field.bytes), true);
+      view.setFloat64(USE_BYTES * n + 8, this.accounts.get(n, Field.keys), true);
+    }
     table.replace(USE_KEY, use.length === 0 ? undefined : use, undefined);
   };
 
   #replace(all: PrefixQuota[]): void {
+    if (all !== this.#all) {
+      this.#table = new PrefixTable(all.map(({ prefix }) => prefix));
+      this.accounts = new QuotaAccounts(all.length);
+    }
     let previous: PrefixQuota | undefined;
-    for (const quota of all) {
+    for (const [account, quota] of all.entries()) {
       while (previous !== undefined && !quota.prefix.startsWith(previous.prefix)) {
         previous = previous.parent;
       }
       quota.parent = previous;
+      quota.moveTo(this.accounts, account);
       previous = quota;
     }
-    if (all !== this.#all) this.#table = new PrefixTable(all);
     this.#all = all;
     this.#lastKey = undefined;
     this.#hasChanged = true;

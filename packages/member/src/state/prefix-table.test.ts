@@ -13,17 +13,16 @@ test.each([1, 2, 7, 50, 1000])('agrees with a scan if one word in %i is a prefix
   for (const offset of [0, 1]) {
     const items = wordsUpTo(5)
       .filter((_, n) => n % step === offset)
-      .map((prefix) => ({ prefix }))
-      .sort((a, b) => b.prefix.length - a.prefix.length);
+      .sort((a, b) => b.length - a.length);
     const table = new PrefixTable(items);
-    expect(keys.map((key) => table.longestOf(key)?.prefix)).toEqual(
-      keys.map((key) => items.find(({ prefix }) => key.startsWith(prefix))?.prefix),
+    expect(keys.map((key) => table.longestOf(key))).toEqual(
+      keys.map((key) => items.findIndex((prefix) => key.startsWith(prefix))),
     );
   }
 });
 
 test('tells apart prefixes that have the same hash', () => {
-  const [one, other] = [{ prefix: 'declinate' }, { prefix: 'macallums' }];
-  expect(new PrefixTable([one]).longestOf('macallums/key')).toBeUndefined();
-  expect(new PrefixTable([one, other]).longestOf('macallums/key')).toBe(other);
+  const [one, other] = ['declinate', 'macallums'];
+  expect(new PrefixTable([one]).longestOf('macallums/key')).toBe(-1);
+  expect(new PrefixTable([one, other]).longestOf('macallums/key')).toBe(1);
 });

@@ -12,27 +12,25 @@ function hashOn(hash: number, text: string, from: number, to: number): number {
   return hash;
 }
 
-export class PrefixTable<Item extends { readonly prefix: string }> {
-  readonly #items: readonly Item[];
-  /** All prefixes side by side, and where each begins. These stay in the CPU's cache, unlike the items' own strings. */
+export class PrefixTable {
+  /** All prefixes side by side, and where each begins. These stay in the CPU's cache, unlike the strings. */
   readonly #bytes: Uint8Array;
   readonly #starts: Int32Array;
   /** The distinct lengths of the prefixes, ascending. */
   readonly #lengths: Int32Array;
-  /** An open-addressing table that is at most half full. Each slot has a hash and an item's position plus 1, or 0 if it is free. */
+  /** An open-addressing table that is at most half full. Each slot has a hash and a prefix's position plus 1, or 0 if it is free. */
   readonly #slots: Int32Array;
   /** The upper bits of a hash choose its slot, after one more multiplication has spread the last character to them. */
   readonly #shift: number;
 
   /** A prefix has only characters up to 255. */
-  constructor(items: readonly Item[]) {
-    this.#items = items;
-    this.#bytes = Buffer.from(items.map(({ prefix }) => prefix).join(''), 'latin1');
-    this.#starts = new Int32Array(items.length + 1);
-    this.#lengths = Int32Array.from(new Set(items.map(({ prefix }) => prefix.length))).sort();
-    this.#shift = Math.clz32(2 * items.length + 1);
+  constructor(prefixes: readonly string[]) {
+    this.#bytes = Buffer.from(prefixes.join(''), 'latin1');
+    this.#starts = new Int32Array(prefixes.length + 1);
+    this.#lengths = Int32Array.from(new Set(prefixes.map(({ length }) => length))).sort();
+    this.#shift = Math.clz32(2 * prefixes.length + 1);
     this.#slots = new Int32Array(2 * 2 ** (32 - this.#shift));
-    items.forEach(({ prefix }, n) => {
+    prefixes.forEach((prefix, n) => {
       const hash = hashOn(FNV_OFFSET, prefix, 0, prefix.length);
       let at = this.#firstSlot(hash);
       while (this.#slots[at + 1] !== 0) at = this.#nextSlot(at);
@@ -42,9 +40,10 @@ export class PrefixTable<Item extends { readonly prefix: string }> {
     });
   }
 
-  longestOf(key: string): Item | undefined {
+  /** Returns the position of the longest prefix of the key, or -1. */
+  longestOf(key: string): number {
     const slots = this.#slots;
-    let found: Item | undefined;
+    let found = -1;
     let hash = FNV_OFFSET;
     let hashed = 0;
     for (const length of this.#lengths) {
@@ -54,7 +53,7 @@ export class PrefixTable<Item extends { readonly prefix: string }> {
       for (let at = this.#firstSlot(hash); slots[at + 1] !== 0; at = this.#nextSlot(at)) {
         const position = (slots[at + 1] ?? 0) - 1;
         if (slots[at] !== hash || !this.#matches(position, key, length)) continue;
-        found = this.#items[position];
+        found = position;
         break;
       }
     }

@@ -4,7 +4,7 @@
  */
 import { invariant, offerSpecimen, unreachable } from '@kv/wire';
 import type { BucketName, BucketWriter, ReadView, RequestResult, WriteTxn } from '../api/api.js';
-import type { UseCounter } from '../api/key-use.js';
+import { NO_ACCOUNT } from '../api/key-use.js';
 import { usedBytesOf } from '../reads/key-use.js';
 import { WritableBucket } from '../state/bucket.js';
 import { deletedKeyValue } from '../codec/record.js';
@@ -126,9 +126,9 @@ export class BatchTxn implements PausableTxn {
       const main = this.#revisionBefore + 1;
       const sub = this.#changeCount;
       const seq = this.#takeSeq(main);
-      const counter = core.useTracker?.counterOf(key);
-      const entry = core.index.put(key, main, seq, counter && this.#uncounting(key, counter));
-      counter?.added(key.length + value.length);
+      const account = core.useTracker?.accountOf(key) ?? NO_ACCOUNT;
+      const entry = core.index.put(key, main, seq, this.#uncounting(key, account));
+      if (account !== NO_ACCOUNT) core.useTracker?.added(account, key.length + value.length);
       const created = core.index.created(entry);
       const version = core.index.version(entry);
       const record = core.encoder.put(seq, key, value, main, sub, created, version, lease);
@@ -334,18 +334,20 @@ export class BatchTxn implements PausableTxn {
     const main = this.#revisionBefore + 1;
     const sub = this.#changeCount;
     const seq = this.#takeSeq(main);
-    const counter = core.useTracker?.counterOf(key);
-    core.index.remove(key, main, seq, counter && this.#uncounting(key, counter));
+    const account = core.useTracker?.accountOf(key) ?? NO_ACCOUNT;
+    core.index.remove(key, main, seq, this.#uncounting(key, account));
     const record = core.encoder.tombstone(seq, key, main, sub);
     core.append(seq, record);
     this.#record({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
   }
 
-  /** Returns the callback that takes the key's present version out of its counter. The index calls it, which saves a second lookup. */
-  #uncounting(key: Key, counter: UseCounter): (entry: number) => void {
+  /** Returns the callback that takes the key's present version out of its account. The index calls it, which saves a second lookup. */
+  #uncounting(key: Key, account: number): ((entry: number) => void) | undefined {
+    if (account === NO_ACCOUNT) return undefined;
     return (entry) => {
-      const seq = this.#core.index.seqAt(entry, Infinity);
-      counter.removed(usedBytesOf(this.#core, key, entry, seq, this.#revisionBefore));
+      const core = this.#core;
+      const seq = core.index.seqAt(entry, Infinity);
+      core.useTracker?.removed(account, usedBytesOf(core, key, entry, seq, this.#revisionBefore));
     };
   }
 

@@ -14,8 +14,8 @@ export const quotaDefects: readonly PlainDefect[] = [
         (counted) =>
           function (this: PrefixQuotas, table, count) {
             const quota = this.get(count.prefix);
-            if (quota?.countingSince === count.since) [quota.bytes, quota.keys] = [0, 0];
-            counted.call(this, table, count);
+            const bytes = count.bytes - (quota?.bytes ?? 0);
+            counted.call(this, table, { ...count, bytes, keys: count.keys - (quota?.keys ?? 0) });
           },
       ),
   },
@@ -30,8 +30,12 @@ export const quotaDefects: readonly PlainDefect[] = [
           function (this: PrefixQuotas) {
             const before = this.all;
             load.call(this);
-            for (const { prefix, bytes } of before)
-              Object.assign(this.get(prefix) ?? {}, { bytes });
+            for (const { prefix, bytes } of before) {
+              const quota = this.get(prefix);
+              if (quota === undefined) continue;
+              this.removed(quota.account, quota.bytes);
+              this.added(quota.account, bytes);
+            }
           },
       ),
   },

@@ -3,14 +3,14 @@
  * enters the log, so it delays no other tenant. This depends on the member's clock, and therefore cannot be decided when an entry is applied.
  */
 import type { Scheduler } from '@kv/load';
-import { MvccStore } from '@kv/mvcc';
+import { MvccStore, NO_ACCOUNT } from '@kv/mvcc';
 import { writeRateError } from '@kv/proto/quota-errors';
 import { RpcError, type UnaryCall } from '@kv/rpc';
 import type { MemberContext } from '../../context/context.js';
 import type { Draft } from '../../replication/proposer.js';
 import type { PutCommand, TxnCommand, TxnOp } from '../../requests/command.js';
-import type { QuotaLimits } from '../../requests/quota-changes.js';
 import type { PrefixQuota } from '../../state/prefix-quotas.js';
+import { Field } from '../../state/quota-accounts.js';
 import type { Identifiable } from '../caller.js';
 import { rpcErrorOf } from '../status.js';
 import { QUEUED_BYTES } from './scheduled-call.js';
@@ -23,20 +23,16 @@ const WAIT_MS_MAX = 5000;
 type Write = PutCommand | TxnCommand;
 export type ProposeWrite = (call: UnaryCall, draft: Draft, write: Write) => void;
 
-/** The bytes that a write puts below each prefix that has a rate. */
-type Charges = Map<PrefixQuota, number>;
-
-/** The monotonic time at which the rate of a quota will have paid for all writes that were admitted. */
-interface Debt {
-  paidAtMs: number;
+/** The time that a write takes at the rate of one quota. */
+interface Charge {
+  readonly account: number;
+  readonly costMs: number;
 }
 
 export class WriteRates {
   readonly #context: MemberContext;
   readonly #scheduler: Scheduler;
   readonly #deny: (call: UnaryCall & Identifiable, write: Write) => string | undefined;
-  /** Each change of a quota gives it new limits, so a raised rate does not inherit the debt from the lower one. */
-  readonly #debts = new WeakMap<QuotaLimits, Debt>();
   /** For each write that waits, the function that refuses it. */
   readonly #waiting = new Set<(error: RpcError) => void>();
 
@@ -61,28 +57,28 @@ export class WriteRates {
 
   /** Calls `propose` now or later, or fails the call. */
   admit(call: UnaryCall, draft: Draft, write: Write, propose: ProposeWrite): void {
-    const charges: Charges = new Map();
-    this.#addCharges(write, charges);
+    const charges = this.#chargesOf(write);
     // A write without permission is rejected when it is applied. Charging it would let one tenant use up the rate of another.
-    if (charges.size === 0 || this.#deny(call, write) !== undefined) {
+    if (charges.length === 0 || this.#deny(call, write) !== undefined) {
       propose(call, draft, write);
       return;
     }
+    const { accounts, all } = this.#context.state.quotas;
     const nowMs = this.#context.ports.clock.monotonicMs();
     let waitMs = 0;
     let slowest: PrefixQuota | undefined;
-    for (const quota of charges.keys()) {
-      const aheadMs = this.#debtOf(quota).paidAtMs - nowMs - BURST_MS;
-      if (aheadMs > waitMs) [waitMs, slowest] = [aheadMs, quota];
+    for (const { account } of charges) {
+      const aheadMs = accounts.get(account, Field.paidAtMs) - nowMs - BURST_MS;
+      if (aheadMs > waitMs) [waitMs, slowest] = [aheadMs, all[account]];
     }
     if (slowest !== undefined && waitMs > WAIT_MS_MAX) {
       slowest.refusedWrites++;
       call.fail(errorOf(slowest));
       return;
     }
-    for (const [quota, bytes] of charges) {
-      const debt = this.#debtOf(quota);
-      debt.paidAtMs = Math.max(debt.paidAtMs, nowMs) + costMsOf(quota, bytes);
+    for (const { account, costMs } of charges) {
+      const paidAtMs = Math.max(accounts.get(account, Field.paidAtMs), nowMs) + costMs;
+      accounts.set(account, Field.paidAtMs, paidAtMs);
     }
     if (slowest === undefined) propose(call, draft, write);
     else {
@@ -95,14 +91,15 @@ export class WriteRates {
   #delay(
     call: UnaryCall,
     draft: Draft,
-    { waitMs, slowest, charges }: { waitMs: number; slowest: PrefixQuota; charges: Charges },
+    { waitMs, slowest, charges }: { waitMs: number; slowest: PrefixQuota; charges: Charge[] },
     run: () => void,
   ): void {
     const { clock, budget } = this.#context.ports;
-    const costs = Array.from(charges, ([quota, bytes]) => ({
-      debt: this.#debtOf(quota),
-      costMs: costMsOf(quota, bytes),
-    }));
+    // While the write waits, its quotas can move to other accounts, or get new limits and lose their debt.
+    const costs = charges.map(({ account, costMs }) => {
+      const quota = this.#context.state.quotas.all[account];
+      return { quota, limits: quota?.limits, costMs };
+    });
     const end = (): void => {
       this.#waiting.delete(refuse);
       timer.cancel();
@@ -111,7 +108,9 @@ export class WriteRates {
     // Without the refund, clients that give up early and try again would keep the debt high, and no write would ever get through.
     const refund = (): void => {
       end();
-      for (const { debt, costMs } of costs) debt.paidAtMs -= costMs;
+      for (const { quota, limits, costMs } of costs) {
+        if (quota?.limits === limits) quota?.add(Field.paidAtMs, -costMs);
+      }
     };
     const refuse = (error: RpcError): void => {
       refund();
@@ -141,41 +140,41 @@ export class WriteRates {
     call.onCancel(refund);
   }
 
-  #debtOf({ limits }: PrefixQuota): Debt {
-    let debt = this.#debts.get(limits);
-    if (debt === undefined) this.#debts.set(limits, (debt = { paidAtMs: -Infinity }));
-    return debt;
-  }
-
-  /** It is not yet known which branch of a transaction will run, so each prefix is charged for the branch that writes more to it. */
-  #addCharges(op: TxnOp, charges: Charges): void {
-    if (op.type === 'put') {
-      const { state, storage } = this.#context;
-      for (let quota = state.quotas.find(op.key); quota !== undefined; quota = quota.parent) {
-        if (quota.limits.bytesPerSecond === 0) continue;
-        // A put that keeps the value stores it again.
-        const kept = op.ignoreValue ? MvccStore.usedBytes(storage.store, op.key) : 0;
-        const bytes = Math.max(kept, op.key.length + op.value.length);
-        charges.set(quota, (charges.get(quota) ?? 0) + bytes);
-      }
-    } else if (op.type === 'txn') {
-      const [success, failure] = [this.#chargesOf(op.success), this.#chargesOf(op.failure)];
-      for (const [quota, bytes] of failure) {
-        success.set(quota, Math.max(bytes, success.get(quota) ?? 0));
-      }
-      for (const [quota, bytes] of success) charges.set(quota, (charges.get(quota) ?? 0) + bytes);
+  /** Returns at most one charge for each quota. */
+  #chargesOf(op: TxnOp): Charge[] {
+    if (op.type === 'put') return this.#chargesOfPut(op);
+    if (op.type !== 'txn') return [];
+    // It is not yet known which branch will run, so each prefix is charged for the branch that writes more to it.
+    const [success, failure] = [this.#costsOf(op.success), this.#costsOf(op.failure)];
+    for (const [account, costMs] of failure) {
+      success.set(account, Math.max(costMs, success.get(account) ?? 0));
     }
+    return Array.from(success, ([account, costMs]) => ({ account, costMs }));
   }
 
-  #chargesOf(ops: readonly TxnOp[]): Charges {
-    const charges: Charges = new Map();
-    for (const op of ops) this.#addCharges(op, charges);
+  #chargesOfPut({ key, value, ignoreValue }: PutCommand): Charge[] {
+    const { state, storage } = this.#context;
+    const { accounts } = state.quotas;
+    const charges: Charge[] = [];
+    for (let at = state.quotas.accountOf(key); at !== NO_ACCOUNT; at = accounts.parentOf(at)) {
+      const bytesPerSecond = accounts.get(at, Field.bytesPerSecond);
+      if (bytesPerSecond === 0) continue;
+      // A put that keeps the value stores it again.
+      const kept = ignoreValue ? MvccStore.usedBytes(storage.store, key) : 0;
+      const bytes = Math.max(kept, key.length + value.length);
+      charges.push({ account: at, costMs: (1000 * bytes) / bytesPerSecond });
+    }
     return charges;
   }
-}
 
-function costMsOf({ limits }: PrefixQuota, bytes: number): number {
-  return (1000 * bytes) / limits.bytesPerSecond;
+  /** Returns the sum of the charges for each account. */
+  #costsOf(ops: readonly TxnOp[]): Map<number, number> {
+    const costs = new Map<number, number>();
+    for (const { account, costMs } of ops.flatMap((op) => this.#chargesOf(op))) {
+      costs.set(account, (costs.get(account) ?? 0) + costMs);
+    }
+    return costs;
+  }
 }
 
 function errorOf({ prefix, limits }: PrefixQuota): RpcError {

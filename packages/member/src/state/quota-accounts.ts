@@ -1,0 +1,75 @@
+/**
+ * The numbers that every write needs from its quotas. They are in one array, with a cache line for each quota, because a thousand objects
+ * and their boxed numbers lie all over the heap, and each of them would cost a put a cache miss.
+ */
+import { NO_ACCOUNT } from '@kv/mvcc';
+
+/** The fields of an account. A limit that does not apply is infinite. */
+export const Field = {
+  bytes: 0,
+  keys: 1,
+  writtenBytes: 2,
+  bytesMax: 3,
+  keysMax: 4,
+  bytesPerSecond: 5,
+  /** The monotonic time at which the rate will have paid for all writes that this member has admitted. */
+  paidAtMs: 6,
+  /** The account with the longest prefix that also covers all keys of this one. */
+  parent: 7,
+} as const;
+export type Field = (typeof Field)[keyof typeof Field];
+const FIELDS = 8;
+
+export class QuotaAccounts {
+  readonly #cells: Float64Array;
+
+  constructor(count: number) {
+    this.#cells = new Float64Array(FIELDS * count);
+  }
+
+  get(account: number, field: Field): number {
+    return this.#cells[FIELDS * account + field] ?? NaN;
+  }
+
+  set(account: number, field: Field, value: number): void {
+    this.#cells[FIELDS * account + field] = value;
+  }
+
+  add(account: number, field: Field, amount: number): void {
+    this.set(account, field, this.get(account, field) + amount);
+  }
+
+  parentOf(account: number): number {
+    return this.get(account, Field.parent) | 0;
+  }
+
+  copy(account: number, from: QuotaAccounts, fromAccount: number): void {
+    for (let n = 0; n < FIELDS; n++) {
+      this.#cells[FIELDS * account + n] = from.#cells[FIELDS * fromAccount + n] ?? NaN;
+    }
+  }
+
+  /** Whether the account and all that enclose it have room for these new keys. */
+  hasRoom(innermost: number, bytes: number, keys: number): boolean {
+    for (let at = innermost; at !== NO_ACCOUNT; at = this.parentOf(at)) {
+      if (this.get(at, Field.bytes) + bytes > this.get(at, Field.bytesMax)) return false;
+      if (this.get(at, Field.keys) + keys > this.get(at, Field.keysMax)) return false;
+    }
+    return true;
+  }
+
+  added(innermost: number, bytes: number): void {
+    for (let at = innermost; at !== NO_ACCOUNT; at = this.parentOf(at)) {
+      this.add(at, Field.bytes, bytes);
+      this.add(at, Field.keys, 1);
+      this.add(at, Field.writtenBytes, bytes);
+    }
+  }
+
+  removed(innermost: number, bytes: number): void {
+    for (let at = innermost; at !== NO_ACCOUNT; at = this.parentOf(at)) {
+      this.add(at, Field.bytes, -bytes);
+      this.add(at, Field.keys, -1);
+    }
+  }
+}
