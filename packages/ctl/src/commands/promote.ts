@@ -105,6 +105,9 @@ function confirm({ flags, io }: CommandContext): void {
 }
 
 function waitText({ phase, answering, revision }: PromotionResponse, isPlanned: boolean): string {
+  if (phase === Phase.SOURCE_UNREAD) {
+    return "The follower cannot read the source's revision yet. Keep the source running, and start any member of it that is stopped.";
+  }
   if (phase === Phase.CLIENTS_WRITE) {
     return 'Clients still write to the source. Stop them, and keep the source running.';
   }

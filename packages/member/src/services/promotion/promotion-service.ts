@@ -18,6 +18,7 @@ const BUMP_MAX = 10n ** 12n;
 
 const PHASES: Readonly<Record<Progress['phase'], Phase>> = {
   clientsWrite: Phase.CLIENTS_WRITE,
+  sourceUnread: Phase.SOURCE_UNREAD,
   snapshotDue: Phase.SNAPSHOT_DUE,
   sourceAnswers: Phase.SOURCE_ANSWERS,
   settling: Phase.SETTLING,

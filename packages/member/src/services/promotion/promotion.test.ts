@@ -3,7 +3,7 @@
  * Promise: promotable
  */
 import { describe, expect, it } from 'vitest';
-import { PREPARATION_MS, Promotion, PromotionRefusal } from './promotion.js';
+import { PREPARATION_MS, Promotion, PromotionRefusal, STEP_PAUSE_MS_MAX } from './promotion.js';
 import type { Progress, PromotionPorts, PromotionRecord } from './promotion.js';
 
 class Crash extends Error {}
@@ -22,6 +22,8 @@ class World {
   readonly source: ('write' | 'expiry')[] = ['write'];
   running = ['m1', 'm2', 'm3'];
   hasClients = false;
+  /** The follower waits before it reconnects, although a probe reaches the source. */
+  isReconnecting = false;
   users = 1;
   isEqual = true;
   stopReason: string | undefined;
@@ -66,7 +68,7 @@ class World {
 
   #ask<T>(effect: () => T): Promise<T> {
     return this.#act(() => {
-      if (!this.hasQuorum) throw new Crash('no leader');
+      if (!this.hasQuorum || this.isReconnecting) throw new Crash('no leader');
       return effect();
     });
   }
@@ -175,7 +177,7 @@ describe('a planned promotion', () => {
         world.source.push('write');
         world.restart();
       },
-      /has restarted since/,
+      /was not read again/,
     ],
     ['the follower has stopped', (world) => (world.stopReason = 'it went back'), /it went back/],
   ])('is refused without the source if %s', async (_, change, message) => {
@@ -184,6 +186,33 @@ describe('a planned promotion', () => {
     world.running = [];
     await expect(world.advance()).rejects.toThrow(message);
     expect(world.promotions).toBe(0);
+  });
+
+  it.each<[string, (world: World) => Promise<unknown>]>([
+    ['the command was interrupted', async (world) => (world.nowMs += STEP_PAUSE_MS_MAX + 1)],
+    ['the follower was restarted', async (world) => world.restart()],
+    [
+      'members were stopped and started',
+      async (world) => {
+        world.running = ['m1'];
+        await world.advance();
+        world.running = ['m1', 'm2'];
+      },
+    ],
+  ])('does not rely on its preparation for a source that runs after %s', async (_, event) => {
+    const world = await prepared();
+    await event(world);
+    world.source.push('write');
+    world.isReconnecting = true;
+    expect(await world.phases(2)).toEqual(['sourceUnread', 'sourceUnread']);
+    world.running = [];
+    await expect(world.advance()).rejects.toThrow(/was not read again/);
+
+    world.running = ['m1', 'm2', 'm3'];
+    world.isReconnecting = false;
+    expect(await world.phases(2)).toEqual(['snapshotDue', 'sourceAnswers']);
+    world.running = [];
+    expect(await world.advance()).toMatchObject({ phase: 'promoted', record: { revision: 2 } });
   });
 
   it('is refused if the hashes differ', async () => {
@@ -197,7 +226,7 @@ describe('a planned promotion', () => {
     const world = await prepared();
     const backAtMs = world.nowMs + 2500;
     world.between = () => (world.running = world.nowMs < backAtMs ? [] : ['m1']);
-    expect(await world.phases(1)).toEqual(['sourceAnswers']);
+    expect(await world.phases(1)).toEqual(['sourceUnread']);
   });
 
   it('waits for revisions that the follower is still applying', async () => {
@@ -251,7 +280,8 @@ it('loses no write and no user of an operator who follows it, whenever the follo
         if (world.hasClients && random(3) === 0) world.source.push('write');
         if (world.hasClients && random(5) === 0) world.users++;
       }
-      if (world.running.length > 0 && random(3) === 0) world.deliver();
+      if (random(8) === 0) world.isReconnecting = false;
+      if (world.running.length > 0 && !world.isReconnecting && random(3) === 0) world.deliver();
       if (random(25) === 0) throw new Crash();
     };
     for (let steps = 0, phase = ''; phase !== 'promoted'; steps++) {
@@ -259,7 +289,7 @@ it('loses no write and no user of an operator who follows it, whenever the follo
       try {
         ({ phase } = await world.advance());
       } catch (error) {
-        if (error instanceof PromotionRefusal && error.message.includes('has restarted since')) {
+        if (error instanceof PromotionRefusal && error.message.includes('was not read again')) {
           world.running = ['m1', 'm2', 'm3'];
           continue;
         }
@@ -270,7 +300,15 @@ it('loses no write and no user of an operator who follows it, whenever the follo
       }
       // The operator is slow, and does only what the command asks for.
       if (phase === 'clientsWrite' && random(2) === 0) world.hasClients = false;
+      if (phase === 'sourceUnread') world.running = ['m1', 'm2', 'm3'];
       if (phase === 'sourceAnswers' && random(2) === 0) world.running.pop();
+      // Sometimes the operator gives up, lets a client write, and soon tries again.
+      if (phase === 'sourceAnswers' && random(10) === 0) {
+        world.running = ['m1', 'm2', 'm3'];
+        world.isReconnecting = true;
+        world.source.push('write');
+        world.nowMs += 2 * STEP_PAUSE_MS_MAX;
+      }
     }
     const { stored, source, running, users, promotions } = world;
     expect(

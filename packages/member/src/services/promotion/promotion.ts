@@ -21,6 +21,8 @@ export const PREPARATION_MS: number = 15 * 60_000;
 /** The source counts as stopped when this many probes in a row find no member, so that a member that restarts at once is noticed. */
 const SILENT_PROBES = 4;
 const PROBE_PAUSE_MS = 1000;
+/** A command asks for the next step within a second. After a longer pause, the operator may have given up and started the clients again. */
+export const STEP_PAUSE_MS_MAX = 3000;
 
 export interface PromotionPorts {
   readonly wallMs: () => number;
@@ -52,7 +54,7 @@ export interface StepRequest {
 }
 
 export type Progress =
-  | { readonly phase: 'clientsWrite' | 'snapshotDue' | 'settling' }
+  | { readonly phase: 'sourceUnread' | 'clientsWrite' | 'snapshotDue' | 'settling' }
   | {
       readonly phase: 'sourceAnswers';
       readonly answering: readonly string[];
@@ -63,6 +65,7 @@ export type Progress =
 /** The promotion cannot go on. The message says why, and what to do. */
 export class PromotionRefusal extends Error {}
 
+const UNREAD = 'its revision was not read again after a restart or an interruption';
 const RESTART_OR_GIVE_UP =
   'If the source can be started again, start it and repeat the command. Only if it is lost, use --source-lost';
 
@@ -71,8 +74,11 @@ export class Promotion {
   #queue: Promise<unknown> = Promise.resolve();
   /** Whether a caller has been told that the snapshot comes next. It may take minutes, and the operator must not stop the source meanwhile. */
   #isAnnounced = false;
-  /** Whether a step of this process has reached the source's revision. Clients may have written while the follower was down. */
+  /** Whether a step has reached the source's revision, and no member has been seen since that could have taken writes unnoticed. */
   #hasCaughtUp = false;
+  /** The members that answered the last probe, and the time at which the last step ended. */
+  #answering: readonly string[] = [];
+  #stepEndedMs = -Infinity;
 
   constructor(ports: PromotionPorts) {
     this.#ports = ports;
@@ -81,7 +87,10 @@ export class Promotion {
   /** Takes one step after those of earlier callers. Rejects with `PromotionRefusal`, or with the error of a port. */
   advance(request: StepRequest): Promise<Progress> {
     const step = this.#queue.then(() => this.#step(request));
-    this.#queue = step.catch(() => undefined);
+    const ended = (): void => {
+      this.#stepEndedMs = this.#ports.wallMs();
+    };
+    this.#queue = step.then(ended, ended);
     return step;
   }
 
@@ -92,19 +101,19 @@ export class Promotion {
     const isPlanned = request.bump === 0;
     if (isPlanned) this.#refuseIfStopped();
     const revision = ports.revision();
+    if (Math.abs(ports.wallMs() - this.#stepEndedMs) > STEP_PAUSE_MS_MAX) this.#answering = [];
     for (let probes = 0; probes < SILENT_PROBES; probes++) {
       if (probes > 0) await ports.sleep(PROBE_PAUSE_MS);
       const answering = await ports.probe();
+      // While a command watches, members only stop. One that has started, or has run unwatched, may have served clients.
+      if (answering.some((url) => !this.#answering.includes(url))) this.#hasCaughtUp = false;
+      this.#answering = answering;
       if (answering.length === 0) continue;
       return isPlanned ? this.#prepare(answering) : { phase: 'sourceAnswers', answering, revision };
     }
     if (isPlanned) {
       this.#refuseIfStopped();
-      const obstacle =
-        this.#findObstacle() ??
-        (this.#hasCaughtUp
-          ? undefined
-          : 'the follower has restarted since the promotion was prepared');
+      const obstacle = this.#findObstacle() ?? (this.#hasCaughtUp ? undefined : UNREAD);
       if (obstacle !== undefined) {
         throw new PromotionRefusal(
           `no member of the source answers, and ${obstacle}, so the follower may lack its last writes. ${RESTART_OR_GIVE_UP}`,
@@ -125,11 +134,12 @@ export class Promotion {
 
   async #prepare(answering: readonly string[]): Promise<Progress> {
     const ports = this.#ports;
-    // This fails if the operator has already stopped most members. The promotion is then refused once the last one has stopped.
+    // This fails while the follower reconnects, and if the operator has already stopped most members.
     this.#hasCaughtUp ||= await ports.catchUp().then(
       () => true,
       () => false,
     );
+    if (!this.#hasCaughtUp) return { phase: 'sourceUnread' };
     if (this.#findObstacle() !== undefined) {
       const wasAnnounced = this.#isAnnounced;
       this.#isAnnounced = false;
@@ -150,7 +160,6 @@ export class Promotion {
       // The announcement may have been made to another caller long ago, so the quiet time is observed again.
       await ports.sleep(QUIET_MS);
       if (await this.#haveClientsWritten(revision)) return { phase: 'clientsWrite' };
-      this.#hasCaughtUp = true;
       const timeMs = ports.wallMs();
       await ports.commit({ type: 'prepared', revision: compared.revision, bump: 0, timeMs });
     }
