@@ -94,7 +94,7 @@ describe.each([ourServer, etcd].filter(existsSync))(
       await fails(`undo --resume ${foreign} --yes`, 'another cluster');
     });
 
-    test('a signal ends a plan after a recorded batch, so resuming creates no key again', async () => {
+    test('a signal ends a plan after a recorded batch, and resuming creates a deleted key again only if asked', async () => {
       const plan = newPath();
       const words = `import ${fileWith(linesOf('s/', 20))} --plan-file ${plan}`;
       const stopped = await ask(
@@ -109,8 +109,10 @@ describe.each([ourServer, etcd].filter(existsSync))(
       );
       await ok('del s/0');
       await fails(`${words} --yes`, 'the file exists. Continue its plan with --resume');
-      await ok(`import --resume ${plan} --yes`);
+      await fails(`import --resume ${plan} --yes`, 'deleted since, such as "s/0"');
       expect((await keys('s/')).match(/"key"/g)).toHaveLength(19);
+      await ok(`undo --resume ${plan} --overwrite --yes`);
+      expect((await keys('s/')).match(/"key"/g)).toHaveLength(20);
       expect(await ok(`import --resume ${plan} --yes`)).toContain('already been written');
     });
 

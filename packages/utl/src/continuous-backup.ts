@@ -161,6 +161,8 @@ export function withRestorePoint<T>(
     bytes: 3 * (imageBytes + logBytes),
     // The log may also have deleted or compacted what it wrote.
     bytesAtLeast: () => 3 * imageBytes,
+    // A dump adds a second store and the export.
+    bytesInAll: 5 * (imageBytes + logBytes),
   };
   return withScratch(async (folder) => {
     const { replay, point, bypassed } = await restorePoint(target, catalogue, request, folder);

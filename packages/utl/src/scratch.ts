@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { isDiskFullError } from '@kv/mvcc';
 import { checkSpace, followLinks, withSignalListener } from '@kv/mvcc/offline';
 import { claim, removeAbandoned, SCRATCH_PREFIX as PREFIX } from './abandoned-scratch.js';
 import { isDecrypting, tellJanitor } from './janitor.js';
-import { failure } from './utility.js';
 
 /** A command without a target of its own uses the first of these that has room: the temporary folder, the source's, the current one. With keys, only the first. */
 export interface AnyPlace {
@@ -14,7 +14,33 @@ export interface AnyPlace {
   readonly bytes: number;
   /** A smaller estimate that takes longer to compute. It is asked for only if no folder has room for `bytes`. */
   readonly bytesAtLeast?: () => number;
+  /** A generous estimate for the whole command, which an error advises. The default allows for the copies that later steps make. */
+  readonly bytesInAll?: number;
 }
+
+/** A dump of an encrypted snapshot needs the most: the decrypted file, a store, and an export that is a third larger. */
+const COPIES_MAX = 4;
+
+const bytesInAllOf = ({ bytes, bytesInAll }: AnyPlace): number => bytesInAll ?? COPIES_MAX * bytes;
+
+/** The user can choose the folder only through TMPDIR, so every lack of room for intermediate files names it. */
+class NoRoom extends Error {
+  override readonly name: string = 'NoRoom';
+  readonly bytes: number;
+
+  constructor(problem: string, bytes: number, details: readonly string[] = []) {
+    const need =
+      bytes > 0 ? `. Allow about ${Math.ceil(bytes / 2 ** 20)} MiB for the whole command` : '';
+    super(
+      [`${problem}: set TMPDIR to a writable folder with free space${need}`, ...details].join('\n'),
+    );
+    this.bytes = bytes;
+  }
+}
+
+/** Looks through the causes too, because the store and the backup wrap such an error in advice that is meant for a running member. */
+const isFull = (error: unknown): boolean =>
+  isDiskFullError(error) || (error instanceof Error && isFull(error.cause));
 
 /** The folder in which to create the scratch folder, or what is needed to choose one. */
 export type ScratchPlace = string | AnyPlace;
@@ -35,13 +61,20 @@ export function withScratch<T>(
     try {
       await tellJanitor(folder);
       return await work(folder);
+    } catch (error) {
+      if (typeof place === 'string' || !(error instanceof NoRoom || isFull(error))) throw error;
+      // The figures of an inner step leave out the files of this one, which are gone when the user looks.
+      const bytes = Math.max(bytesInAllOf(place), error instanceof NoRoom ? error.bytes : 0);
+      throw new NoRoom(`not enough space for intermediate files in ${dirname(folder)}`, bytes);
     } finally {
       remove();
     }
   });
 }
 
-function createAnywhere({ source, bytes, bytesAtLeast }: AnyPlace): string {
+function createAnywhere(place: AnyPlace): string {
+  const { bytesAtLeast, ...rest } = place;
+  const { source, bytes } = place;
   const beside = source === undefined ? [] : [dirname(followLinks(source))];
   const problems: string[] = [];
   // The others may be the backup's own volume, which must never hold decrypted data.
@@ -56,9 +89,7 @@ function createAnywhere({ source, bytes, bytesAtLeast }: AnyPlace): string {
     }
   }
   if (bytesAtLeast !== undefined) {
-    return createAnywhere({ ...(source === undefined ? {} : { source }), bytes: bytesAtLeast() });
+    return createAnywhere({ ...rest, bytes: bytesAtLeast(), bytesInAll: bytesInAllOf(place) });
   }
-  const advice =
-    'found no folder for intermediate files: set TMPDIR to a writable folder with free space';
-  throw failure([advice, ...problems].join('\n'));
+  throw new NoRoom('found no folder for intermediate files', bytesInAllOf(place), problems);
 }

@@ -3,8 +3,9 @@
  * or a crash. Only the present state is read, so a compaction does not matter.
  */
 import { isQuotaExceeded, isWriteRateExceeded } from '@kv/proto/quota-errors';
-import { KUBERNETES_PREFIX, stepsOfOneRevision } from './kubernetes.js';
+import { KUBERNETES_PREFIX, needsSeveralRevisions, stepsOfOneRevision } from './kubernetes.js';
 import { detached, goneLeases } from './plan.js';
+import { growthOf } from './quotas.js';
 import {
   isSame,
   requestBytes,
@@ -17,6 +18,8 @@ import {
 /** These fit the default limits of a server. A batch that is refused as too large is halved. */
 const BATCH_STEPS = 128;
 const BATCH_BYTES = 1024 * 1024;
+/** A transaction blocks the other writers of its prefix for as long as it takes at their write rate. */
+const BATCH_SECONDS = 1;
 const ATTEMPTS_MAX = 3;
 const PAUSE_MS = 1000;
 
@@ -63,9 +66,43 @@ export type AtomicResult =
   /** A response was lost, and the keys have changed since, so that their state does not show whether the request was applied. */
   | { readonly type: 'undecided' };
 
-/** Makes all steps in one transaction, or none. The caller must rule out `needsSeveralRevisions`. */
-export async function applyAtomically(store: Store, steps: readonly Step[]): Promise<AtomicResult> {
-  const first = await store.write(steps);
+/** How a run waits for the write rate of a quota. */
+export interface Waiting {
+  /** Stops the run once the transaction in flight is settled. */
+  readonly signal?: { readonly aborted: boolean };
+  /** Waits before a write that was ahead of its quota's rate is repeated. The default waits a second. */
+  readonly pause?: () => Promise<void>;
+  /** Called with the server's message before each pause. */
+  readonly onWait?: (message: string) => void;
+}
+
+/** Waits and returns true if the error is the refusal of a write rate. */
+async function waitForRate(error: unknown, waiting: Waiting): Promise<boolean> {
+  const message = serverMessageOf(error);
+  if (!isWriteRateExceeded(message)) return false;
+  waiting.onWait?.(message);
+  await (waiting.pause ?? waitASecond)();
+  return true;
+}
+
+/**
+ * Makes all steps in one transaction, or none. The caller must rule out `needsSeveralRevisions`. Without `waiting`, it rejects if the
+ * transaction is ahead of a write rate.
+ */
+export async function applyAtomically(
+  store: Store,
+  steps: readonly Step[],
+  waiting?: Waiting,
+): Promise<AtomicResult> {
+  let first: WriteResult | undefined;
+  while (first === undefined) {
+    try {
+      first = await store.write(steps);
+    } catch (error) {
+      if (waiting === undefined || !(await waitForRate(error, waiting))) throw error;
+      if (waiting.signal?.aborted === true) throw new Error('interrupted', { cause: error });
+    }
+  }
   if (first.type !== 'unknown') return first;
   // A later failure, such as a refused connection, must not hide that the first request may have been applied.
   return settle(store, steps).catch(() => first);
@@ -88,16 +125,14 @@ export interface Batch {
   readonly left: readonly LeftStep[];
 }
 
-export interface ApplyOptions {
+export interface ApplyOptions extends Waiting {
   readonly policy: GoneLeasePolicy;
   /** Each key with this prefix gets a revision of its own. The default is `KUBERNETES_PREFIX`. */
   readonly kubernetesPrefix?: Bytes;
   /** Writes the steps in one transaction, without those whose keys have changed. The caller must rule out `needsSeveralRevisions`. */
   readonly isOneTransaction?: boolean;
-  /** Stops the run once the transaction in flight is settled. */
-  readonly signal?: { readonly aborted: boolean };
-  /** Waits before a write that was ahead of its quota's rate is repeated. The default waits a second. */
-  readonly pause?: () => Promise<void>;
+  /** Returns how many seconds a step takes at the write rate of its quota. */
+  readonly pace?: (step: Step) => number;
   /** Called after each transaction, and before the next one. If it throws, the run stops. */
   readonly onBatch?: (batch: Batch) => void;
 }
@@ -117,7 +152,8 @@ export interface Outcome {
 
 /**
  * Makes the steps in the given order, each guarded by its `guard`, and never rejects. A transaction begins only when the one before it is
- * settled. Only if a quota is full do the remaining deletions go first. A step that cannot be made is left, and the run goes on. Running the same steps again finishes an incomplete run.
+ * settled. Only if a quota is full do the remaining steps that free room go first. A step that cannot be made is left, and the run goes on.
+ * Running the same steps again finishes an incomplete run.
  */
 export async function applyPlan(
   store: Store,
@@ -175,12 +211,12 @@ async function* batches(
   options: ApplyOptions,
 ): AsyncGenerator<Batch> {
   const { policy, kubernetesPrefix = KUBERNETES_PREFIX, isOneTransaction = false } = options;
-  const { signal, pause = waitASecond } = options;
+  const { signal, pace } = options;
   let stepsMax = BATCH_STEPS;
   let order = steps.map((_, position) => position);
   let mayReorder = !isOneTransaction;
   for (let from = 0; from < steps.length;) {
-    const next = fitting(adjacent(steps, order.slice(from, from + stepsMax)));
+    const next = fitting(adjacent(steps, order.slice(from, from + stepsMax)), pace);
     const batch = isOneTransaction
       ? steps
       : next.slice(0, stepsOfOneRevision(next, kubernetesPrefix));
@@ -188,12 +224,10 @@ async function* batches(
     try {
       left = await applyBatch(store, batch, policy);
     } catch (error) {
-      const message = serverMessageOf(error);
-      if (isWriteRateExceeded(message)) await pause();
-      else if (isQuotaExceeded(message) && mayReorder) {
+      if (isQuotaExceeded(serverMessageOf(error)) && mayReorder) {
         mayReorder = false;
-        order = [...order.slice(0, from), ...deletionsFirst(steps, order.slice(from))];
-      } else throw error;
+        order = [...order.slice(0, from), ...shrinkingFirst(steps, order.slice(from))];
+      } else if (!(await waitForRate(error, options))) throw error;
       if (signal?.aborted === true) return;
       continue;
     }
@@ -212,12 +246,15 @@ async function* batches(
 const waitASecond = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
 
 /** An `UnknownOutcome` has no such message, so only a write that surely had no effect is repeated. */
-function serverMessageOf(error: unknown): string {
+export function serverMessageOf(error: unknown): string {
   return error instanceof Error && 'details' in error ? String(error.details) : '';
 }
 
-function deletionsFirst(steps: readonly Step[], positions: readonly number[]): readonly number[] {
-  const rankOf = (position: number): number => (steps[position]?.after === undefined ? 0 : 1);
+function shrinkingFirst(steps: readonly Step[], positions: readonly number[]): readonly number[] {
+  const rankOf = (position: number): number => {
+    const step = steps[position];
+    return step !== undefined && growthOf(step, 'bytes') < 0 ? 0 : 1;
+  };
   return positions.toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
@@ -228,9 +265,21 @@ function adjacent(steps: readonly Step[], positions: readonly number[]): readonl
   return steps.slice(first, first + (gap < 0 ? positions.length : gap));
 }
 
-function fitting(steps: readonly Step[]): readonly Step[] {
-  let bytes = 0;
-  const over = steps.findIndex((step) => (bytes += requestBytes(step)) > BATCH_BYTES);
+/** Whether the steps make one transaction at a server with the default limits. */
+export const isOneBatch = (
+  steps: readonly Step[],
+  kubernetesPrefix: Bytes = KUBERNETES_PREFIX,
+): boolean =>
+  steps.length <= BATCH_STEPS &&
+  fitting(steps).length === steps.length &&
+  !needsSeveralRevisions(steps, kubernetesPrefix);
+
+function fitting(steps: readonly Step[], pace?: ApplyOptions['pace']): readonly Step[] {
+  let [bytes, seconds] = [0, 0];
+  const over = steps.findIndex(
+    (step) =>
+      (bytes += requestBytes(step)) > BATCH_BYTES || (seconds += pace?.(step) ?? 0) > BATCH_SECONDS,
+  );
   return over < 0 ? steps : steps.slice(0, Math.max(1, over));
 }
 

@@ -31,6 +31,12 @@ export interface SavedPlan {
   readonly steps: readonly Step[];
 }
 
+/** A plan as it is read from its file. `steps` has only those that are not known to be made. */
+export interface ResumedPlan extends SavedPlan {
+  /** Every step of the file, in its order. */
+  readonly allSteps: readonly Step[];
+}
+
 export function* planLines(plan: SavedPlan): Generator<Bytes> {
   const { clusterId, revision, policy, kubernetesPrefix = KUBERNETES_PREFIX, steps } = plan;
   const kubernetes = bytesMember('kubernetes_prefix', kubernetesPrefix);
@@ -72,7 +78,7 @@ const optionalContent = (value: unknown): Content | undefined =>
   value === undefined ? undefined : readContent(asRecord(value));
 
 /** Returns the plan with the steps that are not known to be made. Throws `LineError`. */
-export function readPlan(lines: Iterable<Bytes>): SavedPlan {
+export function readPlan(lines: Iterable<Bytes>): ResumedPlan {
   let header: JsonRecord | undefined;
   const steps: Step[] = [];
   const positions = new Map<unknown, number>();
@@ -108,5 +114,6 @@ export function readPlan(lines: Iterable<Bytes>): SavedPlan {
     revision: integer(header, 'revision'),
     policy: policy === 'skip' || policy === 'detach' ? policy : 'fail',
     steps: steps.filter((_, at) => !made.has(at)),
+    allSteps: steps,
   };
 }

@@ -107,6 +107,21 @@ export async function* stepsToStore(
   }
 }
 
+/** Reads the keys as they are now, and returns the steps whose key passes the test. */
+export async function stepsWhere(
+  store: Store,
+  steps: readonly Step[],
+  test: (present: Pair | undefined, step: Step) => boolean,
+): Promise<readonly Step[]> {
+  const found: Step[] = [];
+  for (let from = 0; from < steps.length; from += READS_AT_A_TIME) {
+    const some = steps.slice(from, from + READS_AT_A_TIME);
+    const pairs = await Promise.all(some.map(({ key }) => store.get(key, 0n)));
+    found.push(...some.filter((step, at) => test(pairs[at], step)));
+  }
+  return found;
+}
+
 /** Returns the leases that the steps would attach keys to, and that no longer exist. */
 export async function goneLeases(store: Store, steps: readonly Step[]): Promise<Set<bigint>> {
   const ids = [...new Set(steps.map(({ after }) => after?.lease ?? 0n))].filter((id) => id !== 0n);

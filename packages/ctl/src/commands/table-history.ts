@@ -94,7 +94,7 @@ export const historyCommands: readonly CommandEntry[] = [
       bool('all-keys', 'Allow an empty --prefix with --to, which rolls back the whole store'),
       bool(
         'overwrite',
-        'Revert a revision even for keys that have changed again since. With --namespace, also roll back objects that have changed',
+        'Revert a revision even for keys that have changed again since. With --namespace, also roll back objects that have changed. With --resume, write keys again that have been deleted since',
       ),
       string(
         'namespace',

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ByteSource } from '@kv/bolt';
 import type { Io } from '@kv/ctl';
 import { spanOfPrefix, writeExport } from '@kv/ctl/grammar';
-import { MvccStore, SqliteBackend } from '@kv/mvcc';
+import { isDiskFullError, MvccStore, SqliteBackend } from '@kv/mvcc';
 import type { Key, KeyRange, ReadView, Revision } from '@kv/mvcc';
 import { KeyValue } from '@kv/proto/kv';
 import { readDatabase } from '@kv/snapshot';
@@ -46,6 +46,9 @@ export async function dumpDatabase(database: ByteSource, options: DumpOptions): 
       if (length === 0) return;
       options.io.stdout(piece.subarray(0, length));
     }
+  } catch (error) {
+    // The error has no cause, so that an enclosing scratch folder is not blamed.
+    throw isDiskFullError(error) ? failure('cannot write the output: its disk is full') : error;
   } finally {
     closeSync(fd);
   }

@@ -3,8 +3,8 @@ import { quote, type ByteString } from '@kv/cli';
 import { isSecret } from '@kv/kubernetes/recognize';
 import { chooseSteps, omissionOf, type Omission } from '../../changes/choose.js';
 import { bytesMember, contentMembers, lineOf, type JsonRecord } from '../../changes/json-lines.js';
-import { readPlan, type SavedPlan } from '../../changes/plan-format.js';
-import { goneLeases, type PlannedStep } from '../../changes/plan.js';
+import { readPlan, type ResumedPlan, type SavedPlan } from '../../changes/plan-format.js';
+import { goneLeases, stepsWhere, type PlannedStep } from '../../changes/plan.js';
 import type { Content, Step } from '../../changes/store.js';
 import type { CommandContext } from '../../context.js';
 import { badArgs, type ExitCode } from '../../exit.js';
@@ -13,7 +13,7 @@ import { Cluster, openQuietly } from './cluster.js';
 import { parseFile } from './files.js';
 import { keysText, stepText } from './output.js';
 import { choicesOf, failure, isJson, kubernetesPrefixIn, policyOf, say } from './plan-command.js';
-import { reportResult, writePlan, writeSavedPlan } from './write-plan.js';
+import { accountForDeleted, reportResult, writePlan, writeSavedPlan } from './write-plan.js';
 
 /** A plan shows this much of each value. `diff` shows whole values. */
 const SHOWN_VALUE_BYTES = 80;
@@ -69,25 +69,54 @@ export async function resume(context: CommandContext): Promise<ExitCode> {
   const { flags, io } = context;
   const path = flags.string('resume');
   if (path === '-') throw badArgs('--resume needs a file, because it records its progress there');
-  const plan: SavedPlan = {
+  const plan: ResumedPlan = {
     ...parseFile(path, io, readPlan),
     ...(flags.isSet('gone-leases') && { policy: policyOf(context) }),
     ...(flags.isSet('kubernetes-prefix') && { kubernetesPrefix: kubernetesPrefixIn(context) }),
   };
-  const [first] = plan.steps;
-  if (first === undefined) {
-    say(context, 'This plan has already been written completely, so it is not written again.');
-    return reportResult(context, 'nothing_to_change');
-  }
+  const first = plan.steps[0] ?? plan.allSteps[0];
+  if (first === undefined) return nothingToChange(context);
   const cluster = new Cluster(await openQuietly(context));
   const { clusterId, revision } = await cluster.head(first.key);
   // Revisions identify a change only within one history of one cluster.
   if (clusterId !== plan.clusterId || revision < plan.revision) {
     throw failure('the plan was made for another cluster, or before this one was restored');
   }
-  printSteps(context, plan.steps, () => ({ isMade: true, notes: [] }));
-  printSummary(context, plan.steps);
-  return writeSavedPlan(context, cluster, plan, path);
+  const deleted = await deletedSince(cluster, plan);
+  // Only `undo` has --overwrite.
+  const rewrites = flags.isSet('overwrite') && flags.bool('overwrite');
+  const steps = rewrites ? withRewrites(plan, deleted) : plan.steps;
+  const missing = rewrites ? [] : deleted;
+  if (steps.length === 0) {
+    const keep = missing.length > 0 ? ` ${accountForDeleted(context, path, missing)}.` : '';
+    say(
+      context,
+      `This plan has already been written completely, so it is not written again.${keep}`,
+    );
+    return reportResult(context, 'nothing_to_change');
+  }
+  printSteps(context, steps, () => ({ isMade: true, notes: [] }));
+  printSummary(context, steps);
+  return writeSavedPlan(context, cluster, { ...plan, steps }, path, missing);
+}
+
+/** Returns the steps that an earlier run has made, and whose keys no longer exist. A key that ended with its lease does not count. */
+async function deletedSince(cluster: Cluster, plan: ResumedPlan): Promise<readonly Step[]> {
+  const open = new Set(plan.steps);
+  const written = plan.allSteps.filter((step) => step.after !== undefined && !open.has(step));
+  const absent = await stepsWhere(cluster, written, (present) => present === undefined);
+  if (plan.policy === 'detach') return absent;
+  const gone = await goneLeases(cluster, absent);
+  return absent.filter(({ after }) => !gone.has(after?.lease ?? 0n));
+}
+
+/** Keeps the order of the file, because a batch is recorded as all steps from its first to its last. */
+function withRewrites({ steps, allSteps }: ResumedPlan, deleted: readonly Step[]): readonly Step[] {
+  const [open, again] = [new Set(steps), new Set(deleted)];
+  return allSteps.flatMap((step) => {
+    if (again.has(step)) return [{ ...step, guard: 0n, before: undefined }];
+    return open.has(step) ? [step] : [];
+  });
 }
 
 /** Returns the steps that `--exclude` leaves. */

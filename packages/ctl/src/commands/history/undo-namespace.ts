@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { quote, toText } from '@kv/cli';
 import { applyPlan } from '../../changes/apply.js';
 import type { Point } from '../../changes/point.js';
+import { exceededLimits } from '../../changes/quotas.js';
 import { spanOfPrefix, type Step } from '../../changes/store.js';
 import { errorText } from '../../connect/error-text.js';
 import type { Session } from '../../connect/session.js';
@@ -22,6 +23,7 @@ import { shellWord } from '../shared/permission-words.js';
 import { hasCode, type Cluster } from './cluster.js';
 import { openPast } from './past.js';
 import { failure, isJson, kubernetesPrefixIn, say, sayJson } from './plan-command.js';
+import { announceRate, obstacleOfError, obstacleOfLimits, readShares } from './plan-quotas.js';
 import { pointOf, revisionsOf, timeText } from './revision.js';
 import { afterConsent, mayWrite, reportResult, type Wording } from './write-plan.js';
 
@@ -216,16 +218,35 @@ async function carryOut(
     count: objectsText,
     permissionHint: permissionHint(prefix),
   };
-  if (!(await mayWrite(context, store, approved.steps.map(stepOf), wording)))
+  const steps = approved.steps.map(stepOf);
+  const shares = await readShares(store, steps);
+  const obstacle = obstacleOfLimits(exceededLimits(shares, false));
+  if (!(await mayWrite(context, store, steps, wording, obstacle)))
     return reportResult(context, 'dry_run');
+  if (obstacle !== undefined) {
+    reportResult(context, 'incomplete', { not_written: steps.length });
+    throw failure(
+      `${obstacle.problem}. Nothing was written. ${howToContinue(source, obstacle.remedy)}`,
+    );
+  }
   return afterConsent(context, async (quiet, stop) => {
+    const onWait = announceRate(shares, (line) => {
+      quiet.io.stderr(line);
+    });
     const write = async (step: ObjectStep): Promise<boolean> => {
       if (stop.aborted) throw new Error('interrupted');
-      const { left, failure: stopped } = await applyPlan(store, [stepOf(step)], {
+      const {
+        left,
+        remaining,
+        failure: stopped,
+      } = await applyPlan(store, [stepOf(step)], {
         policy: 'fail',
         kubernetesPrefix: prefix,
+        signal: stop,
+        onWait,
       });
       if (stopped !== undefined) throw stopped.error;
+      if (remaining > 0) throw new Error('interrupted');
       if (left[0]?.reason === 'tooLarge') {
         throw new Error(`${step.label} does not fit --max-request-bytes of the server or of kvctl`);
       }
@@ -240,10 +261,12 @@ async function carryOut(
 }
 
 /** No plan is saved for a namespace. The API server compacts the history every few minutes, and so does the remedy for a full store. */
-export const howToContinue = (source: bigint | undefined): string =>
-  source === undefined
-    ? 'Run the command again to continue'
-    : `A compaction would discard the remaining objects, so before you do anything else, run \`kvctl snapshot save FILE\` with one member in --endpoints. To continue afterwards, run the command again with --backup FILE --to ${source}`;
+export function howToContinue(source: bigint | undefined, remedy?: string): string {
+  const first = remedy === undefined ? '' : `${remedy}. `;
+  return source === undefined
+    ? `${first}Run the command again to continue`
+    : `A compaction would discard the remaining objects, so before you do anything else, run \`kvctl snapshot save FILE\` with one member in --endpoints. ${first}To continue afterwards, run the command again with --backup FILE --to ${source}`;
+}
 
 function conclude(
   context: CommandContext,
@@ -258,8 +281,9 @@ function conclude(
     not_written: missed.length + remaining,
   });
   if (stopped !== undefined) {
-    const problem = `${printable(errorText(stopped.error))}. Stopped after ${objectsText(written)}`;
-    throw failure(`${problem}. ${howToContinue(source)}`, stopped.error);
+    const { problem, remedy } = obstacleOfError(stopped.error);
+    const stop = `${printable(problem)}. Stopped after ${objectsText(written)}`;
+    throw failure(`${stop}. ${howToContinue(source, remedy)}`, stopped.error);
   }
   if (!isDone)
     throw failure(

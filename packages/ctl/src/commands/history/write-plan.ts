@@ -1,15 +1,24 @@
 /** Writes a plan that the user has seen: checks the permissions, asks, writes it in one revision or in many, and reports what happened. */
 import { quote, type ByteString } from '@kv/cli';
-import { applyAtomically, applyPlan, findChanged } from '../../changes/apply.js';
+import { applyAtomically, applyPlan, findChanged, isOneBatch } from '../../changes/apply.js';
 import type { LeftStep, Outcome } from '../../changes/apply.js';
 import { bytesMember, type JsonRecord } from '../../changes/json-lines.js';
 import { needsSeveralRevisions } from '../../changes/kubernetes.js';
 import { progressLine, type SavedPlan } from '../../changes/plan-format.js';
+import { stepsWhere } from '../../changes/plan.js';
+import {
+  exceededLimits,
+  inFittingOrder,
+  paceOf,
+  sharesOf,
+  type Share,
+} from '../../changes/quotas.js';
 import type { Step } from '../../changes/store.js';
 import { errorText } from '../../connect/error-text.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode, type ExitError } from '../../exit.js';
 import { Progress } from '../../print/progress.js';
+import { shellWord } from '../shared/permission-words.js';
 import { interruption } from '../shared/processes.js';
 import type { Cluster } from './cluster.js';
 import { appendToPlan, continuesSavedPlan, savePlan } from './files.js';
@@ -22,6 +31,13 @@ import {
   say,
   sayJson,
 } from './plan-command.js';
+import {
+  announceRate,
+  obstacleOfError,
+  obstacleOfLimits,
+  readShares,
+  type Obstacle,
+} from './plan-quotas.js';
 
 /** How messages refer to steps. */
 export interface Wording {
@@ -49,7 +65,7 @@ const JSON_REASONS = {
   tooLarge: 'too_large',
 } as const;
 
-/** Writes the steps, of which there is at least one, in the given order. `head` is the state at which their guards were read. */
+/** Writes the steps, of which there is at least one, in the given order unless a quota needs another. `head` is the state at which their guards were read. */
 export async function writePlan(
   context: CommandContext,
   cluster: Cluster,
@@ -58,16 +74,27 @@ export async function writePlan(
   wording: Wording = KEYS,
 ): Promise<ExitCode> {
   const { flags } = context;
-  if (!(await mayWrite(context, cluster, steps, wording))) return reportResult(context, 'dry_run');
   const kubernetesPrefix = kubernetesPrefixIn(context);
-  const plan = { ...head, policy: policyOf(context), kubernetesPrefix, steps };
+  const shares = await readShares(cluster, steps);
+  const obstacle = obstacleOfLimits(exceededLimits(shares, isOneBatch(steps, kubernetesPrefix)));
+  if (!(await mayWrite(context, cluster, steps, wording, obstacle)))
+    return reportResult(context, 'dry_run');
+  const plan = {
+    ...head,
+    policy: policyOf(context),
+    kubernetesPrefix,
+    steps: inFittingOrder(shares, steps),
+  };
+  // The user may have to wait for root, and the history may be compacted meanwhile.
+  if (obstacle !== undefined)
+    throw rescue(context, plan, { not_written: steps.length }, beforeWriting(obstacle));
   const hasObjects = needsSeveralRevisions(steps, kubernetesPrefix);
   if (!hasObjects && (await cluster.fits(steps))) {
     say(context, 'The plan is atomic: it is written in one transaction.');
     return afterConsent(context, (quiet, stop) =>
       flags.bool('skip-changed')
-        ? writeSteps(quiet, cluster, plan, { path: undefined, stop, wording })
-        : writeAtomically(quiet, cluster, plan, wording),
+        ? writeSteps(quiet, cluster, plan, { path: undefined, stop, wording, shares })
+        : writeAtomically(quiet, cluster, plan, { path: undefined, stop, wording, shares }),
     );
   }
   const path = pathFor(context, plan);
@@ -81,21 +108,80 @@ export async function writePlan(
   );
   return afterConsent(context, (quiet, stop) => {
     save(path, plan);
-    return writeSteps(quiet, cluster, plan, { path, stop, wording });
+    return writeSteps(quiet, cluster, plan, { path, stop, wording, shares });
   });
 }
 
-/** Writes the steps of a plan that is already saved at `path`. */
+/** Writes the steps of a plan that is already saved at `path`. `deleted` are the steps of an earlier run whose keys have been deleted since. */
 export async function writeSavedPlan(
   context: CommandContext,
   cluster: Cluster,
   plan: SavedPlan,
   path: ByteString,
+  deleted: readonly Step[],
 ): Promise<ExitCode> {
-  if (!(await mayWrite(context, cluster, plan.steps, KEYS)))
+  const { steps, kubernetesPrefix } = plan;
+  const shares = await readShares(cluster, steps);
+  const isOne = isOneBatch(steps, kubernetesPrefix);
+  let limits = exceededLimits(shares, isOne);
+  if (limits.length > 0) {
+    // A step whose guard no longer holds takes no room. After a crash, it may have been made without a record.
+    const open = await stepsWhere(
+      cluster,
+      steps,
+      (present, { guard }) => (present?.modRevision ?? 0n) === guard,
+    );
+    limits = exceededLimits(
+      sharesOf(
+        shares.map(({ quota }) => quota),
+        open,
+      ),
+      isOne,
+    );
+  }
+  const obstacle = obstacleOfLimits(limits);
+  if (!(await mayWrite(context, cluster, steps, KEYS, obstacle)))
     return reportResult(context, 'dry_run');
+  if (obstacle !== undefined) {
+    reportResult(context, 'incomplete', {
+      not_written: steps.length,
+      ...bytesMember('plan_file', path),
+    });
+    throw failure(howToResume(beforeWriting(obstacle), path));
+  }
   return afterConsent(context, (quiet, stop) =>
-    writeSteps(quiet, cluster, plan, { path, stop, wording: KEYS }),
+    writeSteps(quiet, cluster, plan, { path, stop, wording: KEYS, shares, deleted }),
+  );
+}
+
+const beforeWriting = (obstacle: Obstacle): Obstacle => ({
+  ...obstacle,
+  problem: `${obstacle.problem}. Nothing was written`,
+});
+
+const howToResume = ({ problem, remedy }: Obstacle, path: ByteString): ByteString =>
+  `${problem}${remedy === undefined ? ':' : `. ${remedy}, and then`} continue with --resume ${quote(path)}`;
+
+/**
+ * Ends a run after which keys of the plan are missing, because a client deleted them after an earlier run had written them. Throws, unless
+ * the user has accepted that with `--skip-changed`. Then it returns the advice to keep the file.
+ */
+export function accountForDeleted(
+  context: CommandContext,
+  path: ByteString,
+  deleted: readonly Step[],
+  counts: JsonRecord = {},
+): ByteString {
+  const fact = `${keysText(deleted.length)} that an earlier run wrote ${deleted.length === 1 ? 'has' : 'have'} been deleted since, such as ${quote(deleted[0]?.key ?? '')}`;
+  const keep = `Keep ${quote(path)}: it may be the only copy of such keys`;
+  if (context.flags.bool('skip-changed')) return `${fact}. ${keep}`;
+  reportResult(context, 'incomplete', {
+    ...counts,
+    deleted_since: deleted.length,
+    ...bytesMember('plan_file', path),
+  });
+  throw failure(
+    `the plan is written, but ${fact}. ${keep}. To write them again, run \`kvctl undo --resume ${shellWord(path)} --overwrite\`\nHint: If they were deleted on purpose, nothing remains to do.`,
   );
 }
 
@@ -133,14 +219,14 @@ function save(path: ByteString, plan: SavedPlan): void {
 }
 
 /**
- * Saves an atomic plan whose write has failed, prints the result, and returns the error to throw. The history may be the only other copy
+ * Saves a plan that does not fit a quota, or an atomic one whose write has failed, prints the result, and returns the error to throw. The history may be the only other copy
  * of the old values, and the remedy for the failure may discard it, as a compaction does for a full store.
  */
 function rescue(
   context: CommandContext,
   plan: SavedPlan,
   counts: JsonRecord,
-  problem: ByteString,
+  { problem, remedy }: Obstacle,
   cause?: unknown,
 ): ExitError {
   const path = pathFor(context, plan);
@@ -152,21 +238,23 @@ function rescue(
   // Without its cause the error gets no hint, which could advise a compaction.
   if (reason !== undefined) {
     return failure(
-      `${problem}. Do not compact the history, because the plan could not be saved in ${quote(path)}: ${reason}`,
+      `${problem}. Do not compact the history, because the plan could not be saved in ${quote(path)}: ${reason}${remedy === undefined ? '' : `\nHint: ${remedy}.`}`,
     );
   }
+  const first = remedy === undefined ? 'When the cluster accepts writes,' : `${remedy}, and then`;
   return failure(
-    `${problem}. The plan is saved with the old values, so a compaction cannot lose them. When the cluster accepts writes, continue with --resume ${quote(path)}`,
+    `${problem}. The plan is saved with the old values, so a compaction cannot lose them. ${first} continue with --resume ${quote(path)}`,
     cause,
   );
 }
 
-/** Returns false for a dry run. Checks all permissions first, so that a missing one does not leave the plan half written. */
+/** Returns false for a dry run, which also reports `obstacle`. Checks all permissions first, so that a missing one does not leave the plan half written. */
 export async function mayWrite(
   { flags, io }: CommandContext,
   cluster: Cluster,
   steps: readonly Step[],
   wording: Wording,
+  obstacle: Required<Obstacle> | undefined,
 ): Promise<boolean> {
   const isDry = flags.bool('dry-run');
   if (!isDry && !flags.bool('yes') && io.isInteractive !== true) {
@@ -177,6 +265,8 @@ export async function mayWrite(
   if (isDry) {
     if (forbidden)
       io.stderr(`You may not write ${wording.name(forbidden)}, so a real run would fail.\n`);
+    if (obstacle)
+      io.stderr(`A real run would fail, because ${obstacle.problem}. ${obstacle.remedy}.\n`);
     io.stderr('Dry run: nothing was changed.\n');
     return false;
   }
@@ -205,12 +295,18 @@ async function writeAtomically(
   context: CommandContext,
   cluster: Cluster,
   plan: SavedPlan,
-  wording: Wording,
+  { stop, wording }: Run,
 ): Promise<ExitCode> {
   const { steps } = plan;
-  const result = await applyAtomically(cluster, steps).catch((error: unknown) => {
-    throw rescue(context, plan, { not_written: steps.length }, errorText(error), error);
+  // A single transaction waits only for earlier writes, so its own size says nothing about the wait.
+  const onWait = announceRate([], (line) => {
+    context.io.stderr(line);
   });
+  const result = await applyAtomically(cluster, steps, { signal: stop, onWait }).catch(
+    (error: unknown) => {
+      throw rescue(context, plan, { not_written: steps.length }, obstacleOfError(error), error);
+    },
+  );
   if (result.type === 'written') {
     say(context, `Done: ${wording.count(steps.length)}.`);
     return reportResult(context, 'done', { written: steps.length });
@@ -219,7 +315,7 @@ async function writeAtomically(
     const cause = result.type === 'unknown' ? result.error : undefined;
     const reason = result.type === 'unknown' ? errorText(cause) : 'a response was lost';
     const problem = `${reason}: either all of the plan was written or none`;
-    throw rescue(context, plan, { unknown: steps.length }, problem, cause);
+    throw rescue(context, plan, { unknown: steps.length }, { problem }, cause);
   }
   // The cluster works, and has refused this very plan, so only a new one can succeed.
   reportResult(context, 'incomplete', { not_written: steps.length });
@@ -236,6 +332,9 @@ interface Run {
   readonly path: ByteString | undefined;
   readonly stop: AbortSignal;
   readonly wording: Wording;
+  readonly shares: readonly Share[];
+  /** The steps of an earlier run whose keys have been deleted since. */
+  readonly deleted?: readonly Step[];
 }
 
 async function writeSteps(
@@ -244,13 +343,19 @@ async function writeSteps(
   plan: SavedPlan,
   run: Run,
 ): Promise<ExitCode> {
-  const { path, wording } = run;
+  const { path, wording, shares } = run;
   using progress = new Progress(context.io);
+  const onWait = announceRate(path === undefined ? [] : shares, (line) => {
+    progress.clear();
+    context.io.stderr(line);
+  });
   progress.begin('writing', plan.steps.length);
   const outcome = await applyPlan(cluster, plan.steps, {
     ...plan,
     isOneTransaction: path === undefined,
     signal: run.stop,
+    pace: paceOf(shares),
+    onWait,
     onBatch: ({ settled, left }) => {
       const leftSteps = left.map(({ step }) => step);
       if (left.length > 0) progress.clear();
@@ -306,7 +411,7 @@ function conclude(
   context: CommandContext,
   plan: SavedPlan,
   { written, left, uncertain, remaining, failure: stopped }: Outcome,
-  { path, wording }: Run,
+  { path, wording, deleted = [] }: Run,
 ): ExitCode {
   const { steps, policy } = plan;
   const isAccepted = ({ reason }: LeftStep): boolean =>
@@ -324,12 +429,13 @@ function conclude(
     });
   const share = `${written} of ${wording.count(steps.length)}`;
   if (isStopped) {
-    const reason = stopped === undefined ? 'interrupted' : errorText(stopped.error);
+    const reason =
+      stopped === undefined ? { problem: 'interrupted' } : obstacleOfError(stopped.error);
     const doubt = unknown > 0 ? ` (${unknown} more may have been written, ${unwritten} not)` : '';
-    const problem = `${reason}. Stopped after ${share}${doubt}`;
-    if (path === undefined) throw rescue(context, plan, counts, problem, stopped?.error);
+    const obstacle = { ...reason, problem: `${reason.problem}. Stopped after ${share}${doubt}` };
+    if (path === undefined) throw rescue(context, plan, counts, obstacle, stopped?.error);
     report('incomplete');
-    throw failure(`${problem}: continue with --resume ${quote(path)}`, stopped?.error);
+    throw failure(howToResume(obstacle, path), stopped?.error);
   }
   if (!left.every(isAccepted)) {
     const next = path === undefined ? AGAIN : howToWriteLeft(path, left);
@@ -338,14 +444,13 @@ function conclude(
     report('incomplete');
     throw failure(`${written === 0 ? none : some}. ${next}`);
   }
-  report('done');
   let file = '';
   if (path !== undefined) {
-    file =
-      left.length > 0
-        ? ` ${howToWriteLeft(path, left)}.`
-        : ` Delete ${quote(path)} when you no longer need it.`;
+    if (deleted.length > 0) file += ` ${accountForDeleted(context, path, deleted, counts)}.`;
+    if (left.length > 0) file += ` ${howToWriteLeft(path, left)}.`;
+    file ||= ` Delete ${quote(path)} when you no longer need it.`;
   }
+  report('done');
   say(context, `Done: ${wording.count(written)}.${file}`);
   return ExitCode.success;
 }
