@@ -47,11 +47,13 @@ export class AppliedMarks {
 
   /**
    * Takes one time sample. Resolves to the newest applied entry once a quorum has confirmed the leader. Rejects as
-   * `confirmLeader` does.
+   * `confirmLeader` does. A sample that `mayWait` costs the cluster less.
    */
-  async sample(signal: AbortSignal): Promise<EntryId> {
-    const startedMs = this.#clock.monotonicMs();
-    await this.#source.confirmLeader(signal);
+  async sample(signal: AbortSignal, mayWait: boolean = false): Promise<EntryId> {
+    let startedMs = this.#clock.monotonicMs();
+    if (mayWait && this.#source.confirmLeaderLater !== undefined) {
+      startedMs = await this.#source.confirmLeaderLater(signal);
+    } else await this.#source.confirmLeader(signal);
     const position = this.#source.position();
     const entry = this.#log.confirmed(position);
     const timeMs = this.#clock.wallMs();

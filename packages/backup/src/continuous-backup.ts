@@ -81,7 +81,7 @@ export interface BackupParts {
 
 /**
  * The time between two samples of which log entry is the newest. A restore by time is precise to one second: this
- * interval takes half of it, and the other half is left for the round trip to a quorum.
+ * interval takes half of it, and the other half is left for the next heartbeat and the round trip to a quorum.
  */
 const SAMPLE_MS = 500;
 /**
@@ -130,6 +130,7 @@ export class ContinuousBackup {
    * monotonic time at which those names last changed.
    */
   #progress: { readonly names: string; readonly atMs: number };
+  #isSampleDue = false;
   #isAdvancing = false;
   #needsFullBackup = false;
   #wasLeader = false;
@@ -278,11 +279,8 @@ export class ContinuousBackup {
 
   #tick(): void {
     const { source, settings, clock } = this.#parts;
-    if (!this.#samples.isBusy) {
-      // A time sample fails while there is no quorum. The error is ignored: no time mark is recorded, so a restore to
-      // that time is refused.
-      void this.#samples.run(() => this.#sample().catch(() => undefined));
-    }
+    this.#isSampleDue = true;
+    if (!this.#samples.isBusy) void this.#samples.run(() => this.#takeDueSamples());
     // The backup counts as outdated only after more than one backup interval, because a follower may see new files up
     // to half an interval after the leader wrote them.
     const limitMs = settings.intervalMs + Math.max(settings.intervalMs / 2, OUTDATED_GRACE_MS);
@@ -304,8 +302,18 @@ export class ContinuousBackup {
     void this.#rounds.run(() => this.#round());
   }
 
-  async #sample(): Promise<void> {
-    this.#ancestry.confirmed(await this.#marks.sample(this.#ending.signal));
+  /** A sample can outlast the period while it waits for heartbeats. The next one then follows at once, so that no second is left uncovered. */
+  async #takeDueSamples(): Promise<void> {
+    while (this.#isSampleDue) {
+      this.#isSampleDue = false;
+      // A time sample fails while there is no quorum. The error is ignored: no time mark is recorded, so a restore to
+      // that time is refused.
+      await this.#sample(true).catch(() => undefined);
+    }
+  }
+
+  async #sample(mayWait = false): Promise<void> {
+    this.#ancestry.confirmed(await this.#marks.sample(this.#ending.signal, mayWait));
   }
 
   /**

@@ -2,6 +2,7 @@
 import { toIndex } from '@kv/raft';
 import { databaseImage } from '@kv/snapshot';
 import type { BackupSource } from './ports/backup-source.js';
+import { RELAXED_INTERVAL_MS_MAX } from './replication/relaxed-reads.js';
 import type { Replica } from './replication/replica.js';
 import type { Storage } from './startup/storage.js';
 import { linearizableRead } from './pipeline/linearizable-read.js';
@@ -12,8 +13,14 @@ export function backupSource(
   replica: Replica,
   hasher: StoreHasher,
   laggingSinceMs: () => number | undefined,
+  heartbeatIntervalMs: number,
 ): BackupSource {
-  const { appliedIndex, leadership, readIndex, retention } = replica;
+  const { appliedIndex, leadership, readIndex, relaxedReads, retention } = replica;
+  const confirmLeaderLater = async (signal: AbortSignal): Promise<number> => {
+    const round = relaxedReads.next;
+    await linearizableRead(relaxedReads.rounds, signal);
+    return round.begunMs;
+  };
   return {
     ...identity,
     position: () => ({
@@ -25,6 +32,7 @@ export function backupSource(
     isLeader: () => leadership.isLeader,
     laggingSinceMs,
     confirmLeader: (signal) => linearizableRead(readIndex, signal),
+    ...(heartbeatIntervalMs <= RELAXED_INTERVAL_MS_MAX && { confirmLeaderLater }),
     entries: (from, to, bytesMax) => {
       const isThere = from >= log.firstIndex() && from <= to && to <= appliedIndex.index;
       return isThere ? log.entries(toIndex(from), toIndex(to + 1), bytesMax) : undefined;

@@ -9,7 +9,7 @@ import { at, openWatched } from '../test/watched-cluster.js';
 import type { MemberConfig } from './ports/member-config.js';
 import { ReplicaLoop } from './replication/loop.js';
 import { INTEGRITY_PATH } from './tasks/integrity/report.js';
-import { put, type MemoryMember } from './testing/index.js';
+import { MemoryCluster, put, type MemoryMember } from './testing/index.js';
 
 async function open(config: Partial<MemberConfig> = {}) {
   const watched = await openWatched(3, config);
@@ -83,6 +83,59 @@ describe('a quiet cluster', () => {
     beginPut(leader, 'k');
     await clock.advance(4500);
     expect(rounds()).toBe(4);
+  });
+});
+
+describe('a relaxed read', () => {
+  const timing = { heartbeatIntervalMs: 250, electionTimeoutMs: 2500 };
+  const { signal } = new AbortController();
+  const confirm = ({ member }: MemoryMember): Promise<number> =>
+    member.backupSource().confirmLeaderLater?.(signal) ?? expect.unreachable();
+
+  it('needs no heartbeat of its own, and ends within an interval of its beginning', async () => {
+    const { cluster, clock, count } = await open(timing);
+    const tookMs: number[] = [];
+    for (let round = 0; round < 10; round++) {
+      for (const member of cluster.members) {
+        const askedMs = clock.monotonicMs();
+        void confirm(member).then((begunMs) => {
+          expect(begunMs).toBeGreaterThanOrEqual(askedMs);
+          tookMs.push(clock.monotonicMs() - begunMs);
+        });
+        await clock.advance(200);
+      }
+    }
+    await clock.advance(500);
+    expect(tookMs).toHaveLength(30);
+    expect(Math.max(...tookMs)).toBeLessThanOrEqual(260);
+    expect(count('MsgHeartbeat')).toBe(2 * 26);
+  });
+
+  it('does not delay the read of a client', async () => {
+    const { followers, clock, count } = await open(timing);
+    const follower = at(followers, 0);
+    const relaxed = confirm(follower);
+    while (count('MsgReadIndex') === 0) await clock.advance(1);
+    const request = kvService.range.request.encode(RangeRequest.create({ key: Buffer.from('k') }));
+    const read = follower.begin(kvService.range, request);
+    await clock.advance(10);
+    expect(read.response).toBeDefined();
+    await clock.advance(250);
+    await relaxed;
+  });
+
+  it('fails without a quorum', async () => {
+    const { cluster, leader, followers, clock } = await open(timing);
+    const lonely = [leader, at(followers, 0)];
+    for (const member of lonely) cluster.network.isolate(MemoryCluster.idOf(member));
+    const results = Promise.allSettled(lonely.map(confirm));
+    await clock.advance(20_000);
+    expect((await results).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+  });
+
+  it('is not offered if heartbeats are rare', async () => {
+    const { leader } = await open({ heartbeatIntervalMs: 500, electionTimeoutMs: 5000 });
+    expect(leader.member.backupSource()).not.toHaveProperty('confirmLeaderLater');
   });
 });
 

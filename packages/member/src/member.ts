@@ -216,8 +216,12 @@ export class Member implements MemberHandle, RevisionSource {
    */
   backupSource(): BackupSource {
     const { follower, ports } = Member.contextOf(this);
-    return backupSource(this.#storage, this.#parts.replica, this.#parts.hashes.hasher, () =>
-      follower.laggingSinceMs(ports.clock.wallMs()),
+    return backupSource(
+      this.#storage,
+      this.#parts.replica,
+      this.#parts.hashes.hasher,
+      () => follower.laggingSinceMs(ports.clock.wallMs()),
+      this.#config.heartbeatIntervalMs,
     );
   }
 

@@ -43,7 +43,7 @@ it('a planned promotion survives an interruption and a crash, and keeps revision
   expect(await follower.refused('put', 'key', 'early')).toContain('read-only follower');
   await source.kill();
   await follower.restart();
-  expect(await follower.refused('promote')).toContain('the follower has restarted since');
+  expect(await follower.refused('promote')).toContain('its revision was not read again');
   await source.restart();
   await follower.catchUp();
   await using again = follower.begin('promote');

@@ -28,6 +28,11 @@ export interface BackupSource {
   /** Resolves once a quorum has confirmed the current leader, in a round that began after this call. */
   confirmLeader(signal: AbortSignal): Promise<void>;
   /**
+   * Like `confirmLeader`, but cheaper, because the round travels with the periodic heartbeats. It begins within a quarter of a second, and
+   * may take that much longer. Resolves to the monotonic time at which it began. Absent if the heartbeats are too rare for that.
+   */
+  confirmLeaderLater?(signal: AbortSignal): Promise<number>;
+  /**
    * Returns applied entries from index `from` to `to`, both inclusive: as many as fit into `bytesMax`, but at least
    * one. Returns undefined if the log does not contain them. The entries' data is not copied, and must be used within
    * the current event-loop iteration.

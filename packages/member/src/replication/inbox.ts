@@ -28,7 +28,7 @@ export class Inbox {
   #messageBytes = 0;
   #wake: () => void = () => undefined;
 
-  /** Registers the callback that wakes the Raft loop whenever a proposal or a message is queued. */
+  /** Registers the callback that wakes the Raft loop whenever a proposal is queued. */
   onWork(wake: () => void): void {
     this.#wake = wake;
   }
@@ -54,7 +54,6 @@ export class Inbox {
     if (waiting > 0 && this.#messageBytes + bytes > INBOX_MESSAGE_BYTES_MAX) return false;
     this.#messages.push(message);
     this.#messageBytes += bytes;
-    this.#wake();
     return true;
   }
 

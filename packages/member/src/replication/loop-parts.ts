@@ -7,6 +7,7 @@ import type { Applier } from '../state/applier.js';
 import type { AppliedIndex } from './applied-index.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
 import type { ReadIndexRounds } from './read-index-rounds.js';
+import type { RelaxedReads } from './relaxed-reads.js';
 import type { Pending } from '../requests/pending.js';
 import type { RequestMetrics } from './request-metrics.js';
 import type { CommitHistory } from './conflict/commit-history.js';
@@ -24,6 +25,7 @@ export interface LoopParts {
   readonly inbox: Inbox;
   readonly pending: Pending;
   readonly readIndex: ReadIndexRounds;
+  readonly relaxedReads: RelaxedReads;
   readonly applier: Applier;
   readonly appliedIndex: AppliedIndex;
   readonly retention: Pick<LogRetention, 'applied' | 'restored'>;

@@ -66,6 +66,9 @@ const REFUSAL_LOG_INTERVAL_MS = 60_000;
 /** A leader counts as stalled if it has had no tick for more than this many heartbeat intervals. */
 const OVERDUE_INTERVALS = 3;
 
+/** The loop counts as quiet while it runs fewer iterations than this in a heartbeat interval. There is then nothing to batch. */
+const QUIET_ITERATIONS = 32;
+
 interface ProposedConfChange {
   readonly change: ConfChange;
   readonly dropped: () => void;
@@ -84,6 +87,11 @@ export class ReplicaLoop {
   readonly #applying: ApplyQueue;
   #state: State = 'running';
   #scheduled = false;
+  /** Whether the loop's own code is on the stack. */
+  #isActive = false;
+  /** The iterations since the last tick, and in the interval before it. */
+  #iterations = 0;
+  #iterationsBefore = 0;
   #tickDue = false;
   /** Whether Raft has been ticked since the current WAL sync began. */
   #tickedInSync = false;
@@ -166,9 +174,27 @@ export class ReplicaLoop {
    * follower that was stalled itself would run through its election timeout and campaign against a healthy leader.
    */
   tick(): void {
+    this.#iterationsBefore = this.#iterations;
+    this.#iterations = 0;
+    const { clock, heartbeatIntervalMs } = this.#parts;
+    // After a stall, a follower must first read the heartbeats that are waiting.
+    if (this.#isQuiet() && clock.monotonicMs() - this.#tickedMs < 2 * heartbeatIntervalMs) {
+      this.#markTick();
+      this.#iterate();
+      return;
+    }
     if (this.#tickIfOverdue()) this.#iterate();
     else this.#markTick();
     this.wake();
+  }
+
+  /**
+   * Whether input is handled in the callback that brings it, which saves a turn of the event loop. On a clock without idle time, a turn
+   * costs nothing.
+   */
+  #isQuiet(): boolean {
+    if (this.#scheduled || this.#isActive || this.#parts.clock.idleMs === undefined) return false;
+    return Math.max(this.#iterations, this.#iterationsBefore) < QUIET_ITERATIONS;
   }
 
   #markTick(): void {
@@ -196,7 +222,8 @@ export class ReplicaLoop {
       this.#parts.metrics.messageDropped();
       if (message.type === 'MsgSnap') this.#parts.snapshots.inbox.settle();
     }
-    if (message.type !== 'MsgSnap' && this.#tickIfOverdue()) this.#iterate();
+    if (message.type !== 'MsgSnap' && (this.#tickIfOverdue() || this.#isQuiet())) this.#iterate();
+    else this.wake();
   }
 
   /**
@@ -237,6 +264,7 @@ export class ReplicaLoop {
 
   #iterate(): void {
     if (this.#state !== 'running') return;
+    this.#iterations++;
     this.#tickIfOverdue();
     this.#guarded(() => {
       const gate = this.#applying.isBusy ? undefined : this.#parts.store.gate();
@@ -300,15 +328,17 @@ export class ReplicaLoop {
   }
 
   #takeInput(): void {
-    const { node, inbox, readIndex, clock, fastFailover } = this.#parts;
+    const { node, inbox, readIndex, relaxedReads, clock, fastFailover } = this.#parts;
     if (node.applied < this.#replayTo || this.#isSyncStalled()) return;
     if (!this.#writer.isFull) {
       for (const message of inbox.takeMessages()) {
         if (this.#window !== undefined && message.type === 'MsgProp') this.#window.add(message);
-        else this.#step(message);
+        else if (!relaxedReads.holds(message, node.role)) this.#step(message);
       }
     }
+    if (relaxedReads.isDue(this.#tickDue)) relaxedReads.begin(clock.monotonicMs());
     if (this.#tickDue) {
+      for (const message of relaxedReads.takeHeld()) this.#step(message);
       this.#tickDue = false;
       this.#tickedInSync = this.#writer.isSyncing;
       node.tick();
@@ -417,14 +447,17 @@ export class ReplicaLoop {
   }
 
   #handleReady(ready: Ready): boolean {
-    const { peers, readIndex } = this.#parts;
+    const { peers, readIndex, relaxedReads } = this.#parts;
     const { messages, storageAppend: append, storageApply: apply } = ready;
     if (ready.softState !== undefined) this.#listener.leadership(ready.softState);
     const outgoing =
       messages.length === 0
         ? messages
         : this.#deferredCommit.filter(messages, this.#entriesFollow());
-    for (const { context, index } of ready.readStates) readIndex.confirmed(context, index);
+    for (const { context, index } of ready.readStates) {
+      readIndex.confirmed(context, index);
+      relaxedReads.confirmed(context, index);
+    }
     if (append?.snapshot !== undefined) {
       peers.send(outgoing);
       this.#install(append, append.snapshot);
@@ -575,10 +608,14 @@ export class ReplicaLoop {
    */
   #guarded(run: () => void): void {
     if (this.#state === 'ended') return;
+    const wasActive = this.#isActive;
+    this.#isActive = true;
     try {
       run();
     } catch (error) {
       this.#fail(errorOf(error));
+    } finally {
+      this.#isActive = wasActive;
     }
   }
 

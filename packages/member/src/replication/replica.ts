@@ -24,6 +24,7 @@ import type { LocalMember, PeerTransport } from '../ports/peer-transport.js';
 import type { StartProgress } from '../ports/start-progress.js';
 import { electionTicksOf } from '../state/replicated-state.js';
 import { ReadIndexRounds } from './read-index-rounds.js';
+import { RelaxedReads, relaxedContextOf } from './relaxed-reads.js';
 import { isReadyFor } from '../requests/features.js';
 import { Pending } from '../requests/pending.js';
 import { Proposer } from './proposer.js';
@@ -93,6 +94,8 @@ export class Replica {
   readonly leadership: Leadership;
   readonly proposer: Proposer;
   readonly readIndex: ReadIndexRounds;
+  readonly relaxedReads: RelaxedReads;
+  readonly #allRounds: readonly ReadIndexRounds[];
   readonly startingState: StartingState;
   readonly identityGuard: IdentityGuard;
   readonly rollback: RollbackGuard;
@@ -189,7 +192,12 @@ export class Replica {
     const metrics = new ReplicaMetrics(ports.metrics, ports.logger);
     const inbox = new Inbox();
     const heartbeats = new HeartbeatWatch(config.heartbeatIntervalMs, { clock, logger, metrics });
-    this.readIndex = this.#makeReadIndexRounds(config, ports);
+    const firstContext = this.ids.next();
+    this.readIndex = this.#makeReadIndexRounds(config, ports, firstContext, (context) => context);
+    this.relaxedReads = new RelaxedReads(
+      this.#makeReadIndexRounds(config, ports, firstContext, relaxedContextOf),
+    );
+    this.#allRounds = [this.readIndex, this.relaxedReads.rounds];
     this.leadership = this.#makeLeadership(ports, metrics, listener);
     this.#connectivity = new Connectivity(memberId, state.membership, ports.peers);
     this.#initialElection = this.#makeInitialElection(config);
@@ -219,6 +227,7 @@ export class Replica {
         inbox,
         pending: this.pending,
         readIndex: this.readIndex,
+        relaxedReads: this.relaxedReads,
         applier: this.#makeApplier(state, quota, ports),
         appliedIndex: this.appliedIndex,
         retention: this.retention,
@@ -268,11 +277,16 @@ export class Replica {
     });
   }
 
-  #makeReadIndexRounds(config: MemberConfig, { requests }: ReplicaPorts): ReadIndexRounds {
+  #makeReadIndexRounds(
+    config: MemberConfig,
+    { requests }: ReplicaPorts,
+    firstContext: number,
+    sentAs: (context: Uint8Array) => Uint8Array,
+  ): ReadIndexRounds {
     return new ReadIndexRounds(
       {
         requestIndex: (context) => {
-          this.#node.readIndex(context);
+          this.#node.readIndex(sentAs(context));
         },
         whenApplied: (at, reached) => {
           this.appliedIndex.whenReached(at, reached);
@@ -285,7 +299,7 @@ export class Replica {
           requests.roundFailed(failure);
         },
       },
-      this.ids.next(),
+      firstContext,
       this.ids.prefix,
     );
   }
@@ -370,7 +384,7 @@ export class Replica {
     { deposed }: ReplicaListener,
   ): Leadership {
     const leaderChanged = (): void => {
-      this.readIndex.leaderChanged();
+      for (const rounds of this.#allRounds) rounds.leaderChanged();
     };
     return new Leadership(this.#memberId, { clock, logger, metrics }, { leaderChanged, deposed });
   }
@@ -501,7 +515,7 @@ export class Replica {
     this.retention.tick();
     this.#loop.tick();
     this.proposer.tick(nowMs);
-    this.readIndex.tick(nowMs);
+    for (const rounds of this.#allRounds) rounds.tick(nowMs);
     if (nowMs - this.#peerStatesSavedMs >= SAVE_PEER_STATES_MS) {
       this.#peerStatesSavedMs = nowMs;
       this.#saveNotes();
@@ -522,7 +536,7 @@ export class Replica {
 
   /** Called when the first entry of a new term has been applied. */
   termBegan(): void {
-    this.readIndex.termBegan(this.#clock.monotonicMs());
+    for (const rounds of this.#allRounds) rounds.termBegan(this.#clock.monotonicMs());
   }
 
   /** Whether an iteration of the Raft loop is scheduled. */
@@ -562,7 +576,7 @@ export class Replica {
     // `close` waits for the loop.
     void this.#loop.close();
     this.proposer.stop();
-    this.readIndex.stop();
+    for (const rounds of this.#allRounds) rounds.stop();
     this.leadership.update({ leader: 0n as MemberId, role: 'follower' }, this.#node.term);
   }
 
@@ -572,7 +586,7 @@ export class Replica {
    */
   async close(): Promise<void> {
     this.proposer.stop();
-    this.readIndex.stop();
+    for (const rounds of this.#allRounds) rounds.stop();
     this.#fastFailover.close();
     await this.#loop.close();
     if (!this.#isWithdrawn) this.#saveNotes();

@@ -1,5 +1,5 @@
 /**
- * Omits a periodic heartbeat if the follower has just had one for a linearizable read. Each heartbeat wakes the follower, and its response
+ * Omits a periodic heartbeat if the follower has just had one for a linearizable read, and sends only one for reads that began together. Each heartbeat wakes the follower, and its response
  * wakes the leader. The gap between two heartbeats stays below two intervals, and the election timeout has at least ten where this is used.
  */
 import type { Clock } from '@kv/base';
@@ -28,21 +28,23 @@ export function withoutSpareHeartbeats(
   const readSentMs = new Map<MemberId, number>();
   return {
     send: (messages) => {
-      let hasPeriodic = false;
-      for (const message of messages) {
-        if (message.type !== 'MsgHeartbeat') continue;
-        if (message.context.length === 0) hasPeriodic = true;
-        else readSentMs.set(message.to, clock.monotonicMs());
-      }
-      if (!hasPeriodic) {
+      if (!messages.some(({ type }) => type === 'MsgHeartbeat')) {
         peers.send(messages);
         return;
       }
-      const recentFromMs = clock.monotonicMs() - RECENT_INTERVALS * intervalMs;
-      const isSpare = (message: Message): boolean =>
-        message.type === 'MsgHeartbeat' &&
-        message.context.length === 0 &&
-        (readSentMs.get(message.to) ?? -Infinity) > recentFromMs;
+      const nowMs = clock.monotonicMs();
+      // The last heartbeat for reads confirms all earlier reads too.
+      const lastForReads = new Map<MemberId, Message>();
+      for (const message of messages) {
+        if (message.type !== 'MsgHeartbeat' || message.context.length === 0) continue;
+        lastForReads.set(message.to, message);
+        readSentMs.set(message.to, nowMs);
+      }
+      const isSpare = (message: Message): boolean => {
+        if (message.type !== 'MsgHeartbeat') return false;
+        if (message.context.length > 0) return message !== lastForReads.get(message.to);
+        return (readSentMs.get(message.to) ?? -Infinity) > nowMs - RECENT_INTERVALS * intervalMs;
+      };
       const needed = messages.filter((message) => !isSpare(message));
       if (needed.length > 0) peers.send(needed);
     },

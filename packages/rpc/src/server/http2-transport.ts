@@ -151,7 +151,8 @@ export class Http2Transport implements Transport {
     clearTimeout(this.#deadlineTimer);
     const { nextMs } = this.#deadlines;
     if (nextMs === Infinity) return;
-    const waitMs = Math.min(Math.max(0, Math.ceil(nextMs - performance.now())), TIMER_MS_MAX);
+    // Node's timers can fire up to a millisecond early, which would cost a second wake-up.
+    const waitMs = Math.min(Math.max(0, Math.ceil(nextMs - performance.now()) + 1), TIMER_MS_MAX);
     this.#deadlineTimer = setTimeout(() => {
       this.#deadlines.expire(performance.now());
       this.#armDeadlines();

@@ -4,11 +4,11 @@
  */
 
 /**
- * A stream on which nothing has arrived for this long is closed. Each member sends a link heartbeat three times per
- * period to prevent that.
+ * A stream on which nothing has arrived for this long is closed. To prevent that, a member sends a link heartbeat on each stream
+ * that it has not used for the last interval. That interval lets the timer share its wake-ups with others.
  */
 export const STREAM_IDLE_MS_MAX = 5000;
-export const LINK_HEARTBEAT_MS: number = STREAM_IDLE_MS_MAX / 3;
+export const LINK_HEARTBEAT_MS = 1500;
 
 /** The timeout for a request to a peer that is not a stream, including the time to connect. */
 export const REQUEST_TIMEOUT_MS = 5000;

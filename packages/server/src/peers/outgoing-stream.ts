@@ -17,6 +17,8 @@ export interface StreamSink {
 export class OutgoingStream {
   readonly #encoder: StreamEncoder;
   readonly #sink: StreamSink;
+  /** Whether messages were sent since the last call of `heartbeat`. */
+  #wasUsed = false;
 
   constructor(encoder: StreamEncoder, sink: StreamSink) {
     this.#encoder = encoder;
@@ -31,6 +33,7 @@ export class OutgoingStream {
     if (this.#sink.writableLength > STREAM_QUEUE_BYTES_MAX) return undefined;
     const bytes = this.#encoder.encode(messages);
     this.#sink.write(bytes);
+    this.#wasUsed = true;
     return bytes.length;
   }
 
@@ -39,7 +42,8 @@ export class OutgoingStream {
   }
 
   heartbeat(): void {
-    this.#sink.write(this.#encoder.heartbeat());
+    if (!this.#wasUsed) this.#sink.write(this.#encoder.heartbeat());
+    this.#wasUsed = false;
   }
 
   close(): void {
