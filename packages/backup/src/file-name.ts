@@ -213,27 +213,48 @@ export function noteName(
 /** Parses the names of a listing, and joins each encrypted file with its digest files. Other names are left out. */
 export function parseNames(stored: readonly StoredFile[]): readonly (BackupFile | AnyNote)[] {
   const parsed: (BackupFile | AnyNote | undefined)[] = [];
-  const sizes = new Map<string, number>();
+  const encrypted = new Map<string, BackupFile | AnyNote | undefined>();
   const digested = new Map<string, Omit<Encryption, 'isMissing'>>();
-  for (const { name, bytes } of stored) {
-    const [, subject, recipients = '', sha256 = ''] = DIGEST.exec(name) ?? [];
-    if (subject !== undefined) {
-      const digests = [...(digested.get(subject)?.digests ?? []), { name, sha256 }];
+  for (const file of stored) {
+    const meaning = meaningOf(file);
+    if (meaning.type === 'digest') {
+      const { subject, recipients, sha256 } = meaning;
+      const digests = [...(digested.get(subject)?.digests ?? []), { name: file.name, sha256 }];
       digested.set(subject, { recipients, digests });
-    } else if (name.endsWith(ENCRYPTED)) sizes.set(name, bytes);
-    else parsed.push(parseName(name, bytes));
+    } else if (meaning.type === 'encrypted') encrypted.set(file.name, meaning.file);
+    else parsed.push(meaning.file);
   }
-  for (const name of new Set([...sizes.keys(), ...digested.keys()])) {
-    const file = parseName(name.slice(0, -ENCRYPTED.length), sizes.get(name) ?? 0);
+  for (const name of new Set([...encrypted.keys(), ...digested.keys()])) {
+    const file = encrypted.get(name) ?? parseName(name.slice(0, -ENCRYPTED.length), 0);
     if (file?.kind !== 'db' && file?.kind !== 'log') continue;
     const digest = digested.get(name);
     parsed.push(
       digest === undefined
         ? { ...file, name, kind: 'unfinished' }
-        : { ...file, name, encryption: { ...digest, isMissing: !sizes.has(name) } },
+        : { ...file, name, encryption: { ...digest, isMissing: !encrypted.has(name) } },
     );
   }
   return parsed.filter((each) => each !== undefined);
+}
+
+type Meaning =
+  | { readonly type: 'plain' | 'encrypted'; readonly file: BackupFile | AnyNote | undefined }
+  | ({ readonly type: 'digest' } & Record<'subject' | 'recipients' | 'sha256', string>);
+
+/** A member lists its backup twice a minute. Parsing the names of a week each time would stall it for a fifth of a second. */
+const meanings = new WeakMap<StoredFile, Meaning>();
+
+function meaningOf(stored: StoredFile): Meaning {
+  let meaning = meanings.get(stored);
+  if (meaning !== undefined) return meaning;
+  const { name, bytes } = stored;
+  const [, subject, recipients = '', sha256 = ''] = DIGEST.exec(name) ?? [];
+  if (subject !== undefined) meaning = { type: 'digest', subject, recipients, sha256 };
+  else if (name.endsWith(ENCRYPTED)) {
+    meaning = { type: 'encrypted', file: parseName(name.slice(0, -ENCRYPTED.length), bytes) };
+  } else meaning = { type: 'plain', file: parseName(name, bytes) };
+  meanings.set(stored, meaning);
+  return meaning;
 }
 
 /** Returns the names to delete for a file, in this order. An interruption then leaves an unfinished file, which is no sign of a loss. */

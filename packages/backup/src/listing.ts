@@ -40,7 +40,18 @@ export class Listing {
     // listed.
     if (isPartial && !found.some(({ name }) => name === base.name)) return this.refresh();
     this.#partialRefreshes = isPartial ? this.#partialRefreshes + 1 : 0;
-    this.#files = [...this.#files.filter(({ name }) => name <= from), ...found];
+    const kept: StoredFile[] = [];
+    const known = new Map<string, StoredFile>();
+    for (const file of this.#files) {
+      if (file.name <= from) kept.push(file);
+      else known.set(file.name, file);
+    }
+    // A file keeps its object, so that its name is not parsed again.
+    for (const file of found) {
+      const before = known.get(file.name);
+      kept.push(before?.bytes === file.bytes ? before : file);
+    }
+    this.#files = kept;
     this.#catalogue = new Catalogue(this.#files);
     return this.#catalogue;
   }

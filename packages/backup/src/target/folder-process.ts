@@ -3,7 +3,7 @@ import { encodeError } from '@kv/threads/worker';
 import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
 import { FolderTarget } from './folder.js';
 
-const target = new FolderTarget(process.argv[2] ?? '');
+const target = new FolderTarget(process.argv[2] ?? '', { remembersSizes: true });
 const readers = new Map<number, AsyncIterator<Uint8Array, undefined>>();
 const uploads = new Map<number, Upload>();
 

@@ -1,7 +1,7 @@
 /** A backup target in a folder, either on a local disk or on a volume that several machines mount. */
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { syncDirectory } from '@kv/base/files';
 import { inTurn, readInTurns } from './one-at-a-time.js';
 import type { BackupTarget, StoredFile } from './target.js';
@@ -18,20 +18,26 @@ const LIST_ATTEMPTS = 3;
 export class FolderTarget implements BackupTarget {
   readonly address: string;
 
-  constructor(path: string) {
+  /** The sizes of the listed files. A member lists thousands of them twice a minute, and a `stat` of each would outweigh all its other work. */
+  readonly #sizes: Map<string, number> | undefined;
+
+  constructor(path: string, { remembersSizes = false }: { remembersSizes?: boolean } = {}) {
     this.address = path;
+    if (remembersSizes) this.#sizes = new Map();
   }
 
   async list(after: string = ''): Promise<readonly StoredFile[]> {
     for (let attempt = 1; ; attempt++) {
-      const names = (await this.#names()).filter(
-        (name) => name > after && !name.endsWith(UNFINISHED),
-      );
+      const names = (await this.#names(after)).filter((name) => !name.endsWith(UNFINISHED));
       const found: StoredFile[] = [];
       for (const name of names) {
-        const file = await inTurn(() => stat(this.#pathOf(name))).catch(unlessMissing);
-        if (file !== undefined) found.push({ name, bytes: file.size });
+        const bytes =
+          this.#sizes?.get(name) ??
+          (await inTurn(() => stat(this.#pathOf(name))).catch(unlessMissing))?.size;
+        if (bytes !== undefined) found.push({ name, bytes });
       }
+      if (after === '') this.#sizes?.clear();
+      for (const { name, bytes } of found) this.#sizes?.set(name, bytes);
       // If a listed file has disappeared, it may have been replaced by a file that this listing missed, so the folder
       // is listed again.
       if (found.length < names.length && attempt < LIST_ATTEMPTS) continue;
@@ -65,6 +71,7 @@ export class FolderTarget implements BackupTarget {
       }
       signal.throwIfAborted();
       await inTurn(() => rename(unfinished, path));
+      this.#sizes?.delete(name);
     } catch (error) {
       await inTurn(() => rm(unfinished, { force: true })).catch(() => undefined);
       throw error;
@@ -93,21 +100,29 @@ export class FolderTarget implements BackupTarget {
     // A folder target keeps no files open between calls.
   }
 
-  async #names(): Promise<readonly string[]> {
-    const options = { recursive: true, withFileTypes: true } as const;
+  /** Returns the names of the files that sort after `after`. */
+  async #names(after = ''): Promise<readonly string[]> {
     // Only a missing root folder counts as an empty target. If a subfolder disappears during `readdir`, the listing
     // fails instead of appearing empty.
     if ((await inTurn(() => stat(this.address)).catch(unlessMissing)) === undefined) return [];
-    const top = await inTurn(() => readdir(this.address, { withFileTypes: true }));
-    // The root of a file system has this folder, which only the superuser may read.
-    const folders = top.filter((entry) => entry.isDirectory() && entry.name !== 'lost+found');
-    const below = await Promise.all(
-      folders.map(({ name }) => inTurn(() => readdir(join(this.address, name), options))),
-    );
-    return [...top, ...below.flat()]
-      .filter((entry) => entry.isFile())
-      .map((entry) => relative(this.address, join(entry.parentPath, entry.name)))
-      .map((path) => path.split(sep).join('/'));
+    const names: string[] = [];
+    const folders = [''];
+    // The loop also visits the folders that it adds.
+    for (const folder of folders) {
+      const entries = await inTurn(() => readdir(this.#pathOf(folder), { withFileTypes: true }));
+      const first = after.startsWith(folder) ? after.slice(folder.length) : '';
+      for (const entry of entries) {
+        if (entry.isFile()) {
+          if (entry.name > first) names.push(folder + entry.name);
+          continue;
+        }
+        const below = `${folder}${entry.name}/`;
+        const isWanted = below > after || after.startsWith(below);
+        // The root of a file system has `lost+found`, which only the superuser may read.
+        if (entry.isDirectory() && isWanted && below !== 'lost+found/') folders.push(below);
+      }
+    }
+    return names;
   }
 
   #pathOf(name: string): string {
