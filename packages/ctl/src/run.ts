@@ -111,6 +111,8 @@ async function execute(
   const resources = new Resources(path, flags, invocation);
   try {
     return await command(resources.context());
+  } catch (error) {
+    throw await resources.explained(error);
   } finally {
     await resources.close();
   }
@@ -132,6 +134,7 @@ class Resources {
   readonly #flags: FlagSet;
   readonly #invocation: Invocation;
   #close: (() => Promise<void>) | undefined;
+  #lastClient: Session['client'] | undefined;
 
   constructor(path: CommandPath, flags: FlagSet, invocation: Invocation) {
     this.#path = path;
@@ -160,6 +163,7 @@ class Resources {
       ...this.#invocation,
       ...options,
       opened: (client) => {
+        this.#lastClient = client;
         explainWaiting(client, this.#invocation.io);
       },
     });
@@ -171,6 +175,13 @@ class Resources {
     const configuration = await this.#configure();
     const client = await configuration.connect(configuration.config.endpoints);
     return { ...configuration, client };
+  }
+
+  /** Adds what only the server can say about a failure, so it must run before the clients are closed. */
+  async explained(error: unknown): Promise<unknown> {
+    if (!(error instanceof ExitError) || this.#lastClient === undefined) return error;
+    const { explainRootOnly } = await import('./follower/root-only.js');
+    return explainRootOnly(error, this.#lastClient);
   }
 
   async close(): Promise<void> {

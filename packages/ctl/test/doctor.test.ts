@@ -743,6 +743,15 @@ describe('a follower', () => {
     const lagging = findings.find(({ id }) => id === 'follower-lagging');
     expect(lagging?.evidence).toContain('it reports: no room');
     expect(lagging?.evidence.join()).not.toContain('0 revisions');
-    expect(lagging?.advice).toMatch(/^Free some space\. It continues/);
+    expect(lagging?.advice).toBe('Free some space.');
   });
+});
+
+it.each([
+  [false, '--join'],
+  [true, 'member add --learner'],
+])('advises growing a cluster in the way that its program has (etcd: %s)', (isEtcd, way) => {
+  const learner: Change = { member: { isLearner: true }, state: { isLearner: true, isEtcd } };
+  const { findings } = judge({ state: { isEtcd } }, learner, learner);
+  expect(findings.find(({ id }) => id === 'single-voter')?.advice).toContain(way);
 });

@@ -1,7 +1,8 @@
 /** Checks what `trial` and `promote --source-lost` conclude from a follower's status. */
+import { KvError } from '@kv/client/raw';
 import { FollowSourceMember, FollowStatusResponse } from '@kv/proto/follow';
 import { describe, expect, it } from 'vitest';
-import { lossText } from '../src/commands/promote.js';
+import { failureOf, lossText, unreadText } from '../src/commands/promote.js';
 import { trialLines, trialOf, type Trial, type Usage } from '../src/follower/trial-report.js';
 
 const NOW_MS = Date.parse('2030-01-31T12:00:00Z');
@@ -48,7 +49,7 @@ describe('the report of a trial', () => {
       'Followed     for 3 days, up to revision 9000',
       'Compared     8000 revisions and 12 hashes, last equal at revision 8500 (2030-01-31T11:59:00Z)',
       'Lag          0 ms and 0 revisions now; median 2 ms, p99 30 ms, maximum 80 ms',
-      'History      back to revision 1000 (2030-01-30T12:00:00Z)',
+      'History      back to revision 1000; times can be looked up from 2030-01-30T12:00:00Z on',
       'Differences  none',
       '',
       'PROCESS       VERSION  STORE     IN USE    MEMORY',
@@ -72,6 +73,7 @@ describe('the report of a trial', () => {
 
   it('has only what is still true after a promotion', () => {
     const promoted = { state: 'promoted', promotedMs: ago(0), promotedRevision: 8900n };
+    expect(trial(promoted).verdict).toBe('equal');
     expect(trialLines(trial({ ...promoted, endpoints: [], sourceMembers: [] }, []))).toEqual([
       'The member was promoted (2030-01-31T12:00:00Z), and no longer follows.',
       '',
@@ -88,6 +90,8 @@ describe('the report of a trial', () => {
       /would lose:\n {2}- The source's quotas .*\n.* idempotency keys/,
     );
     expect(trial({}, ['it refuses']).notCopied[0]).toMatch(/^If the source runs this store/);
+    const older = { sourceMembers: [member(1n, { version: '3.6.5' })] };
+    expect(trial(older, ['it refuses']).notCopied).toEqual([]);
     expect(textOf(trial({}, [ours, ours, ETCD]))).not.toContain('would lose');
   });
 
@@ -147,4 +151,25 @@ it('a promotion without the source says what may be lost, and how old the users 
   expect(text).toContain('current at 2030-01-31T11:57:00Z, 3 minutes ago');
   expect(text).toContain('7 revisions more, which will be lost');
   expect(text).toContain('those of 2030-01-31T11:50:00Z, 10 minutes ago');
+});
+
+it("a promotion that fails for the follower's own problem gives the hint for that problem", () => {
+  const failure = (cause: string): string => {
+    const details = `a step of the promotion has failed: ${cause}`;
+    const error = new KvError('unrecognized', details, {
+      outcome: 'unknown',
+      grpcCode: 10,
+      details,
+    });
+    return failureOf(error, statusOf({ problem: 'the disk is full', hint: 'free some space' }))
+      .message;
+  };
+  expect(failure('the disk is full')).toMatch(/^a step .* is full\nHint: Free some space\. Once/);
+  expect(failure('the request timed out')).toContain('may be incomplete');
+});
+
+it('a promotion that waits for the follower says what the follower needs', () => {
+  const refused = statusOf({ problem: 'authentication failed', hint: 'check the password' });
+  expect(unreadText(refused)).toMatch(/authentication failed\nHint: Check the password\.$/);
+  expect(unreadText(statusOf({ problem: 'it refuses' }))).toContain('start any member');
 });

@@ -134,6 +134,10 @@ it('follows over TLS with a client certificate, and says which flag is missing',
   expect(await refusalOf(site.start(machine, trusting))).toContain(
     'set --follow-cert and --follow-key',
   );
+  const mismatched = [...trusting, `--follow-cert=${own.certFile}`, `--follow-key=${keyFile}`];
+  expect(await refusalOf(site.start(machine, mismatched))).toContain(
+    'set --follow-key to the private key of --follow-cert',
+  );
   await site
     .start(machine, [...trusting, `--follow-cert=${own.certFile}`, `--follow-key=${own.keyFile}`])
     .line(FOLLOWING);

@@ -41,6 +41,10 @@ it('a planned promotion survives an interruption and a crash, and keeps revision
     await first.interrupt();
   }
   expect(await follower.refused('put', 'key', 'early')).toContain('read-only follower');
+  // The preparation has brought this user, whose role permits the read.
+  follower.credentials = ['--user=late:word'];
+  expect(await follower.refused('get', '/app/key')).toContain('Hint: This endpoint is a follower');
+  follower.credentials = source.credentials;
   await source.kill();
   await follower.restart();
   expect(await follower.refused('promote')).toContain('its revision was not read again');
@@ -86,7 +90,9 @@ it('after a disaster, a promotion needs its flag, bumps the revision once, and l
   await follower.catchUp();
   await source.kill();
 
-  expect(await follower.refused('promote')).toContain('Only if it is lost, use --source-lost');
+  const planned = await follower.run('promote');
+  expect(planned).toMatchObject({ code: 1, stdout: '' });
+  expect(planned.stderr).toContain('Only if it is lost, use --source-lost');
   const unconfirmed = await follower.run('promote', '--source-lost');
   expect(unconfirmed.stderr).toContain('give --yes');
   expect(unconfirmed.stdout).toMatch(/may be lost[^]*Users, roles and passwords are those of 2/);

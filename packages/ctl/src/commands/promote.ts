@@ -1,5 +1,6 @@
 /** `promote`: asks a follower for the steps of its promotion, and tells the operator what each of them waits for. */
 import type { ByteString } from '@kv/cli';
+import { KvError } from '@kv/client/raw';
 import type { FollowStatusResponse } from '@kv/proto/follow';
 import {
   PromotionResponse_Phase as Phase,
@@ -9,14 +10,15 @@ import {
 import { lineOf } from '../changes/json-lines.js';
 import { errorText } from '../connect/error-text.js';
 import type { Command, CommandContext } from '../context.js';
-import { counted, durationText, timeText } from '../doctor/judge/text.js';
+import { capitalized, counted, durationText, timeText } from '../doctor/judge/text.js';
 import { badArgs, ExitCode, ExitError } from '../exit.js';
-import { revisionIn, shown } from '../follower/ask.js';
+import { askStatus, revisionIn, shown } from '../follower/ask.js';
 import { sourceUsages } from '../follower/source-usage.js';
 import { notCopiedFrom, type Usage } from '../follower/trial-report.js';
 import { isFailedPrecondition } from './history/revision.js';
 import { openFollower } from './shared/follower.js';
 
+const GRPC_ABORTED = 10;
 const POLL_MS = 500;
 /** A member keeps revisions in doubles. This leaves room for a thousand such bumps. */
 const BUMP_MAX = 10n ** 12n;
@@ -33,29 +35,36 @@ export const promote: Command = async (context) => {
     else io.stdout(`${text}\n`);
   };
   const wasPromoted = status.state === 'promoted';
-  if (!wasPromoted) {
-    // A lost source would only delay the command with its timeouts.
-    const usages =
-      bumpRevision > 0n ? new Map<bigint, Usage>() : await sourceUsages(status, config);
-    for (const note of notCopiedFrom(usages)) say(note);
-  }
-  if (bumpRevision > 0n && !wasPromoted) {
+  let notes: readonly string[] = [];
+  if (bumpRevision === 0n && !wasPromoted) {
+    notes = notCopiedFrom(status, await sourceUsages(status, config));
+  } else if (!wasPromoted) {
+    // Asking a lost source for its metrics would only delay the command with timeouts.
+    for (const note of notCopiedFrom(status, new Map<bigint, Usage>())) say(note);
     say(lossText(status, bumpRevision, Date.now()));
     confirm(context);
   }
+  const statusNow = (): Promise<FollowStatusResponse | undefined> =>
+    askStatus({ client, config }).catch(() => undefined);
   let said = '';
   for (;;) {
     const response = await client
       .call(promotionService.advance, { bumpRevision }, { timeoutMs: Infinity })
-      .catch((error: unknown) => {
-        throw failureOf(error);
+      .catch(async (error: unknown) => {
+        throw failureOf(error, isFailedStep(error) ? await statusNow() : undefined);
       });
+    // A promotion that is refused loses nothing, so these wait for the first step.
+    for (const note of notes) say(note);
+    notes = [];
     if (response.phase === Phase.PROMOTED) {
       say(resultText(response, wasPromoted));
       if (isJson) io.stdout(resultJson(response, wasPromoted));
       return ExitCode.success;
     }
-    const text = waitText(response, bumpRevision === 0n);
+    const text =
+      response.phase === Phase.SOURCE_UNREAD
+        ? unreadText(await statusNow())
+        : waitText(response, bumpRevision === 0n);
     if (text !== said) say(text);
     said = text;
     await client.pause(POLL_MS);
@@ -104,10 +113,16 @@ function confirm({ flags, io }: CommandContext): void {
   if (!/^y(es)?$/i.test(io.readLine().trim())) throw refusal('cancelled');
 }
 
+/** A problem with a hint, such as a wrong password, lasts until the operator does what the hint says. */
+export function unreadText(status: FollowStatusResponse | undefined): ByteString {
+  const { problem = '', hint = '' } = status ?? {};
+  const start = "The follower cannot read the source's revision yet. Keep the source running";
+  return hint === ''
+    ? `${start}, and start any member of it that is stopped.`
+    : `${start}. The follower reports: ${shown(problem)}\nHint: ${shown(capitalized(hint))}.`;
+}
+
 function waitText({ phase, answering, revision }: PromotionResponse, isPlanned: boolean): string {
-  if (phase === Phase.SOURCE_UNREAD) {
-    return "The follower cannot read the source's revision yet. Keep the source running, and start any member of it that is stopped.";
-  }
   if (phase === Phase.CLIENTS_WRITE) {
     return 'Clients still write to the source. Stop them, and keep the source running.';
   }
@@ -119,8 +134,18 @@ function waitText({ phase, answering, revision }: PromotionResponse, isPlanned: 
   return `${equal}Now stop every member of the source, and disable whatever would restart it. Waiting for: ${shown(answering.join(', '))}`;
 }
 
-function failureOf(error: unknown): ExitError {
+const isFailedStep = (error: unknown): error is KvError =>
+  error instanceof KvError && error.grpcCode === GRPC_ABORTED;
+
+/** `after` is the follower's status after a step has failed. */
+export function failureOf(error: unknown, after: FollowStatusResponse | undefined): ExitError {
   if (isFailedPrecondition(error)) return new ExitError(ExitCode.error, shown(error.details));
+  // Repeating the command cannot help while the follower itself has the problem that has ended the step.
+  const { problem = '', hint = '' } = after ?? {};
+  if (isFailedStep(error) && problem !== '' && hint !== '' && error.details.endsWith(problem)) {
+    const advice = `${capitalized(hint)}. Once the follower follows again, repeat this command.`;
+    return new ExitError(ExitCode.error, `${shown(error.details)}\nHint: ${shown(advice)}`);
+  }
   return new ExitError(
     ExitCode.error,
     `${errorText(error)}\nHint: The promotion may be incomplete. Run the same command again, which continues it or reports that it is done.`,

@@ -22,7 +22,8 @@ export const trial: Command = async (context) => {
   const session = await openFollower(context, 'trial');
   const { client, config } = session;
   let { status } = session;
-  if (flags.bool('compare')) {
+  // A promoted member has no source left to compare with, as the first line of its report says.
+  if (flags.bool('compare') && status.state !== 'promoted') {
     // Hashing a large store takes longer than the default of --command-timeout.
     const timeoutMs = explicitTimeoutMs(flags, config);
     await orFail(client.call(followService.compare, {}, { timeoutMs }));

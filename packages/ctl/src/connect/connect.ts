@@ -194,6 +194,8 @@ export class Clients {
     // A follower refuses at once, so one command would otherwise print the same warning dozens of times.
     if (attempt > 0 && error instanceof StatusError && error.message.includes('this follower '))
       return;
+    // This request only finds out whether the server is a follower, and a refusal is one of its expected results.
+    if (methodPath === '/kv.admin.v1.Follow/Status') return;
     // 4 is DEADLINE_EXCEEDED. An error that is not a status comes from a time limit in the client.
     const code = error instanceof StatusError ? error.grpcCode : 4;
     const fields = {

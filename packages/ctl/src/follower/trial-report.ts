@@ -31,7 +31,7 @@ export interface TrialMember {
 
 /** This is the JSON output, so scripts depend on its names. Revisions are strings, as in the output of `log`. */
 export interface Trial {
-  /** `incomplete` means that no difference was found, but that the follower does not follow now or has compared no hash yet. */
+  /** `incomplete` means that no difference was found, but that the follower does not follow now or has compared no hash yet. After a promotion, the verdict covers the time until then. */
   readonly verdict: 'equal' | 'different' | 'incomplete';
   readonly state: string;
   readonly problem: string;
@@ -87,12 +87,15 @@ const BLAMES: Readonly<Record<string, string>> = {
   undecided: 'it is unknown which side is right',
 };
 
+/** This store reports the version 3.7, so only etcd reports one of these. */
+const OLDER_ETCD = /^3\.[56]\./;
+
 const timeOf = (ms: bigint): string | null => (ms > 0n ? timeText(Number(ms)) : null);
 
 export function trialOf({ nowMs, status, usages }: TrialFacts): Trial {
   const { state, hashesCompared, differences, sinceMs } = status;
   const isPromoted = state === 'promoted';
-  const isComplete = state === 'following' && hashesCompared > 0n;
+  const isComplete = (state === 'following' || isPromoted) && hashesCompared > 0n;
   // A follower that does not follow now has been following only until it was last current.
   const untilMs = state === 'following' ? nowMs : Number(status.currentMs);
   const members = status.sourceMembers.map((member) => memberOf(member, usages.get(member.id)));
@@ -146,13 +149,17 @@ export function trialOf({ nowMs, status, usages }: TrialFacts): Trial {
     takeover: isPromoted
       ? []
       : takeoverNotes(members, status.sourceAuthEnabled, [...usages.values()]),
-    notCopied: isPromoted ? [] : notCopiedFrom(usages),
+    notCopied: isPromoted ? [] : notCopiedFrom(status, usages),
     notTested: NOT_TESTED,
   };
 }
 
 /** Only a cluster whose members all run this store can have its features. A member whose program is unknown may be one of those. */
-export function notCopiedFrom(usages: TrialFacts['usages']): readonly string[] {
+export function notCopiedFrom(
+  { sourceMembers }: FollowStatusResponse,
+  usages: TrialFacts['usages'],
+): readonly string[] {
+  if (sourceMembers.some(({ version }) => OLDER_ETCD.test(version))) return [];
   const programs = [...usages.values()].filter((usage) => typeof usage === 'object');
   if (programs.some(({ isEtcd }) => isEtcd)) return [];
   const start = programs.length > 0 ? "The source's" : 'If the source runs this store, its';
@@ -214,7 +221,7 @@ function takeoverNotes(
   if (versions.length > 1) {
     notes.push(`The members run different versions: ${versions.join(', ')}.`);
   }
-  if (versions.some((version) => /^3\.[56]\./.test(version))) {
+  if (versions.some((version) => OLDER_ETCD.test(version))) {
     notes.push(
       'After the last member is taken over, the way back leads to etcd 3.7.1, and not to the present version.',
     );
@@ -275,7 +282,13 @@ export function trialLines(trial: Trial): readonly string[] {
         'Lag',
         `${lag.nowMs} ms and ${counted(lag.revisions, 'revision')} now; median ${lag.p50Ms} ms, p99 ${lag.p99Ms} ms, maximum ${lag.maxMs} ms`,
       ],
-      ['History', `back to revision ${history.oldestRevision}${at(history.oldestTime)}`],
+      [
+        'History',
+        `back to revision ${history.oldestRevision}` +
+          (history.oldestTime === null
+            ? ''
+            : `; times can be looked up from ${history.oldestTime} on`),
+      ],
       ...history.keptFiles.map((file) => [
         'Gap',
         `an earlier store is in ${file}. If the source was restored, that file may hold writes that the source has lost`,

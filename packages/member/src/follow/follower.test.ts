@@ -226,6 +226,15 @@ describe('a source that does not continue the history', () => {
     }
   });
 
+  it('is not reported to a promotion as a member to stop, if it is another cluster', async () => {
+    const bench = await following();
+    await replaceSource(bench, 'other', 'a');
+    await bench.clock.advance(15_000);
+    await expect(bench.driver.answering()).rejects.toThrow('belongs to cluster');
+    bench.cut(true);
+    expect(await bench.driver.answering()).toEqual([]);
+  });
+
   it('stops the follower if a later version contradicts its keys', async () => {
     const bench = await following();
     bench.cut(true);
@@ -266,6 +275,7 @@ describe('a source that does not continue the history', () => {
     const keptFiles = [`revision-4-${clusterId.toString(16)}.db`];
     expect(await bench.status()).toMatchObject({
       keptFiles,
+      hasGap: true,
       snapshotRevision: 6n,
       revisionsFollowed: 2n,
     });
@@ -299,6 +309,20 @@ describe('hashes', () => {
       hashRevision: 5n,
       differences: [],
       oldestRevision: 1n,
+    });
+  });
+
+  it("can be compared if the source has compacted at its newest revision, where the follower's history begins", async () => {
+    const bench = await following();
+    bench.crash();
+    await write(bench.source, 'd', 'e');
+    await compact(bench.source, 6);
+    await bench.follow();
+    await bench.clock.advance(10_000);
+    expect(await bench.status()).toMatchObject({ state: 'following', oldestRevision: 6n });
+    expect(await bench.call(followService.compare, {})).toMatchObject({
+      revision: 6n,
+      difference: undefined,
     });
   });
 
@@ -378,7 +402,7 @@ describe('serving', () => {
     await expect(bench.call(leaseService.leaseGrant, { ID: 0n, TTL: 5n })).rejects.toThrow(refusal);
     await expect(bench.call(authService.authEnable, {})).rejects.toThrow(refusal);
     await expect(bench.call(clusterService.memberAdd, MemberAddRequest.create())).rejects.toThrow(
-      refusal,
+      /is a follower, and accepts no new members until it is promoted$/,
     );
     const { responses } = await bench.call(
       kvService.txn,
@@ -470,6 +494,16 @@ describe('serving', () => {
     await bench.clock.advance(20_000);
     // One check notices the change, and the snapshot of the users makes another.
     expect(checks() - before).toBe(2);
+  });
+
+  it('takes no last snapshot from a source that is a follower itself', async () => {
+    const bench = await following();
+    const chained = { state: 'following', endpoints: ['http://origin:2379'] };
+    bench.rewrite = (name, response) =>
+      name === 'Status' && 'hasGap' in response ? { ...response, ...chained } : response;
+    await expect(bench.outcome(bench.driver.takeLastSnapshot())).rejects.toThrow(
+      'is itself a follower, of http://origin:2379',
+    );
   });
 
   it('accepts writes after a promotion, expires leases after their full TTL, and never follows again', async () => {

@@ -12,6 +12,7 @@ import {
   type FollowChange,
   type FollowRecord,
 } from '../requests/features/following.js';
+import { PromotionRefusal } from '../services/promotion/promotion.js';
 import { Feed } from './feed.js';
 import { HashChecks } from './hash-checks.js';
 import { Lag } from './lag.js';
@@ -156,6 +157,14 @@ export class Follower implements FollowDriver {
 
   async takeLastSnapshot(): Promise<void> {
     await this.catchUp();
+    const { members } = this.#parts;
+    const [endpoint] = await members.survey();
+    const upstream = await members.upstreamOf(endpoint);
+    if (upstream !== undefined) {
+      throw new PromotionRefusal(
+        `the source at ${endpoint.url} is itself a follower, of ${upstream.join(',')}. That cluster would go on accepting writes. Promote ${endpoint.url} instead`,
+      );
+    }
     await this.#users.refresh(true);
   }
 
@@ -166,6 +175,11 @@ export class Follower implements FollowDriver {
   async answering(urls: readonly string[] = []): Promise<readonly string[]> {
     const all = [...new Set([...this.endpoints, ...urls])];
     const answers = await Promise.all(all.map((url) => this.#options.source.answers(url)));
+    // The caller would ask the operator to stop what answers, and that is not the source.
+    const problem = this.#problem;
+    if (problem !== undefined && kindOf(problem) === 'otherCluster' && answers.includes(true)) {
+      throw problem;
+    }
     return all.filter((_, n) => answers[n]);
   }
 
@@ -341,7 +355,7 @@ export class Follower implements FollowDriver {
       const { config, ports } = context;
       const feed = await stageNewStore(
         { ...parts, config, random: ports.random },
-        { ...earlier, earlierRevisions: revisions },
+        { ...earlier, earlierRevisions: revisions, hasGap: true },
       );
       if (this.#isOver() || !context.state.following.isOn) feed.abort(gap);
       else {

@@ -4,7 +4,7 @@
  */
 import { errorOf, textOf } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
-import { maintenanceService } from '@kv/proto';
+import { maintenanceService, type HashKVResponse } from '@kv/proto';
 import type { Comparison } from '../context/follower-link.js';
 import { FOLLOW_BUMP_KEY, FOLLOW_TABLE, type Difference } from '../requests/features/following.js';
 import { change, recordOf, wallMsOf, type FollowerParts } from './parts.js';
@@ -126,10 +126,12 @@ export class HashChecks {
     const missedBeforeMs = this.#missedMs;
     // A request that fails may have started a scan too.
     if (isCompaction && revision === this.#floor) this.#missedMs = parts.clock.monotonicMs();
-    const first = await this.#ask(endpoint, revision);
+    const first = await this.#ask(endpoint, revision, isCompaction);
     if (first.compactRevision < revision) this.#missedMs = missedBeforeMs;
     const difference =
-      first.theirs === first.ours ? undefined : await this.#blame(first, others, revision);
+      first.theirs === first.ours
+        ? undefined
+        : await this.#blame(first, others, revision, isCompaction);
     if (difference !== undefined) await this.#found(difference, endpoint);
     if (difference === undefined || difference.blame === 'source-member') {
       const { hashesCompared, hashRevision } = recordOf(parts);
@@ -152,6 +154,7 @@ export class HashChecks {
     { endpoint, theirs, ours }: Opinion,
     others: readonly SourceEndpoint[],
     revision: number,
+    isCompaction: boolean,
   ): Promise<Difference> {
     const found = `at revision ${revision}, ${endpoint.url} has hash ${theirs} and the follower has ${ours}`;
     const verdict = (blame: Difference['blame'], reason: string): Difference => ({
@@ -162,7 +165,7 @@ export class HashChecks {
     });
     const failures: unknown[] = [];
     for (const other of others) {
-      const second = await this.#ask(other, revision).catch((error: unknown) => {
+      const second = await this.#ask(other, revision, isCompaction).catch((error: unknown) => {
         failures.push(error);
       });
       if (second === undefined) continue;
@@ -183,12 +186,33 @@ export class HashChecks {
     return verdict('undecided', 'No second member of the source could be asked');
   }
 
-  async #ask(endpoint: SourceEndpoint, revision: number): Promise<Opinion> {
-    const { members } = this.#parts;
+  async #fetch(
+    endpoint: SourceEndpoint,
+    revision: number,
+    isCompaction: boolean,
+  ): Promise<HashKVResponse> {
+    const { members, context } = this.#parts;
+    const hashAt = async (at: number): Promise<HashKVResponse> => {
+      const request = { revision: BigInt(at) };
+      const response = await endpoint.call(maintenanceService.hashKV, request, HASH_TIMEOUT_MS);
+      members.checkHeader(endpoint, response.header);
+      return response;
+    };
     await members.revisionAt(endpoint);
-    const request = { revision: BigInt(revision) };
-    const response = await endpoint.call(maintenanceService.hashKV, request, HASH_TIMEOUT_MS);
-    members.checkHeader(endpoint, response.header);
+    const response = await hashAt(revision);
+    const isCovered = Number(response.compactRevision) >= context.state.store.compactRevision;
+    if (isCompaction || isCovered || response.header?.revision !== BigInt(revision))
+      return response;
+    // A member that has compacted at its newest revision returns that compaction's hash, which covers the history before it. Without
+    // clients, no later revision will ever come. Revision 0 bypasses the cache, and hashes the newest revision.
+    const scanned = await hashAt(0);
+    // etcd 3.5 reports the hashed revision only in the header.
+    const hashed = scanned.hashRevision || scanned.header?.revision;
+    return hashed === BigInt(revision) ? scanned : response;
+  }
+
+  async #ask(endpoint: SourceEndpoint, revision: number, isCompaction: boolean): Promise<Opinion> {
+    const response = await this.#fetch(endpoint, revision, isCompaction);
     const compactRevision = Number(response.compactRevision);
     const theirs = response.hash;
     const bump = this.#parts.context.state.store.table(FOLLOW_TABLE).get(FOLLOW_BUMP_KEY);

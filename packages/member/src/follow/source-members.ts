@@ -2,7 +2,7 @@
 import { hexOf } from '@kv/base';
 import { clusterService, kvService, maintenanceService, RangeRequest } from '@kv/proto';
 import type { Member as WireMember, ResponseHeader, StatusResponse } from '@kv/proto';
-import { FollowSourceMember } from '@kv/proto/follow';
+import { followService, FollowSourceMember } from '@kv/proto/follow';
 import { FollowError, kindOf, type Source, type SourceEndpoint } from './ports.js';
 
 export const REQUEST_TIMEOUT_MS = 5000;
@@ -70,6 +70,22 @@ export class SourceMembers {
       );
     } catch (error) {
       if (kindOf(error) !== 'misconfigured') this.#statuses.delete(endpoint);
+      throw error;
+    }
+  }
+
+  /** Returns the endpoints that the member follows, or undefined if it is no follower. */
+  async upstreamOf(endpoint: SourceEndpoint): Promise<readonly string[] | undefined> {
+    try {
+      const { state, endpoints } = await endpoint.call(
+        followService.status,
+        {},
+        REQUEST_TIMEOUT_MS,
+      );
+      return state === 'none' || state === 'promoted' ? undefined : endpoints;
+    } catch (error) {
+      // An unknown method has this kind. Neither etcd nor an older release has this one.
+      if (kindOf(error) === 'misconfigured') return undefined;
       throw error;
     }
   }

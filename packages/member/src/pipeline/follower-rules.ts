@@ -61,6 +61,13 @@ export function followerRefusal(
       'etcdserver: the features of a follower cannot be changed until it is promoted',
     );
   }
+  // An operator who grows a follower too early must not be sent to the cluster that is being left.
+  if (path === '/etcdserverpb.Cluster/MemberAdd') {
+    return new RpcError(
+      RpcCode.failedPrecondition,
+      'etcdserver: this member is a follower, and accepts no new members until it is promoted',
+    );
+  }
   const source = follower.driver?.endpoints.join(',') ?? 'another cluster';
   return new RpcError(
     RpcCode.failedPrecondition,

@@ -11,6 +11,7 @@ import { GrpcClient, TimeoutError, wireKeyOf } from '../grpc-client.js';
 import { isWildcard, urlOf } from '../join/addresses.js';
 import { endpointOf } from '../join/cluster-client.js';
 import { readCredentials, type JoinSettings } from '../join/credentials.js';
+import { CallError } from '../join/ports.js';
 
 const CONNECT_MS_MAX = 3000;
 const LOGIN_MS_MAX = 10_000;
@@ -19,8 +20,6 @@ const RESPONSE_BYTES_MAX: number = 2 ** 31 - 1;
 
 const NEEDS_ROOT =
   'following needs a user with the role root: set --follow-user with --follow-password-file, or --follow-cert and --follow-key';
-const FILES_HINT =
-  '--follow-password-file, --follow-cacert, --follow-cert and --follow-key must name files that this user can read, the last three in PEM format';
 
 const CREDENTIAL_HINTS: Partial<Record<WireErrorKey, string>> = {
   userEmpty: NEEDS_ROOT,
@@ -136,9 +135,12 @@ class GrpcEndpoint implements SourceEndpoint {
 
   async #dial(): Promise<GrpcClient> {
     this.#client?.close();
-    const { tls, login = '' } = await readCredentials(this.#settings).catch((error: unknown) => {
-      throw new FollowError('misconfigured', errorOf(error).message, { hint: FILES_HINT });
-    });
+    const { tls, login = '' } = await readCredentials(this.#settings, '--follow').catch(
+      (error: unknown) => {
+        const hint = error instanceof CallError ? error.hint : undefined;
+        throw new FollowError('misconfigured', errorOf(error).message, { hint });
+      },
+    );
     if (this.#isClosed) throw new FollowError('unavailable', 'the follower has ended');
     const client = new GrpcClient({
       endpoint: endpointOf(this.url),
@@ -164,7 +166,9 @@ class GrpcEndpoint implements SourceEndpoint {
       // A member of this store cannot send the TLS alert for a refused certificate. One that is stopping closes the connection alike.
       const isHangUp = tls.cert !== undefined && failure.message.endsWith('closed by the server');
       if (!isHangUp) throw failure;
-      const hint = `if this repeats, ${CONNECTION_HINTS.clientCertificateRefused ?? ''}`;
+      // Without TLS, the certificate was never sent.
+      const cause = endpointOf(this.url).secure ? 'clientCertificateRefused' : 'tlsRequired';
+      const hint = `if this repeats, ${CONNECTION_HINTS[cause] ?? ''}`;
       throw new FollowError('unavailable', failure.message, { hint });
     }
   }

@@ -54,6 +54,10 @@ export function requestError(url: string, error: unknown): CallError {
   if (error instanceof StatusError && error.grpcCode === RpcCode.unimplemented) {
     return new CallError('misconfigured', text, '--join must name the client URL of a member');
   }
+  if (error instanceof StatusError && error.message.includes('this member is a follower')) {
+    const hint = 'promote it first, as "Promote a follower" in the manual describes';
+    return new CallError('refused', `the member at ${url} is a follower of another cluster`, hint);
+  }
   const key = wireKeyOf(error);
   if (key === undefined) return new CallError('unknown', text);
   const hint = MISCONFIGURED[key];

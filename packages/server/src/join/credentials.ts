@@ -21,11 +21,19 @@ export interface Credentials {
   readonly login: { readonly name: string; readonly password: string } | undefined;
 }
 
-const FILES_HINT =
-  '--join-password-file, --join-cacert, --join-cert and --join-key must name files that this user can read, the last three in PEM format';
-
-/** Reads the files. They are needed only while a join is in progress, so an operator may delete them afterwards. */
-export async function readCredentials(settings: JoinSettings): Promise<Credentials> {
+/** Reads the files. They are needed only while a join is in progress, so an operator may delete them afterwards. `flag` begins the names in hints. */
+export async function readCredentials(
+  settings: JoinSettings,
+  flag: '--join' | '--follow' = '--join',
+): Promise<Credentials> {
+  const filesHint = `${flag}-password-file, ${flag}-cacert, ${flag}-cert and ${flag}-key must name files that this user can read, the last three in PEM format`;
+  const read = (path: string): Buffer => {
+    try {
+      return readFileSync(path);
+    } catch (error) {
+      throw new CallError('misconfigured', systemText('open', path, error), filesHint);
+    }
+  };
   const { user, passwordFile, caFile, certFile, keyFile } = settings;
   const tls = {
     ...(caFile !== '' && { ca: read(caFile) }),
@@ -37,7 +45,9 @@ export async function readCredentials(settings: JoinSettings): Promise<Credentia
     const text = problem
       .replace(/: give the text of the file.*/, '')
       .replaceAll(/`tls\.(\w+)`/g, (_, option: string) => paths[option] ?? option);
-    throw new CallError('misconfigured', text, FILES_HINT);
+    const isMismatch = problem.includes('belongs to another certificate');
+    const hint = isMismatch ? `set ${flag}-key to the private key of ${flag}-cert` : filesHint;
+    throw new CallError('misconfigured', text, hint);
   }
   if (user === '') return { tls, login: undefined };
   const password =
@@ -47,12 +57,4 @@ export async function readCredentials(settings: JoinSettings): Promise<Credentia
           .toString('utf8')
           .replace(/\r?\n$/, '');
   return { tls, login: { name: user, password } };
-}
-
-function read(path: string): Buffer {
-  try {
-    return readFileSync(path);
-  } catch (error) {
-    throw new CallError('misconfigured', systemText('open', path, error), FILES_HINT);
-  }
 }

@@ -4,6 +4,8 @@ import type { RangeRequest } from '@kv/proto/kv';
 import { scan } from '../../changes/scan.js';
 import type { Session } from '../../connect/session.js';
 import { ExitCode, ExitError } from '../../exit.js';
+import { askStatus } from '../../follower/ask.js';
+import { refuseBeforeGap } from '../../follower/gap.js';
 import type { Io } from '../../io.js';
 import { Cluster } from './cluster.js';
 import { scopeOfKey, type Scope } from './scope.js';
@@ -59,5 +61,9 @@ export async function readableRevisionOfKey(
 ): Promise<bigint> {
   // The search takes linearizable reads, and a serializable request must work without a quorum.
   if (serializable) return revision;
-  return readableRevision(new Cluster(session), [scopeOfKey(fromBytes(key))], revision, { io });
+  const scopes = [scopeOfKey(fromBytes(key))];
+  const readable = await readableRevision(new Cluster(session), scopes, revision, { io });
+  const follower = readable === revision ? undefined : await askStatus(session);
+  if (follower !== undefined) refuseBeforeGap(follower, revision);
+  return readable;
 }

@@ -1,10 +1,12 @@
 /** Decides where `undo` reads the past: in the cluster that it writes to, or with `--follower` in a follower of that cluster. */
 import { quote } from '@kv/cli';
+import type { FollowStatusResponse } from '@kv/proto/follow';
 import type { Bytes, Pair, Span, Store } from '../../changes/store.js';
 import type { Session } from '../../connect/session.js';
 import type { CommandContext } from '../../context.js';
 import { badArgs } from '../../exit.js';
 import { askStatus, revisionIn, shown, staleWarning } from '../../follower/ask.js';
+import { refuseBeforeGap } from '../../follower/gap.js';
 import { Cluster, hasCode, openQuietly } from './cluster.js';
 import { failure } from './plan-command.js';
 
@@ -45,7 +47,7 @@ export async function openPast(context: CommandContext, span: Span): Promise<Pas
   }
   if (follower.state !== 'following') io.stderr(staleWarning(follower));
   const last = copied < revision ? copied : revision - 1n;
-  return { cluster: new FollowedCluster(session, new Cluster(times, true), last), times };
+  return { cluster: new FollowedCluster(session, new Cluster(times, true), follower, last), times };
 }
 
 /**
@@ -54,12 +56,14 @@ export async function openPast(context: CommandContext, span: Span): Promise<Pas
  */
 class FollowedCluster extends Cluster {
   readonly #follower: Cluster;
+  readonly #status: FollowStatusResponse;
   readonly #last: bigint;
 
   /** The follower is asked for the revisions up to `last`. */
-  constructor(session: Session, follower: Cluster, last: bigint) {
+  constructor(session: Session, follower: Cluster, status: FollowStatusResponse, last: bigint) {
     super(session);
     this.#follower = follower;
+    this.#status = status;
     this.#last = last;
   }
 
@@ -83,6 +87,7 @@ class FollowedCluster extends Cluster {
     const own = await super.oldestRevision(key, from);
     if (own === from || from > this.#last) return own;
     const copied = await this.#follower.oldestRevision(key, from);
+    if (copied !== from) refuseBeforeGap(this.#status, from);
     return copied < own && copied <= this.#last ? copied : own;
   }
 

@@ -6,8 +6,6 @@ import { capitalized, counted, durationText } from './text.js';
 /** A follower normally lags by milliseconds, and by a few seconds while the source elects a leader. */
 const LAG_MS_MAX = 30_000;
 
-const sentenceOf = (hint: string): string => (hint === '' ? '' : `${capitalized(hint)}. `);
-
 export function checkFollower(cluster: Cluster, notes: Notes): void {
   for (const responder of cluster.responders) {
     const following = responder.endpoint.now.metrics.value?.following;
@@ -43,7 +41,10 @@ export function checkFollower(cluster: Cluster, notes: Notes): void {
         id: 'follower-lagging',
         summary: `${name} is behind the cluster that it follows, or cannot reach it.`,
         evidence,
-        advice: `${hasProblem ? sentenceOf(hint) : 'Its report says why. '}It continues by itself once the cause is removed.`,
+        advice:
+          hasProblem && hint !== ''
+            ? `${capitalized(hint)}.`
+            : 'Its report says why. It continues by itself once the cause is removed.',
         steps,
       });
     } else {

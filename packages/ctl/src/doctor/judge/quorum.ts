@@ -76,7 +76,11 @@ function checkTolerance(
   const unknown = voters.filter((voter) => isWorking(cluster, voter) === undefined);
   for (const voter of unknown) notes.gap(`${labelOf(voter)} could not be examined`);
   const size = `a quorum is ${majority} of ${counted(voters.length, 'voter')}`;
-  const grow = 'add a learner with `kvctl member add --learner`, start it, and promote it';
+  // etcd has no --join.
+  const grow =
+    cluster.leader?.endpoint.now.metrics.value?.isEtcd === false
+      ? 'start a new member with `--join` and the client URL of a running one'
+      : 'add a learner with `kvctl member add --learner`, start it, and promote it';
   // A repair takes a voter away for a while, and brings it back.
   const isRepairing = cluster.repairing.size > 0;
   if (voters.length === 1 && !isRepairing) {

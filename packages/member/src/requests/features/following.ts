@@ -33,6 +33,8 @@ export interface FollowRecord {
   readonly snapshotRevision: number;
   /** The number of revisions that earlier stores of this follower received through the watch. */
   readonly earlierRevisions: number;
+  /** Set if this store has replaced one that the source had compacted past, as it also does when it is restored. */
+  readonly hasGap?: boolean;
   /** The store has every write that the source had acknowledged by `timeMs`, when the source reported `revision`. */
   readonly current: { readonly timeMs: number; readonly revision: number };
   /** When the users and roles were last known to equal the source's. */

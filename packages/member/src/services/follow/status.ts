@@ -25,6 +25,7 @@ export function followStatus(context: MemberContext): FollowStatusResponse {
     sourceClusterId: BigInt(`0x${record.sourceClusterId}`),
     sinceMs: BigInt(record.sinceMs),
     snapshotRevision: BigInt(record.snapshotRevision),
+    hasGap: record.hasGap === true,
     revisionsFollowed: BigInt(record.earlierRevisions + followed),
     hashesCompared: BigInt(record.hashesCompared),
     hashRevision: BigInt(record.hashRevision),

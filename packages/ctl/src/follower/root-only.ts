@@ -1,0 +1,26 @@
+/** Explains a refusal by a follower, which serves only root. Its error is etcd's usual one, because client libraries match that text. */
+import { KvError, type RawClient } from '@kv/client/raw';
+import { followService } from '@kv/proto/follow';
+import { ExitError } from '../exit.js';
+
+const PROBE_MS = 2000;
+const HINT =
+  'Hint: This endpoint is a follower, which serves only users with the role root, whatever other roles permit. Give its source in --endpoints.';
+
+function isDenial(error: unknown): boolean {
+  if (error instanceof KvError && error.denied !== undefined) return true;
+  return error instanceof Error && isDenial(error.cause);
+}
+
+/** Returns `error`, or one with another hint if a follower has denied a permission. Never rejects. */
+export async function explainRootOnly(
+  error: ExitError,
+  client: Pick<RawClient, 'call'>,
+): Promise<ExitError> {
+  if (!isDenial(error)) return error;
+  // Any other member of this store shows its status to every user, and etcd does not have the method.
+  const isFollower = await client
+    .call(followService.status, {}, { timeoutMs: PROBE_MS })
+    .then(() => false, isDenial);
+  return isFollower ? new ExitError(error.code, `${error.message}\n${HINT}`) : error;
+}

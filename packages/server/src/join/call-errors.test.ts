@@ -1,0 +1,15 @@
+/** Goal: a member that is told to join a follower waits, and says what for. */
+import { RpcCode, StatusError } from '@kv/rpc/client';
+import { expect, it } from 'vitest';
+import { requestError } from './call-errors.js';
+
+it("takes a follower's refusal as definite, and asks for the promotion", () => {
+  const refusal = new StatusError(
+    RpcCode.failedPrecondition,
+    'etcdserver: this member is a follower, and accepts no new members until it is promoted',
+  );
+  const { outcome, message, hint } = requestError('http://f:2379', refusal);
+  expect(outcome).toBe('refused');
+  expect(message).toBe('the member at http://f:2379 is a follower of another cluster');
+  expect(hint).toContain('promote it first');
+});
