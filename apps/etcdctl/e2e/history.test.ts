@@ -109,9 +109,9 @@ describe.each([ourServer, etcd].filter(existsSync))(
       );
       await ok('del s/0');
       await fails(`${words} --yes`, 'the file exists. Continue its plan with --resume');
-      await fails(`import --resume ${plan} --yes`, 'deleted since, such as "s/0"');
+      expect(await ok(`import --resume ${plan} --yes`)).toContain('deleted since, such as "s/0"');
       expect((await keys('s/')).match(/"key"/g)).toHaveLength(19);
-      await ok(`undo --resume ${plan} --overwrite --yes`);
+      await ok(`import --resume ${plan} --rewrite-deleted --yes`);
       expect((await keys('s/')).match(/"key"/g)).toHaveLength(20);
       expect(await ok(`import --resume ${plan} --yes`)).toContain('already been written');
     });

@@ -45,10 +45,6 @@ export function describeOrigin({ origin, isLegacy }: BackupHistory): string {
   if (isLegacy) return 'written by release 0.2.0';
   if (origin === undefined) return 'its origin is not recorded';
   const { cause, parent } = origin;
-  if (parent === undefined && cause === 'restore') {
-    // A follower builds its store as a restore from a snapshot file does, and the backup records both alike.
-    return `${BEGINNINGS[cause]}, or with a follower's snapshot of its source`;
-  }
   if (parent === undefined) return BEGINNINGS[cause];
   return `${BEGINNINGS[cause]}; forked from ${parent.id} at ${stateText(parent.at)}`;
 }

@@ -84,17 +84,6 @@ describe('a store that does not descend from the backup', () => {
 });
 
 describe('a revision that two histories have', () => {
-  it("is reported with the origin of a follower's new store", async () => {
-    const { target } = await backedUp();
-    const follower = await Site.open(target, hourMs);
-    await follower.put('a');
-    follower.lineage = memoryLineage({ entries: [], fork: { cause: 'restore' } });
-    await follower.startBackup().save('x', 'y', 'z');
-    await expect(restore(target, { at: { revision: 3 } })).rejects.toThrow(
-      /a restore, or with a follower's snapshot of its source$/m,
-    );
-  });
-
   it('is ambiguous after the fork, and the same state before it', async () => {
     const old = await backedUp();
     const { target } = old;

@@ -195,14 +195,15 @@ it('advises no deletion at a quota that it cannot read, and notices keys that we
   );
   expect(stop).not.toContain('delete');
   server.store.commit(keys('a', 128, undefined));
-  const report = /128 keys that an earlier run wrote have been deleted since.*Keep .*--overwrite/;
-  expect(await server.resume()).toMatch(report);
-  expect(server.store.at().size).toBe(172);
-  expect(await server.resume()).toMatch(report);
-  expect(await server.resume('--skip-changed')).toBe('');
+  expect(await server.resume()).toBe('');
+  expect(server.output).toMatch(
+    /128 keys that an earlier run wrote have been deleted since.*Keep .*--rewrite-deleted/,
+  );
   expect(server.output).not.toContain('Delete "');
-  server.limits.keys = 300;
   expect(await server.resume('--overwrite')).toBe('');
+  expect(server.store.at().size).toBe(172);
+  server.limits.keys = 300;
+  expect(await server.resume('--rewrite-deleted')).toBe('');
   expect([server.store.at().size, await server.resume()]).toEqual([300, '']);
 });
 

@@ -39,6 +39,10 @@ const planFlags: readonly FlagSpec[] = [
     'New file for a plan that takes several revisions, or whose write fails (default: a file in the current folder)',
   ),
   string('resume', 'Continue the plan that was saved in this file'),
+  bool(
+    'rewrite-deleted',
+    'With --resume, write the keys again that have been deleted since an earlier run wrote them',
+  ),
   {
     name: 'max-plan-bytes',
     type: 'uint',
@@ -94,7 +98,7 @@ export const historyCommands: readonly CommandEntry[] = [
       bool('all-keys', 'Allow an empty --prefix with --to, which rolls back the whole store'),
       bool(
         'overwrite',
-        'Revert a revision even for keys that have changed again since. With --namespace, also roll back objects that have changed. With --resume, write keys again that have been deleted since',
+        'Revert a revision even for keys that have changed again since. With --namespace, also roll back objects that have changed',
       ),
       string(
         'namespace',

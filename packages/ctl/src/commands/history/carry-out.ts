@@ -13,7 +13,7 @@ import { Cluster, openQuietly } from './cluster.js';
 import { parseFile } from './files.js';
 import { keysText, stepText } from './output.js';
 import { choicesOf, failure, isJson, kubernetesPrefixIn, policyOf, say } from './plan-command.js';
-import { accountForDeleted, reportResult, writePlan, writeSavedPlan } from './write-plan.js';
+import { reportResult, writePlan, writeSavedPlan } from './write-plan.js';
 
 /** A plan shows this much of each value. `diff` shows whole values. */
 const SHOWN_VALUE_BYTES = 80;
@@ -74,7 +74,8 @@ export async function resume(context: CommandContext): Promise<ExitCode> {
     ...(flags.isSet('gone-leases') && { policy: policyOf(context) }),
     ...(flags.isSet('kubernetes-prefix') && { kubernetesPrefix: kubernetesPrefixIn(context) }),
   };
-  const first = plan.steps[0] ?? plan.allSteps[0];
+  const rewrites = flags.bool('rewrite-deleted');
+  const [first] = rewrites ? plan.allSteps : plan.steps;
   if (first === undefined) return nothingToChange(context);
   const cluster = new Cluster(await openQuietly(context));
   const { clusterId, revision } = await cluster.head(first.key);
@@ -83,21 +84,11 @@ export async function resume(context: CommandContext): Promise<ExitCode> {
     throw failure('the plan was made for another cluster, or before this one was restored');
   }
   const deleted = await deletedSince(cluster, plan);
-  // Only `undo` has --overwrite.
-  const rewrites = flags.isSet('overwrite') && flags.bool('overwrite');
   const steps = rewrites ? withRewrites(plan, deleted) : plan.steps;
-  const missing = rewrites ? [] : deleted;
-  if (steps.length === 0) {
-    const keep = missing.length > 0 ? ` ${accountForDeleted(context, path, missing)}.` : '';
-    say(
-      context,
-      `This plan has already been written completely, so it is not written again.${keep}`,
-    );
-    return reportResult(context, 'nothing_to_change');
-  }
+  if (steps.length === 0) return nothingToChange(context);
   printSteps(context, steps, () => ({ isMade: true, notes: [] }));
   printSummary(context, steps);
-  return writeSavedPlan(context, cluster, { ...plan, steps }, path, missing);
+  return writeSavedPlan(context, cluster, { ...plan, steps }, path, rewrites ? [] : deleted);
 }
 
 /** Returns the steps that an earlier run has made, and whose keys no longer exist. A key that ended with its lease does not count. */

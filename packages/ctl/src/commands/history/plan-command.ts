@@ -35,7 +35,10 @@ function checkFlags(context: CommandContext): void {
   choicesOf(context);
   kubernetesPrefixIn(context);
   if (flags.strings('exclude').includes('')) throw badArgs('--exclude cannot be empty');
-  if (!flags.isSet('resume')) return;
+  if (!flags.isSet('resume')) {
+    if (flags.bool('rewrite-deleted')) throw badArgs('--rewrite-deleted needs --resume');
+    return;
+  }
   if (args.length > 0) throw badArgs('--resume takes no other arguments');
   for (const name of ['exclude', 'live-leases']) {
     if (flags.isSet(name)) throw badArgs(`--resume cannot be combined with --${name}`);

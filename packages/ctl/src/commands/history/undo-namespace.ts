@@ -36,6 +36,7 @@ const FLAGS_FOR_KEYS = [
   'exact-key',
   'all-keys',
   'resume',
+  'rewrite-deleted',
   'plan-file',
   'gone-leases',
   'live-leases',

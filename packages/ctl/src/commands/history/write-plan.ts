@@ -18,7 +18,6 @@ import { errorText } from '../../connect/error-text.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode, type ExitError } from '../../exit.js';
 import { Progress } from '../../print/progress.js';
-import { shellWord } from '../shared/permission-words.js';
 import { interruption } from '../shared/processes.js';
 import type { Cluster } from './cluster.js';
 import { appendToPlan, continuesSavedPlan, savePlan } from './files.js';
@@ -162,27 +161,10 @@ const beforeWriting = (obstacle: Obstacle): Obstacle => ({
 const howToResume = ({ problem, remedy }: Obstacle, path: ByteString): ByteString =>
   `${problem}${remedy === undefined ? ':' : `. ${remedy}, and then`} continue with --resume ${quote(path)}`;
 
-/**
- * Ends a run after which keys of the plan are missing, because a client deleted them after an earlier run had written them. Throws, unless
- * the user has accepted that with `--skip-changed`. Then it returns the advice to keep the file.
- */
-export function accountForDeleted(
-  context: CommandContext,
-  path: ByteString,
-  deleted: readonly Step[],
-  counts: JsonRecord = {},
-): ByteString {
+/** Says that a client has deleted keys which an earlier run wrote. That is no failure, because it may have been intended. */
+function deletedText(path: ByteString, deleted: readonly Step[]): ByteString {
   const fact = `${keysText(deleted.length)} that an earlier run wrote ${deleted.length === 1 ? 'has' : 'have'} been deleted since, such as ${quote(deleted[0]?.key ?? '')}`;
-  const keep = `Keep ${quote(path)}: it may be the only copy of such keys`;
-  if (context.flags.bool('skip-changed')) return `${fact}. ${keep}`;
-  reportResult(context, 'incomplete', {
-    ...counts,
-    deleted_since: deleted.length,
-    ...bytesMember('plan_file', path),
-  });
-  throw failure(
-    `the plan is written, but ${fact}. ${keep}. To write them again, run \`kvctl undo --resume ${shellWord(path)} --overwrite\`\nHint: If they were deleted on purpose, nothing remains to do.`,
-  );
+  return `But ${fact}. Keep ${quote(path)}: it may be the only copy of such keys. To write them again, add --rewrite-deleted to this command`;
 }
 
 /** Prints the last line of `-w json`. */
@@ -425,6 +407,7 @@ function conclude(
   const report = (result: 'done' | 'incomplete'): ExitCode =>
     reportResult(context, result, {
       ...counts,
+      ...(deleted.length > 0 && { deleted_since: deleted.length }),
       ...(path !== undefined && bytesMember('plan_file', path)),
     });
   const share = `${written} of ${wording.count(steps.length)}`;
@@ -446,7 +429,7 @@ function conclude(
   }
   let file = '';
   if (path !== undefined) {
-    if (deleted.length > 0) file += ` ${accountForDeleted(context, path, deleted, counts)}.`;
+    if (deleted.length > 0) file += ` ${deletedText(path, deleted)}.`;
     if (left.length > 0) file += ` ${howToWriteLeft(path, left)}.`;
     file ||= ` Delete ${quote(path)} when you no longer need it.`;
   }
