@@ -164,7 +164,7 @@ it("a promotion that fails for the follower's own problem gives the hint for tha
     return failureOf(error, statusOf({ problem: 'the disk is full', hint: 'free some space' }))
       .message;
   };
-  expect(failure('the disk is full')).toMatch(/^a step .* is full\nHint: Free some space\. Once/);
+  expect(failure('the disk is full')).toMatch(/^a step .* is full\nHint: Free some space\. Then/);
   expect(failure('the request timed out')).toContain('may be incomplete');
 });
 

@@ -49,7 +49,11 @@ export const promote: Command = async (context) => {
   let said = '';
   for (;;) {
     const response = await client
-      .call(promotionService.advance, { bumpRevision }, { timeoutMs: Infinity })
+      .call(
+        promotionService.advance,
+        { bumpRevision, continues: said !== '' },
+        { timeoutMs: Infinity },
+      )
       .catch(async (error: unknown) => {
         throw failureOf(error, isFailedStep(error) ? await statusNow() : undefined);
       });
@@ -143,7 +147,7 @@ export function failureOf(error: unknown, after: FollowStatusResponse | undefine
   // Repeating the command cannot help while the follower itself has the problem that has ended the step.
   const { problem = '', hint = '' } = after ?? {};
   if (isFailedStep(error) && problem !== '' && hint !== '' && error.details.endsWith(problem)) {
-    const advice = `${capitalized(hint)}. Once the follower follows again, repeat this command.`;
+    const advice = `${capitalized(hint)}. Then repeat this command.`;
     return new ExitError(ExitCode.error, `${shown(error.details)}\nHint: ${shown(advice)}`);
   }
   return new ExitError(

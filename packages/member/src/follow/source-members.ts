@@ -51,7 +51,7 @@ export class SourceMembers {
       'otherCluster',
       `${url} belongs to cluster ${hexOf(found)}, but the source is cluster ${hexOf(this.clusterId)}`,
       {
-        hint: 'check --follow and --data-dir, and start again. A follower of another cluster needs an empty data directory of its own',
+        hint: 'keep this data directory, correct --follow or --data-dir, and start again. If the source is lost, give --follow an address where nothing listens',
       },
     );
   }

@@ -76,7 +76,14 @@ export async function resume(context: CommandContext): Promise<ExitCode> {
   };
   const rewrites = flags.bool('rewrite-deleted');
   const [first] = rewrites ? plan.allSteps : plan.steps;
-  if (first === undefined) return nothingToChange(context);
+  if (first === undefined) {
+    say(context, 'This plan has already been written completely, so it is not written again.');
+    if (!isJson(context))
+      io.stderr(
+        'Its keys were not read. If some have been deleted since, --rewrite-deleted writes them again.\n',
+      );
+    return reportResult(context, 'nothing_to_change');
+  }
   const cluster = new Cluster(await openQuietly(context));
   const { clusterId, revision } = await cluster.head(first.key);
   // Revisions identify a change only within one history of one cluster.

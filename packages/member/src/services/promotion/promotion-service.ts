@@ -11,7 +11,7 @@ import type { MemberContext } from '../../context/context.js';
 import type { FollowDriver } from '../../context/follower-link.js';
 import type { FollowRecord } from '../../requests/features/following.js';
 import { Promotion, PromotionRefusal } from './promotion.js';
-import type { Progress, PromotionPorts, PromotionRecord } from './promotion.js';
+import type { Progress, PromotionPorts, PromotionRecord, StepRequest } from './promotion.js';
 
 /** Revisions are kept in doubles, so a bump must leave room below 2^53. */
 const BUMP_MAX = 10n ** 12n;
@@ -34,13 +34,17 @@ export class PromotionService {
   }
 
   /** Never rejects. */
-  async advance(call: UnaryCall, { bumpRevision }: PromotionRequest): Promise<void> {
+  async advance(call: UnaryCall, { bumpRevision, continues }: PromotionRequest): Promise<void> {
     if (bumpRevision < 0n || bumpRevision > BUMP_MAX) {
       call.fail(new RpcError(RpcCode.invalidArgument, `the bump must be from 0 to ${BUMP_MAX}`));
       return;
     }
     try {
-      const progress = await this.#advance(Number(bumpRevision), () => call.cancelled);
+      const progress = await this.#advance({
+        bump: Number(bumpRevision),
+        continues,
+        isAbandoned: () => call.cancelled,
+      });
       const preparedMs = this.#context.state.following.record?.prepared?.timeMs ?? 0;
       call.reply(PromotionResponse.encode(responseOf(progress, preparedMs)).finish());
     } catch (error) {
@@ -53,7 +57,7 @@ export class PromotionService {
     }
   }
 
-  async #advance(bump: number, isAbandoned: () => boolean): Promise<Progress> {
+  async #advance(request: StepRequest): Promise<Progress> {
     const { state, follower } = this.#context;
     const record = recordIn(state.following.record);
     if (record?.type === 'promoted') return { phase: 'promoted', record };
@@ -61,7 +65,7 @@ export class PromotionService {
       throw new PromotionRefusal('this member is not a follower');
     }
     this.#promotion ??= new Promotion(portsOf(this.#context, follower.driver));
-    return this.#promotion.advance({ bump, isAbandoned });
+    return this.#promotion.advance(request);
   }
 }
 

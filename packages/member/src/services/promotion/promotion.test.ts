@@ -33,6 +33,8 @@ class World {
   promotions = 0;
   /** Runs before and after the effect of each port. */
   between: () => void = () => undefined;
+  /** Whether the operator's command has taken a step already. */
+  continues = false;
   #promotion = new Promotion(this.#ports());
 
   get hasQuorum(): boolean {
@@ -44,7 +46,9 @@ class World {
   }
 
   advance(bump = 0, isAbandoned = (): boolean => false): Promise<Progress> {
-    return this.#promotion.advance({ bump, isAbandoned });
+    const { continues } = this;
+    this.continues = true;
+    return this.#promotion.advance({ bump, continues, isAbandoned });
   }
 
   async phases(count: number, bump = 0): Promise<readonly string[]> {
@@ -165,6 +169,7 @@ describe('a planned promotion', () => {
   it.each<[string, (world: World) => void, RegExp]>([
     ['it was never prepared', (world) => (world.stored.record = undefined), /no promotion was/],
     ['it was abandoned', (world) => (world.nowMs += PREPARATION_MS), /more than 15 minutes ago/],
+    ['another command prepared it', (world) => (world.continues = false), /was not read again/],
     ['the clock went back', (world) => (world.nowMs -= 2 * PREPARATION_MS), /more than 15/],
     [
       'clients wrote until the end',
@@ -189,7 +194,8 @@ describe('a planned promotion', () => {
   });
 
   it.each<[string, (world: World) => Promise<unknown>]>([
-    ['the command was interrupted', async (world) => (world.nowMs += STEP_PAUSE_MS_MAX + 1)],
+    ['the command was interrupted', async (world) => (world.continues = false)],
+    ['the command was suspended', async (world) => (world.nowMs += STEP_PAUSE_MS_MAX + 1)],
     ['the follower was restarted', async (world) => world.restart()],
     [
       'members were stopped and started',
@@ -289,8 +295,9 @@ it('loses no write and no user of an operator who follows it, whenever the follo
       try {
         ({ phase } = await world.advance());
       } catch (error) {
-        if (error instanceof PromotionRefusal && error.message.includes('was not read again')) {
+        if (error instanceof PromotionRefusal && error.message.includes('start it and repeat')) {
           world.running = ['m1', 'm2', 'm3'];
+          world.continues = false;
           continue;
         }
         if (!(error instanceof Crash)) throw error;
@@ -302,12 +309,13 @@ it('loses no write and no user of an operator who follows it, whenever the follo
       if (phase === 'clientsWrite' && random(2) === 0) world.hasClients = false;
       if (phase === 'sourceUnread') world.running = ['m1', 'm2', 'm3'];
       if (phase === 'sourceAnswers' && random(2) === 0) world.running.pop();
-      // Sometimes the operator gives up, lets a client write, and soon tries again.
+      // Sometimes the operator gives up, lets a client write, perhaps stops the source unasked, and soon tries again.
       if (phase === 'sourceAnswers' && random(10) === 0) {
         world.running = ['m1', 'm2', 'm3'];
         world.isReconnecting = true;
         world.source.push('write');
-        world.nowMs += 2 * STEP_PAUSE_MS_MAX;
+        world.continues = false;
+        if (random(2) === 0) world.running = [];
       }
     }
     const { stored, source, running, users, promotions } = world;

@@ -21,8 +21,8 @@ export const PREPARATION_MS: number = 15 * 60_000;
 /** The source counts as stopped when this many probes in a row find no member, so that a member that restarts at once is noticed. */
 const SILENT_PROBES = 4;
 const PROBE_PAUSE_MS = 1000;
-/** A command asks for the next step within a second. After a longer pause, the operator may have given up and started the clients again. */
-export const STEP_PAUSE_MS_MAX = 3000;
+/** A command asks for the next step within a second. After this long, it was suspended, and has not watched the source meanwhile. */
+export const STEP_PAUSE_MS_MAX = 10_000;
 
 export interface PromotionPorts {
   readonly wallMs: () => number;
@@ -49,6 +49,8 @@ export interface PromotionPorts {
 export interface StepRequest {
   /** 0 for a planned promotion. */
   readonly bump: number;
+  /** Whether the caller has asked for the step before this one too. */
+  readonly continues: boolean;
   /** Whether the caller has gone. The follower is then not promoted. */
   readonly isAbandoned: () => boolean;
 }
@@ -74,7 +76,7 @@ export class Promotion {
   #queue: Promise<unknown> = Promise.resolve();
   /** Whether a caller has been told that the snapshot comes next. It may take minutes, and the operator must not stop the source meanwhile. */
   #isAnnounced = false;
-  /** Whether a step has reached the source's revision, and no member has been seen since that could have taken writes unnoticed. */
+  /** Whether a step has reached the source's revision, and a command has watched the source ever since. */
   #hasCaughtUp = false;
   /** The members that answered the last probe, and the time at which the last step ended. */
   #answering: readonly string[] = [];
@@ -101,11 +103,13 @@ export class Promotion {
     const isPlanned = request.bump === 0;
     if (isPlanned) this.#refuseIfStopped();
     const revision = ports.revision();
-    if (Math.abs(ports.wallMs() - this.#stepEndedMs) > STEP_PAUSE_MS_MAX) this.#answering = [];
+    // While no command watched, the source may have served clients, even if it is stopped now.
+    const pauseMs = Math.abs(ports.wallMs() - this.#stepEndedMs);
+    if (!request.continues || pauseMs > STEP_PAUSE_MS_MAX) this.#hasCaughtUp = false;
     for (let probes = 0; probes < SILENT_PROBES; probes++) {
       if (probes > 0) await ports.sleep(PROBE_PAUSE_MS);
       const answering = await ports.probe();
-      // While a command watches, members only stop. One that has started, or has run unwatched, may have served clients.
+      // While a command watches, members only stop. One that has started may have served clients.
       if (answering.some((url) => !this.#answering.includes(url))) this.#hasCaughtUp = false;
       this.#answering = answering;
       if (answering.length === 0) continue;
