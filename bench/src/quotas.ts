@@ -1,9 +1,11 @@
 /**
- * `pnpm --filter @kv/bench quotas`: the CPU time of a put on one member without quotas, with many, and with many that also have a rate. All
- * members run from the start and take turns, so that a machine whose speed drifts affects them alike. Each side has several processes,
- * because two that are set up alike differ by up to 5 % for as long as they run. Exits with 1 if quotas cost over 5 %.
+ * `pnpm --filter @kv/bench quotas`: the CPU time of a put on one member without quotas, with many, and with many that also have a rate. The
+ * members are loaded at the same time, because a shared machine's speed can change by a tenth from one second to the next. Exits with 1 if quotas cost over 5 %.
+ *
+ * V8 optimizes each process differently, by up to 5 %, so the rounds are repeated with new processes. These begin with a store that has its
+ * quotas already. Otherwise only some of them would have served other requests than puts, which slows puts by itself.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { kvService, PutRequest, RangeRequest } from '@kv/proto';
@@ -16,9 +18,10 @@ import { processorMicrosOf } from './proc.js';
 import { root } from './reference.js';
 import { markdownTable } from './report.js';
 import { framed, RpcClient } from './rpc-client.js';
-import { median } from './statistics.js';
 
 const KEYS = 100_000;
+/** These puts create all keys, and last until V8's compilers have finished. */
+const WARM_UP_PUTS = 300_000;
 const EXTRA_PERCENT_MAX = 5;
 /** No limit is reached, so that all members store the same. */
 const LIMIT = 10n ** 12n;
@@ -32,11 +35,11 @@ const options = new Command('pnpm --filter @kv/bench quotas')
   .description('Compares the CPU time of a put with and without quotas by prefix.')
   .option('--quotas <number>', 'prefixes, over which the puts are spread', positive, 1000)
   .option('--puts <number>', 'puts of each member in a round', positive, 50_000)
-  .option('--rounds <number>', 'rounds after the first, which only warms up', positive, 11)
-  .option('--processes <number>', 'members of each kind', positive, 6)
+  .option('--rounds <number>', 'rounds of each process', positive, 5)
+  .option('--processes <number>', 'processes of each member, one after the other', positive, 8)
   .option('--streams <number>', 'puts in flight', positive, 64)
   .option('--baseline <program>', 'also measures this bin/etcd of another build, without quotas')
-  .option('--port <number>', 'the first of two for each member', positive, 21_750)
+  .option('--port <number>', 'the first of eight', positive, 21_750)
   .parse()
   .opts<
     Record<'quotas' | 'puts' | 'rounds' | 'processes' | 'streams' | 'port', number> & {
@@ -62,29 +65,32 @@ const sides = [
   ...(options.baseline === undefined
     ? []
     : [{ name: 'baseline', program: resolve(options.baseline), rate: undefined }]),
-].map((side) => ({ ...side, micros: new Array<number>(options.rounds).fill(0) }));
+].map((side, n) => ({
+  ...side,
+  port: options.port + 2 * n,
+  service: new Service(`m${n}`, directory, side.program),
+  micros: [] as number[],
+}));
 type Side = (typeof sides)[number];
 
-const members = Array.from({ length: options.processes }, () => sides)
-  .flat()
-  .map((side, n) => ({
-    side,
-    port: options.port + 2 * n,
-    service: new Service(`m${n}`, directory, side.program),
-  }));
-type Member = (typeof members)[number];
+const dataDirOf = ({ service }: Side): string => join(directory, service.name);
+const preparedDirOf = (side: Side): string => `${dataDirOf(side)}-prepared`;
 
-async function start({ service, port, side: { rate } }: Member): Promise<void> {
+async function start(side: Side): Promise<void> {
+  const { service, port } = side;
   const url = `http://127.0.0.1:${port}`;
   service.start([
-    `--data-dir=${join(directory, service.name)}`,
+    `--data-dir=${dataDirOf(side)}`,
     `--listen-client-urls=${url}`,
     `--advertise-client-urls=${url}`,
     `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
     '--quota-backend-bytes=-1',
   ]);
   await until('the member serves', [service], async () => (await fetch(`${url}/readyz`)).ok);
-  const client = new RpcClient(url);
+}
+
+async function setQuotas({ service, port, rate }: Side): Promise<void> {
+  const client = new RpcClient(`http://127.0.0.1:${port}`);
   try {
     await client.unary(kvService.range, RangeRequest.create({ key: Buffer.from('ready') }));
     if (rate === undefined) return;
@@ -102,7 +108,7 @@ async function start({ service, port, side: { rate } }: Member): Promise<void> {
 }
 
 /** Returns the microseconds of CPU time for one put, in all threads of the member. */
-async function measure({ service, port }: Member): Promise<number> {
+async function measure({ service, port }: Side, puts: number): Promise<number> {
   const before = processorMicrosOf(service.pid);
   let sent = 0;
   await new LoadConnection({
@@ -110,10 +116,10 @@ async function measure({ service, port }: Member): Promise<number> {
     port,
     path: kvService.put.path,
     streams: options.streams,
-    nextBody: () => (sent < options.puts ? bodies[sent++ % KEYS] : undefined),
+    nextBody: () => (sent < puts ? bodies[sent++ % KEYS] : undefined),
     onAnswer: () => undefined,
   }).done;
-  return (processorMicrosOf(service.pid) - before) / options.puts;
+  return (processorMicrosOf(service.pid) - before) / puts;
 }
 
 // The members are killed on exit, which a signal's default action would skip.
@@ -122,27 +128,39 @@ process.once('exit', () => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 try {
-  for (const member of members) await start(member);
-  for (let round = 0; round <= options.rounds; round++) {
-    const first = round % members.length;
-    for (const member of [...members.slice(first), ...members.slice(0, first)]) {
-      const share = (await measure(member)) / options.processes;
-      const { micros } = member.side;
-      if (round > 0) micros[round - 1] = (micros[round - 1] ?? 0) + share;
+  for (const side of sides) {
+    await start(side);
+    await setQuotas(side);
+    await side.service.stop('SIGTERM');
+    cpSync(dataDirOf(side), preparedDirOf(side), { recursive: true });
+  }
+  for (let n = 0; n < options.processes; n++) {
+    for (const side of sides) {
+      await side.service.stop();
+      rmSync(dataDirOf(side), { recursive: true });
+      cpSync(preparedDirOf(side), dataDirOf(side), { recursive: true });
+      await start(side);
+    }
+    await Promise.all(sides.map((side) => measure(side, WARM_UP_PUTS)));
+    for (let round = 0; round < options.rounds; round++) {
+      await Promise.all(
+        sides.map(async (side) => side.micros.push(await measure(side, options.puts))),
+      );
     }
   }
 } finally {
-  await Promise.all(members.map(({ service }) => service.stop()));
+  await Promise.all(sides.map(({ service }) => service.stop()));
 }
 
-/** The median of the rounds' own ratios, because the members grow, and with them the cost of a put. */
-function extraPercentOf({ micros }: Side): number {
-  return 100 * (median(micros.map((each, n) => each / (sides[0]?.micros[n] ?? NaN))) - 1);
-}
+/** The mean, because a full garbage collection falls into another round on each side, and a median would compare rounds with and without one. */
+const meanOf = ({ micros }: Side): number =>
+  micros.reduce((sum, each) => sum + each, 0) / micros.length;
+const [plainMicros = NaN] = sides.map(meanOf);
+const extraPercentOf = (side: Side): number => 100 * (meanOf(side) / plainMicros - 1);
 
 const rows = sides.map((side) => [
   side.name,
-  median(side.micros).toFixed(2),
+  meanOf(side).toFixed(2),
   extraPercentOf(side).toFixed(1),
 ]);
 const table = markdownTable(['member', 'µs of CPU time for a put', '% more than without'], rows);

@@ -12,30 +12,29 @@ function hashOn(hash: number, text: string, from: number, to: number): number {
   return hash;
 }
 
+/** Holds up to 65,535 prefixes. Its arrays are as small as possible, because a lookup costs little besides its cache misses. */
 export class PrefixTable {
-  /** All prefixes side by side, and where each begins. These stay in the CPU's cache, unlike the strings. */
+  /** All prefixes side by side, and where each begins. */
   readonly #bytes: Uint8Array;
   readonly #starts: Int32Array;
   /** The distinct lengths of the prefixes, ascending. */
-  readonly #lengths: Int32Array;
-  /** An open-addressing table that is at most half full. Each slot has a hash and a prefix's position plus 1, or 0 if it is free. */
-  readonly #slots: Int32Array;
+  readonly #lengths: readonly number[];
+  /** An open-addressing table that is at most half full. Each slot has a prefix's position plus 1, or 0 if it is free. */
+  readonly #slots: Uint16Array;
   /** The upper bits of a hash choose its slot, after one more multiplication has spread the last character to them. */
   readonly #shift: number;
 
   /** A prefix has only characters up to 255. */
   constructor(prefixes: readonly string[]) {
-    this.#bytes = Buffer.from(prefixes.join(''), 'latin1');
+    this.#bytes = new Uint8Array(Buffer.from(prefixes.join(''), 'latin1'));
     this.#starts = new Int32Array(prefixes.length + 1);
-    this.#lengths = Int32Array.from(new Set(prefixes.map(({ length }) => length))).sort();
+    this.#lengths = [...new Set(prefixes.map(({ length }) => length))].sort((a, b) => a - b);
     this.#shift = Math.clz32(2 * prefixes.length + 1);
-    this.#slots = new Int32Array(2 * 2 ** (32 - this.#shift));
+    this.#slots = new Uint16Array(2 ** (32 - this.#shift));
     prefixes.forEach((prefix, n) => {
-      const hash = hashOn(FNV_OFFSET, prefix, 0, prefix.length);
-      let at = this.#firstSlot(hash);
-      while (this.#slots[at + 1] !== 0) at = this.#nextSlot(at);
-      this.#slots[at] = hash;
-      this.#slots[at + 1] = n + 1;
+      let at = this.#firstSlot(hashOn(FNV_OFFSET, prefix, 0, prefix.length));
+      while (this.#slots[at] !== 0) at = this.#nextSlot(at);
+      this.#slots[at] = n + 1;
       this.#starts[n + 1] = (this.#starts[n] ?? 0) + prefix.length;
     });
   }
@@ -50,9 +49,9 @@ export class PrefixTable {
       if (length > key.length) break;
       hash = hashOn(hash, key, hashed, length);
       hashed = length;
-      for (let at = this.#firstSlot(hash); slots[at + 1] !== 0; at = this.#nextSlot(at)) {
-        const position = (slots[at + 1] ?? 0) - 1;
-        if (slots[at] !== hash || !this.#matches(position, key, length)) continue;
+      for (let at = this.#firstSlot(hash); slots[at] !== 0; at = this.#nextSlot(at)) {
+        const position = (slots[at] ?? 0) - 1;
+        if (!this.#matches(position, key, length)) continue;
         found = position;
         break;
       }
@@ -60,20 +59,20 @@ export class PrefixTable {
     return found;
   }
 
-  /** Whether the prefix at `position` equals the first `length` characters of the key. */
+  /** Whether the prefix at `position` equals the first `length` characters of the key. Prefixes differ mostly at their ends. */
   #matches(position: number, key: string, length: number): boolean {
     const bytes = this.#bytes;
     const start = this.#starts[position] ?? 0;
     if (this.#starts[position + 1] !== start + length) return false;
-    for (let n = 0; n < length; n++) if (bytes[start + n] !== key.charCodeAt(n)) return false;
+    for (let n = length - 1; n >= 0; n--) if (bytes[start + n] !== key.charCodeAt(n)) return false;
     return true;
   }
 
   #firstSlot(hash: number): number {
-    return 2 * (Math.imul(hash, FNV_PRIME) >>> this.#shift);
+    return Math.imul(hash, FNV_PRIME) >>> this.#shift;
   }
 
   #nextSlot(at: number): number {
-    return (at + 2) & (this.#slots.length - 1);
+    return (at + 1) & (this.#slots.length - 1);
   }
 }

@@ -11,11 +11,11 @@ export const Field = {
   writtenBytes: 2,
   bytesMax: 3,
   keysMax: 4,
-  bytesPerSecond: 5,
-  /** The monotonic time at which the rate will have paid for all writes that this member has admitted. */
-  paidAtMs: 6,
   /** The account with the longest prefix that also covers all keys of this one. */
-  parent: 7,
+  parent: 5,
+  bytesPerSecond: 6,
+  /** The monotonic time at which the rate will have paid for all writes that this member has admitted. */
+  paidAtMs: 7,
 } as const;
 export type Field = (typeof Field)[keyof typeof Field];
 const FIELDS = 8;
