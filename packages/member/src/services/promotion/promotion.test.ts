@@ -193,10 +193,15 @@ describe('a planned promotion', () => {
     expect(world.promotions).toBe(0);
   });
 
-  it.each<[string, (world: World) => Promise<unknown>]>([
-    ['the command was interrupted', async (world) => (world.continues = false)],
-    ['the command was suspended', async (world) => (world.nowMs += STEP_PAUSE_MS_MAX + 1)],
-    ['the follower was restarted', async (world) => world.restart()],
+  it.each<[string, (world: World) => unknown]>([
+    ['the command was interrupted', (world) => (world.continues = false)],
+    ['the command was suspended', (world) => (world.nowMs += STEP_PAUSE_MS_MAX + 1)],
+    [
+      'the follower was restarted',
+      (world) => {
+        world.restart();
+      },
+    ],
     [
       'members were stopped and started',
       async (world) => {
