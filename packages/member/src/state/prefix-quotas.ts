@@ -11,6 +11,7 @@ import type {
   PausableTxn,
   Revision,
   RowReplacer,
+  RowStamp,
   TableWriter,
   UseTracker,
 } from '@kv/mvcc';
@@ -25,6 +26,7 @@ import { Field, QuotaAccounts } from './quota-accounts.js';
 export const QUOTAS_MAX = 10_000;
 
 const NO_LIMITS: QuotaLimits = { bytes: 0, marginBytes: 0, keys: 0, bytesPerSecond: 0 };
+const NO_KEY = '' as Key;
 const USE_KEY = utf8('use');
 /** The bytes and the keys of one quota, as two doubles. They can be negative while the quota is being counted. */
 const USE_BYTES = 16;
@@ -106,8 +108,10 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
   #table = new PrefixTable([]);
   /** Whether the use has changed since the last `flush`. */
   #hasChanged = false;
+  /** Describes the stored row of the use, if it is known. Replacing the row then reads nothing from the store. */
+  #useStamp: RowStamp | undefined;
   /** The last lookup. A put looks its key up twice: to check it, and to count it. */
-  #lastKey: Key | undefined;
+  #lastKey = NO_KEY;
   #lastAccount = NO_ACCOUNT;
 
   constructor(store: MvccStore, lessor: Pick<Lessor, 'leaseOf'>) {
@@ -227,7 +231,7 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
       view.setFloat64(USE_BYTES * n, this.accounts.get(n, Field.bytes), true);
       view.setFloat64(USE_BYTES * n + 8, this.accounts.get(n, Field.keys), true);
     }
-    table.replace(USE_KEY, use.length === 0 ? undefined : use, undefined);
+    this.#useStamp = table.replace(USE_KEY, use.length === 0 ? undefined : use, this.#useStamp);
   };
 
   #replace(all: PrefixQuota[]): void {
@@ -245,7 +249,9 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
       previous = quota;
     }
     this.#all = all;
-    this.#lastKey = undefined;
+    this.#lastKey = NO_KEY;
+    this.#lastAccount = this.#table.longestOf(NO_KEY);
+    this.#useStamp = undefined;
     this.#hasChanged = true;
     this.hasRates = all.some(({ limits }) => limits.bytesPerSecond > 0);
     MvccStore.trackUse(this.#store, all.length === 0 ? undefined : this);

@@ -21,8 +21,19 @@ test.each([1, 2, 7, 50, 1000])('agrees with a scan if one word in %i is a prefix
   }
 });
 
-test('tells apart prefixes that have the same hash', () => {
-  const [one, other] = ['declinate', 'macallums'];
-  expect(new PrefixTable([one]).longestOf('macallums/key')).toBe(-1);
-  expect(new PrefixTable([one, other]).longestOf('macallums/key')).toBe(1);
+test('compares every byte of a long prefix, and none of an earlier key', () => {
+  const long = 'abcdefghijklmnopqrstuvw';
+  const prefixes = Array.from({ length: long.length }, (_, n) => long.slice(0, n + 1));
+  const table = new PrefixTable(prefixes);
+  for (let n = 0; n < long.length; n++) {
+    expect(table.longestOf(`${long}/key`)).toBe(long.length - 1);
+    expect(table.longestOf(long.slice(0, n))).toBe(n - 1);
+    const changed = `${long.slice(0, n)}\xff${long.slice(n + 1)}`;
+    expect(table.longestOf(changed)).toBe(n - 1);
+    // With one prefix, a quarter of all keys get its slot.
+    for (let byte = 128; byte < 160; byte++) {
+      const other = changed.replace('\xff', String.fromCharCode(byte));
+      expect(new PrefixTable([long]).longestOf(other)).toBe(-1);
+    }
+  }
 });

@@ -27,6 +27,7 @@ export class QuotaAccounts {
     this.#cells = new Float64Array(FIELDS * count);
   }
 
+  /** The methods below do not call this one. Where V8 does not inline it, each result is allocated on the heap. */
   get(account: number, field: Field): number {
     return this.#cells[FIELDS * account + field] ?? NaN;
   }
@@ -36,11 +37,12 @@ export class QuotaAccounts {
   }
 
   add(account: number, field: Field, amount: number): void {
-    this.set(account, field, this.get(account, field) + amount);
+    const at = FIELDS * account + field;
+    this.#cells[at] = (this.#cells[at] ?? NaN) + amount;
   }
 
   parentOf(account: number): number {
-    return this.get(account, Field.parent) | 0;
+    return (this.#cells[FIELDS * account + Field.parent] ?? NO_ACCOUNT) | 0;
   }
 
   copy(account: number, from: QuotaAccounts, fromAccount: number): void {
@@ -51,9 +53,13 @@ export class QuotaAccounts {
 
   /** Whether the account and all that enclose it have room for these new keys. */
   hasRoom(innermost: number, bytes: number, keys: number): boolean {
+    const cells = this.#cells;
     for (let at = innermost; at !== NO_ACCOUNT; at = this.parentOf(at)) {
-      if (this.get(at, Field.bytes) + bytes > this.get(at, Field.bytesMax)) return false;
-      if (this.get(at, Field.keys) + keys > this.get(at, Field.keysMax)) return false;
+      const row = FIELDS * at;
+      const usedBytes = (cells[row + Field.bytes] ?? NaN) + bytes;
+      const usedKeys = (cells[row + Field.keys] ?? NaN) + keys;
+      if (usedBytes > (cells[row + Field.bytesMax] ?? NaN)) return false;
+      if (usedKeys > (cells[row + Field.keysMax] ?? NaN)) return false;
     }
     return true;
   }

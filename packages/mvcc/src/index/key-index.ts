@@ -18,6 +18,9 @@ import { KeyEntries } from './key-entries.js';
 import { KeyHistories } from './key-history.js';
 import { KeyTree } from './key-tree.js';
 
+/** Receives a key and its index entry, just before the entry changes. */
+export type Replacing = (key: Key, entry: number) => void;
+
 /**
  * The records that some keys of a range have at one revision, as parallel arrays in ascending key order. They are valid
  * until the key index changes.
@@ -236,7 +239,7 @@ export class KeyIndex {
    * Records a put, and returns the key's index entry, from which the caller can read the new create revision and
    * version. If the key exists, `replacing` is called before its entry changes. It must not look up any key.
    */
-  put(key: Key, main: number, seq: number, replacing?: (entry: number) => void): number {
+  put(key: Key, main: number, seq: number, replacing?: Replacing): number {
     this.#tree.probe.set(key);
     const located = this.#tree.locateNext();
     this.#revisionsHeld++;
@@ -246,7 +249,7 @@ export class KeyIndex {
       return entry;
     }
     if (this.#entries.isLive(located)) {
-      replacing?.(located);
+      replacing?.(key, located);
       this.#append(located, main, seq, this.created(located), this.version(located) + 1);
     } else {
       this.#append(located, main, seq, main, 1);
@@ -256,10 +259,10 @@ export class KeyIndex {
   }
 
   /** Records a tombstone for a key that currently exists. `replacing` is called as by `put`. */
-  remove(key: Key, main: number, seq: number, replacing?: (entry: number) => void): void {
+  remove(key: Key, main: number, seq: number, replacing?: Replacing): void {
     const located = this.#tree.locate(key);
     invariant(located > 0 && this.#entries.isLive(located), 'only a live key is deleted', { key });
-    replacing?.(located);
+    replacing?.(key, located);
     this.#append(located, main, -seq, 0, 0);
     this.#tree.addLive(-1);
     this.#revisionsHeld++;

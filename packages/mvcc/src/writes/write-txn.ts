@@ -9,7 +9,7 @@ import { usedBytesOf } from '../reads/key-use.js';
 import { WritableBucket } from '../state/bucket.js';
 import { deletedKeyValue } from '../codec/record.js';
 import { FixedView } from '../reads/fixed-view.js';
-import type { IndexMatches } from '../index/key-index.js';
+import type { IndexMatches, Replacing } from '../index/key-index.js';
 import { rangeEnd, rangeStart } from '../key-range.js';
 import { featureSetFormat } from '../formats/formats.js';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue, StoreEvent } from '../model.js';
@@ -69,6 +69,9 @@ export class BatchTxn implements PausableTxn {
   /** The number of changes that the running request has made so far, which is also the next sub-revision. */
   #changeCount = 0;
   #revisionBefore: number;
+  /** The account of the key that is being changed. */
+  #account = NO_ACCOUNT;
+  #uncount: Replacing | undefined;
 
   /**
    * Begins a batch in the backend's transaction. `onCompact` is called with a new compact revision just before it takes
@@ -127,7 +130,7 @@ export class BatchTxn implements PausableTxn {
       const sub = this.#changeCount;
       const seq = this.#takeSeq(main);
       const account = core.useTracker?.accountOf(key) ?? NO_ACCOUNT;
-      const entry = core.index.put(key, main, seq, this.#uncounting(key, account));
+      const entry = core.index.put(key, main, seq, this.#uncounting(account));
       if (account !== NO_ACCOUNT) core.useTracker?.added(account, key.length + value.length);
       const created = core.index.created(entry);
       const version = core.index.version(entry);
@@ -335,20 +338,27 @@ export class BatchTxn implements PausableTxn {
     const sub = this.#changeCount;
     const seq = this.#takeSeq(main);
     const account = core.useTracker?.accountOf(key) ?? NO_ACCOUNT;
-    core.index.remove(key, main, seq, this.#uncounting(key, account));
+    core.index.remove(key, main, seq, this.#uncounting(account));
     const record = core.encoder.tombstone(seq, key, main, sub);
     core.append(seq, record);
     this.#record({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
   }
 
-  /** Returns the callback that takes the key's present version out of its account. The index calls it, which saves a second lookup. */
-  #uncounting(key: Key, account: number): ((entry: number) => void) | undefined {
+  /** Returns what the index must call before it replaces a key of this account. One function serves the whole batch. */
+  #uncounting(account: number): Replacing | undefined {
     if (account === NO_ACCOUNT) return undefined;
-    return (entry) => {
-      const core = this.#core;
-      const seq = core.index.seqAt(entry, Infinity);
-      core.useTracker?.removed(account, usedBytesOf(core, key, entry, seq, this.#revisionBefore));
-    };
+    this.#account = account;
+    return (this.#uncount ??= this.#removeUse.bind(this));
+  }
+
+  /** Takes the key's present version out of its account. The index calls this, which saves a second lookup. */
+  #removeUse(key: Key, entry: number): void {
+    const core = this.#core;
+    const seq = core.index.seqAt(entry, Infinity);
+    core.useTracker?.removed(
+      this.#account,
+      usedBytesOf(core, key, entry, seq, this.#revisionBefore),
+    );
   }
 
   /**
