@@ -27,7 +27,7 @@ export class QuotaAccounts {
     this.#cells = new Float64Array(FIELDS * count);
   }
 
-  /** The methods below do not call this one. Where V8 does not inline it, each result is allocated on the heap. */
+  /** The methods below read the array directly instead, because V8 allocates this result on the heap unless it inlines the call. */
   get(account: number, field: Field): number {
     return this.#cells[FIELDS * account + field] ?? NaN;
   }

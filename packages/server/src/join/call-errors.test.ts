@@ -1,4 +1,4 @@
-/** Goal: a member that is told to join a follower waits, and says what for. */
+/** Goal: a member that is told to join a follower waits, and logs the reason. */
 import { RpcCode, StatusError } from '@kv/rpc/client';
 import { expect, it } from 'vitest';
 import { requestError } from './call-errors.js';

@@ -1,4 +1,4 @@
-/** Reads the quotas that a plan touches, and words what the user is told about them. */
+/** Reads the quotas that a plan touches, and builds the messages about them. */
 import { quote, type ByteString } from '@kv/cli';
 import { isQuotaExceeded } from '@kv/proto/quota-errors';
 import { quotasService } from '@kv/proto/quotas';
