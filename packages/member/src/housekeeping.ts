@@ -12,6 +12,7 @@ const QUIET_BYTES_MAX = 64 * 1024;
 export class Housekeeping {
   readonly #wal: Pick<Wal, 'bytesWritten'>;
   readonly #isUrgent: () => boolean;
+  #wasUrgent = false;
   #last = { atMs: -Infinity, walBytes: 0 };
 
   /** `isUrgent` returns true while something waits for the checks, such as a repair or a store near its quota. */
@@ -20,12 +21,16 @@ export class Housekeeping {
     this.#isUrgent = isUrgent;
   }
 
+  /** Whether little was written since the last housekeeping, and nothing was urgent at the last tick. */
+  get isQuiet(): boolean {
+    return this.#wal.bytesWritten - this.#last.walBytes < QUIET_BYTES_MAX && !this.#wasUrgent;
+  }
+
   /** Returns whether the housekeeping is due at this tick. If so, the caller must do it. */
   take(nowMs: number): boolean {
-    const walBytes = this.#wal.bytesWritten;
-    const isQuiet = walBytes - this.#last.walBytes < QUIET_BYTES_MAX && !this.#isUrgent();
-    if (isQuiet && nowMs - this.#last.atMs < QUIET_INTERVAL_MS) return false;
-    this.#last = { atMs: nowMs, walBytes };
+    this.#wasUrgent = this.#isUrgent();
+    if (this.isQuiet && nowMs - this.#last.atMs < QUIET_INTERVAL_MS) return false;
+    this.#last = { atMs: nowMs, walBytes: this.#wal.bytesWritten };
     return true;
   }
 }

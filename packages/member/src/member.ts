@@ -64,10 +64,8 @@ export class Member implements MemberHandle, RevisionSource {
   #onWithdrawn: ((withdrawal: Withdrawal) => void) | undefined;
   readonly #stopping: AbortController = new AbortController();
   #started = false;
-  #ticker: Timer | undefined;
   /** The timer that closes this member shortly after it has applied its own removal from the cluster. */
   #removalTimer: Timer | undefined;
-  #expectedTickMs = 0;
   #closing: Promise<void> | undefined;
   #published: () => void = () => undefined;
   #resolveFailed: (error: Error) => void = () => undefined;
@@ -337,7 +335,7 @@ export class Member implements MemberHandle, RevisionSource {
 
   /** Starts all parts and the Raft ticker. The first iteration of the Raft loop replays the log. */
   #begin(): void {
-    const { clock, logger } = this.#ports;
+    const { logger } = this.#ports;
     const { identity, recovered, store } = this.#storage;
     if (this.#parts.state.membership.isRemoved(identity.memberId)) {
       this.#logFatal(removedError());
@@ -355,17 +353,17 @@ export class Member implements MemberHandle, RevisionSource {
     this.#parts.metrics.clusterVersion(this.#parts.state.membership.clusterVersion);
     this.#parts.metrics.alarms(this.#parts.state.alarms.known());
     for (const part of this.#lifecycles) part.start?.();
-    const period = this.#config.heartbeatIntervalMs;
-    this.#expectedTickMs = clock.monotonicMs() + period;
-    this.#ticker = clock.every(period, () => {
-      this.#tick(period);
+    this.#parts.replica.ticker.start({
+      tick: (lateMs) => {
+        this.#tick(lateMs);
+      },
+      mayRest: () => this.#housekeeping.isQuiet,
     });
   }
 
-  #tick(periodMs: number): void {
+  #tick(lateMs: number): void {
     const nowMs = this.#ports.clock.monotonicMs();
-    this.#parts.metrics.late(Math.max(0, nowMs - this.#expectedTickMs));
-    this.#expectedTickMs = nowMs + periodMs;
+    this.#parts.metrics.late(lateMs);
     const loss = this.#presence.tick(nowMs);
     if (loss !== undefined) {
       this.#withdraw(loss);
@@ -422,7 +420,7 @@ export class Member implements MemberHandle, RevisionSource {
       error: loss,
       hint: WITHDRAWN_HINT,
     });
-    this.#ticker?.cancel();
+    replica.ticker.close();
     const kept: readonly Lifecycle[] = [store, watch, admission];
     const ended = this.#lifecycles.filter((part) => !kept.includes(part));
     this.#lifecycles = kept;
@@ -458,7 +456,7 @@ export class Member implements MemberHandle, RevisionSource {
 
   async #close(): Promise<void> {
     this.#stopping.abort(new MemberError('closed', 'the member is closing'));
-    this.#ticker?.cancel();
+    this.#parts.replica.ticker.close();
     this.#removalTimer?.cancel();
     if (this.#withdrawal !== undefined) await this.#withdrawal.quiet;
     const failures = await closeInReverse(this.#lifecycles);

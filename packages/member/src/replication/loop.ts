@@ -66,7 +66,7 @@ const REFUSAL_LOG_INTERVAL_MS = 60_000;
 /** A leader counts as stalled if it has had no tick for more than this many heartbeat intervals. */
 const OVERDUE_INTERVALS = 3;
 
-/** The loop counts as quiet while it runs fewer iterations than this in a heartbeat interval. There is then nothing to batch. */
+/** The loop counts as quiet while it runs fewer iterations than this between two ticks. There is then nothing to batch. */
 const QUIET_ITERATIONS = 32;
 
 interface ProposedConfChange {
@@ -170,7 +170,7 @@ export class ReplicaLoop {
   }
 
   /**
-   * Called once per heartbeat interval. Ticks that accumulate while the loop is stalled count as one. Otherwise a
+   * Called at each tick of `ticker.ts`. Ticks that accumulate while the loop is stalled count as one. Otherwise a
    * follower that was stalled itself would run through its election timeout and campaign against a healthy leader.
    */
   tick(): void {
@@ -194,7 +194,26 @@ export class ReplicaLoop {
    */
   #isQuiet(): boolean {
     if (this.#scheduled || this.#isActive || this.#parts.clock.idleMs === undefined) return false;
+    return this.#hasFewIterations();
+  }
+
+  #hasFewIterations(): boolean {
     return Math.max(this.#iterations, this.#iterationsBefore) < QUIET_ITERATIONS;
+  }
+
+  /** Whether the loop has little to do, and waits for nothing that it would need ticks to notice, such as a disk that hangs. */
+  get isCalm(): boolean {
+    return this.#state === 'running' && !this.#writer.isSyncing && this.#hasFewIterations();
+  }
+
+  /** Gives Raft the ticks that a resting follower has left out. A message that is still in the inbox comes after them. */
+  makeUpTicks(ticks: number): void {
+    if (this.#state !== 'running') return;
+    const { node } = this.#parts;
+    this.#guarded(() => {
+      for (let n = 0; n < ticks && node.role === 'follower'; n++) node.tick();
+    });
+    this.wake();
   }
 
   #markTick(): void {

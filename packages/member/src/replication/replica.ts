@@ -42,7 +42,8 @@ import { ReplicaLoop } from './loop.js';
 import type { LoopListener } from './loop-parts.js';
 import type { StateFollower } from './state-follower.js';
 import { FastFailover } from './fast-failover.js';
-import { withoutSpareHeartbeats } from './spare-heartbeats.js';
+import { SpareHeartbeats } from './spare-heartbeats.js';
+import { Ticker, type TickerParts } from './ticker.js';
 import { raftConfigOf } from './raft-config.js';
 import { ConflictGuard } from './conflict/conflict-guard.js';
 import { HistoryFile } from './conflict/history-file.js';
@@ -96,6 +97,8 @@ export class Replica {
   readonly readIndex: ReadIndexRounds;
   readonly relaxedReads: RelaxedReads;
   readonly #allRounds: readonly ReadIndexRounds[];
+  readonly ticker: Ticker;
+  readonly #spareHeartbeats: SpareHeartbeats;
   readonly startingState: StartingState;
   readonly identityGuard: IdentityGuard;
   readonly rollback: RollbackGuard;
@@ -213,11 +216,15 @@ export class Replica {
     this.#snapshots = this.#makeSnapshots(storage, state, ports, listener);
     this.retention = this.#makeRetention(config, ports);
     storage.log.snapshotFrom(() => this.#snapshot());
-    const transport = withoutSpareHeartbeats(this.#snapshots, {
+    const timing = {
       clock,
       intervalMs: config.heartbeatIntervalMs,
       electionTicks: electionTicksOf(config),
-    });
+    };
+    this.ticker = this.#makeTicker(timing);
+    const lastIndex = (): LogIndex => this.#node.lastIndex;
+    this.#spareHeartbeats = new SpareHeartbeats({ ...timing, lastIndex });
+    const transport = this.#spareHeartbeats.wrap(this.#snapshots);
     this.#loop = new ReplicaLoop(
       {
         node: this.#node,
@@ -255,9 +262,22 @@ export class Replica {
       leadership: (soft: SoftState) => {
         this.leadership.update(soft, this.#node.term);
         heartbeats.reset();
+        this.#spareHeartbeats.reset();
+        this.ticker.wake();
       },
       failed: listener.failed,
     };
+  }
+
+  #makeTicker(timing: Pick<TickerParts, 'clock' | 'intervalMs' | 'electionTicks'>): Ticker {
+    const node = this.#node;
+    return new Ticker({
+      ...timing,
+      isCalmFollower: () => node.role === 'follower' && node.leader !== 0n && this.#loop.isCalm,
+      makeUp: (ticks) => {
+        this.#loop.makeUpTicks(ticks);
+      },
+    });
   }
 
   #makeConflictGuard(config: MemberConfig, { clock, logger, peers }: ReplicaPorts): ConflictGuard {
@@ -359,6 +379,11 @@ export class Replica {
     const { term } = this.#node;
     if (theirs >= term || this.confState().voters.includes(from)) return;
     this.#peers.send([{ type: 'MsgVoteResp', from: to, to: from, term, reject: true }]);
+  }
+
+  #resetsElectionTimeout(message: Message): boolean {
+    const { type } = message;
+    return (type === 'MsgHeartbeat' || type === 'MsgApp') && message.term >= this.#node.term;
   }
 
   #makeRetention(config: MemberConfig, { budget }: ReplicaPorts): LogRetention {
@@ -467,6 +492,8 @@ export class Replica {
         if (!this.conflicts.receiving(message)) return;
         this.startingState.receiving(message);
         if (message.type === 'MsgVote' && !this.#preVote) this.#tellTermToNewVoter(message);
+        this.#spareHeartbeats.received(message);
+        if (this.#resetsElectionTimeout(message)) this.ticker.heard();
         this.#loop.receive(message);
       },
       admits: (id, fingerprint, seen, identity) => {
@@ -507,7 +534,7 @@ export class Replica {
     if (discardTo !== undefined && discardTo <= this.#node.applied) this.#log.compact(discardTo);
   }
 
-  /** Advances all timeouts of the replica. Called once per heartbeat interval. */
+  /** Advances all timeouts of the replica. Called at each tick of `ticker`. */
   tick(): void {
     const nowMs = this.#clock.monotonicMs();
     this.#lastTickMs = nowMs;
