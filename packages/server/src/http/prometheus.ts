@@ -23,8 +23,11 @@ import type { Family, Sample } from './exposition.js';
  */
 export const CHUNK_CHARACTERS: number = 32 * 1024;
 
-/** How often the event loop's delay is sampled. With prom-client's default of 10 ms, the samples take half of an idle member's CPU time. */
-const LAG_SAMPLE_MS = 100;
+/**
+ * How often the event loop's delay is sampled. Each sample wakes the process, and with prom-client's default of 10 ms they take half of an idle
+ * member's CPU time. `kv_server_loop_delay_seconds` has more samples, from wake-ups that happen anyway.
+ */
+const LAG_SAMPLE_MS = 1000;
 /**
  * These metrics include the time between two samples. Dashboards and alerts expect the default's 10 ms there, so the rest is
  * subtracted.

@@ -86,8 +86,8 @@ describe('a scraper', () => {
     const metrics = new PrometheusMetrics({ withProcess: true });
     const leastDelay = async (): Promise<number> =>
       Number(/^nodejs_eventloop_lag_min_seconds (\S+)/m.exec(await metrics.expose())?.[1]);
-    // A scrape without a sample shows a huge minimum, and a sample without the subtraction at least 0.099.
-    await expect.poll(leastDelay, { interval: 350, timeout: 10_000 }).toBeLessThan(0.08);
+    // A scrape without a sample shows a huge minimum, and a sample without the subtraction at least 0.999.
+    await expect.poll(leastDelay, { interval: 2200, timeout: 20_000 }).toBeLessThan(0.8);
   });
 
   it('of thousands of series yields to the event loop after each small chunk', async () => {

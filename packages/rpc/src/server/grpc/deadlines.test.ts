@@ -35,6 +35,18 @@ it('fires each node that is due and was not removed, once, and none early', () =
   );
 });
 
+it('does not come back for calls that have ended', () => {
+  const deadlines = new Deadlines(() => undefined);
+  for (const atMs of [100, 200, 300]) {
+    const node = new Node();
+    deadlines.add(node, atMs);
+    deadlines.remove(node);
+  }
+  deadlines.add(new Node(), 800);
+  deadlines.expire(120);
+  expect(deadlines.nextMs).toBe(800);
+});
+
 it('says when to come back', () => {
   const deadlines = new Deadlines(() => undefined);
   deadlines.add(new Node(), 500);

@@ -91,6 +91,8 @@ export class Deadlines {
       }
     }
     this.#next = Infinity;
+    // Each call that has ended in time leaves an empty bucket, which would wake the process for nothing.
+    this.#dropEmpty();
     for (const bucket of this.#buckets.keys()) this.#next = Math.min(this.#next, bucket);
   }
 
@@ -100,9 +102,13 @@ export class Deadlines {
    */
   #sweep(): void {
     if (this.#buckets.size < this.#sweepAt) return;
+    this.#dropEmpty();
+    this.#sweepAt = Math.max(SWEEP_AT_MIN, this.#buckets.size * 2);
+  }
+
+  #dropEmpty(): void {
     for (const [bucket, ring] of this.#buckets) {
       if (ring.nextInBucket === ring) this.#buckets.delete(bucket);
     }
-    this.#sweepAt = Math.max(SWEEP_AT_MIN, this.#buckets.size * 2);
   }
 }
