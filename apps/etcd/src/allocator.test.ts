@@ -1,7 +1,7 @@
 // Goal: freed buffers do not stay resident in a member with little memory, and a member that stays small pays nothing.
 import { execFileSync } from 'node:child_process';
 import { afterEach, expect, it, vi } from 'vitest';
-import { findAllocator, limitFreedMemory } from './allocator.js';
+import { findAllocator, limitFreedMemory, returnFreedMemory } from './allocator.js';
 
 const MIB = 1024 * 1024;
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
@@ -25,6 +25,23 @@ it('trims at once when resident memory has grown and is above the threshold', ()
     return trim.mock.calls.length > 0;
   };
   expect([100, 320, 400, 390, 405, 406, 330, 345, 346].filter(trimsAt)).toEqual([400, 406, 346]);
+});
+
+it('trims every ten seconds, and soon after a full collection unless it has just done so', () => {
+  vi.useFakeTimers();
+  const trim = vi.fn();
+  const returnSoon = returnFreedMemory({ trim });
+  const trimsWithin = (ms: number): number => {
+    trim.mockClear();
+    vi.advanceTimersByTime(ms);
+    return trim.mock.calls.length;
+  };
+  expect(trimsWithin(25_000)).toBe(2);
+  returnSoon();
+  expect(trimsWithin(1000)).toBe(1);
+  returnSoon();
+  expect(trimsWithin(9000)).toBe(0);
+  expect(trimsWithin(1000)).toBe(1);
 });
 
 it('trims once a second while resident memory stays above the threshold', () => {
@@ -52,10 +69,10 @@ it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
   'lets large responses reuse the memory of those before them, unless the operator has set a threshold',
   () => {
     // The setting lasts as long as the process, so each case starts one.
-    const faults = (env: NodeJS.ProcessEnv): number => {
+    const faults = (env: NodeJS.ProcessEnv, isBusy = true): number => {
       const script = `
-        import { keepSpareMemory } from '${new URL('../dist/allocator.js', import.meta.url).href}';
-        await keepSpareMemory(process.env);
+        import { spareMemorySwitch } from '${new URL('../dist/allocator.js', import.meta.url).href}';
+        (await spareMemorySwitch(process.env))?.(${isBusy});
         const before = process.resourceUsage().minorPageFault;
         for (let round = 0; round < 100; round++) {
           const responses = Array.from({ length: 10 }, () => Buffer.allocUnsafe(300_000).fill(1));
@@ -66,6 +83,7 @@ it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
     };
     const pages = (100 * 10 * 300_000) / 4096;
     expect(faults({})).toBeLessThan(pages / 20);
+    expect(faults({}, false)).toBeGreaterThan(pages / 2);
     expect(faults({ MALLOC_MMAP_THRESHOLD_: '65536' })).toBeGreaterThan(pages / 2);
     expect(faults({ MALLOC_TRIM_THRESHOLD_: '65536' })).toBeGreaterThan(pages / 2);
     expect(faults({ GLIBC_TUNABLES: 'glibc.malloc.mmap_threshold=65536' })).toBeGreaterThan(

@@ -16,12 +16,19 @@ const CHECK_INTERVAL_MS = 50;
 /** With the usual heap limit, freed memory is returned this often. Every second would cost a busy member a tenth of its CPU time. */
 const RETURN_INTERVAL_MS = 10_000;
 
+/** V8 has freed the buffers of a full collection within this time. */
+const SWEEP_MS = 500;
+/** Full collections bring a trim forward to at most this often. */
+const RETURN_INTERVAL_MS_MIN = 3000;
+
 /** The numbers of two parameters of mallopt(3). */
 const M_TRIM_THRESHOLD = -1;
 const M_MMAP_THRESHOLD = -3;
 
-/** The free memory that may stay at the end of a heap. It is enough for the large responses of one event-loop iteration. */
-const SPARE_BYTES = 8 * 1024 * 1024;
+/** The free memory that may stay at the end of a heap of a busy process. It is enough for the large responses of one event-loop iteration. */
+const BUSY_SPARE_BYTES = 8 * 1024 * 1024;
+/** Each thread has a heap of its own, and `malloc_trim` shortens only that of the main thread. So a process that is not busy spares less. */
+const SPARE_BYTES = 512 * 1024;
 
 /** Smaller blocks come from the heap. That includes the largest request and the parts of a response. */
 const MAPPED_BYTES_MIN = 2 * 1024 * 1024;
@@ -48,16 +55,18 @@ export async function findAllocator(): Promise<Allocator | undefined> {
 }
 
 /**
- * Lets glibc keep a few freed mebibytes. By default it shrinks the heap as soon as two large responses have been freed, and the next ones
+ * Returns a function that lets glibc keep a few freed mebibytes while the process is busy. By default it shrinks the heap as soon as two large responses have been freed, and the next ones
  * then pay a page fault for every 4 KiB: a quarter of the CPU time of a 300 kB range.
  * A threshold that the operator has set in the environment stays in force.
  */
-export async function keepSpareMemory(env: NodeJS.ProcessEnv): Promise<void> {
+export async function spareMemorySwitch(
+  env: NodeJS.ProcessEnv,
+): Promise<((isBusy: boolean) => void) | undefined> {
   const isTuned =
     'MALLOC_MMAP_THRESHOLD_' in env ||
     'MALLOC_TRIM_THRESHOLD_' in env ||
     /glibc\.malloc\.(mmap|trim)_threshold=/.test(env['GLIBC_TUNABLES'] ?? '');
-  if (isTuned) return;
+  if (isTuned) return undefined;
   try {
     const { dlopen } = await importFfi();
     const libc = dlopen(null, {
@@ -67,9 +76,14 @@ export async function keepSpareMemory(env: NodeJS.ProcessEnv): Promise<void> {
     });
     // Setting either threshold stops glibc from adjusting the other, so both must be set.
     libc.functions.mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN);
-    libc.functions.mallopt(M_TRIM_THRESHOLD, SPARE_BYTES);
+    const keep = (isBusy: boolean): void => {
+      libc.functions.mallopt(M_TRIM_THRESHOLD, isBusy ? BUSY_SPARE_BYTES : SPARE_BYTES);
+    };
+    keep(false);
+    return keep;
   } catch {
     // The C library is not glibc, or this Node cannot call it. Large responses then only take more CPU time.
+    return undefined;
   }
 }
 
@@ -91,9 +105,24 @@ export function limitFreedMemory(allocator: Allocator, thresholdBytes: number): 
   }, CHECK_INTERVAL_MS).unref();
 }
 
-/** Returns freed memory from time to time, until the process exits. Otherwise the compilers' and a burst's peaks would stay resident for good. */
-export function returnFreedMemory(allocator: Pick<Allocator, 'trim'>): void {
-  setInterval(() => {
-    allocator.trim();
-  }, RETURN_INTERVAL_MS).unref();
+/**
+ * Returns freed memory from time to time, until the process exits. Otherwise the compilers' and a burst's peaks would stay resident for good.
+ * The result brings the next trim forward. Call it after a full garbage collection.
+ */
+export function returnFreedMemory(allocator: Pick<Allocator, 'trim'>): () => void {
+  let timer: NodeJS.Timeout | undefined;
+  let earlyAtMs = -Infinity;
+  const trimAfter = (delayMs: number): void => {
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      allocator.trim();
+      trimAfter(RETURN_INTERVAL_MS);
+    }, delayMs).unref();
+  };
+  trimAfter(RETURN_INTERVAL_MS);
+  return () => {
+    if (performance.now() - earlyAtMs < RETURN_INTERVAL_MS_MIN) return;
+    earlyAtMs = performance.now();
+    trimAfter(SWEEP_MS);
+  };
 }

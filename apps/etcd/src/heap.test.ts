@@ -37,7 +37,7 @@ it('leaves a large heap to V8', () => {
 });
 
 it('looks at the size after each collection of the whole heap', async () => {
-  memoryGauge();
+  memoryGauge(() => true);
   v8.setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   given.mockClear();

@@ -64,10 +64,10 @@ countBuffers(0);
 /**
  * V8 keeps the pages that a collection has emptied in a pool for eight seconds or more, where they stay resident but
  * count towards no limit. After a flood of small requests that is up to 100 MiB, which buffers cannot use. With a
- * timeout of 0, V8 returns the pages to the system at once.
+ * timeout of 0, V8 returns the pages to the system at once. A second is enough for a flood to use them again.
  */
-if (HAS_LITTLE_MEMORY && Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
-  setFlagsFromString('--memory-pool-timeout=0');
+if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
+  setFlagsFromString(`--memory-pool-timeout=${HAS_LITTLE_MEMORY ? 0 : 1}`);
 }
 
 /**
@@ -140,6 +140,8 @@ export function restoreReducerDelaysLater(): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
   setTimeout(() => {
     hasStarted = true;
+    // A second collection in a row frees next to nothing, and costs as much as three idle seconds.
+    setFlagsFromString('--memory-reducer-gc-count=1');
     postponeReducer(isReducerPostponed);
   }, START_MS).unref();
 }

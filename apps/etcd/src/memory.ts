@@ -10,12 +10,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { limitDeadBuffers, type MemoryGauge } from '@kv/server';
 import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
-import {
-  findAllocator,
-  keepSpareMemory,
-  limitFreedMemory,
-  returnFreedMemory,
-} from './allocator.js';
+import { findAllocator, limitFreedMemory, returnFreedMemory } from './allocator.js';
 import {
   countBuffers,
   HAS_LITTLE_MEMORY,
@@ -24,6 +19,7 @@ import {
   limitYoungGeneration,
 } from './heap.js';
 import { followMemoryLimit } from './memory-limit.js';
+import { OldBuffers } from './old-buffers.js';
 
 /**
  * Above this fraction of a memory limit, the memory gauge triggers garbage collections. It is a little below the
@@ -73,21 +69,26 @@ export function floodMeter(): (collections: readonly { readonly startTime: numbe
 
 /**
  * Creates the memory gauge of this process. It observes garbage collections until the process exits, and also adjusts
- * the heap flags after them.
+ * the heap flags after them. While `mayCollect` returns false, it starts no collection that only saves memory.
  */
-export function memoryGauge(): MemoryGauge {
+export function memoryGauge(mayCollect: () => boolean): MemoryGauge {
   let heapBytes = 0;
-  const isFlooded = floodMeter();
+  let returnSoon = (): void => undefined;
+  const oldBuffers = new OldBuffers();
+  const measureFlood = floodMeter();
   new PerformanceObserver((list) => {
-    letYoungGenerationGrow(isFlooded(list.getEntries()));
+    const isFlooded = measureFlood(list.getEntries());
+    letYoungGenerationGrow(isFlooded);
     limitYoungGeneration();
     const isFull = list.getEntries().some((entry) => {
       const { detail } = entry as { readonly detail?: { readonly kind: number } };
       return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
     });
     if (!isFull) return;
+    if (!isFlooded) returnSoon();
     const { used_heap_size: usedBytes, external_memory: externalBytes } = getHeapStatistics();
     heapBytes = usedBytes;
+    oldBuffers.collected(performance.now(), heapBytes);
     letHeapGrow(heapBytes);
     countBuffers(externalBytes);
   }).observe({ entryTypes: ['gc'] });
@@ -98,10 +99,10 @@ export function memoryGauge(): MemoryGauge {
   );
   if (HAS_LITTLE_MEMORY) {
     limitDeadBuffers({ residentBytes: COLLECT_ABOVE_HEAP_LIMITS * heapLimitBytes });
-  } else void keepSpareMemory(process.env);
+  }
   void findAllocator().then((allocator) => {
     if (allocator === undefined) return;
-    returnFreedMemory(allocator);
+    returnSoon = returnFreedMemory(allocator);
     if (HAS_LITTLE_MEMORY) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
   });
   const bufferBytes = bufferMeter();
@@ -115,7 +116,7 @@ export function memoryGauge(): MemoryGauge {
     if (isDue && use.usedBytes > NEARLY_FULL_FRACTION * use.limitBytes) {
       collectedAtMs = nowMs;
       provokeCollection();
-    }
+    } else if (mayCollect() && oldBuffers.take(nowMs, externalBytes)) provokeCollection();
     return use;
   };
 }

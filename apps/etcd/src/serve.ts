@@ -13,12 +13,14 @@ import {
   StoreReplaced,
   type DaemonOptions,
 } from '@kv/server/daemon';
+import { spareMemorySwitch } from './allocator.js';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
 import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
 import { ExitCode, crash, exitBySignal, fail, openLoggerOrExit, reportProblems } from './exits.js';
 import { readFile } from './files.js';
-import { postponeReducer, restoreReducerDelaysLater } from './heap.js';
+import { HAS_LITTLE_MEMORY, postponeReducer, restoreReducerDelaysLater } from './heap.js';
+import { adviseHugePages } from './huge-pages.js';
 import { processMemoryLimit, warnOfLowMemory } from './memory-limit.js';
 import { memoryGauge } from './memory.js';
 import { nodeProblem } from './node-version.js';
@@ -97,7 +99,13 @@ async function run({
   }
   warnOfLowMemory(processMemoryLimit(), logger);
   prepareCompiler();
-  paceCompilers(postponeReducer);
+  const keepSpareMemory = HAS_LITTLE_MEMORY ? undefined : await spareMemorySwitch(env);
+  let isStarved = false;
+  paceCompilers((load) => {
+    isStarved = load === 'starved';
+    postponeReducer(isStarved);
+    keepSpareMemory?.(load === 'busy');
+  });
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
   const signals = new Signals(logger);
   const options: DaemonOptions = {
@@ -107,7 +115,7 @@ async function run({
     transport,
     warmsUp: env['KV_WARM_UP'] !== 'off',
     budgetBytes: processBudgetBytes(),
-    memory: memoryGauge(),
+    memory: memoryGauge(() => !isStarved),
     collectYoungGarbage,
     collectGarbage: provokeCollection,
     findConsole: () =>
@@ -170,6 +178,8 @@ async function serve(options: DaemonOptions): Promise<Ended> {
     };
   }
   optimizeEarly();
+  // Huge pages make more of Node's file resident.
+  if (!HAS_LITTLE_MEMORY) void adviseHugePages();
   restoreReducerDelaysLater();
   await notifyServiceManager(env['NOTIFY_SOCKET'], logger);
   if (env[BANNER_VARIABLE] !== undefined) process.stdout.write(bannerText(member, config));

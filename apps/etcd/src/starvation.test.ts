@@ -13,14 +13,18 @@ afterEach(() => {
 /** Starts the watch, and returns a function that runs samples and then returns all flags that have been set. */
 function watch(
   flag = 'minimum-invocations',
-): (samples: number, lateMs: number, coreShare: number) => unknown[] {
+): (samples: number, lateMs: number, coreShare: number, idleShare?: number) => unknown[] {
   vi.useFakeTimers();
-  let now = { monotonicMs: 0, cpuMs: 0 };
+  let now = { monotonicMs: 0, cpuMs: 0, idleMs: 0 };
   paceCompilers(changed, () => now);
-  return (samples, lateMs, coreShare) => {
+  return (samples, lateMs, coreShare, idleShare = 1 - coreShare) => {
     const passedMs = SAMPLE_MS + lateMs;
     for (let n = 0; n < samples; n++) {
-      now = { monotonicMs: now.monotonicMs + passedMs, cpuMs: now.cpuMs + coreShare * passedMs };
+      now = {
+        monotonicMs: now.monotonicMs + passedMs,
+        cpuMs: now.cpuMs + coreShare * passedMs,
+        idleMs: now.idleMs + idleShare * passedMs,
+      };
       vi.advanceTimersByTime(SAMPLE_MS);
     }
     return vi
@@ -41,12 +45,18 @@ it('does not count a process as starved that is idle, or late because it is busy
   expect(run(100, 80, 0.9)).toEqual([]);
 });
 
-it('gives TurboFan one sample in twenty while the process is quiet, and all while it is busy', () => {
+it('gives TurboFan one sample in forty while the process is quiet, and all while it is busy', () => {
   const run = watch('battery');
   const [off, on] = ['--battery-saver-mode', '--no-battery-saver-mode'];
-  expect(run(19, 0, 0.01)).toEqual([off]);
+  expect(run(39, 0, 0.3)).toEqual([off]);
   expect(run(2, 0, 0.01)).toEqual([off, on, off]);
   expect(run(100, 0, 0.5)).toEqual([off, on, off, on]);
+});
+
+it('counts a process as busy that has work all the time, but only a part of a core', () => {
+  const run = watch('battery');
+  expect(run(1, 0, 0.3, 0.1)).toEqual([]);
+  expect(run(1, 0, 0.3, 0.5)).toEqual(['--battery-saver-mode']);
 });
 
 it('holds the compilers back within two seconds, and not only for the samples that are late', () => {
@@ -54,7 +64,7 @@ it('holds the compilers back within two seconds, and not only for the samples th
   expect(run(6, 40, 0.04)).toEqual([LESS]);
   expect(run(3, 0, 0.04)).toEqual([LESS]);
   expect(run(30, 0, 0.04)).toEqual([LESS, USUAL]);
-  expect(changed.mock.calls).toEqual([[true], [false]]);
+  expect(changed.mock.calls).toEqual([['starved'], ['quiet']]);
 });
 
 it('forgets a long pause within five seconds, and at once if there is work and CPU time', () => {

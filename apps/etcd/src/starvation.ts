@@ -6,9 +6,13 @@ import { setFlagsFromString } from 'node:v8';
 
 /** It is no multiple of 100 ms, the usual period of a CPU limit. Otherwise each sample would fall at the same point of that period. */
 export const SAMPLE_MS = 330;
-/** A process is busy if it uses this share of a core. Otherwise it is starved if its timers are this late on average, and quiet if not. */
+/** A process is busy if its main thread uses this share of a core. A rollout in a small cluster stays below it, and would not repay TurboFan. */
+const BUSY_SHARE_MIN = 0.45;
+/** So is one that is not starved, and waits for input for at most this share of the time. It would use more if it did not share its core. */
+const BUSY_IDLE_SHARE_MAX = 0.2;
+/** A process is starved if its timers are this late on average, although it uses less than this share. Any other is quiet. */
 const LATE_MS_MIN = 12;
-const CORE_SHARE_MAX = 0.25;
+const STARVED_SHARE_MAX = 0.25;
 /** A sample counts for at most this delay, so that a single long pause is forgotten within seconds. */
 const LATE_MS_MAX = 200;
 const SAMPLE_WEIGHT = 1 / 8;
@@ -21,17 +25,19 @@ const NODE_WITH_FLAG = 26;
 
 /**
  * A process that is not busy may use TurboFan during one of this many samples. V8 considers a function again after every thousand calls, so on average it
- * then takes 20,000 calls, after which the faster code has begun to repay its compilation. Maglev is ten times cheaper, and is not held back.
+ * then takes 40,000 calls, after which the faster code has begun to repay its compilation. Maglev is ten times cheaper, and is not held back.
  */
-const QUIET_SAMPLES_PER_CHANCE = 20;
+const QUIET_SAMPLES_PER_CHANCE = 40;
 
 export interface ProcessTimes {
   readonly monotonicMs: number;
-  /** The CPU time of all threads so far. */
+  /** The CPU time of the main thread so far. With the compilers' threads, compiling would keep itself going. */
   readonly cpuMs: number;
+  /** The time for which the event loop has waited for input so far. */
+  readonly idleMs: number;
 }
 
-type Load = 'starved' | 'quiet' | 'busy';
+export type Load = 'starved' | 'quiet' | 'busy';
 
 /** Returns a function that takes a sample every {@link SAMPLE_MS}. */
 function loadMeter(start: ProcessTimes): (now: ProcessTimes) => Load {
@@ -40,27 +46,33 @@ function loadMeter(start: ProcessTimes): (now: ProcessTimes) => Load {
   return (now) => {
     const passedMs = now.monotonicMs - last.monotonicMs;
     const coreShare = (now.cpuMs - last.cpuMs) / passedMs;
+    const idleShare = (now.idleMs - last.idleMs) / passedMs;
     last = now;
     meanLateMs += SAMPLE_WEIGHT * (Math.min(passedMs - SAMPLE_MS, LATE_MS_MAX) - meanLateMs);
-    // A process that is late because it is busy needs optimized code most of all.
-    if (coreShare >= CORE_SHARE_MAX) return 'busy';
+    if (coreShare >= BUSY_SHARE_MIN) return 'busy';
+    // A process that is late because it has work needs optimized code most of all.
+    if (coreShare >= STARVED_SHARE_MAX) return idleShare <= BUSY_IDLE_SHARE_MAX ? 'busy' : 'quiet';
     return meanLateMs > LATE_MS_MIN ? 'starved' : 'quiet';
   };
 }
 
 function ownTimes(): ProcessTimes {
-  const { user, system } = process.cpuUsage();
-  return { monotonicMs: performance.now(), cpuMs: (user + system) / 1000 };
+  const { user, system } = process.threadCpuUsage();
+  return {
+    monotonicMs: performance.now(),
+    cpuMs: (user + system) / 1000,
+    idleMs: performance.nodeTiming.idleTime,
+  };
 }
 
-/** Watches this process until it exits. `changed` is called when the starvation begins or ends. */
+/** Watches this process until it exits. `changed` is called when its load changes. */
 export function paceCompilers(
-  changed: (isStarved: boolean) => void,
+  changed: (load: Load) => void,
   times: () => ProcessTimes = ownTimes,
 ): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAG) return;
   const sample = loadMeter(times());
-  let wasStarved = false;
+  let lastLoad: Load = 'quiet';
   let hadTurbofan = true;
   let samples = 0;
   setInterval(() => {
@@ -70,13 +82,15 @@ export function paceCompilers(
     if (hasTurbofan !== hadTurbofan)
       setFlagsFromString(`--${hasTurbofan ? 'no-' : ''}battery-saver-mode`);
     hadTurbofan = hasTurbofan;
+    if (load === lastLoad) return;
+    const wasStarved = lastLoad === 'starved';
+    lastLoad = load;
+    changed(load);
     const isStarved = load === 'starved';
     if (isStarved === wasStarved) return;
-    wasStarved = isStarved;
     // V8 reads this flag just before it compiles a function, so it also holds back those that are nearly due. Turning the compilers off
     // instead would be unsafe, because a thread that starts meanwhile would be set up without them.
     const calls = isStarved ? STARVED_CALLS : USUAL_CALLS;
     setFlagsFromString(`--minimum-invocations-before-optimization=${calls}`);
-    changed(isStarved);
   }, SAMPLE_MS).unref();
 }

@@ -66,7 +66,8 @@ export interface RecordBounds {
   end: number;
 }
 
-const reader: WireReader = new WireReader(new Uint8Array(0));
+const NO_BYTES = new Uint8Array(0);
+const reader: WireReader = new WireReader(NO_BYTES);
 
 /**
  * Decodes the walpb.Record in `bytes` from `start` to `end` into `record`. False if it is none. Fields in any order
@@ -96,6 +97,9 @@ export function decodeRecord(
   } catch (error) {
     if (error instanceof WireError) return false;
     throw error;
+  } finally {
+    // The reader would otherwise keep the last mebibyte of the recovery alive for good.
+    reader.input = NO_BYTES;
   }
 }
 

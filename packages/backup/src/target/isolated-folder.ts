@@ -18,7 +18,7 @@ const NODE_FLAGS = [
 ];
 
 /** With these settings, glibc returns the memory of a chunk to the system as soon as it is freed. */
-const ALLOCATOR_ENV = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '32768' };
+const ALLOCATOR_ENV = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '8192' };
 
 export class IsolatedFolder implements BackupTarget {
   readonly address: string;

@@ -22,7 +22,7 @@ async function collectionsOf(written: readonly number[]): Promise<number[]> {
   trimmer.start();
   for (; period < written.length; period++) {
     youngBytes = (written[period] ?? 0) * MIB;
-    await clock.advance(12_000);
+    await clock.advance(8000);
   }
   trimmer.close();
   return collections;

@@ -2,10 +2,10 @@
 import { PeriodicTask, type Clock } from '@kv/base';
 
 /**
- * A record stays cached for one to two periods. That covers the previous version of a Kubernetes lease, which is renewed every ten seconds
- * and which watchers get as `prev_kv`.
+ * A record stays cached for one to two periods. That nearly always covers the previous version of a Kubernetes lease, which is renewed every
+ * ten seconds and which watchers get as `prev_kv`.
  */
-const PERIOD_MS = 12_000;
+const PERIOD_MS = 8000;
 
 /** A full garbage collection is worth its time once the log has shrunk by this much, and to this fraction of its peak. */
 const FREED_BYTES_MIN: number = 4 * 1024 * 1024;

@@ -49,6 +49,12 @@ describe('BlockPool', () => {
     );
   });
 
+  it('takes little memory for a few blocks each of many sizes', () => {
+    const pool = new BlockPool();
+    for (let bytes = 8; bytes <= 512; bytes += 8) pool.take(bytes);
+    expect(pool.byteLength).toBeLessThanOrEqual(1024 * 1024);
+  });
+
   it('gives memory back when no block of it is used, for blocks of any size', () => {
     const pool = new BlockPool();
     const takeMany = (bytes: number): number[] =>

@@ -17,8 +17,8 @@ const SLAB_BITS = 17;
 const SLAB_UNITS = 1 << SLAB_BITS;
 const UNIT_MASK = SLAB_UNITS - 1;
 /**
- * The size of the smallest slab (a buffer of equal blocks), in units of 8 bytes. Slabs start small and grow with the
- * pool, so that a small index takes little memory.
+ * The size of the smallest slab (a buffer of equal blocks), in units of 8 bytes. Slabs start small and grow with their
+ * size class, so that a small index takes little memory.
  */
 const SLAB_UNITS_MIN = 2048;
 /** The number of slabs that 32-bit addresses can reach, which is 32 GiB in total. */
@@ -86,6 +86,8 @@ export class BlockPool {
   readonly #vacant: number[] = [];
   /** The slabs that have room for another block, by size class. */
   readonly #open: Slab[][] = [];
+  /** The units of all slabs, by the size of their blocks. */
+  readonly #unitsByBlock = new Map<number, number>();
   #units = 0;
 
   /** The total size of all slabs in bytes, including their unused space. */
@@ -112,8 +114,9 @@ export class BlockPool {
     }
     let slab = open[open.length - 1];
     if (slab === undefined) {
-      const wanted = Math.min(SLAB_UNITS, Math.max(SLAB_UNITS_MIN, this.#units >> 3));
       const blockUnits = unitsOf(size);
+      const classUnits = this.#unitsByBlock.get(blockUnits) ?? 0;
+      const wanted = Math.min(SLAB_UNITS, Math.max(SLAB_UNITS_MIN, classUnits >>> 3));
       slab = this.#addSlab(Math.max(wanted, blockUnits), blockUnits);
       slab.openPosition = open.push(slab) - 1;
     }
@@ -164,14 +167,20 @@ export class BlockPool {
     invariant(index < SLABS_MAX, 'the index of keys fits into 32 GiB');
     const slab = new Slab(index, units, blockUnits);
     this.#slabs[index] = slab;
-    this.#units += slab.numbers.length;
+    this.#count(blockUnits, units);
     return slab;
+  }
+
+  #count(blockUnits: number, units: number): void {
+    this.#units += units;
+    if (blockUnits > SHARED_UNITS_MAX) return;
+    this.#unitsByBlock.set(blockUnits, (this.#unitsByBlock.get(blockUnits) ?? 0) + units);
   }
 
   #dropSlab(slab: Slab): void {
     this.#slabs[slab.index] = undefined;
     this.#vacant.push(slab.index);
-    this.#units -= slab.numbers.length;
+    this.#count(slab.blockUnits, -slab.numbers.length);
     slab.free();
   }
 }
