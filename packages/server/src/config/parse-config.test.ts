@@ -192,6 +192,12 @@ describe('command line', () => {
     expect(parse(['--zzzzzzzzzz'])).toMatchObject({ hint: undefined });
   });
 
+  it('a duration without a unit gets a suggestion, and another wrong number does not', () => {
+    const hint = 'a duration needs a unit, as in 10ms or 10s';
+    expect(parse(['--commit-window=10'])).toMatchObject({ hint });
+    expect(parse(['--heartbeat-interval=1.5'])).toMatchObject({ type: 'usage', hint: undefined });
+  });
+
   it('a stray word is named, also after --version and after a switch that takes no value', () => {
     expect(errors(parse(['--version', 'stray']))).toEqual(['"stray" is not a valid flag']);
     expect(errors(parse(['--pre-vote', 'false']))).toEqual(['"false" is not a valid flag']);

@@ -26,6 +26,18 @@ export type ReadFile = (
   path: string,
 ) => { readonly text: string } | { readonly bytes: Uint8Array } | { readonly error: string };
 
+/** The text of a syntax error must equal etcd's, so any advice goes on a line of its own. */
+function hintFor(text: string): string | undefined {
+  const unknown = /^flag provided but not defined: -(.*)$/.exec(text)?.[1];
+  const near = unknown === undefined ? undefined : nearestFlag(unknown);
+  if (near !== undefined) return `did you mean --${near}?`;
+  const [, number, name] =
+    /^invalid value "([\d.]+)" for flag -(.*): parse error$/.exec(text) ?? [];
+  if (number === undefined || name === undefined) return undefined;
+  const lacksUnit = parseArguments([`--${name}=${number}ms`], new Settings()).type === 'parsed';
+  return lacksUnit ? `a duration needs a unit, as in ${number}ms or ${number}s` : undefined;
+}
+
 /** `words` are the arguments after the program's name. */
 export function parseConfig(
   words: readonly string[],
@@ -37,12 +49,8 @@ export function parseConfig(
   switch (found.type) {
     case 'help':
       return { type: 'help' };
-    case 'error': {
-      const name = /^flag provided but not defined: -(.*)$/.exec(found.text)?.[1];
-      const near = name === undefined ? undefined : nearestFlag(name);
-      const hint = near === undefined ? undefined : `did you mean --${near}?`;
-      return { type: 'usage', text: found.text, hint };
-    }
+    case 'error':
+      return { type: 'usage', text: found.text, hint: hintFor(found.text) };
     case 'parsed':
   }
   const notes: Note[] = [];
