@@ -92,8 +92,15 @@ describe.skipIf(!existsSync('/proc/self/io'))('three members with --autopilot', 
   afterAll(() => cluster.close());
 
   it('do little for each heartbeat while they are idle', () => {
-    expect(idle.callbacks / idle.ticks).toBeLessThan(22);
-    expect(idle.writes / idle.ticks).toBeLessThan(13);
+    expect(idle.callbacks / idle.ticks).toBeLessThan(16);
+    expect(idle.writes / idle.ticks).toBeLessThan(11);
+  });
+
+  it('tick less often as followers than as the leader', async () => {
+    const leader = await cluster.leader();
+    const followers = cluster.members.filter((member) => member !== leader);
+    const ticks = await Promise.all(followers.map(ticksOf));
+    expect(Math.max(...ticks)).toBeLessThan(0.85 * (await ticksOf(leader)));
   });
 
   it('do little for a lone write', { timeout: TEST_MS }, async () => {
