@@ -10,7 +10,7 @@ function collections(heapMiB: number, liveMiB: number, garbageMiBPerSecond: numb
   buffers.collected(0, heapMiB * MIB);
   const due = [0];
   for (let second = 0; second <= 250; second++) {
-    const garbageMiB = (second - due.at(-1)!) * garbageMiBPerSecond;
+    const garbageMiB = (second - (due.at(-1) ?? 0)) * garbageMiBPerSecond;
     if (!buffers.take(1000 * second, (liveMiB + garbageMiB) * MIB)) continue;
     due.push(second);
     buffers.collected(1000 * second, heapMiB * MIB);

@@ -12,8 +12,8 @@ export const otherScripts: readonly Script[] = [
   {
     name: 'status and members',
     async run(s) {
-      // etcd sets the cluster version, and then the storage version, only after it has begun to serve.
-      await s.until(maintenance.status, ({ storageVersion }) => storageVersion !== '');
+      // etcd sets the cluster version, and then the storage version, only after it has begun to serve. Until then it reports none, or 3.5.0.
+      await s.until(maintenance.status, ({ storageVersion }) => storageVersion === '3.7.0');
       await s.call('status', maintenance.status, {});
       await s.call('members', cluster.memberList, { linearizable: true });
       await s.call('members', cluster.memberList, {});
