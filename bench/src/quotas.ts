@@ -135,16 +135,19 @@ try {
     cpSync(dataDirOf(side), preparedDirOf(side), { recursive: true });
   }
   for (let n = 0; n < options.processes; n++) {
-    for (const side of sides) {
+    // The member that starts and connects first may have an advantage, so each has every position in turn.
+    const first = n % sides.length;
+    const ordered = [...sides.slice(first), ...sides.slice(0, first)];
+    for (const side of ordered) {
       await side.service.stop();
       rmSync(dataDirOf(side), { recursive: true });
       cpSync(preparedDirOf(side), dataDirOf(side), { recursive: true });
       await start(side);
     }
-    await Promise.all(sides.map((side) => measure(side, WARM_UP_PUTS)));
+    await Promise.all(ordered.map((side) => measure(side, WARM_UP_PUTS)));
     for (let round = 0; round < options.rounds; round++) {
       await Promise.all(
-        sides.map(async (side) => side.micros.push(await measure(side, options.puts))),
+        ordered.map(async (side) => side.micros.push(await measure(side, options.puts))),
       );
     }
   }
