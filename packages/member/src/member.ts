@@ -357,7 +357,7 @@ export class Member implements MemberHandle, RevisionSource {
       tick: (lateMs) => {
         this.#tick(lateMs);
       },
-      mayRest: () => this.#housekeeping.isQuiet,
+      isQuiet: () => this.#housekeeping.isQuiet,
     });
   }
 

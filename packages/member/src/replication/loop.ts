@@ -206,7 +206,7 @@ export class ReplicaLoop {
     return this.#state === 'running' && !this.#writer.isSyncing && this.#hasFewIterations();
   }
 
-  /** Gives Raft the ticks that a resting follower has left out. A message that is still in the inbox comes after them. */
+  /** Gives Raft the ticks that an idle follower has skipped. A message that is still in the inbox comes after them. */
   makeUpTicks(ticks: number): void {
     if (this.#state !== 'running') return;
     const { node } = this.#parts;

@@ -273,7 +273,7 @@ export class Replica {
     const node = this.#node;
     return new Ticker({
       ...timing,
-      isCalmFollower: () => node.role === 'follower' && node.leader !== 0n && this.#loop.isCalm,
+      isQuietFollower: () => node.role === 'follower' && node.leader !== 0n && this.#loop.isCalm,
       makeUp: (ticks) => {
         this.#loop.makeUpTicks(ticks);
       },
@@ -493,7 +493,7 @@ export class Replica {
         this.startingState.receiving(message);
         if (message.type === 'MsgVote' && !this.#preVote) this.#tellTermToNewVoter(message);
         this.#spareHeartbeats.received(message);
-        if (this.#resetsElectionTimeout(message)) this.ticker.heard();
+        if (this.#resetsElectionTimeout(message)) this.ticker.receivedFromLeader();
         this.#loop.receive(message);
       },
       admits: (id, fingerprint, seen, identity) => {

@@ -1,4 +1,4 @@
-// Goal: only heartbeats and responses that tell nothing new are omitted, and never so many that a timeout or a retransmission suffers.
+// Goal: only heartbeats and responses without new information are omitted, and never so many that a timeout or a retransmission suffers.
 import { toIndex, toTerm, type Message } from '@kv/raft';
 import { describe, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';

@@ -1,5 +1,5 @@
 /**
- * Omits the heartbeats, and the responses to them, that would tell their receiver nothing new. Each would wake it. That is safe, because Raft
+ * Omits the heartbeats, and the responses to them, that carry no new information. Each would wake its receiver. That is safe, because Raft
  * tolerates the loss of any message, and it is done only if the election timeout has at least ten intervals.
  *
  * - The leader omits a periodic heartbeat if the follower has just had an append, or a heartbeat for a linearizable read.
@@ -7,7 +7,7 @@
  * - Of the heartbeats for reads that began together, it sends only the last, which confirms all of them.
  * - A follower omits its response to a periodic heartbeat if it has the leader's whole log, and has just responded to something else.
  *
- * So a follower hears its leader at least every two intervals, and the leader's quorum check hears the follower at least every four.
+ * So a follower receives a message at least every two intervals, and the leader a response for its quorum check at least every five.
  */
 import type { Clock } from '@kv/base';
 import type { LogIndex, Message } from '@kv/raft';
@@ -47,7 +47,7 @@ export class SpareHeartbeats {
     this.#parts = parts;
   }
 
-  /** Only our leaders say where their log ends, so etcd gets every response. */
+  /** Only our heartbeats carry the leader's last index, so a leader that runs etcd gets every response. */
   received(message: Message): void {
     if (message.type !== 'MsgHeartbeat') return;
     const lastIndex = this.#parts.lastIndex();

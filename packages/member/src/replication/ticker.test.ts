@@ -1,4 +1,4 @@
-// Goal: a resting follower wakes rarely, and its election timeout passes exactly when it would with a tick in every interval.
+// Goal: an idle follower wakes rarely, and its election timeout passes exactly when it would with a tick in every interval.
 import { describe, expect, it } from 'vitest';
 import { Ticker } from './ticker.js';
 
@@ -6,7 +6,7 @@ import { Ticker } from './ticker.js';
 function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
   const timers = new Set<{ periodMs: number; dueMs: number; callback: () => void }>();
   const soon: (() => void)[] = [];
-  const state = { nowMs: 0, isCalm: true, mayRest: true, ticks: 0, elapsed: 0, lateMs: 0 };
+  const state = { nowMs: 0, isCalm: true, isQuiet: true, ticks: 0, elapsed: 0, lateMs: 0 };
   const ticker = new Ticker({
     clock: {
       monotonicMs: () => state.nowMs,
@@ -19,11 +19,11 @@ function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
     },
     intervalMs,
     electionTicks,
-    isCalmFollower: () => state.isCalm,
+    isQuietFollower: () => state.isCalm,
     makeUp: (ticks) => (state.elapsed += ticks),
   });
   ticker.start({
-    mayRest: () => state.mayRest,
+    isQuiet: () => state.isQuiet,
     tick(lateMs) {
       state.ticks++;
       state.elapsed++;
@@ -32,7 +32,7 @@ function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
   });
   const hear = (): void => {
     state.elapsed = 0;
-    ticker.heard();
+    ticker.receivedFromLeader();
   };
   const step = (ms: number, hears: boolean): void => {
     state.nowMs += ms;
@@ -54,7 +54,7 @@ function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
 }
 
 describe('a ticker', () => {
-  it('ticks twice a second on a calm follower that hears its leader, without reporting a delay', () => {
+  it('ticks twice a second on an idle follower that receives heartbeats, without reporting a delay', () => {
     const { run, state } = setUp();
     run(1000, 30);
     expect(run(10_000, 30)).toBe(20);
@@ -94,8 +94,8 @@ describe('a ticker', () => {
     expect(state.elapsed).toBe(0);
   });
 
-  it.each(['isCalm', 'mayRest'] as const)(
-    'ends a rest at the next message if %s is false',
+  it.each(['isCalm', 'isQuiet'] as const)(
+    'resumes all ticks at the next message if %s is false',
     (name) => {
       const { run, state } = setUp();
       run(2000, 30);
@@ -104,7 +104,7 @@ describe('a ticker', () => {
     },
   );
 
-  it('ends a rest when the role changes', () => {
+  it('resumes all ticks when the role changes', () => {
     const { run, state, ticker } = setUp();
     run(2000, 30);
     state.isCalm = false;
@@ -112,7 +112,7 @@ describe('a ticker', () => {
     expect(run(400)).toBe(4);
   });
 
-  it('never rests with a short election timeout', () => {
+  it('skips no ticks with a short election timeout', () => {
     expect(setUp({ electionTicks: 9 }).run(5000, 30)).toBe(50);
   });
 

@@ -1,17 +1,17 @@
 /**
- * Calls the member's tick once per heartbeat interval, except on a follower that rests: one that has little to do and hears its leader. Its
- * ticks would only count a time that the next heartbeat sets back, and each would wake the process.
+ * Calls the member's tick once per heartbeat interval, except on an idle follower: one that has little to do and receives its leader's
+ * messages. Its ticks would only advance an election timer that the next heartbeat resets, and each would wake the process.
  *
- * A resting follower ticks twice a second. If its leader has fallen silent, it makes up for the ticks that it has left out since the last
- * message. That happens before the shortest election timeout has passed, so elections begin neither earlier nor later.
+ * An idle follower ticks twice a second. If its leader's messages stop, it makes up for the ticks that it has skipped since the last
+ * one. That happens before the shortest election timeout has passed, so elections begin neither earlier nor later.
  */
 import type { Clock, Timer } from '@kv/base';
 
 /** Most other periodic tasks wake the process at multiples of this anyway. */
-const REST_MS_MAX = 500;
+const IDLE_PERIOD_MS_MAX = 500;
 /** A leader counts as silent after this many intervals. It may leave out one heartbeat (`spare-heartbeats.ts`). */
 const SILENT_INTERVALS = 2.5;
-/** A rest lasts at most half of the election timeout. With this many ticks, the silence before it fits into the other half. */
+/** An idle follower's period is at most half of the election timeout. With this many ticks, the silence that it tolerates fits into the other half. */
 const ELECTION_TICKS_MIN = 10;
 
 export interface TickerParts {
@@ -19,7 +19,7 @@ export interface TickerParts {
   readonly intervalMs: number;
   readonly electionTicks: number;
   /** Whether the member follows a leader, and its Raft loop has little to do. */
-  readonly isCalmFollower: () => boolean;
+  readonly isQuietFollower: () => boolean;
   /** Advances the election timeout alone. */
   readonly makeUp: (ticks: number) => void;
 }
@@ -28,44 +28,44 @@ export interface TickListener {
   /** `lateMs` is the delay of the timer. */
   readonly tick: (lateMs: number) => void;
   /** Whether the listener can do with fewer ticks. */
-  readonly mayRest: () => boolean;
+  readonly isQuiet: () => boolean;
 }
 
 export class Ticker {
   readonly #parts: TickerParts;
-  readonly #restMs: number;
+  readonly #idlePeriodMs: number;
   #listener: TickListener | undefined;
-  /** It runs at each interval, and is undefined during a rest. */
+  /** It runs at each interval, and is undefined while the follower is idle. */
   #timer: Timer | undefined;
-  #restTimer: Timer | undefined;
+  #idleTimer: Timer | undefined;
   #expectedMs = 0;
-  #heardMs = -Infinity;
-  #ticksSinceHeard = 0;
+  #receivedMs = -Infinity;
+  #ticksSinceMessage = 0;
 
   constructor(parts: TickerParts) {
     const { intervalMs, electionTicks } = parts;
     this.#parts = parts;
-    const ticks = Math.floor(Math.min(REST_MS_MAX / intervalMs, electionTicks / 2));
-    this.#restMs = electionTicks < ELECTION_TICKS_MIN || ticks < 2 ? 0 : ticks * intervalMs;
+    const ticks = Math.floor(Math.min(IDLE_PERIOD_MS_MAX / intervalMs, electionTicks / 2));
+    this.#idlePeriodMs = electionTicks < ELECTION_TICKS_MIN || ticks < 2 ? 0 : ticks * intervalMs;
   }
 
   start(listener: TickListener): void {
     this.#listener = listener;
     this.wake();
-    if (this.#restMs === 0) return;
-    this.#restTimer = this.#parts.clock.every(this.#restMs, () => {
+    if (this.#idlePeriodMs === 0) return;
+    this.#idleTimer = this.#parts.clock.every(this.#idlePeriodMs, () => {
       this.#reconsider();
     });
   }
 
   /** Call this for each heartbeat or append of the current leader. */
-  heard(): void {
-    this.#heardMs = this.#parts.clock.monotonicMs();
-    this.#ticksSinceHeard = 0;
-    if (this.#timer === undefined && !this.#mayRest()) this.wake();
+  receivedFromLeader(): void {
+    this.#receivedMs = this.#parts.clock.monotonicMs();
+    this.#ticksSinceMessage = 0;
+    if (this.#timer === undefined && !this.#isIdle()) this.wake();
   }
 
-  /** Ends a rest. Call this when the leader or the member's role changes. */
+  /** Resumes a tick in each interval. Call this when the leader or the member's role changes. */
   wake(): void {
     if (this.#timer !== undefined || this.#listener === undefined) return;
     const { clock, intervalMs } = this.#parts;
@@ -79,28 +79,28 @@ export class Ticker {
   close(): void {
     this.#listener = undefined;
     this.#timer?.cancel();
-    this.#restTimer?.cancel();
+    this.#idleTimer?.cancel();
   }
 
-  #mayRest(): boolean {
-    return this.#parts.isCalmFollower() && this.#listener?.mayRest() === true;
+  #isIdle(): boolean {
+    return this.#parts.isQuietFollower() && this.#listener?.isQuiet() === true;
   }
 
   #reconsider(): void {
     const { clock, intervalMs } = this.#parts;
     const nowMs = clock.monotonicMs();
-    const rests = nowMs - this.#heardMs <= SILENT_INTERVALS * intervalMs && this.#mayRest();
+    const isIdle = nowMs - this.#receivedMs <= SILENT_INTERVALS * intervalMs && this.#isIdle();
     if (this.#timer !== undefined) {
-      if (!rests) return;
+      if (!isIdle) return;
       this.#timer.cancel();
       this.#timer = undefined;
-      this.#expectedMs = nowMs + this.#restMs;
+      this.#expectedMs = nowMs + this.#idlePeriodMs;
       return;
     }
-    // A member that was stalled itself counts that time as a single tick, as it does outside a rest.
+    // A member that was stalled itself counts that time as a single tick, as it does when it is not idle.
     const wasStalled = nowMs - this.#expectedMs > intervalMs;
-    this.#tick(this.#restMs);
-    if (rests) return;
+    this.#tick(this.#idlePeriodMs);
+    if (isIdle) return;
     this.wake();
     if (!wasStalled) this.#makeUp(nowMs);
   }
@@ -108,10 +108,10 @@ export class Ticker {
   /** Messages that are waiting in the sockets are read first. If the leader's is among them, nothing is owed. */
   #makeUp(untilMs: number): void {
     const { clock, intervalMs, makeUp } = this.#parts;
-    const silentMsMax = this.#restMs + SILENT_INTERVALS * intervalMs;
+    const silentMsMax = this.#idlePeriodMs + SILENT_INTERVALS * intervalMs;
     clock.soon(() => {
-      const silentMs = Math.min(untilMs - this.#heardMs, silentMsMax);
-      const owed = Math.ceil(silentMs / intervalMs) - this.#ticksSinceHeard;
+      const silentMs = Math.min(untilMs - this.#receivedMs, silentMsMax);
+      const owed = Math.ceil(silentMs / intervalMs) - this.#ticksSinceMessage;
       if (owed > 0 && this.#listener !== undefined) makeUp(owed);
     });
   }
@@ -120,7 +120,7 @@ export class Ticker {
     const nowMs = this.#parts.clock.monotonicMs();
     const lateMs = Math.max(0, nowMs - this.#expectedMs);
     this.#expectedMs = nowMs + periodMs;
-    this.#ticksSinceHeard++;
+    this.#ticksSinceMessage++;
     this.#listener?.tick(lateMs);
   }
 }

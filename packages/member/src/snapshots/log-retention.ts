@@ -146,7 +146,7 @@ export class LogRetention {
     return this.#bytes;
   }
 
-  /** Recomputes which entries lagging members still need. Called once per heartbeat interval. */
+  /** Recomputes which entries lagging members still need. Called at each tick. */
   tick(): void {
     const { others, takesSnapshots, isConnected } = this.#parts;
     const ids = others();

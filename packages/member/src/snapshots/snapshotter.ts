@@ -155,7 +155,7 @@ export class Snapshotter {
     this.#keepStoreLogShort();
   }
 
-  /** Starts a checkpoint if one is due. Called once per heartbeat interval. */
+  /** Starts a checkpoint if one is due. Called at each tick with housekeeping. */
   tick(): void {
     this.#keepStoreLogShort();
   }
