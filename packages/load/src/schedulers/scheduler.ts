@@ -72,6 +72,8 @@ export interface SchedulerParts {
   readonly isBlocked: (kind: WriteKind, extra?: number) => boolean;
   /** Returns whether the Raft loop is about to run, for example to write a proposal to the log or to apply it. */
   readonly isRaftDue: () => boolean;
+  /** Called after each step of a long request. */
+  readonly onStep?: () => void;
   /** A write that has waited this long for room in the proposal window is refused. */
   readonly requestTimeoutMs: number;
 }
@@ -300,9 +302,11 @@ export class Scheduler {
         continue;
       }
       usedMs += this.#serveTurn(queue, Math.min(TURN_MS, sliceMs - usedMs));
+      if (queue.kind !== 'step') continue;
+      this.#parts.onStep?.();
       // If only steps of long requests are left, yield to the event loop after each step. That is cheap, and a new
       // request then waits for one step only.
-      if (queue.kind === 'step' && waiting.short === 0 && waiting.write === 0) return;
+      if (waiting.short === 0 && waiting.write === 0) return;
     }
   }
 

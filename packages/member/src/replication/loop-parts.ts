@@ -11,13 +11,14 @@ import type { RelaxedReads } from './relaxed-reads.js';
 import type { Pending } from '../requests/pending.js';
 import type { RequestMetrics } from './request-metrics.js';
 import type { CommitHistory } from './conflict/commit-history.js';
+import type { CommitWindowParts } from './commit-window.js';
 import type { Inbox } from './inbox.js';
 import type { LogRetention } from '../snapshots/log-retention.js';
 import type { FastFailover } from './fast-failover.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 import type { SnapshotExchange } from '../snapshots/snapshot-exchange.js';
 
-export interface LoopParts {
+export interface LoopParts extends CommitWindowParts {
   readonly node: RawNode;
   readonly wal: Pick<Wal, 'append' | 'sync' | 'syncNow'>;
   readonly log: StableLog;
@@ -34,8 +35,6 @@ export interface LoopParts {
   readonly snapshots: Pick<SnapshotExchange, 'install' | 'inbox'>;
   readonly clock: Clock;
   readonly heartbeatIntervalMs: number;
-  /** See `CommitWindow`. Without it, or with 0, no write is held back. */
-  readonly commitWindowMs?: number;
   readonly logger: Logger;
   readonly metrics: ReplicaMetrics;
   readonly requests: RequestMetrics;

@@ -83,7 +83,7 @@ export class ReplicaLoop {
   readonly #writer: LogWriter;
   readonly #deferredCommit: DeferredCommitIndex;
   readonly #repeatedAcks = new RepeatedAcks();
-  readonly #window: CommitWindow | undefined;
+  readonly #window: CommitWindow;
   readonly #applying: ApplyQueue;
   #state: State = 'running';
   #scheduled = false;
@@ -122,8 +122,7 @@ export class ReplicaLoop {
       this.wake();
     };
     this.#deferredCommit = new DeferredCommitIndex(parts.clock, wake);
-    const { commitWindowMs = 0 } = parts;
-    if (commitWindowMs > 0) this.#window = new CommitWindow(commitWindowMs, parts.clock, wake);
+    this.#window = new CommitWindow(parts, wake);
     this.#applying = new ApplyQueue({
       applier: parts.applier,
       store: parts.store,
@@ -277,7 +276,7 @@ export class ReplicaLoop {
     this.#state = 'ended';
     this.#applying.close();
     this.#deferredCommit.close();
-    this.#window?.close();
+    this.#window.close();
     await Promise.all([this.#syncing, this.#waiting]);
   }
 
@@ -311,7 +310,7 @@ export class ReplicaLoop {
     if (inbox.hasMessages && !this.#writer.isFull) return true;
     // Queued proposals count as work only if they can be proposed now. Otherwise the loop would spin while it waits for
     // a leader or a sync.
-    return inbox.hasProposals && this.#canPropose() && this.#window?.isHolding !== true;
+    return inbox.hasProposals && this.#canPropose() && !this.#window.isHolding;
   }
 
   /**
@@ -351,7 +350,7 @@ export class ReplicaLoop {
     if (node.applied < this.#replayTo || this.#isSyncStalled()) return;
     if (!this.#writer.isFull) {
       for (const message of inbox.takeMessages()) {
-        if (this.#window !== undefined && message.type === 'MsgProp') this.#window.add(message);
+        if (message.type === 'MsgProp' && this.#window.isInUse) this.#window.add(message);
         else if (!relaxedReads.holds(message, node.role)) this.#step(message);
       }
     }
@@ -377,7 +376,7 @@ export class ReplicaLoop {
 
   /** Returns whether a batch of writes may begin, and if so passes the forwarded ones to Raft. */
   #passWindow(): boolean {
-    if (this.#window === undefined) return true;
+    if (!this.#window.isInUse) return true;
     const { node, inbox } = this.#parts;
     const isCommitting = node.commit < node.lastIndex;
     const own = this.#canPropose() ? inbox.waitingProposals : NO_WRITES;

@@ -38,6 +38,7 @@ import { IdentityGuard } from './identity-guard.js';
 import { Inbox } from './inbox.js';
 import { Leadership } from './leadership.js';
 import { LogRetention, type SnapshotMark } from '../snapshots/log-retention.js';
+import { BusyWindow } from './busy-window.js';
 import { ReplicaLoop } from './loop.js';
 import type { LoopListener } from './loop-parts.js';
 import type { StateFollower } from './state-follower.js';
@@ -98,6 +99,7 @@ export class Replica {
   readonly relaxedReads: RelaxedReads;
   readonly #allRounds: readonly ReadIndexRounds[];
   readonly ticker: Ticker;
+  readonly busyWindow: BusyWindow;
   readonly #spareHeartbeats: SpareHeartbeats;
   readonly startingState: StartingState;
   readonly identityGuard: IdentityGuard;
@@ -225,6 +227,7 @@ export class Replica {
     const lastIndex = (): LogIndex => this.#node.lastIndex;
     this.#spareHeartbeats = new SpareHeartbeats({ ...timing, lastIndex });
     const transport = this.#spareHeartbeats.wrap(this.#snapshots);
+    this.busyWindow = new BusyWindow(clock);
     this.#loop = new ReplicaLoop(
       {
         node: this.#node,
@@ -244,6 +247,7 @@ export class Replica {
         clock,
         heartbeatIntervalMs: config.heartbeatIntervalMs,
         commitWindowMs: Math.min(config.commitWindowMs ?? 0, config.heartbeatIntervalMs),
+        busyWindow: this.busyWindow,
         logger,
         metrics,
         requests,

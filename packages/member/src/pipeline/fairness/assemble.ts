@@ -32,6 +32,9 @@ export function assembleFairness(context: MemberContext, access: Access): Fairne
     },
     isBlocked: (kind, extra) => proposals.isFull(kind, extra),
     isRaftDue: () => context.replica.isLoopDue,
+    onStep: () => {
+      context.replica.busyWindow.countStep();
+    },
     requestTimeoutMs: context.config.requestTimeoutMs,
   });
   pending.onChange(() => {

@@ -19,6 +19,9 @@ export function assembleCompaction(context: MemberContext): CompactionTasks {
       pauseMs: compactionPace(config).pauseMs,
       metrics: ports.metrics,
       logger,
+      onSlice: () => {
+        replica.busyWindow.countStep();
+      },
       onError: context.fail,
     }),
     autoCompactor: autoCompactor(config.autoCompaction, {

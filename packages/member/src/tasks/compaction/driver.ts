@@ -20,6 +20,8 @@ export interface CompactionDriverOptions {
   readonly pauseMs: number;
   readonly metrics: Metrics;
   readonly logger: Logger;
+  /** Called after each slice. */
+  readonly onSlice?: () => void;
   /** Called when a slice fails. The store is unusable after that, and the member must stop. */
   readonly onError: (error: unknown) => void;
 }
@@ -162,6 +164,7 @@ export class CompactionDriver {
     const startedMs = this.#clock.monotonicMs();
     this.#begun ??= { atMs: startedMs, removedRecords: store.work.removedRecords };
     const progress = store.compactSlice();
+    this.#options.onSlice?.();
     const nowMs = this.#clock.monotonicMs();
     const hasFinished = store.finishedCompactRevision !== before;
     // `progress` is `waiting` while a long read still uses records that the compaction is to remove. The slice is then
