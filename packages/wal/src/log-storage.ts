@@ -7,7 +7,7 @@
 import type { ConfState, Entry, HardState, LogIndex, LogStorage, Snapshot, Term } from '@kv/raft';
 import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, RaftError, toIndex, toTerm } from '@kv/raft';
 import { entrySize } from '@kv/raft/codec';
-import { invariant } from '@kv/wire';
+import { invariant, SHARED_VALUE_BYTES_MIN } from '@kv/wire';
 import type { Recovered, SnapshotId } from './options.js';
 import { PackedEntries } from './packed-entries.js';
 
@@ -18,7 +18,7 @@ export class StableLog implements LogStorage {
   #before: SnapshotId;
   /** The entries before `#newest`, and some that are compacted. */
   #packed: PackedEntries;
-  /** What was appended last, as it came: it is applied next, and need not be unpacked for that. */
+  /** The small entries that were appended last, as they came: they are applied next, and need not be unpacked for that. */
   #newest: readonly Entry[] = [];
   #snapshot: Snapshot | undefined;
   #source: (() => Snapshot | undefined) | undefined;
@@ -116,7 +116,10 @@ export class StableLog implements LogStorage {
     const kept = first.index - this.#packed.next;
     for (const entry of this.#newest.slice(0, Math.max(0, kept))) this.#packed.push(entry);
     this.#packed.truncate(first.index);
-    this.#newest = entries;
+    // Entries with large values are applied from their blocks, so that the store can refer to those values instead of copying them.
+    const hasLargeValues = entries.some(({ data }) => data.length > SHARED_VALUE_BYTES_MIN);
+    if (hasLargeValues) for (const entry of entries) this.#packed.push(entry);
+    this.#newest = hasLargeValues ? [] : entries;
   }
 
   /** After it is durable, or for the commit index alone at once. */

@@ -1,12 +1,12 @@
 /**
  * Entries of consecutive indexes in a few large pieces of memory: what a member keeps of its log for others that may ask,
- * mostly in vain.
+ * mostly in vain. The store's cache of recent records refers to the values in them.
  *
  * An object and a view for each entry would be copied by each collection of the young generation until they are old; at
  * full load that costs more processor time than the log itself.
  */
 import { toIndex, toTerm, type Entry, type EntryType, type LogIndex, type Term } from '@kv/raft';
-import { invariant } from '@kv/wire';
+import { invariant, markLogBlock } from '@kv/wire';
 
 /** Entries that are larger have a block of their own. */
 const BLOCK_BYTES = 256 * 1024;
@@ -64,6 +64,7 @@ export class PackedEntries {
   #begin(bytes: Uint8Array): Block {
     const block = { firstIndex: this.#next, bytes, ends: [], terms: [], types: [] };
     this.#blocks.push(block);
+    markLogBlock(bytes);
     return block;
   }
 

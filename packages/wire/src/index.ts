@@ -9,6 +9,7 @@ export { LinkedList } from './linked-list.js';
 export type { Link } from './linked-list.js';
 export { partitionPoint } from './partition-point.js';
 export { prefixEnd } from './prefix-end.js';
+export { logBlockOf, markLogBlock, SHARED_VALUE_BYTES_MIN } from './log-blocks.js';
 export { messagesNestedMax, WireReader } from './reader.js';
 export { isSecretName, redactUrls } from './redact.js';
 export { collectSpecimens, offerSpecimen } from './specimens.js';

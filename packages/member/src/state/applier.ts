@@ -23,7 +23,7 @@ import { emptyFingerprint, finishSteps, recordFingerprint, WorkMeter } from '@kv
 import type { Key, MvccStore, PausableTxn, RequestResult, Steps, WriteTxn } from '@kv/mvcc';
 import { decodeConfChange } from '@kv/raft/codec';
 import type { ConfChange, ConfState, Entry, LogIndex, Term } from '@kv/raft';
-import { assertNever, invariant } from '@kv/wire';
+import { assertNever, invariant, SHARED_VALUE_BYTES_MIN } from '@kv/wire';
 import { contextOf, type Membership, type MembershipProblem } from './membership.js';
 import type { ClusterIdentity, IdentityScope } from './cluster-identity.js';
 import { confStateToJson } from './conf-state.js';
@@ -254,7 +254,7 @@ export class Applier {
         } else {
           const data = bufferOver(entry.data);
           const proposal = this.#proposalOf(data);
-          const command = proposal?.command ?? decodeCommand(data);
+          const command = commandOf(data, proposal);
           if (mayTakeLong(command, this.#state.lessor)) {
             long = this.#applyLong(entry, proposal, command, meter);
             break;
@@ -383,7 +383,7 @@ export class Applier {
     else {
       const data = bufferOver(entry.data);
       const proposal = this.#proposalOf(data);
-      this.#applyRequest(txn, data, proposal, proposal?.command ?? decodeCommand(data), meter);
+      this.#applyRequest(txn, data, proposal, commandOf(data, proposal), meter);
     }
   }
 
@@ -903,4 +903,12 @@ function confChangeOf(entry: Entry): ConfChange {
     );
   }
   return decodeConfChange(entry.data);
+}
+
+/** A large write is decoded again from the log's copy, so that the store can refer to its values there. */
+function commandOf(data: Buffer, proposal: Proposal | undefined): Command {
+  if (proposal === undefined) return decodeCommand(data);
+  const { command } = proposal;
+  if (data.length <= SHARED_VALUE_BYTES_MIN || data === proposal.data) return command;
+  return command.type === 'put' || command.type === 'txn' ? decodeCommand(data) : command;
 }

@@ -34,6 +34,8 @@ export { STATE_BUCKET, stateKey };
 /** The key of the row in the bucket `meta` that holds Raft's configuration as of the consistent index, as in etcd. */
 export const confStateKey: Uint8Array = new TextEncoder().encode('confState');
 
+const NO_VALUE: Uint8Array = new Uint8Array(0);
+
 export class StoreCore {
   backend: Backend;
   readonly limits: Required<MvccLimits>;
@@ -232,11 +234,12 @@ export class StoreCore {
 
   /**
    * Writes a record to the backend and the cache, and adds its checksum to the sum over all records. It must be the
-   * record that the encoder produced last.
+   * record that the encoder produced last. `value` is the array that it was given for a put.
    */
-  append(seq: number, record: EncodedRecord): void {
-    const { slab, start } = this.encoder;
-    this.recent.add(seq, slab, start, start + record.head.length + record.tail.length);
+  append(seq: number, record: EncodedRecord, value: Uint8Array = NO_VALUE): void {
+    const { slab, start, valueStart } = this.encoder;
+    const end = start + record.head.length + record.tail.length;
+    this.recent.add(seq, slab, start, end, value, valueStart);
     this.backend.appendRecord(seq, record.head, record.tail);
     this.large.add(seq, record.keyValue.length);
     this.state.records.add(record.checksum);

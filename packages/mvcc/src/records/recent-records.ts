@@ -5,14 +5,19 @@
  * The records are copied into large blocks that are reused. Retaining the encoder's buffers instead would promote each
  * of them to V8's old generation before it becomes garbage, and only a full collection frees that. One object per
  * record would be copied by every collection of the young generation.
+ *
+ * A large value that lies in a block of Raft's in-memory log is not copied. The cache refers to it there, and counts that block as its own
+ * memory, because it keeps the block alive even after the log has dropped it.
  */
 import { Buffer } from 'node:buffer';
-import { invariant } from '@kv/wire';
+import { invariant, logBlockOf } from '@kv/wire';
 import { copyBytes } from '../backend/sqlite/copy-bytes.js';
 
 const BLOCK_BYTES_MAX = 256 * 1024;
 /** The cache is divided into at least this many blocks, because eviction drops the oldest block as a whole. */
 const BLOCKS_MIN = 4;
+/** For the same reason, a block refers to at most this share of the cache's size in the log. */
+const SHARED_SHARE_MAX = 1 / 8;
 
 /**
  * Allocates copies of records that are read together, in shared buffers. A copy is never overwritten, unlike the
@@ -32,18 +37,25 @@ export class RecordCopies {
     this.#pieceBytes = pieceBytes;
   }
 
-  /** Copies a record, and returns the offset in `bytes` at which the copy begins. */
-  add(source: Uint8Array, start: number, end: number): number {
-    const size = end - start;
+  /** Makes room for a record, and returns its offset in `bytes`. */
+  reserve(size: number): number {
     if (this.#used + size > this.bytes.length) {
       this.bytes = Buffer.allocUnsafeSlow(Math.max(size, this.#pieceBytes));
       this.#used = 0;
     }
     const at = this.#used;
-    copyBytes(source, start, end, this.bytes, at);
     this.#used += size;
     return at;
   }
+}
+
+/** A value that is left out of its record's copy, because it is at `logBlock[start, end)`. */
+interface SharedValue {
+  readonly logBlock: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+  /** The number of the record's bytes that precede the value. */
+  readonly offset: number;
 }
 
 /** A buffer that holds records with consecutive sequence numbers, one after another. */
@@ -52,6 +64,11 @@ interface Block {
   readonly firstSeq: number;
   /** `ends[i]` is the offset at which the record with sequence number `firstSeq + i` ends. */
   readonly ends: number[];
+  /** By the position of their records. */
+  readonly sharedValues: Map<number, SharedValue>;
+  /** The total size of the log's blocks that hold `sharedValues`, and the newest of those blocks. */
+  sharedBytes: number;
+  lastLogBlock: Uint8Array | undefined;
 }
 
 export class RecentRecords {
@@ -60,6 +77,8 @@ export class RecentRecords {
   /** The cache's blocks, oldest first. None is empty. */
   #blocks: Block[] = [];
   #bytes = 0;
+  /** The buffer of an evicted block, for the next one. */
+  #spare: Buffer | undefined;
   /** The sequence number after the newest record at the last `trim`. */
   #trimmedBelow = 0;
 
@@ -69,29 +88,41 @@ export class RecentRecords {
   }
 
   /**
-   * Copies the record in `slab[start, end)` into the cache. `seq` must be one more than that of the previous record.
+   * Adds the record in `slab[start, end)` to the cache. `seq` must be one more than that of the previous record. `value` is the array from
+   * which the record's value was copied to `slab[valueStart]`.
    */
-  add(seq: number, slab: Uint8Array, start: number, end: number = slab.length): void {
-    const size = end - start;
-    let block = this.#blocks.at(-1);
-    let at = block?.ends.at(-1) ?? 0;
-    if (block !== undefined && seq !== block.firstSeq + block.ends.length) {
-      invariant(false, 'records are added in order', { seq });
-    }
-    if (block === undefined || at + size > block.bytes.length) {
-      block = { bytes: this.#takeBytes(size), firstSeq: seq, ends: [] };
-      at = 0;
-      this.#blocks.push(block);
-    }
-    copyBytes(slab, start, end, block.bytes, at);
+  add(
+    seq: number,
+    slab: Uint8Array,
+    start: number,
+    end: number,
+    value: Uint8Array,
+    valueStart: number,
+  ): void {
+    const logBlock = logBlockOf(value);
+    const size = end - start - (logBlock === undefined ? 0 : value.length);
+    const block = this.#blockFor(seq, size);
+    const at = block.ends.at(-1) ?? 0;
     block.ends.push(at + size);
+    if (logBlock === undefined) {
+      copyBytes(slab, start, end, block.bytes, at);
+      return;
+    }
+    const offset = valueStart - start;
+    copyBytes(slab, start, valueStart, block.bytes, at);
+    copyBytes(slab, valueStart + value.length, end, block.bytes, at + offset);
+    const { byteOffset } = value;
+    const shared = { logBlock, start: byteOffset, end: byteOffset + value.length, offset };
+    block.sharedValues.set(seq - block.firstSeq, shared);
+    if (logBlock === block.lastLogBlock) return;
+    block.lastLogBlock = logBlock;
+    block.sharedBytes += logBlock.length;
+    this.#bytes += logBlock.length;
+    while (this.#bytes > this.#bytesMax && this.#blocks.length > 1) this.#spare = this.#evict();
   }
 
-  /**
-   * Calls `use` with the location of record `seq`, and returns its result. The bytes are valid only during that call.
-   * Returns undefined if the record is not in the cache.
-   */
-  read<T>(seq: number, use: (bytes: Buffer, start: number, end: number) => T): T | undefined {
+  /** Copies record `seq` to `copies`, and returns its offset in `copies.bytes`. Returns undefined if the record is not in the cache. */
+  read(seq: number, copies: RecordCopies): number | undefined {
     if (seq < (this.#blocks[0]?.firstSeq ?? Infinity)) return undefined;
     let low = 0;
     let high = this.#blocks.length;
@@ -104,7 +135,21 @@ export class RecentRecords {
     if (block === undefined) return undefined;
     const at = seq - block.firstSeq;
     const end = block.ends[at];
-    return end === undefined ? undefined : use(block.bytes, block.ends[at - 1] ?? 0, end);
+    if (end === undefined) return undefined;
+    const start = block.ends[at - 1] ?? 0;
+    const value = block.sharedBytes === 0 ? undefined : block.sharedValues.get(at);
+    if (value === undefined) {
+      const to = copies.reserve(end - start);
+      copyBytes(block.bytes, start, end, copies.bytes, to);
+      return to;
+    }
+    const { offset } = value;
+    const valueBytes = value.end - value.start;
+    const to = copies.reserve(end - start + valueBytes);
+    copyBytes(block.bytes, start, start + offset, copies.bytes, to);
+    copyBytes(value.logBlock, value.start, value.end, copies.bytes, to + offset);
+    copyBytes(block.bytes, start + offset, end, copies.bytes, to + offset + valueBytes);
+    return to;
   }
 
   get count(): number {
@@ -120,16 +165,38 @@ export class RecentRecords {
     const newest = recent.#blocks.at(-1);
     if (newest !== undefined) recent.#trimmedBelow = endOf(newest);
     for (let block = recent.#blocks[0]; block && endOf(block) <= below; block = recent.#blocks[0]) {
-      recent.#blocks.shift();
-      recent.#bytes -= block.bytes.length;
-      // A block is in V8's old generation, and a quiet member may not collect that for hours.
-      (block.bytes.buffer as ArrayBuffer).transfer(0);
+      recent.#evict();
+      free(block.bytes);
     }
+    if (recent.#spare !== undefined) free(recent.#spare);
+    recent.#spare = undefined;
   }
 
   clear(): void {
     this.#blocks = [];
     this.#bytes = 0;
+    this.#spare = undefined;
+  }
+
+  /** Returns the newest block, or a new one if that has no room for `size` bytes. */
+  #blockFor(seq: number, size: number): Block {
+    const newest = this.#blocks.at(-1);
+    if (newest !== undefined) {
+      const { bytes, ends, firstSeq, sharedBytes } = newest;
+      if (seq !== firstSeq + ends.length) invariant(false, 'records are added in order', { seq });
+      const fits = (ends.at(-1) ?? 0) + size <= bytes.length;
+      if (fits && sharedBytes <= SHARED_SHARE_MAX * this.#bytesMax) return newest;
+    }
+    const block: Block = {
+      bytes: this.#takeBytes(size),
+      firstSeq: seq,
+      ends: [],
+      sharedValues: new Map(),
+      sharedBytes: 0,
+      lastLogBlock: undefined,
+    };
+    this.#blocks.push(block);
+    return block;
   }
 
   /**
@@ -138,14 +205,26 @@ export class RecentRecords {
    */
   #takeBytes(size: number): Buffer {
     const wanted = Math.max(size, this.#blockBytes);
-    let spare: Buffer | undefined;
-    while (this.#bytes + wanted > this.#bytesMax) {
-      const oldest = this.#blocks.shift();
-      if (oldest === undefined) break;
-      this.#bytes -= oldest.bytes.length;
-      if (oldest.bytes.length === wanted) spare = oldest.bytes;
+    while (this.#bytes + wanted > this.#bytesMax && this.#blocks.length > 0) {
+      this.#spare = this.#evict() ?? this.#spare;
     }
     this.#bytes += wanted;
-    return spare ?? Buffer.allocUnsafeSlow(wanted);
+    const spare = this.#spare;
+    if (spare?.length !== wanted) return Buffer.allocUnsafeSlow(wanted);
+    this.#spare = undefined;
+    return spare;
   }
+
+  /** Drops the oldest block, and returns its buffer if that has the usual size. */
+  #evict(): Buffer | undefined {
+    const oldest = this.#blocks.shift();
+    if (oldest === undefined) return undefined;
+    this.#bytes -= oldest.bytes.length + oldest.sharedBytes;
+    return oldest.bytes.length === this.#blockBytes ? oldest.bytes : undefined;
+  }
+}
+
+/** A block is in V8's old generation, and a quiet member may not collect that for hours. */
+function free({ buffer }: Buffer): void {
+  (buffer as ArrayBuffer).transfer(0);
 }

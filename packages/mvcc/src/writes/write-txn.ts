@@ -135,7 +135,7 @@ export class BatchTxn implements PausableTxn {
       const created = core.index.created(entry);
       const version = core.index.version(entry);
       const record = core.encoder.put(seq, key, value, main, sub, created, version, lease);
-      core.append(seq, record);
+      core.append(seq, record, value);
       core.content.addPut(record);
       core.index.setNewestBytes(entry, record.keyValue.length, lease !== 0n);
       core.work.putBytes += key.length + value.length;
