@@ -85,6 +85,36 @@ it('refuses new keys at the limit, and lets keys that exist grow into the margin
   await write('a/3', 500);
 });
 
+it.each([
+  ['bytes', { size: 1000 }, { size: 500 }],
+  ['keys', { keys: 10 }, { keys: 5 }],
+])(
+  'keeps a limit of %s exactly after a commit has found room in every quota',
+  async (_, high, low) => {
+    await open();
+    await setQuota('a/', high);
+    await setQuota('b/', high);
+    const accepted = async (prefix: string): Promise<number> => {
+      const calls = Array.from({ length: 20 }, (_unused, n) => begin(`${prefix}${n}`, 100));
+      await member.clock.advance(10);
+      return calls.filter(({ response }) => response !== undefined).length;
+    };
+    const commitWithRoom = async (): Promise<void> => {
+      await member.call(kvService.deleteRange, deletion('a/', 'c'));
+      await member.clock.advance(5000);
+    };
+    await write('a/0', 100);
+    await commitWithRoom();
+    expect([await accepted('a/'), await accepted('b/')]).toEqual([10, 10]);
+    await commitWithRoom();
+    await setQuota('a/', low);
+    expect(await accepted('a/')).toBe(5);
+    await commitWithRoom();
+    await setQuota('c/', { keys: 1 });
+    expect(await accepted('c/')).toBe(1);
+  },
+);
+
 it('accepts whatever does not increase the use, even far above a lowered limit', async () => {
   await open();
   for (const key of ['a/1', 'a/2', 'a/3']) await write(key, 100);

@@ -78,8 +78,7 @@ export function excessOfPut(
   store: MvccStore,
 ): QuotaExcess | undefined {
   const { key, value } = put;
-  if (quotas.accounts.hasRoom(quotas.accountOf(key), key.length + value.length, 1))
-    return undefined;
+  if (quotas.hasRoom(key, key.length + value.length, 1)) return undefined;
   const changes = new Map<PrefixQuota, Change>();
   addChange(changes, quotas.find(key), changeOfPut(put, store, false));
   return firstExcess(changes);
@@ -104,9 +103,7 @@ export function surelyFits(path: TxnPath, quotas: PrefixQuotas): boolean {
   const puts = writesOf(path).filter((write) => write.type === 'put');
   let bytes = 0;
   for (const { key, value } of puts) bytes += key.length + value.length;
-  return puts.every(({ key }) =>
-    quotas.accounts.hasRoom(quotas.accountOf(key), bytes, puts.length),
-  );
+  return puts.every(({ key }) => quotas.hasRoom(key, bytes, puts.length));
 }
 
 /** Returns a limit that the transaction would exceed, or undefined if it fits. The store must not be written between the steps. */

@@ -1,6 +1,9 @@
 /**
  * The quotas by prefix, with their limits and their use. The store reports every change of a key here, whichever request made it, so the
  * use is always that of the applied state. `prefix-quota-check.ts` decides whether a write fits.
+ *
+ * Finding a key's quota and its numbers takes several cache misses in a row. The changes of a batch are therefore counted together, so that
+ * their misses overlap, and a write is checked against its own quotas only if the fullest of all quotas would have no room for it.
  */
 import { bufferOver, textOf, utf8 } from '@kv/base';
 import type { Lessor } from '@kv/lease';
@@ -20,7 +23,7 @@ import { isReadyFor } from '../requests/features.js';
 import { QUOTA_LIMITS, QUOTA_USE, quotas } from '../requests/features/quotas.js';
 import type { QuotaChanges, QuotaCount, QuotaLimits, SetQuota } from '../requests/quota-changes.js';
 import { PrefixTable } from './prefix-table.js';
-import { Field, QuotaAccounts } from './quota-accounts.js';
+import { Field, QuotaAccounts, type Room } from './quota-accounts.js';
 
 /** Members decide by this number when they apply an entry, so it must never change. */
 export const QUOTAS_MAX = 10_000;
@@ -30,6 +33,8 @@ const NO_KEY = '' as Key;
 const USE_KEY = utf8('use');
 /** The bytes and the keys of one quota, as two doubles. They can be negative while the quota is being counted. */
 const USE_BYTES = 16;
+/** Changes are counted at the latest when this many have gathered. */
+const UNCOUNTED_MAX = 256;
 
 /** The row of a quota in the table of limits. */
 interface Definition {
@@ -110,9 +115,13 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
   #hasChanged = false;
   /** Describes the stored row of the use, if it is known. Replacing the row then reads nothing from the store. */
   #useStamp: RowStamp | undefined;
-  /** The last lookup. A put looks its key up twice: to check it, and to count it. */
-  #lastKey = NO_KEY;
-  #lastAccount = NO_ACCOUNT;
+  /** The changes that are not in `accounts` yet: their keys, and for each its size before and after. */
+  readonly #uncountedKeys: Key[] = new Array<Key>(UNCOUNTED_MAX).fill(NO_KEY);
+  readonly #uncountedSizes = new Uint32Array(2 * UNCOUNTED_MAX);
+  readonly #uncountedAccounts = new Int32Array(UNCOUNTED_MAX);
+  #uncounted = 0;
+  /** No quota has less room than this. Every growth is subtracted from it, and each commit measures it again. */
+  #leastRoom: Room = { bytes: 0, keys: 0 };
 
   constructor(store: MvccStore, lessor: Pick<Lessor, 'leaseOf'>) {
     this.#store = store;
@@ -145,16 +154,22 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
 
   /** Returns the quota with the longest prefix of the key. Its `parent` leads to the other quotas that cover the key. */
   find(key: Key): PrefixQuota | undefined {
+    this.#count();
     const account = this.accountOf(key);
     return account === NO_ACCOUNT ? undefined : this.#all[account];
   }
 
   /** Like `find`, but returns the quota's account. */
   accountOf(key: Key): number {
-    if (this.#all.length === 0) return NO_ACCOUNT;
-    if (key === this.#lastKey) return this.#lastAccount;
-    this.#lastKey = key;
-    return (this.#lastAccount = this.#table.longestOf(key));
+    return this.#all.length === 0 ? NO_ACCOUNT : this.#table.longestOf(key);
+  }
+
+  /** Whether all quotas that cover the key have room for these new keys. */
+  hasRoom(key: Key, bytes: number, keys: number): boolean {
+    if (this.#all.length === 0) return true;
+    if (bytes <= this.#leastRoom.bytes && keys <= this.#leastRoom.keys) return true;
+    this.#count();
+    return this.accounts.hasRoom(this.accountOf(key), bytes, keys);
   }
 
   /** Returns the quota that has exactly this prefix. */
@@ -163,14 +178,35 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
     return quota?.prefix === prefix ? quota : undefined;
   }
 
-  added(account: number, bytes: number): void {
-    this.accounts.added(account, bytes);
-    this.#hasChanged = true;
+  changed(key: Key, bytesBefore: number, bytesAfter: number): void {
+    if (bytesAfter > bytesBefore) {
+      this.#leastRoom.bytes -= bytesAfter - bytesBefore;
+      if (bytesBefore === 0) this.#leastRoom.keys -= 1;
+    }
+    const at = this.#uncounted++;
+    this.#uncountedKeys[at] = key;
+    this.#uncountedSizes[2 * at] = bytesBefore;
+    this.#uncountedSizes[2 * at + 1] = bytesAfter;
+    if (this.#uncounted === UNCOUNTED_MAX) this.#count();
   }
 
-  removed(account: number, bytes: number): void {
-    this.accounts.removed(account, bytes);
-    this.#hasChanged = true;
+  /** Adds the gathered changes to their accounts. */
+  #count(): void {
+    const keys = this.#uncountedKeys;
+    const sizes = this.#uncountedSizes;
+    const accounts = this.#uncountedAccounts;
+    for (let n = 0; n < this.#uncounted; n++) {
+      accounts[n] = this.#table.longestOf(keys[n] ?? NO_KEY);
+      keys[n] = NO_KEY;
+    }
+    // This loop is separate and short, so that the CPU fetches many accounts at once.
+    for (let n = 0; n < this.#uncounted; n++) {
+      const account = accounts[n] ?? NO_ACCOUNT;
+      if (account === NO_ACCOUNT) continue;
+      this.accounts.changed(account, sizes[2 * n] ?? 0, sizes[2 * n + 1] ?? 0);
+      this.#hasChanged = true;
+    }
+    this.#uncounted = 0;
   }
 
   leaseOf(key: Key): LeaseId {
@@ -201,6 +237,7 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
     quota.add(Field.bytes, bytes);
     quota.add(Field.keys, keys);
     quota.moveTo(this.accounts, quota.account);
+    this.#leastRoom = { bytes: 0, keys: 0 };
     this.#hasChanged = true;
     save(table, quota);
   }
@@ -219,6 +256,7 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
 
   /** Called at the end of each batch. The use is written once for all batches that share a commit, and in one row for all quotas. */
   flush(txn: PausableTxn): void {
+    this.#count();
     if (!this.#hasChanged) return;
     this.#hasChanged = false;
     txn.beforeCommit(QUOTA_USE, this.#writeUse);
@@ -231,10 +269,12 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
       view.setFloat64(USE_BYTES * n, this.accounts.get(n, Field.bytes), true);
       view.setFloat64(USE_BYTES * n + 8, this.accounts.get(n, Field.keys), true);
     }
+    this.#leastRoom = this.accounts.leastRoom();
     this.#useStamp = table.replace(USE_KEY, use.length === 0 ? undefined : use, this.#useStamp);
   };
 
   #replace(all: PrefixQuota[]): void {
+    this.#count();
     if (all !== this.#all) {
       this.#table = new PrefixTable(all.map(({ prefix }) => prefix));
       this.accounts = new QuotaAccounts(all.length);
@@ -249,8 +289,7 @@ export class PrefixQuotas implements QuotaChanges, UseTracker {
       previous = quota;
     }
     this.#all = all;
-    this.#lastKey = NO_KEY;
-    this.#lastAccount = this.#table.longestOf(NO_KEY);
+    this.#leastRoom = { bytes: 0, keys: 0 };
     this.#useStamp = undefined;
     this.#hasChanged = true;
     this.hasRates = all.some(({ limits }) => limits.bytesPerSecond > 0);

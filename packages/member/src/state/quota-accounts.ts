@@ -20,6 +20,12 @@ export const Field = {
 export type Field = (typeof Field)[keyof typeof Field];
 const FIELDS = 8;
 
+/** What can be added before a limit is exceeded. It is negative above a limit. */
+export interface Room {
+  bytes: number;
+  keys: number;
+}
+
 export class QuotaAccounts {
   readonly #cells: Float64Array;
 
@@ -64,18 +70,23 @@ export class QuotaAccounts {
     return true;
   }
 
-  added(innermost: number, bytes: number): void {
-    for (let at = innermost; at !== NO_ACCOUNT; at = this.parentOf(at)) {
-      this.add(at, Field.bytes, bytes);
-      this.add(at, Field.keys, 1);
-      this.add(at, Field.writtenBytes, bytes);
+  /** Returns the least room of all accounts. */
+  leastRoom(): Room {
+    const cells = this.#cells;
+    let [bytes, keys] = [Infinity, Infinity];
+    for (let row = 0; row < cells.length; row += FIELDS) {
+      bytes = Math.min(bytes, (cells[row + Field.bytesMax] ?? 0) - (cells[row + Field.bytes] ?? 0));
+      keys = Math.min(keys, (cells[row + Field.keysMax] ?? 0) - (cells[row + Field.keys] ?? 0));
     }
+    return { bytes, keys };
   }
 
-  removed(innermost: number, bytes: number): void {
+  /** Counts the change of a key in its account and all that enclose it. A size of 0 means that the key does not exist. */
+  changed(innermost: number, bytesBefore: number, bytesAfter: number): void {
     for (let at = innermost; at !== NO_ACCOUNT; at = this.parentOf(at)) {
-      this.add(at, Field.bytes, -bytes);
-      this.add(at, Field.keys, -1);
+      this.add(at, Field.bytes, bytesAfter - bytesBefore);
+      this.add(at, Field.keys, Math.sign(bytesAfter) - Math.sign(bytesBefore));
+      this.add(at, Field.writtenBytes, bytesAfter);
     }
   }
 }

@@ -7,10 +7,11 @@ export const NO_ACCOUNT = -1;
 export interface UseTracker {
   /** Returns the number of the account to which the key belongs, or `NO_ACCOUNT`. */
   accountOf(key: Key): number;
-  /** A version of `bytes` bytes was written. */
-  added(account: number, bytes: number): void;
-  /** A version of `bytes` bytes was replaced or deleted. */
-  removed(account: number, bytes: number): void;
+  /**
+   * A key was put or deleted. The sizes are those of the key and its value, or 0 where it does not exist. For a key without an account,
+   * `bytesBefore` can be 0 too.
+   */
+  changed(key: Key, bytesBefore: number, bytesAfter: number): void;
   /** Returns the lease that the key had before the running request, or 0n if that is not known. This saves reading the key's record. */
   leaseOf(key: Key): LeaseId;
 }

@@ -3,17 +3,43 @@
  * storage engine, on compression or on revisions, so quotas by prefix can decide by it on every member alike.
  */
 import { varint64Size, varintSize } from '@kv/wire';
+import { NO_ACCOUNT } from '../api/key-use.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
 import { valueOf } from '../codec/record.js';
 import type { StoreCore } from '../core/store-core.js';
 import type { Key, Revision } from '../model.js';
 import { RevisionPin } from './read-view.js';
 
-/**
- * Returns the bytes of the key and the value of the record `seq`. For the newest record of a key, they follow from the length of its
- * encoded KeyValue, which the index holds. `revisionBefore` is the revision before the running request.
- */
-export function usedBytesOf(
+/** Returns the bytes of the key and the value of the record `seq`. `revisionBefore` is the revision before the running request. */
+function usedBytesOf(
+  core: StoreCore,
+  key: Key,
+  entry: number,
+  seq: number,
+  revisionBefore: number,
+): number {
+  return knownUseOf(core, key, entry, seq, revisionBefore) || loadedUseOf(core, key, seq);
+}
+
+/** Like `usedBytesOf` for the newest record of a key, but returns 0 instead of reading the record of a key that has no account. */
+export function replacedUseOf(
+  core: StoreCore,
+  key: Key,
+  entry: number,
+  revisionBefore: number,
+): number {
+  const seq = core.index.seqAt(entry, Infinity);
+  const known = knownUseOf(core, key, entry, seq, revisionBefore);
+  if (known > 0 || core.useTracker?.accountOf(key) === NO_ACCOUNT) return known;
+  return loadedUseOf(core, key, seq);
+}
+
+function loadedUseOf(core: StoreCore, key: Key, seq: number): number {
+  return key.length + valueOf(core.loadOnce(seq, key)).length;
+}
+
+/** For the newest record of a key, the use follows from the length of its encoded KeyValue, which the index holds. Returns 0 if it does not. */
+function knownUseOf(
   core: StoreCore,
   key: Key,
   entry: number,
@@ -27,7 +53,7 @@ export function usedBytesOf(
     const lease = index.main(entry) > revisionBefore ? 0n : (core.useTracker?.leaseOf(key) ?? 0n);
     rest = lease === 0n ? 0 : rest - 1 - varint64Size(lease);
   }
-  if (rest === 0) return key.length + valueOf(core.loadOnce(seq, key)).length;
+  if (rest === 0) return 0;
   rest -= 4 + varintSize(key.length) + key.length + varintSize(index.main(entry));
   rest -= varintSize(index.created(entry)) + varintSize(index.version(entry));
   // An empty value has no field. Any other has a tag, and its length as a varint.

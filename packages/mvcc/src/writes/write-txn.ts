@@ -4,8 +4,7 @@
  */
 import { invariant, offerSpecimen, unreachable } from '@kv/wire';
 import type { BucketName, BucketWriter, ReadView, RequestResult, WriteTxn } from '../api/api.js';
-import { NO_ACCOUNT } from '../api/key-use.js';
-import { usedBytesOf } from '../reads/key-use.js';
+import { replacedUseOf } from '../reads/key-use.js';
 import { WritableBucket } from '../state/bucket.js';
 import { deletedKeyValue } from '../codec/record.js';
 import { FixedView } from '../reads/fixed-view.js';
@@ -69,9 +68,9 @@ export class BatchTxn implements PausableTxn {
   /** The number of changes that the running request has made so far, which is also the next sub-revision. */
   #changeCount = 0;
   #revisionBefore: number;
-  /** The account of the key that is being changed. */
-  #account = NO_ACCOUNT;
-  #uncount: Replacing | undefined;
+  /** The use of the version that the key which is being changed had before. */
+  #replacedBytes = 0;
+  #measure: Replacing | undefined;
 
   /**
    * Begins a batch in the backend's transaction. `onCompact` is called with a new compact revision just before it takes
@@ -129,9 +128,8 @@ export class BatchTxn implements PausableTxn {
       const main = this.#revisionBefore + 1;
       const sub = this.#changeCount;
       const seq = this.#takeSeq(main);
-      const account = core.useTracker?.accountOf(key) ?? NO_ACCOUNT;
-      const entry = core.index.put(key, main, seq, this.#uncounting(account));
-      if (account !== NO_ACCOUNT) core.useTracker?.added(account, key.length + value.length);
+      const entry = core.index.put(key, main, seq, this.#measuring());
+      core.useTracker?.changed(key, this.#replacedBytes, key.length + value.length);
       const created = core.index.created(entry);
       const version = core.index.version(entry);
       const record = core.encoder.put(seq, key, value, main, sub, created, version, lease);
@@ -337,28 +335,22 @@ export class BatchTxn implements PausableTxn {
     const main = this.#revisionBefore + 1;
     const sub = this.#changeCount;
     const seq = this.#takeSeq(main);
-    const account = core.useTracker?.accountOf(key) ?? NO_ACCOUNT;
-    core.index.remove(key, main, seq, this.#uncounting(account));
+    core.index.remove(key, main, seq, this.#measuring());
+    core.useTracker?.changed(key, this.#replacedBytes, 0);
     const record = core.encoder.tombstone(seq, key, main, sub);
     core.append(seq, record);
     this.#record({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
   }
 
-  /** Returns what the index must call before it replaces a key of this account. One function serves the whole batch. */
-  #uncounting(account: number): Replacing | undefined {
-    if (account === NO_ACCOUNT) return undefined;
-    this.#account = account;
-    return (this.#uncount ??= this.#removeUse.bind(this));
+  /** Returns what the index must call before it replaces a key, which saves a second lookup. One function serves the whole batch. */
+  #measuring(): Replacing | undefined {
+    if (this.#core.useTracker === undefined) return undefined;
+    this.#replacedBytes = 0;
+    return (this.#measure ??= this.#measureReplaced.bind(this));
   }
 
-  /** Takes the key's present version out of its account. The index calls this, which saves a second lookup. */
-  #removeUse(key: Key, entry: number): void {
-    const core = this.#core;
-    const seq = core.index.seqAt(entry, Infinity);
-    core.useTracker?.removed(
-      this.#account,
-      usedBytesOf(core, key, entry, seq, this.#revisionBefore),
-    );
+  #measureReplaced(key: Key, entry: number): void {
+    this.#replacedBytes = replacedUseOf(this.#core, key, entry, this.#revisionBefore);
   }
 
   /**

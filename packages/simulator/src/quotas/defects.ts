@@ -33,8 +33,7 @@ export const quotaDefects: readonly PlainDefect[] = [
             for (const { prefix, bytes } of before) {
               const quota = this.get(prefix);
               if (quota === undefined) continue;
-              this.removed(quota.account, quota.bytes);
-              this.added(quota.account, bytes);
+              this.accounts.changed(quota.account, quota.bytes, bytes);
             }
           },
       ),
