@@ -54,8 +54,6 @@ export class RecordEncoder {
   slab: Uint8Array = new Uint8Array(0);
   /** The offset in `slab` at which the most recently encoded record begins. */
   start = 0;
-  /** The offset in `slab` at which the value of the most recently encoded put begins. */
-  valueStart = 0;
   #used = 0;
   #buffer = this.slab.buffer;
   #view = new DataView(this.#buffer);
@@ -86,7 +84,6 @@ export class RecordEncoder {
     if (value.length > 0) {
       bytes[at++] = VALUE_TAG;
       at = writeVarint(bytes, at, value.length);
-      this.valueStart = at;
       bytes.set(value, at);
       at += value.length;
     }

@@ -145,12 +145,18 @@ export class PairLoader {
    * left this process.
    */
   #loadRecent(seq: number, key: Key | undefined, copies: RecordCopies): StoredKeyValue | undefined {
-    const { recent, headReader } = this.#core;
-    const start = recent.read(seq, copies);
-    if (start === undefined) return undefined;
-    const isWhole = headReader.parse(copies.bytes, start, copies.bytes.length);
-    invariant(isWhole && headReader.seq === seq, 'a recent record is where it was put', { seq });
-    return this.#keyValueAt(copies.bytes, seq, key);
+    return this.#core.recent.read(seq, (bytes, from, to) => {
+      const start = copies.add(bytes, from, to);
+      const isWhole = this.#core.headReader.parse(copies.bytes, start, copies.bytes.length);
+      invariant(
+        isWhole && this.#core.headReader.seq === seq,
+        'a recent record is where it was put',
+        {
+          seq,
+        },
+      );
+      return this.#keyValueAt(copies.bytes, seq, key);
+    });
   }
 
   /**

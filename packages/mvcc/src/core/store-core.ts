@@ -4,7 +4,7 @@
  * do not refer to one another.
  */
 import { Buffer } from 'node:buffer';
-import { invariant } from '@kv/wire';
+import { invariant, varintSize } from '@kv/wire';
 import type { Backend } from '../backend/backend.js';
 import { WritableBucket } from '../state/bucket.js';
 import { HeadReader, RecordEncoder } from '../codec/record.js';
@@ -33,8 +33,6 @@ export { STATE_BUCKET, stateKey };
 
 /** The key of the row in the bucket `meta` that holds Raft's configuration as of the consistent index, as in etcd. */
 export const confStateKey: Uint8Array = new TextEncoder().encode('confState');
-
-const NO_VALUE: Uint8Array = new Uint8Array(0);
 
 export class StoreCore {
   backend: Backend;
@@ -236,10 +234,12 @@ export class StoreCore {
    * Writes a record to the backend and the cache, and adds its checksum to the sum over all records. It must be the
    * record that the encoder produced last. `value` is the array that it was given for a put.
    */
-  append(seq: number, record: EncodedRecord, value: Uint8Array = NO_VALUE): void {
-    const { slab, start, valueStart } = this.encoder;
-    const end = start + record.head.length + record.tail.length;
-    this.recent.add(seq, slab, start, end, value, valueStart);
+  append(seq: number, record: EncodedRecord, value?: Uint8Array): void {
+    const { slab, start } = this.encoder;
+    const headEnd = start + record.head.length;
+    // The tail begins with the value's tag and length.
+    const valueStart = headEnd + 1 + varintSize(value?.length ?? 0);
+    this.recent.add(seq, slab, start, headEnd + record.tail.length, value, valueStart);
     this.backend.appendRecord(seq, record.head, record.tail);
     this.large.add(seq, record.keyValue.length);
     this.state.records.add(record.checksum);

@@ -3,17 +3,16 @@
 import { markLogBlock } from '@kv/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { RecentRecords, RecordCopies } from './recent-records.js';
+import { RecentRecords } from './recent-records.js';
 
 function read(recent: RecentRecords, seq: number): Uint8Array | undefined {
-  const copies = new RecordCopies();
-  return recent.read(seq, copies) === undefined ? undefined : new Uint8Array(copies.bytes);
+  return recent.read(seq, (bytes, start, end) => new Uint8Array(bytes.subarray(start, end)));
 }
 
-/** Returns a test record inside a larger buffer, as the arguments of `add`. It has no value. */
+/** Returns a test record inside a larger buffer, as the buffer and the record's start and end. */
 function recordOf(i: number, size: number) {
   const slab = new Uint8Array(size + 20).fill(255);
-  return [slab.fill(i % 251, 10, size + 10), 10, size + 10, new Uint8Array(0), 0] as const;
+  return [slab.fill(i % 251, 10, size + 10), 10, size + 10] as const;
 }
 
 describe('recent records', () => {

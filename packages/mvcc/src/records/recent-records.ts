@@ -19,6 +19,11 @@ const BLOCKS_MIN = 4;
 /** For the same reason, a block refers to at most this share of the cache's size in the log. */
 const SHARED_SHARE_MAX = 1 / 8;
 
+const NO_VALUE: Uint8Array = new Uint8Array(0);
+
+/** A record whose value is in the log is joined here for a read, unless it is larger. */
+const joined = Buffer.allocUnsafeSlow(32 * 1024);
+
 /**
  * Allocates copies of records that are read together, in shared buffers. A copy is never overwritten, unlike the
  * cache's own blocks.
@@ -37,13 +42,15 @@ export class RecordCopies {
     this.#pieceBytes = pieceBytes;
   }
 
-  /** Makes room for a record, and returns its offset in `bytes`. */
-  reserve(size: number): number {
+  /** Copies a record, and returns the offset in `bytes` at which the copy begins. */
+  add(source: Uint8Array, start: number, end: number): number {
+    const size = end - start;
     if (this.#used + size > this.bytes.length) {
       this.bytes = Buffer.allocUnsafeSlow(Math.max(size, this.#pieceBytes));
       this.#used = 0;
     }
     const at = this.#used;
+    copyBytes(source, start, end, this.bytes, at);
     this.#used += size;
     return at;
   }
@@ -95,9 +102,9 @@ export class RecentRecords {
     seq: number,
     slab: Uint8Array,
     start: number,
-    end: number,
-    value: Uint8Array,
-    valueStart: number,
+    end: number = slab.length,
+    value: Uint8Array = NO_VALUE,
+    valueStart: number = end,
   ): void {
     const logBlock = logBlockOf(value);
     const size = end - start - (logBlock === undefined ? 0 : value.length);
@@ -121,8 +128,11 @@ export class RecentRecords {
     while (this.#bytes > this.#bytesMax && this.#blocks.length > 1) this.#spare = this.#evict();
   }
 
-  /** Copies record `seq` to `copies`, and returns its offset in `copies.bytes`. Returns undefined if the record is not in the cache. */
-  read(seq: number, copies: RecordCopies): number | undefined {
+  /**
+   * Calls `use` with the location of record `seq`, and returns its result. The bytes are valid only during that call.
+   * Returns undefined if the record is not in the cache.
+   */
+  read<T>(seq: number, use: (bytes: Buffer, start: number, end: number) => T): T | undefined {
     if (seq < (this.#blocks[0]?.firstSeq ?? Infinity)) return undefined;
     let low = 0;
     let high = this.#blocks.length;
@@ -138,18 +148,15 @@ export class RecentRecords {
     if (end === undefined) return undefined;
     const start = block.ends[at - 1] ?? 0;
     const value = block.sharedBytes === 0 ? undefined : block.sharedValues.get(at);
-    if (value === undefined) {
-      const to = copies.reserve(end - start);
-      copyBytes(block.bytes, start, end, copies.bytes, to);
-      return to;
-    }
+    if (value === undefined) return use(block.bytes, start, end);
     const { offset } = value;
     const valueBytes = value.end - value.start;
-    const to = copies.reserve(end - start + valueBytes);
-    copyBytes(block.bytes, start, start + offset, copies.bytes, to);
-    copyBytes(value.logBlock, value.start, value.end, copies.bytes, to + offset);
-    copyBytes(block.bytes, start + offset, end, copies.bytes, to + offset + valueBytes);
-    return to;
+    const size = end - start + valueBytes;
+    const bytes = size <= joined.length ? joined : Buffer.allocUnsafeSlow(size);
+    copyBytes(block.bytes, start, start + offset, bytes, 0);
+    copyBytes(value.logBlock, value.start, value.end, bytes, offset);
+    copyBytes(block.bytes, start + offset, end, bytes, offset + valueBytes);
+    return use(bytes, 0, size);
   }
 
   get count(): number {
