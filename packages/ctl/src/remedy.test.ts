@@ -67,3 +67,9 @@ it('names the flag that a follower needs once its source has enabled authenticat
     '--follow-user',
   );
 });
+
+it("names root's certificate to a caller that gave no user name", () => {
+  const denied = { user: undefined, needs: [] };
+  const error = new KvError('permissionDenied', 'failed', { outcome: 'definite', denied });
+  expect(remedyOf(error)).toContain('--cert and --key');
+});

@@ -109,8 +109,12 @@ function permissionSentence({ denied, methodPath }: KvError): ByteString | undef
     return `${user} needs permission for each key that the lease holds.`;
   const { needs } = denied;
   const [first] = needs;
-  if (first === undefined)
-    return `${user} needs the role root for this: pass a user that has it with --user.`;
+  if (first === undefined) {
+    // Without a name, the caller was identified by its certificate, and root may then have no password.
+    const other =
+      denied.user === undefined ? ", or that user's certificate with --cert and --key" : '';
+    return `${user} needs the role root for this: pass a user that has it with --user${other}.`;
+  }
   const what =
     needs.length === 1
       ? `needs permission to ${permissionWords(first.access, first)}; root can grant it`

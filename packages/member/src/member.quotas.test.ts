@@ -4,7 +4,12 @@
  */
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { authService, kvService, leaseService, maintenanceService, TxnRequest } from '@kv/proto';
-import { AlarmRequest, AuthRoleGrantPermissionRequest, type RequestOp } from '@kv/proto';
+import {
+  AlarmRequest,
+  AuthRoleGrantPermissionRequest,
+  clusterService,
+  type RequestOp,
+} from '@kv/proto';
 import { provesNoEffect } from '@kv/proto/errors';
 import { FeatureStatus_State as State, featuresService } from '@kv/proto/features';
 import { QuotaListRequest, quotasService } from '@kv/proto/quotas';
@@ -114,6 +119,15 @@ it.each([
     expect(await accepted('c/')).toBe(1);
   },
 );
+
+it('refuses the first quota while a new member has not joined, and says where to look', async () => {
+  await open();
+  const peerURLs = ['http://new.test:2380'];
+  await member.call(clusterService.memberAdd, { peerURLs, isLearner: true });
+  await expect(setQuota('a/', { keys: 1 })).rejects.toThrow(
+    /start the new member \(\w+\)\. If a new member runs already, its log says why it cannot join$/,
+  );
+});
 
 it('accepts whatever does not increase the use, even far above a lowered limit', async () => {
   await open();

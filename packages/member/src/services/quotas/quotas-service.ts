@@ -140,10 +140,16 @@ export class QuotasService {
       .others(headers.memberId)
       .filter(({ id }) => ports.peers.connectedSinceMs(id) === undefined);
     if (absent.length > 0) {
-      const names = absent.map(({ name, id }) => `${name} (${hexOf(id)})`.trim()).join(', ');
+      const names = absent
+        .map(({ name, id }) => `${name || 'the new member'} (${hexOf(id)})`)
+        .join(', ');
+      // The others refuse a new member that cannot read their data, so it may be running already.
+      const more = absent.some(({ name }) => name === '')
+        ? '. If a new member runs already, its log says why it cannot join'
+        : '';
       return new RpcError(
         RpcCode.failedPrecondition,
-        `etcdserver: the first quota needs all members, to check that they support quotas; start ${names}`,
+        `etcdserver: the first quota needs all members, to check that they support quotas; start ${names}${more}`,
       );
     }
     const lacking = features.monitor.lacking(quotas);
