@@ -169,7 +169,7 @@ class Simulation {
       return older.map(({ name }) => name);
     };
     this.#connections = new Connections(this.#timeline, this.#network, this.#trace, sabotage);
-    const workload = new Workload(chance.fork());
+    const workload = new Workload(chance.fork(), this.#options.seed % 7 === 5);
     this.#clients = this.#makeClients(workload, sabotage);
     this.#watchers = this.#makeWatchers(workload, sabotage);
     const common = {

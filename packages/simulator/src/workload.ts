@@ -30,6 +30,9 @@ const LEASES_MAX = 6;
  */
 const ID_STEP = 0x9e3779b97f4a7c15n;
 
+/** A member shares values of 1 KiB or more with its log, which gives entries of 16 KiB or more a block of their own. */
+const VALUE_SIZES: readonly number[] = [0, 1023, 0, 1024, 0, 3000, 0, 0, 1500, 0, 17_000];
+
 function bytes(text: string): Uint8Array {
   return Buffer.from(text, 'latin1');
 }
@@ -44,13 +47,22 @@ export class Workload {
   readonly #chance: Chance;
   /** The most recent leases whose grant was acknowledged. All clients share them. */
   readonly #leases: bigint[] = [];
+  readonly #hasLargeValues: boolean;
   #leaseCount = 0n;
   #values = 0;
   /** The highest revision that any client has seen. */
   revision = 1;
 
-  constructor(chance: Chance) {
+  /** With `hasLargeValues`, some values are large enough for a member to keep them only in its log. */
+  constructor(chance: Chance, hasLargeValues: boolean = false) {
     this.#chance = chance;
+    this.#hasLargeValues = hasLargeValues;
+  }
+
+  /** Returns the value of the put with this number. */
+  #valueOf(n: number): Uint8Array {
+    const size = this.#hasLargeValues ? VALUE_SIZES[n % VALUE_SIZES.length] : 0;
+    return bytes(`v${n}`.padEnd(size ?? 0, `.${n}`));
   }
 
   /** Returns a put of the probe key, which has no lease or condition that could make it fail. */
@@ -165,7 +177,7 @@ export class Workload {
   #plainPut(key: Uint8Array = this.#key()): Partial<PutRequest> {
     this.#values += 1;
     const lease = this.#chance.happens(0.3) ? this.lease() : undefined;
-    return { key, value: bytes(`v${this.#values}`), lease: lease ?? 0n };
+    return { key, value: this.#valueOf(this.#values), lease: lease ?? 0n };
   }
 
   #oldRevision(): number {
@@ -219,7 +231,7 @@ export class Workload {
       { $case: 'version', value: BigInt(chance.below(4)) },
       { $case: 'createRevision', value: chance.happens(0.5) ? 0n : revision },
       { $case: 'modRevision', value: chance.happens(0.3) ? 0n : revision },
-      { $case: 'value', value: bytes(`v${Math.max(1, this.#values - chance.below(10))}`) },
+      { $case: 'value', value: this.#valueOf(Math.max(1, this.#values - chance.below(10))) },
       { $case: 'lease', value: this.lease() ?? 0n },
     ]);
     const target = ['version', 'createRevision', 'modRevision', 'value', 'lease'].indexOf(
