@@ -233,8 +233,8 @@ describe('the comparison', () => {
 describe('the scrub', () => {
   const scrubIntervalMs = 4000;
 
-  it('begins a minute after the start, and then runs once a day', async () => {
-    const { cluster, lines } = await openWatched(1);
+  it('begins within seconds on a new store and after a minute on any other, and then runs once a day', async () => {
+    const { cluster, leader, lines } = await openWatched(1);
     const passes = (): number =>
       lines.filter(({ message }) => message.startsWith('finished scrub')).length;
     const hoursLater = async (hours: number): Promise<number> => {
@@ -242,8 +242,10 @@ describe('the scrub', () => {
       await cluster.clock.advance(1000);
       return passes();
     };
-    expect([await hoursLater(0.01), await hoursLater(0.01)]).toEqual([0, 1]);
-    expect([await hoursLater(23.9), await hoursLater(0.2)]).toEqual([1, 2]);
+    expect([await hoursLater(0.002), await hoursLater(0.1)]).toEqual([1, 1]);
+    await leader.restart();
+    expect([await hoursLater(0.01), await hoursLater(0.01)]).toEqual([1, 2]);
+    expect([await hoursLater(23.9), await hoursLater(0.2)]).toEqual([2, 3]);
   });
 
   it('stops a leader with a flipped bit that no client reads, after it has handed over', async () => {

@@ -18,6 +18,8 @@ export const SCRUB_INTERVAL_MS: number = 24 * 60 * 60 * 1000;
 
 /** The first pass begins soon after the start, or a member that is restarted daily would never be scrubbed. */
 const FIRST_PASS_MS = 60_000;
+/** A new store has nothing old to verify. A later pass would only read back from the page cache what the member has just written. */
+const NEW_STORE_PASS_MS = 5000;
 /** The pause after a slice is this many times as long as the slice, within the two bounds below. */
 const PAUSE_FACTOR = 100;
 const PAUSE_MS_MIN = 20;
@@ -25,7 +27,7 @@ const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 2000;
 
 export interface ScrubberParts {
-  readonly store: Pick<MvccStore, 'scrub'>;
+  readonly store: Pick<MvccStore, 'scrub' | 'consistentIndex'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -41,10 +43,12 @@ export class Scrubber {
   readonly #records: Counter;
   readonly #completed: Gauge;
   readonly #task: PeriodicTask;
+  #firstPassMs: number;
 
   constructor(parts: ScrubberParts) {
     this.#parts = parts;
     this.#task = new PeriodicTask(parts.clock);
+    this.#firstPassMs = parts.store.consistentIndex.index === 0 ? NEW_STORE_PASS_MS : FIRST_PASS_MS;
     this.#records = parts.metrics.counter(
       'kv_scrub_records_total',
       'Records that the background scrub has read and verified.',
@@ -57,7 +61,9 @@ export class Scrubber {
   }
 
   start(): void {
-    if (this.#parts.intervalMs > 0) this.#beginIn(Math.min(FIRST_PASS_MS, this.#parts.intervalMs));
+    const { intervalMs } = this.#parts;
+    if (intervalMs > 0) this.#beginIn(Math.min(this.#firstPassMs, intervalMs));
+    this.#firstPassMs = FIRST_PASS_MS;
   }
 
   close(): void {
