@@ -73,7 +73,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const identityMonitor = new IdentityMonitor(context);
   const cluster = assembleCluster(context, () => {
     identityMonitor.whenSettled(() => {
-      repair.whenPromoted(published);
+      repair.whenReady(published);
     });
   });
   const auth = assembleAuth(context);

@@ -112,6 +112,9 @@ export function countLogged({ members }: Cluster, message: string, since = ''): 
     .filter(({ msg, ts }) => msg === message && String(ts) >= since).length;
 }
 
+const logsOf = ({ members }: Cluster): string =>
+  members.map(({ process }) => process.stderr).join('\n');
+
 /** Starts the member with its usual flags if the accident has stopped it. Returns the seconds until it is a voter that serves all keys again. */
 export async function survive(
   cluster: Cluster,
@@ -134,14 +137,15 @@ export async function survive(
       expect(countLogged(cluster, 'autopilot finished a repair', since)).toBeGreaterThan(0);
     }, WAIT)
     .catch((cause: unknown) => {
-      throw new Error(cluster.members.map(({ process }) => process.stderr).join('\n'), { cause });
+      throw new Error(logsOf(cluster), { cause });
     });
   const seconds = (performance.now() - startedMs) / 1000;
   const members = await vi.waitFor(() => victim.client.members(), WAIT);
   expect(members.map(({ name, isLearner }) => [name, isLearner]).toSorted()).toEqual(
     cluster.members.map(({ name }) => [name, false]),
   );
-  expect(members.some(({ ID }) => ID === before.id)).toBe(accident.keepsId);
+  const hasKeptId = members.some(({ ID }) => ID === before.id);
+  expect(hasKeptId, logsOf(cluster)).toBe(accident.keepsId);
   expect(await victim.client.alarms()).toEqual([]);
   return seconds;
 }

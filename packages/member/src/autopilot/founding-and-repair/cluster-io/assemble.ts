@@ -27,8 +27,11 @@ export interface RepairParts extends RepairApi {
   tick(nowMs: number): void;
   /** Whether a repair was in progress at the last tick, or something has happened since that may start one. */
   isBusy(): boolean;
-  /** Calls back at once, unless this member is a learner that a repair is about to promote. */
-  whenPromoted(then: () => void): void;
+  /**
+   * Calls back when the member may report that it is ready. With `--autopilot`, that is after the promotion that a repair is about to make,
+   * and after `cluster.json` names the member. A member that is stopped before that would need a new id for damage in its store alone.
+   */
+  whenReady(then: () => void): void;
   close(): Promise<void> | undefined;
 }
 
@@ -91,9 +94,15 @@ export function assembleRepair(
       promoted();
       promoted = undefined;
     },
-    whenPromoted: (then) => {
-      if (isOn && awaitsPromotion()) promoted = then;
-      else then();
+    whenReady: (then) => {
+      const saveFile = (): void => {
+        void file.save().then((isOpen) => {
+          if (isOpen) then();
+        });
+      };
+      if (!isOn) then();
+      else if (awaitsPromotion()) promoted = saveFile;
+      else saveFile();
     },
     close: () =>
       isOn ? Promise.all([offer.close(), file.close()]).then(() => undefined) : undefined,

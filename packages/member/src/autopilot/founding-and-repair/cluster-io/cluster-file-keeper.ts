@@ -21,7 +21,7 @@ export class ClusterFileKeeper {
     const { clusterId, memberId } = storage.identity;
     // A member that was just added has not learned the membership yet.
     if (state.membership.find(memberId) === undefined) return;
-    if (!this.#task.isDue) return;
+    if (!this.#task.isDue || this.#task.isClosed) return;
     const peerUrls = state.membership.others(memberId).flatMap((member) => member.peerUrls);
     const { fingerprint } = replica.startingState;
     const clusterIdentity = state.identity.current;
@@ -41,7 +41,17 @@ export class ClusterFileKeeper {
     });
   }
 
+  /** Resolves when the file is up to date, or an attempt to write it has failed. Resolves with false if the keeper was closed meanwhile. */
+  async save(): Promise<boolean> {
+    // A write that is in progress may have an older text.
+    await this.#task.running;
+    this.tick(this.#context.ports.clock.monotonicMs());
+    await this.#task.running;
+    return !this.#task.isClosed;
+  }
+
   close(): Promise<void> | undefined {
+    this.#task.close();
     return this.#task.running;
   }
 }
