@@ -107,6 +107,7 @@ export const SKIP_REASONS = [
     'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
     ['apps/etcd/e2e/join/releases.test.ts', /^joins etcd/],
     ['apps/etcd/e2e/following/sources.test.ts', /^follows etcd/],
+    'apps/etcd/e2e/following/bumped.test.ts',
     ['apps/etcd/e2e/identity.test.ts', /^a cluster of the last release/],
     'apps/etcd/e2e/promotion/drill.test.ts',
     'apps/etcd/e2e/{integrity/mixed,starting-state,tls,migration/*}.test.ts',
@@ -141,6 +142,12 @@ export const SKIP_REASONS = [
     missing(`etcd ${release} as a cluster to join`, () => hasReference(`v${release}/etcd`), [
       'apps/etcd/e2e/join/releases.test.ts',
       new RegExp(`^joins etcd ${release}`),
+    ]),
+  ),
+  ...['3.5.17', '3.6.5'].map((release) =>
+    missing(`etcd ${release} as a source to follow`, () => hasReference(`v${release}/etcd`), [
+      'apps/etcd/e2e/following/bumped.test.ts',
+      new RegExp(`of etcd ${release}`),
     ]),
   ),
   missing(
@@ -232,7 +239,10 @@ export const SKIP_REASONS = [
     ON_THE_RIG,
   ),
   missing('kubeadm', () => isOnPath('kubeadm'), 'apps/etcd/e2e/kubeadm.test.ts'),
-  missing('minisign, for the rehearsal of a release,', () => isOnPath('minisign'), REHEARSAL),
+  missing('minisign, for the rehearsal of a release,', () => isOnPath('minisign'), REHEARSAL, [
+    'tidy/src/release-steps.test.ts',
+    /^the steps after pack/,
+  ]),
   missing('verdaccio, for the rehearsal of a release,', () => isOnPath('verdaccio'), REHEARSAL),
   missing(
     'the packed archive',
@@ -321,10 +331,23 @@ export const SKIP_REASONS = [
     tests: [['packages/server/src/transport/listener.test.ts', /a thousand clients/]],
   },
   {
+    text: 'the C library is not glibc',
+    holds: () => process.report.getReport().header.glibcVersionRuntime === undefined,
+    tests: ['apps/etcd/src/allocator.test.ts'],
+  },
+  {
+    text: 'the kernel has no transparent huge pages',
+    holds: () => !existsSync('/sys/kernel/mm/transparent_hugepage'),
+    tests: ['apps/etcd/src/huge-pages.test.ts'],
+  },
+  {
     text: 'the system is not Linux with a complete /proc',
     holds: () =>
-      ['/proc/locks', '/proc/net/tcp', '/proc/self/smaps_rollup'].some((path) => !existsSync(path)),
+      ['/proc/locks', '/proc/net/tcp', '/proc/self/io', '/proc/self/smaps_rollup'].some(
+        (path) => !existsSync(path),
+      ),
     tests: [
+      'apps/etcd/e2e/{idle-cost,misbehaving/waiting-calls}.test.ts',
       'apps/etcd/e2e/{ending,idle-memory,large-requests,launcher,misbehaving/misbehaving,outgoing,signals}.test.ts',
       'apps/etcd/src/notify.test.ts',
       'packages/server/src/daemon/data-dir.test.ts',

@@ -2,7 +2,7 @@
  * Goal: the test runner runs every file once, on a fresh build, and its tables name files that exist. Method: compare the tables with the
  * repository, drive the scheduler with fake jobs, and change files in a small workspace.
  */
-import { existsSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, matchesGlob } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -11,6 +11,7 @@ import { schedule } from '../../scripts/test/processes.mjs';
 import { chooseQuarter } from '../../scripts/test/rotation.mjs';
 import { SKIP_REASONS } from '../../scripts/test/skips.mjs';
 import { TIERS, tierOf } from '../../scripts/test/tiers.mjs';
+import { root } from '../../scripts/toolchain.mjs';
 import { fingerprintOf, removeOrphans } from '../../scripts/workspace-state.mjs';
 import { files } from './documents.js';
 import { readPackages } from './workspace.js';
@@ -34,6 +35,16 @@ describe('the tables of tiers and skips', () => {
       ...SKIP_REASONS.flatMap(({ tests }) => tests.map(globOf)),
     ];
     expect(globs.flatMap(alternativesOf).filter((glob) => filesOf(glob).length === 0)).toEqual([]);
+  });
+
+  // A run notices a missing reason only on a machine that skips the test, and in the release tier only at every fourth commit.
+  it('give a reason for every file that skips a test', () => {
+    const named = new Set(SKIP_REASONS.flatMap(({ tests }) => tests.map(globOf)).flatMap(filesOf));
+    const skips = (path: string): boolean =>
+      /^\s*(it|test|describe)\b[\w.]*\.(skipIf|runIf)\(/m.test(
+        readFileSync(join(root, path), 'utf8'),
+      );
+    expect(testFiles.filter((path) => !named.has(path) && skips(path))).toEqual([]);
   });
 
   it('keep every file that needs another program out of the quick tier', () => {

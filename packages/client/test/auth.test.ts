@@ -41,7 +41,7 @@ async function tokensEnd(endpoints: readonly string[], transport: Transport): Pr
     .toMatchObject({ code: 'invalidAuthToken' });
 }
 
-test.skipIf(cases.length === 0).each(cases)(
+test.each(cases)(
   '$name on $binary.name: users, roles, permissions; tokens that end are renewed, also under a watch',
   { timeout: 120_000 },
   async ({ binary, transport }) => {
@@ -140,7 +140,7 @@ function jwtOptions(dir: string): string {
   return `jwt,pub-key=${publicPath},priv-key=${privatePath},sign-method=RS256,ttl=10m`;
 }
 
-test.skipIf(servers.length === 0).each(servers)(
+test.each(servers)(
   '$name: a token that says when it ends is renewed before, so that the server refuses no call',
   { timeout: 120_000 },
   async (binary) => {

@@ -25,7 +25,7 @@ async function leaderOf(client: Client, endpoints: readonly string[]): Promise<n
   return states.findIndex(({ memberId, leaderId }) => memberId === leaderId);
 }
 
-test.skipIf(cases.length === 0).each(cases)(
+test.each(cases)(
   '$name, $via: puts and a watch go on when the leader is killed; a member that hangs is passed over',
   { timeout: 120_000 },
   async ({ binary, transport }) => {

@@ -74,7 +74,7 @@ async function writeUntil(
   return events;
 }
 
-describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
+describe.each(servers)('with $name', (binary) => {
   let server: TestServer | undefined;
   withServer(binary, (started) => {
     ({ server } = started);

@@ -8,9 +8,8 @@ import { expect, test } from 'vitest';
 import { Client } from '../src/client.js';
 import { grpcJsTransport } from '../src/transport/grpc-js.js';
 import { wireTransport } from '@kv/rpc/client';
-import { TestServer, availableServers } from './reference.js';
+import { OURS, TestServer } from './reference.js';
 
-const [binary] = availableServers().slice(-1);
 const cycles = 1_000;
 
 setFlagsFromString('--expose-gc');
@@ -28,15 +27,14 @@ async function held(): Promise<{ readonly handles: number; readonly heapBytes: n
   return { handles: handles.length, heapBytes: process.memoryUsage().heapUsed };
 }
 
-test.skipIf(binary === undefined).each([
+test.each([
   { name: 'wire', transport: wireTransport },
   { name: 'grpc-js', transport: grpcJsTransport },
 ])(
   `$name: ${cycles} clients opened and closed leave no handle and no heap`,
   { timeout: 180_000 },
   async ({ transport }) => {
-    if (binary === undefined) return;
-    await using server = await TestServer.start(binary);
+    await using server = await TestServer.start(OURS);
     const listeners = (): number =>
       process.eventNames().reduce((sum, name) => sum + process.listenerCount(name), 0);
     const cycle = async (n: number): Promise<void> => {

@@ -19,20 +19,20 @@ export interface Binary {
   readonly path: string;
 }
 
-const candidates: readonly Binary[] = [
-  { name: 'etcd', path: join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd') },
-  {
-    name: 'ours',
-    path: fileURLToPath(new URL('../../../apps/etcd/dist/main.js', import.meta.url)),
-  },
-];
+const ETCD: Binary = {
+  name: 'etcd',
+  path: join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd'),
+};
+export const OURS: Binary = {
+  name: 'ours',
+  path: fileURLToPath(new URL('../../../apps/etcd/dist/main.js', import.meta.url)),
+};
 
-/** Returns the servers that exist, and reports the missing ones once. */
+/** Returns our server, which the test runner has built, and etcd if it exists. */
 export function availableServers(): readonly Binary[] {
-  const missing = candidates.filter(({ path }) => !existsSync(path));
-  for (const { name, path } of missing)
-    console.warn(`skipped against ${name}: there is no ${path}`);
-  return candidates.filter(({ path }) => existsSync(path));
+  if (existsSync(ETCD.path)) return [ETCD, OURS];
+  console.warn(`skipped against etcd: there is no ${ETCD.path}`);
+  return [OURS];
 }
 
 /** One member with fresh data on free ports, which it keeps across restarts. */

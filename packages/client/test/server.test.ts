@@ -10,7 +10,7 @@ import { TestServer, availableServers } from './reference.js';
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 const servers = availableServers();
 
-describe.skipIf(servers.length === 0)('against servers', () => {
+describe('against servers', () => {
   const cases = servers.flatMap((binary) => [
     { binary, name: `${binary.name}, wire`, transport: wireTransport },
     { binary, name: `${binary.name}, grpc-js`, transport: grpcJsTransport },

@@ -33,7 +33,7 @@ async function counted(endpoint: string): Promise<Counted> {
 
 const servers = availableServers();
 
-describe.skipIf(servers.length === 0).each(servers)('on $name', (binary) => {
+describe.each(servers)('on $name', (binary) => {
   let endpoint = '';
   withServer(binary, ({ server }) => {
     ({ endpoint } = server);

@@ -16,7 +16,7 @@ import { withServer } from './with-server.js';
 const transports = { wire: wireTransport, 'grpc-js': grpcJsTransport };
 const cases = availableServers();
 
-describe.skipIf(cases.length === 0).each(cases)('with $name', (binary) => {
+describe.each(cases)('with $name', (binary) => {
   let server: TestServer | undefined;
   withServer(binary, (started) => {
     ({ server } = started);
