@@ -61,12 +61,14 @@ it('sets, shows, diagnoses, restores and deletes quotas', { timeout: 600_000 }, 
   );
   expect(await kvctl('quota set b/ --bytes=0')).toContain('0 B, 0 keys');
   expect(await kvctl('quota set b/ --bytes=1x')).toContain('--bytes must be a size');
+  expect(await kvctl('quota set c --keys=1')).toMatch(/0 of 1 key\n[^]*longer names such as c2\./);
+  expect(await kvctl('quota delete c')).toBe('Quota of c deleted\n');
   expect(await put('a/2', 1000)).toMatch(/^20/);
   expect(await put('a/3', 10)).toMatch(/^507 etcdserver: prefix quota exceeded: "a\/" [^(]*$/);
   expect(await kvctl('put a/3 x')).not.toContain('may have been applied');
   for (let n = 0; n < 6; n++) await put('b/1', 1_000_000);
 
-  const listed = 'a/, full, 2.0 kB of 2.0 kB, 2 of 5 keys\nb/, ok, 1.0 MB, 1 keys\n';
+  const listed = 'a/, full, 2.0 kB of 2.0 kB, 2 of 5 keys\nb/, ok, 1.0 MB, 1 key\n';
   expect(await kvctl('quota list')).toBe(listed);
   expect(await kvctl('top --once --interval=100ms')).toMatch(/2 +5 +2.0 kB +2.0 kB +- +100 % +a\//);
   const report = await kvctl('doctor');

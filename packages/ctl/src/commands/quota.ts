@@ -7,6 +7,7 @@ import { quotasService, type QuotaListResponse } from '@kv/proto/quotas';
 import { errorText } from '../connect/error-text.js';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
+import { counted } from '../doctor/judge/text.js';
 import { badArgs, ExitCode, ExitError } from '../exit.js';
 import { header, object } from '../print/json-shapes.js';
 import { always } from '../print/json-value.js';
@@ -41,6 +42,11 @@ export async function set(context: CommandContext): Promise<ExitCode> {
   const row = await untilCounted(session, prefix, Number(flags.duration('wait') / 1_000_000n));
   const sentence = `Quota of ${nameText(prefix)} is in effect: ${useText(row)}`;
   session.printer.report(sentenceReport(quotasService.set, response, sentence));
+  if (/[A-Za-z0-9]$/.test(prefix)) {
+    io.stderr(
+      `Warning: the prefix does not end with a separator, so the quota also covers longer names such as ${nameText(`${prefix}2`)}.\n`,
+    );
+  }
   if (row.maxBytes > 0 && row.usedBytes >= row.maxBytes + row.marginBytes) {
     io.stderr(
       'Warning: the keys already exceed this limit and its margin, so none of them can grow. Kubernetes then cannot delete pods. Set a higher --bytes unless you intend that.\n',
@@ -107,7 +113,7 @@ function useText(row: QuotaRow): ByteString {
   const { usedBytes, maxBytes, usedKeys, maxKeys, maxBytesPerSecond } = row;
   return [
     bytesText(usedBytes) + (maxBytes > 0 ? ` of ${bytesText(maxBytes)}` : ''),
-    `${usedKeys}${maxKeys > 0 ? ` of ${maxKeys}` : ''} keys`,
+    maxKeys > 0 ? `${usedKeys} of ${counted(maxKeys, 'key')}` : counted(usedKeys, 'key'),
     ...(maxBytesPerSecond > 0 ? [`at most ${bytesText(maxBytesPerSecond)} per second`] : []),
   ].join(', ');
 }
