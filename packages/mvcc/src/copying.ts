@@ -8,6 +8,8 @@ import { SqliteSource } from './backend/sqlite/sqlite-source.js';
 import { verifyStore } from './state/verification.js';
 
 export { SqliteSource };
+export { isTableName } from './api/tables.js';
+export { doubtfulTimesKey } from './formats/doubtful-times.js';
 export { StoreContents } from './state/store-contents.js';
 export { streamDatabase, streamedSource } from './copies/stream-database.js';
 

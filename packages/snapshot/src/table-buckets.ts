@@ -10,8 +10,10 @@
  *   value:  length of the row's key (8) | the row's key | the row's value
  * ```
  */
-import { BoltError, type BoltReader } from '@kv/bolt';
-import { isTableName, type TableName } from '@kv/mvcc';
+import type { BoltReader } from '@kv/bolt';
+import { BoltError } from '@kv/bolt/writing';
+import type { TableName } from '@kv/mvcc';
+import { isTableName } from '@kv/mvcc/copying';
 import { numberBytes, readNumber } from './etcd-schema.js';
 
 type Row = readonly [key: Uint8Array, value: Uint8Array];

@@ -1,7 +1,8 @@
 /** Converts to etcd's file format: writes the contents of a store as a database that etcd and its tools can read. */
-import { BoltError, type ByteSink } from '@kv/bolt';
-import { BoltWriter } from '@kv/bolt/writing';
-import { doubtfulTimesKey, type StoreContents, type StorePosition } from '@kv/mvcc';
+import type { ByteSink } from '@kv/bolt';
+import { BoltError, BoltWriter } from '@kv/bolt/writing';
+import type { StoreContents, StorePosition } from '@kv/mvcc';
+import { doubtfulTimesKey } from '@kv/mvcc/copying';
 import {
   META_KEYS,
   nameOf,
