@@ -19,9 +19,10 @@ export function quotaExceededError(
   limit: number,
   unit: 'bytes' | 'keys',
 ): WireError {
+  const amount = `${limit} ${limit === 1 ? unit.slice(0, -1) : unit}`;
   return {
     code: 8,
-    message: `etcdserver: prefix quota exceeded: "${prefixText(prefix)}" is limited to ${limit} ${unit}; delete keys with this prefix`,
+    message: `etcdserver: prefix quota exceeded: "${prefixText(prefix)}" is limited to ${amount}; delete keys with this prefix`,
   };
 }
 

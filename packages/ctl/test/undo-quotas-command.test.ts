@@ -187,6 +187,11 @@ it('does not count steps twice that a crashed run made without a record', async 
   expect(await server.resume()).toBe('');
 });
 
+it('names the flag for keys at a limit of one key', async () => {
+  const server = serverWith({ keys: 1 }, false);
+  expect(await server.undo(...replaced(3, 0))).toMatch(/limited to 1 key\. .*--keys=NUMBER/);
+});
+
 it('advises no deletion at a quota that it cannot read, and notices keys that were deleted anyway', async () => {
   const server = serverWith({ keys: 200 }, false);
   const stop = await server.undo(...replaced(300, 0));

@@ -61,8 +61,10 @@ it('sets, shows, diagnoses, restores and deletes quotas', { timeout: 600_000 }, 
   );
   expect(await kvctl('quota set b/ --bytes=0')).toContain('0 B, 0 keys');
   expect(await kvctl('quota set b/ --bytes=1x')).toContain('--bytes must be a size');
-  expect(await kvctl('quota set c --keys=1')).toMatch(/0 of 1 key\n[^]*longer names such as c2\./);
-  expect(await kvctl('quota delete c')).toBe('Quota of c deleted\n');
+  expect(await kvctl('quota set é --keys=1')).toMatch(
+    /0 of 1 key\n[^]*longer names such as "é2"\./,
+  );
+  expect(await kvctl('quota delete é')).toBe('Quota of "é" deleted\n');
   expect(await put('a/2', 1000)).toMatch(/^20/);
   expect(await put('a/3', 10)).toMatch(/^507 etcdserver: prefix quota exceeded: "a\/" [^(]*$/);
   expect(await kvctl('put a/3 x')).not.toContain('may have been applied');

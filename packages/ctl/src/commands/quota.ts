@@ -4,6 +4,7 @@ import { fromText, toBytes, type ByteString, type FlagSet } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import type { UnaryMethod } from '@kv/proto';
 import { quotasService, type QuotaListResponse } from '@kv/proto/quotas';
+import { decodeText } from '@kv/wire';
 import { errorText } from '../connect/error-text.js';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
@@ -42,7 +43,7 @@ export async function set(context: CommandContext): Promise<ExitCode> {
   const row = await untilCounted(session, prefix, Number(flags.duration('wait') / 1_000_000n));
   const sentence = `Quota of ${nameText(prefix)} is in effect: ${useText(row)}`;
   session.printer.report(sentenceReport(quotasService.set, response, sentence));
-  if (/[A-Za-z0-9]$/.test(prefix)) {
+  if (/[\p{L}\p{N}]$/u.test(decodeText(prefix) ?? '')) {
     io.stderr(
       `Warning: the prefix does not end with a separator, so the quota also covers longer names such as ${nameText(`${prefix}2`)}.\n`,
     );

@@ -6,6 +6,7 @@ import { serverMessageOf } from '../../changes/apply.js';
 import { secondsAt, sharesOf, type Limit, type Share } from '../../changes/quotas.js';
 import type { Step } from '../../changes/store.js';
 import { errorText } from '../../connect/error-text.js';
+import { counted } from '../../doctor/judge/text.js';
 import { quotaRows } from '../../top/quotas.js';
 import { shellWord } from '../shared/permission-words.js';
 import type { Cluster } from './cluster.js';
@@ -46,7 +47,7 @@ export function obstacleOfLimits(limits: readonly Limit[]): Required<Obstacle> |
   if (limits.length === 0) return undefined;
   const facts = limits.map(
     ({ quota, unit, max, needed }) =>
-      `${quote(quota.prefix)} is limited to ${max} ${unit}, and would have ${needed}`,
+      `${quote(quota.prefix)} is limited to ${counted(max, unit.slice(0, -1))}, and would have ${needed}`,
   );
   const commands = limits.map(({ quota, unit, needed }) =>
     setCommand(quota.prefix, `--${unit}=${needed}`),
@@ -70,7 +71,7 @@ export function obstacleOfError(error: unknown): Obstacle {
   const message = serverMessageOf(error);
   if (!isQuotaExceeded(message)) return { problem: errorText(error) };
   const { fact, prefix, unit } = parseRefusal(message);
-  const command = setCommand(prefix, unit === 'keys' ? '--keys=NUMBER' : '--bytes=SIZE');
+  const command = setCommand(prefix, unit.startsWith('key') ? '--keys=NUMBER' : '--bytes=SIZE');
   return {
     problem: fact,
     remedy: `Do not make room by removing keys that the plan writes. Raise the quota as root with ${command}`,

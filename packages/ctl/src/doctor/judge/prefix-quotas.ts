@@ -2,7 +2,7 @@
 import { stateOf, type Cluster } from './cluster.js';
 import type { EndpointFacts, PrefixQuota } from './facts.js';
 import type { Notes } from './finding.js';
-import { bytesText, shellWord, usageText } from './text.js';
+import { bytesText, counted, shellWord, usageText } from './text.js';
 
 const USE_FRACTION_MAX = 0.9;
 /** History is measured only in a store that uses this part of its quota, because that takes long. */
@@ -78,7 +78,7 @@ function shareOf({ usedBytes, maxBytes, usedKeys, maxKeys }: PrefixQuota): numbe
 function useText(quota: PrefixQuota): string {
   const { prefix, usedBytes, maxBytes, usedKeys, maxKeys } = quota;
   const isByKeys = maxKeys > 0 && usedKeys / maxKeys === shareOf(quota);
-  return `${prefix} has ${isByKeys ? `${usedKeys} of ${maxKeys} keys` : usageText(usedBytes, maxBytes)}`;
+  return `${prefix} has ${isByKeys ? `${usedKeys} of ${counted(maxKeys, 'key')}` : usageText(usedBytes, maxBytes)}`;
 }
 
 function shortened(lines: readonly string[]): readonly string[] {
