@@ -57,3 +57,10 @@ it.each([
 ])('the hint for "%s" is about the data directory', (message, hint) => {
   expect(hintFor(new Error(message))).toContain(hint);
 });
+
+it('advises a restore to a damaged member that knows no other member', () => {
+  const error = new Error(
+    'autopilot cannot repair this member: it knows no other member. The damage: x',
+  );
+  expect(hintFor(error)).toMatch(/^keep a copy.*If this was the only member, restore a backup/);
+});

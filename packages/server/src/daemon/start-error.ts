@@ -102,6 +102,11 @@ const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
     'start this member again with --join-user and --join-password-file of a user that has the role root',
   ],
   [
+    /^autopilot cannot repair this member: it knows no other member.*$/s,
+    'keep a copy of the data directory. If this was the only member, restore a backup: see "Restore a cluster" in the manual. ' +
+      'Otherwise start the other members, and then this one again; or see "Replace a member" in the manual',
+  ],
+  [
     /^autopilot cannot repair this member: .*$/s,
     'keep a copy of the data directory, then replace the member: run "kvctl member remove" and "kvctl member add" for it, and start it ' +
       'with an empty data directory and --initial-cluster-state=existing. A member with --join needs only the removal and the empty directory. That needs a quorum of the other members; without one, see ' +

@@ -5,6 +5,8 @@ import type { MemberContext } from '../../../context/context.js';
 import { clusterFilePath, writeClusterFile } from '../cluster-file.js';
 
 const RETRY_MS = 5000;
+const UNSAVED_HINT =
+  'check the free space and the permissions. Until the file is saved, a repair of this member may give it a new ID';
 
 export class ClusterFileKeeper {
   readonly #context: MemberContext;
@@ -36,7 +38,10 @@ export class ClusterFileKeeper {
       } catch (error) {
         this.#task.postponeBy(nowMs + RETRY_MS - ports.clock.monotonicMs());
         const fields = { path: clusterFilePath(memberDir), error: errorOf(error).message };
-        ports.logger.log('warn', 'failed to save the addresses of the peers', fields);
+        ports.logger.log('warn', 'failed to save the addresses of the peers', {
+          ...fields,
+          hint: UNSAVED_HINT,
+        });
       }
     });
   }

@@ -8,7 +8,12 @@ import type { MemberConfig } from '../../../ports/member-config.js';
 import { ConflictFile } from '../../../tasks/integrity/conflict-file.js';
 import { dataDirOf, type DataDir } from '../../../startup/data-dir.js';
 import { decodeIdentity, type Identity } from '../../../startup/founding.js';
-import { readClusterFile, writeClusterFile, type KnownCluster } from '../cluster-file.js';
+import {
+  clusterFilePath,
+  readClusterFile,
+  writeClusterFile,
+  type KnownCluster,
+} from '../cluster-file.js';
 import { readInstance, spendInstance } from '../instance-file.js';
 import type { Damage, FailedJoin } from '../member-machine/types.js';
 import { complete, runWithoutData } from './bootstrap.js';
@@ -161,7 +166,13 @@ export class SelfRepair {
     const { memberId, clusterId } = identity ?? known;
     const file = known.memberId === memberId && known.clusterId === clusterId ? known : undefined;
     // A restore reuses the ids. Only the file shows that the log belongs to the same starting state as the cluster's store.
-    const keepsLog = lostIn(failure) === 'store' && identity !== undefined && file !== undefined;
+    const isLogIntact = lostIn(failure) === 'store' && identity !== undefined;
+    const keepsLog = isLogIntact && file !== undefined;
+    if (isLogIntact && !keepsLog) {
+      const message =
+        'autopilot cannot keep the log and the ID, because cluster.json does not name this member';
+      this.#ports.logger.log('warn', message, { path: clusterFilePath(this.#dirs.memberDir) });
+    }
     const damage: Damage = {
       lost: keepsLog ? 'store' : 'log',
       reason: failure.message,
