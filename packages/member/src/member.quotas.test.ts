@@ -141,7 +141,7 @@ it('accepts whatever does not increase the use, even far above a lowered limit',
   await transact(deleteOp('a/3', '\0'), putOp('a/3', 'v'.repeat(197)));
   await expect(transact(deleteOp('a/1'), putOp('a/6', 'v'.repeat(48)))).rejects.toThrow('10 bytes');
   await expect(transact(deleteOp('a/1'), putOp('a/6', ''), putOp('a/7', ''))).rejects.toThrow(
-    '1 keys',
+    'limited to 1 key;',
   );
   expect(await uses()).toEqual(['a/ 250 2']);
 });
