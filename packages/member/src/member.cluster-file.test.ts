@@ -23,7 +23,8 @@ it.each([1, 2, 3])('writes cluster.json before it is ready: seed %i', async (see
   });
   await cluster.until(() => !joiner.isOpen, 'd is ready');
 
-  const known = readClusterFile(joiner.disk, dataDirOf(joiner.config.dataDir).memberDir);
+  const { memberDir } = dataDirOf(joiner.config.dataDir, joiner.config.walDir);
+  const known = readClusterFile(joiner.disk, memberDir);
   expect(known.memberId).toBe(memberId);
   expect(known.clusterIdentity).toBeDefined();
   expect(known.peerUrls).toHaveLength(3);
