@@ -28,8 +28,8 @@ export interface RepairParts extends RepairApi {
   /** Whether a repair was in progress at the last tick, or something has happened since that may start one. */
   isBusy(): boolean;
   /**
-   * Calls back when the member may report that it is ready. With `--autopilot`, that is after the promotion that a repair is about to make,
-   * and after `cluster.json` names the member. A member that is stopped before that would need a new id for damage in its store alone.
+   * Calls back when the member may report that it is ready. With `--autopilot`, a learner under repair first waits for its promotion, and
+   * every member saves `cluster.json`. Without that file, a repair of a damaged store could not keep the member's log and id.
    */
   whenReady(then: () => void): void;
   close(): Promise<void> | undefined;

@@ -165,8 +165,8 @@ export class SelfRepair {
     const identity = await this.#readIdentity();
     const { memberId, clusterId } = identity ?? known;
     const file = known.memberId === memberId && known.clusterId === clusterId ? known : undefined;
-    // A restore reuses the ids. Only the file shows that the log belongs to the same starting state as the cluster's store.
     const isLogIntact = lostIn(failure) === 'store' && identity !== undefined;
+    // A restore reuses the ids. Only the file shows that the log belongs to the same starting state as the cluster's store.
     const keepsLog = isLogIntact && file !== undefined;
     if (isLogIntact && !keepsLog) {
       const message =
