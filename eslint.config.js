@@ -7,7 +7,7 @@ import tseslint from 'typescript-eslint';
 // Tests are not part of what is built, so they have their own project beside each package's tsconfig.json. Each package names only
 // its own project, so that linting one package loads no other.
 const PROJECTS = globSync(
-  ['{proto,bench,examples,packages/*,apps/*}/tsconfig.test.json', 'tidy/tsconfig.json'],
+  ['{proto,bench,examples,harness,tests,packages/*,apps/*}/tsconfig.test.json', 'tidy/tsconfig.json'],
   { cwd: import.meta.dirname },
 );
 
@@ -49,7 +49,7 @@ export default tseslint.config(
       'release/**',
       '**/testdata/**',
       // The tests build clients in other languages here, possibly while the linter runs.
-      'apps/etcd/clients/*/{.venv,.build,target}/**',
+      'tests/clients/*/{.venv,.build,target}/**',
     ],
   },
   eslint.configs.recommended,

@@ -15,6 +15,9 @@ catalogs:
     '@grpc/grpc-js':
       specifier: 1.14.7
       version: 1.14.7
+    '@grpc/proto-loader':
+      specifier: 0.8.1
+      version: 0.8.1
     '@harperfast/rocksdb-js':
       specifier: 2.15.0
       version: 2.15.0
@@ -214,48 +217,18 @@ importers:
         specifier: workspace:*
         version: link:../../packages/wire
     devDependencies:
-      '@grpc/grpc-js':
-        specifier: 'catalog:'
-        version: 1.14.7
-      '@kv/age':
+      '@kv/harness':
         specifier: workspace:*
-        version: link:../../packages/age
-      '@kv/bench':
-        specifier: workspace:*
-        version: link:../../bench
-      '@kv/client':
-        specifier: workspace:*
-        version: link:../../packages/client
-      '@kv/etcdutl':
-        specifier: workspace:*
-        version: link:../etcdutl
-      '@kv/kubernetes':
-        specifier: workspace:*
-        version: link:../../packages/kubernetes
-      '@kv/proto':
-        specifier: workspace:*
-        version: link:../../proto
-      '@kv/rpc':
-        specifier: workspace:*
-        version: link:../../packages/rpc
-      '@kv/testing':
-        specifier: workspace:*
-        version: link:../../packages/testing
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
       '@typescript/native':
         specifier: 'catalog:'
         version: typescript@7.1.2
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
 
   apps/etcdctl:
     dependencies:
@@ -275,6 +248,9 @@ importers:
       '@kv/client':
         specifier: workspace:*
         version: link:../../packages/client
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -373,6 +349,9 @@ importers:
 
   bench:
     dependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../harness
       '@kv/proto':
         specifier: workspace:*
         version: link:../proto
@@ -404,6 +383,9 @@ importers:
       '@kv/ctl':
         specifier: workspace:*
         version: link:../packages/ctl
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../harness
       '@kv/lease':
         specifier: workspace:*
         version: link:../packages/lease
@@ -425,6 +407,25 @@ importers:
       '@kv/watch':
         specifier: workspace:*
         version: link:../packages/watch
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      '@typescript/native':
+        specifier: 'catalog:'
+        version: typescript@7.1.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+
+  harness:
+    dependencies:
+      '@grpc/grpc-js':
+        specifier: 'catalog:'
+        version: 1.14.7
+      '@grpc/proto-loader':
+        specifier: 'catalog:'
+        version: 0.8.1
+    devDependencies:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -460,6 +461,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -512,6 +516,9 @@ importers:
       '@aws-sdk/client-s3':
         specifier: 'catalog:'
         version: 3.1194.0
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -550,6 +557,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -597,6 +607,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -638,6 +651,9 @@ importers:
       '@kv/ctl':
         specifier: workspace:*
         version: link:../ctl
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/kubernetes':
         specifier: workspace:*
         version: link:../kubernetes
@@ -720,6 +736,9 @@ importers:
         specifier: 'catalog:'
         version: 2.9.1
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -929,6 +948,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -960,6 +982,9 @@ importers:
         specifier: 'catalog:'
         version: 1.6.0
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/better-sqlite3':
         specifier: 'catalog:'
         version: 9.6.0
@@ -1003,6 +1028,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/testing':
         specifier: workspace:*
         version: link:../testing
@@ -1022,6 +1050,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1047,6 +1078,9 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1114,6 +1148,9 @@ importers:
         specifier: 'catalog:'
         version: 2.9.1
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/mvcc':
         specifier: workspace:*
         version: link:../mvcc
@@ -1188,6 +1225,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1293,6 +1333,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1315,6 +1358,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1390,8 +1436,77 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
 
+  tests:
+    devDependencies:
+      '@grpc/grpc-js':
+        specifier: 'catalog:'
+        version: 1.14.7
+      '@kv/age':
+        specifier: workspace:*
+        version: link:../packages/age
+      '@kv/cli':
+        specifier: workspace:*
+        version: link:../packages/cli
+      '@kv/client':
+        specifier: workspace:*
+        version: link:../packages/client
+      '@kv/console':
+        specifier: workspace:*
+        version: link:../packages/console
+      '@kv/etcd':
+        specifier: workspace:*
+        version: link:../apps/etcd
+      '@kv/etcdctl':
+        specifier: workspace:*
+        version: link:../apps/etcdctl
+      '@kv/etcdutl':
+        specifier: workspace:*
+        version: link:../apps/etcdutl
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../harness
+      '@kv/kubernetes':
+        specifier: workspace:*
+        version: link:../packages/kubernetes
+      '@kv/proto':
+        specifier: workspace:*
+        version: link:../proto
+      '@kv/proxy':
+        specifier: workspace:*
+        version: link:../packages/proxy
+      '@kv/rpc':
+        specifier: workspace:*
+        version: link:../packages/rpc
+      '@kv/server':
+        specifier: workspace:*
+        version: link:../packages/server
+      '@kv/testing':
+        specifier: workspace:*
+        version: link:../packages/testing
+      '@kv/wire':
+        specifier: workspace:*
+        version: link:../packages/wire
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      '@typescript/native':
+        specifier: 'catalog:'
+        version: typescript@7.1.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+
   tidy:
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6

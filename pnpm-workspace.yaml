@@ -4,6 +4,8 @@ packages:
   - apps/*
   - bench
   - examples
+  - harness
+  - tests
   - tidy
 
 # One version of each dependency for the whole workspace.
@@ -14,6 +16,7 @@ catalog:
   '@changesets/cli': 3.0.3
   '@eslint/js': ^10.0.0
   '@grpc/grpc-js': 1.14.7
+  '@grpc/proto-loader': 0.8.1
   '@harperfast/rocksdb-js': 2.15.0
   '@lezer/highlight': 1.2.5
   '@lezer/json': 1.0.3

@@ -26,7 +26,7 @@ export function packageDirs(root) {
   const groups = ['packages', 'apps'].flatMap((group) =>
     existsSync(join(root, group)) ? readdirSync(join(root, group)).map((d) => join(group, d)) : [],
   );
-  return ['proto', 'bench', 'examples', 'tidy', ...groups].filter((d) =>
+  return ['proto', 'bench', 'examples', 'harness', 'tests', 'tidy', ...groups].filter((d) =>
     existsSync(join(root, d, 'package.json')),
   );
 }

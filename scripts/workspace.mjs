@@ -74,7 +74,7 @@ const COMMANDS = {
   build: built(),
   bench: script('bench/dist/main.js', built()),
   sim: script('apps/sim/dist/main.js', built()),
-  operator: script('apps/etcd/e2e/operator/main.ts', built()),
+  operator: script('tests/operator/main.ts', built()),
   package: script('scripts/package/main.mjs', built(packageOptions)),
   site: script('site/main.mjs', built(siteOptions)),
   'check-artifacts': script('scripts/package/artifacts.mjs', built(checkOptions)),

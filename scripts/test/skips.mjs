@@ -26,11 +26,11 @@ import { nodeBin, root } from '../toolchain.mjs';
 
 const { env } = process;
 const REFERENCE = env['REF'] ?? join(homedir(), 'ref');
-const GUIDES = 'apps/etcd/e2e/guides/guides.test.ts';
-const REHEARSAL = 'tidy/src/release.test.ts';
-const IN_CONTAINER = ['apps/etcd/e2e/fixed-faults/offline-commands.test.ts', /in a container/];
-const TAKEOVER = 'apps/etcd/e2e/chart/bitnami/takeover.test.ts';
-const ON_THE_RIG = 'apps/etcd/e2e/chart/{scenarios,bitnami/takeover}.test.ts';
+const GUIDES = 'tests/guides/guides.slow.test.ts';
+const REHEARSAL = 'tidy/src/rehearsal.release.test.ts';
+const IN_CONTAINER = ['tests/fixed-faults/offline-commands.release.test.ts', /in a container/];
+const TAKEOVER = 'tests/chart/bitnami/takeover.release.test.ts';
+const ON_THE_RIG = 'tests/chart/{scenarios,bitnami/takeover}.test.ts';
 const DEFINITIONS = join(root, '.toolchain', 'definitions');
 const EXT4 = 0xef53;
 /** The exit code of released.mjs when this machine cannot build a release. */
@@ -90,16 +90,16 @@ function optIn(variable, ...tests) {
 export const SKIP_REASONS = [
   optIn(
     'KV_LONG',
-    ['apps/etcdctl/conformance/golden.test.ts', /kvctl on etcd/],
-    ['apps/etcd/conformance/gateway.test.ts', /^the gateway of etcd/],
+    ['apps/etcdctl/conformance/golden.slow.test.ts', /kvctl on etcd/],
+    ['tests/conformance/gateway.release.test.ts', /^the gateway of etcd/],
   ),
-  optIn('KV_CLIENTS', 'apps/etcd/e2e/clients.test.ts', 'packages/client/**/go-recipes.test.ts'),
-  optIn('KV_KUBERNETES', 'apps/etcd/e2e/kubernetes*.test.ts'),
+  optIn('KV_CLIENTS', 'tests/clients/clients.release.test.ts', 'packages/client/**/go-recipes.test.ts'),
+  optIn('KV_KUBERNETES', 'tests/kubernetes*.test.ts'),
   optIn('KV_OFFLINE_STRACE', 'packages/utl/src/**/system-calls.test.ts'),
-  optIn('KV_PACKAGING', 'packages/client/test/packaging/packaging.test.ts'),
-  optIn('KV_SOAK_MINUTES', 'apps/etcd/e2e/chaos/soak.test.ts'),
-  optIn('UPDATE_TESTDATA', 'packages/ctl/test/golden.test.ts', [
-    'apps/etcd/e2e/etcd-releases.test.ts',
+  optIn('KV_PACKAGING', 'packages/client/test/packaging/packaging.slow.test.ts'),
+  optIn('KV_SOAK_MINUTES', 'tests/chaos/soak.slow.test.ts'),
+  optIn('UPDATE_TESTDATA', 'packages/ctl/test/golden.slow.test.ts', [
+    'tests/migration/etcd-releases.slow.test.ts',
     /is recorded$/,
   ]),
 
@@ -107,147 +107,147 @@ export const SKIP_REASONS = [
     'etcd 3.7.1',
     () => hasReference('etcd', 'etcdctl', 'etcdutl'),
     guidesNeeding('etcd'),
-    ['packages/console/test/kvctl.test.ts', /^on etcd 3\.7/],
-    'apps/etcd/conformance/{access,conformance,gateway}.test.ts',
-    'apps/etcd/e2e/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
-    'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
-    ['apps/etcd/e2e/join/releases.test.ts', /^joins etcd/],
-    ['apps/etcd/e2e/following/sources.test.ts', /^follows etcd/],
-    'apps/etcd/e2e/following/{backlog,bumped,trial}.test.ts',
-    ['apps/etcd/e2e/verdicts/verdicts.test.ts', /^beside etcd/],
-    ['apps/etcd/e2e/identity.test.ts', /^a cluster of the last release/],
-    'apps/etcd/e2e/promotion/drill.test.ts',
-    'apps/etcd/e2e/lookups/lookups.test.ts',
-    'apps/etcd/e2e/{integrity/mixed,starting-state,tls,migration/*}.test.ts',
-    ['apps/etcd/e2e/doctor/*.test.ts', /with etcd/],
-    ['apps/etcd/e2e/fixed-faults/continuous-backup.test.ts', /while etcd leads/],
+    ['packages/console/test/kvctl.release.test.ts', /^on etcd 3\.7/],
+    'tests/conformance/{access,conformance,gateway}.test.ts',
+    'tests/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
+    'tests/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
+    ['tests/join/releases.release.test.ts', /^joins etcd/],
+    ['tests/following/sources.release.test.ts', /^follows etcd/],
+    'tests/following/{backlog,bumped,trial}.test.ts',
+    ['tests/security/verdicts/verdicts.slow.test.ts', /^beside etcd/],
+    ['tests/membership/identity.release.test.ts', /^a cluster of the last release/],
+    'tests/promotion/drill.release.test.ts',
+    'tests/lookups/lookups.slow.test.ts',
+    'tests/{integrity/mixed,starting-state,tls,migration/*}.test.ts',
+    ['tests/doctor/*.test.ts', /with etcd/],
+    ['tests/fixed-faults/continuous-backup.release.test.ts', /while etcd leads/],
     IN_CONTAINER,
     'apps/etcdctl/{conformance/golden,e2e/commands}.test.ts',
     'packages/{auth,mvcc}/conformance/**',
     'packages/client/test/recipes/{election,lock,released}.test.ts',
-    'packages/server/src/config/reference.test.ts',
-    'packages/wal/test/etcd.test.ts',
+    'packages/server/src/config/reference.slow.test.ts',
+    'packages/wal/test/etcd.slow.test.ts',
   ),
   missing(
     'etcd 3.7.1 with its benchmark tool',
     () => hasReference('etcd', 'etcdctl', 'etcdutl', 'benchmark'),
-    'bench/src/run.test.ts',
+    'bench/src/run.release.test.ts',
   ),
   missing(
     'etcd 3.5.17',
     () => hasReference('v3.5.17/etcd'),
-    ['packages/console/test/kvctl.test.ts', /^on etcd 3\.5/],
-    ['apps/etcd/e2e/following/sources.test.ts', /^follows etcd 3\.5/],
-    'apps/etcd/e2e/migration/{leftovers,migration}.test.ts',
+    ['packages/console/test/kvctl.release.test.ts', /^on etcd 3\.5/],
+    ['tests/following/sources.release.test.ts', /^follows etcd 3\.5/],
+    'tests/migration/{leftovers,migration}.test.ts',
     TAKEOVER,
-    'packages/server/src/config/former-settings.test.ts',
+    'packages/server/src/config/former-settings.slow.test.ts',
   ),
   missing(
     'etcd 3.4',
     () => existsSync(process.env.ETCD_34 ?? join(root, '.toolchain/etcd-3.4/usr/bin/etcd')),
-    'apps/etcd/e2e/migration/too-old.test.ts',
+    'tests/migration/too-old.slow.test.ts',
   ),
   missing(
     'openssl and cfssl',
     () => succeeds('openssl', 'version') && succeeds('cfssl', 'version'),
-    'apps/etcd/e2e/migration/recipes.test.ts',
+    'tests/migration/recipes.release.test.ts',
   ),
   missing('etcd 3.6', () => globSync(join(REFERENCE, 'v3.6.*', 'etcd')).length > 0, [
-    'packages/console/test/kvctl.test.ts',
+    'packages/console/test/kvctl.release.test.ts',
     /^on etcd 3\.6/,
   ]),
   ...['3.5.17', '3.5.37', '3.6.18'].map((release) =>
     missing(`etcd ${release} as a cluster to join`, () => hasReference(`v${release}/etcd`), [
-      'apps/etcd/e2e/join/releases.test.ts',
+      'tests/join/releases.release.test.ts',
       new RegExp(`^joins etcd ${release}`),
     ]),
   ),
   ...['3.5.17', '3.6.5'].map((release) =>
     missing(`etcd ${release} as a source to follow`, () => hasReference(`v${release}/etcd`), [
-      'apps/etcd/e2e/following/bumped.test.ts',
+      'tests/following/bumped.release.test.ts',
       new RegExp(`of etcd ${release}`),
     ]),
   ),
   missing(
     'a build of the earlier releases',
     hasReleases,
-    ['apps/etcd/e2e/join/releases.test.ts', /^joins release/],
-    ['apps/etcd/e2e/identity.test.ts', /^a cluster of the last release/],
+    ['tests/join/releases.release.test.ts', /^joins release/],
+    ['tests/membership/identity.release.test.ts', /^a cluster of the last release/],
     guidesNeeding('previous'),
-    'apps/etcd/e2e/{backup-histories,compression,dictionary,feature-switches,features,formats}.test.ts',
-    'apps/etcd/e2e/{integrity/mixed,promotion-token,repair/upgrade,starting-state,upgrade}.test.ts',
-    'packages/client/test/recipes/released.test.ts',
+    'tests/{backup-histories,compression,dictionary,feature-switches,features,formats}.test.ts',
+    'tests/{integrity/mixed,promotion-token,repair/upgrade,starting-state,upgrade}.test.ts',
+    'packages/client/test/recipes/released.slow.test.ts',
   ),
   missing(
     "the scenario folder of etcd's Raft (ORACLE)",
     () => existsSync(env['ORACLE'] ?? ''),
-    'packages/raft/test/oracle.test.ts',
+    'packages/raft/test/oracle.slow.test.ts',
   ),
   missing('age', () => isOnPath('age'), guidesNeeding('age'), [
-    'apps/etcd/e2e/encrypted-backup.test.ts',
+    'tests/backup/encrypted-backup.release.test.ts',
     /the age program/,
   ]),
   missing(
     'moto',
     () => succeeds(env['MOTO_SERVER'] ?? 'moto_server', '--help'),
     guidesNeeding('moto'),
-    'packages/backup/src/target/s3.test.ts',
+    'packages/backup/src/target/s3.slow.test.ts',
   ),
   missing(
     'Go',
     () => succeeds('go', 'version'),
-    'apps/etcd/e2e/migration/{migration,recipes}.test.ts',
-    'packages/client/test/recipes/go-recipes.test.ts',
+    'tests/migration/{migration,recipes}.test.ts',
+    'packages/client/test/recipes/go-recipes.slow.test.ts',
   ),
   // Only building a client shows whether its compiler and package registry work, so this test decides for itself.
   missing(
     'the toolchain of a client in another language',
     () => false,
-    'apps/etcd/e2e/clients.test.ts',
+    'tests/clients/clients.release.test.ts',
   ),
   missing(
     'promtool',
     () => isOnPath('promtool'),
     guidesNeeding('promtool'),
-    'apps/etcd/e2e/monitoring.test.ts',
+    'tests/monitoring/monitoring.slow.test.ts',
   ),
-  missing('actionlint', () => isOnPath('actionlint'), 'tidy/src/workflows.test.ts'),
+  missing('actionlint', () => isOnPath('actionlint'), 'tidy/src/workflows.slow.test.ts'),
   missing('systemd-analyze', () => isOnPath('systemd-analyze'), [
-    'apps/etcd/e2e/deploy.test.ts',
+    'tests/deploy/deploy.slow.test.ts',
     /^systemd/,
   ]),
   missing('docker-compose', () => isOnPath('docker-compose'), [
-    'apps/etcd/e2e/deploy.test.ts',
+    'tests/deploy/deploy.slow.test.ts',
     /^Docker/,
   ]),
   missing(
     'kube-apiserver or kubectl',
     () => isOnPath('kube-apiserver') && isOnPath('kubectl'),
     guidesNeeding('kube-apiserver'),
-    ['apps/etcd/e2e/deploy.test.ts', /^Kubernetes/],
-    'apps/etcd/e2e/kubernetes*.test.ts',
+    ['tests/deploy/deploy.slow.test.ts', /^Kubernetes/],
+    'tests/kubernetes*.test.ts',
   ),
   missing(
     'a program of the Kubernetes control plane',
     () =>
       ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'].every(isOnPath),
-    'bench/src/control-plane/round.test.ts',
-    'apps/etcd/e2e/namespace/restore.test.ts',
-    'apps/etcd/e2e/tenants/two-apiservers.test.ts',
-    'apps/etcd/e2e/promotion/drill.test.ts',
-    'apps/etcd/e2e/chart/{admission,scenarios}.test.ts',
+    'bench/src/control-plane/round.release.test.ts',
+    'tests/kubernetes/namespace/restore.release.test.ts',
+    'tests/tenants/two-apiservers.release.test.ts',
+    'tests/promotion/drill.release.test.ts',
+    'tests/chart/{admission,scenarios}.test.ts',
     TAKEOVER,
   ),
   missing(
     'helm',
     () => isOnPath('helm'),
     guidesNeeding('helm'),
-    'apps/etcd/e2e/chart/**/*.test.ts',
+    'tests/chart/**/*.test.ts',
   ),
   missing(
     'a definition of cert-manager or the Prometheus operator',
     () => existsSync(DEFINITIONS) && readdirSync(DEFINITIONS).length === 4,
-    ['apps/etcd/e2e/chart/admission.test.ts', /custom resources/],
+    ['tests/chart/admission.release.test.ts', /custom resources/],
   ),
   missing(
     'apt-get or dpkg-deb',
@@ -256,9 +256,9 @@ export const SKIP_REASONS = [
     REHEARSAL,
     ON_THE_RIG,
   ),
-  missing('kubeadm', () => isOnPath('kubeadm'), 'apps/etcd/e2e/kubeadm.test.ts'),
+  missing('kubeadm', () => isOnPath('kubeadm'), 'tests/kubernetes/kubeadm.release.test.ts'),
   missing('minisign, for the rehearsal of a release,', () => isOnPath('minisign'), REHEARSAL, [
-    'tidy/src/release-steps.test.ts',
+    'tidy/src/release-steps.slow.test.ts',
     /^the steps after pack/,
   ]),
   missing('verdaccio, for the rehearsal of a release,', () => isOnPath('verdaccio'), REHEARSAL),
@@ -273,26 +273,26 @@ export const SKIP_REASONS = [
     ['packages/client/test/browser/*.test.ts', /^in Chromium/],
     'packages/console/test/*.test.ts',
   ),
-  missing('prlimit', () => succeeds('prlimit', '--version'), 'apps/etcd/e2e/ending.test.ts'),
+  missing('prlimit', () => succeeds('prlimit', '--version'), 'tests/daemon/ending.release.test.ts'),
   missing(
     'h2spec',
     () => succeeds(env['H2SPEC'] ?? 'h2spec', '--version'),
-    'packages/rpc/src/server/h2spec.test.ts',
+    'packages/rpc/src/server/h2spec.slow.test.ts',
   ),
   missing('HAProxy in front of etcd', () => existsSync('/usr/sbin/haproxy'), [
-    'apps/etcd/e2e/following/trial.test.ts',
+    'tests/following/trial.slow.test.ts',
     /through HAProxy/,
   ]),
   ...['nginx', 'HAProxy'].map((program) =>
     missing(program, () => existsSync(`/usr/sbin/${program.toLowerCase()}`), [
-      'packages/client/test/proxies.test.ts',
+      'packages/client/test/proxies.slow.test.ts',
       new RegExp(`^behind ${program}`),
     ]),
   ),
   missing(
     'openssl',
     () => succeeds('openssl', 'version'),
-    'packages/client/test/options.test.ts',
+    'packages/client/test/options.slow.test.ts',
     ON_THE_RIG,
   ),
   ...[
@@ -301,7 +301,7 @@ export const SKIP_REASONS = [
     ['fish', /fish completes/],
   ].map(([program, name]) =>
     missing(program, () => existsSync(`/usr/bin/${program}`), [
-      'apps/etcdctl/e2e/commands.test.ts',
+      'apps/etcdctl/e2e/commands.slow.test.ts',
       name,
     ]),
   ),
@@ -310,12 +310,12 @@ export const SKIP_REASONS = [
     text: 'a small tmpfs cannot be mounted',
     holds: () => process.getuid?.() !== 0 || !canMountSmallDisk(),
     tests: [
-      'apps/etcd/e2e/chaos/{backup-full,disk-full}.test.ts',
-      'apps/etcd/e2e/repair/room.test.ts',
-      ['apps/etcd/e2e/operator/defects.test.ts', /no-room-check/],
+      'tests/chaos/{backup-full,disk-full}.test.ts',
+      'tests/repair/room.release.test.ts',
+      ['tests/operator/defects.release.test.ts', /no-room-check/],
       'packages/mvcc/src/**/sqlite-errors.test.ts',
       'packages/utl/src/**/small-disk.test.ts',
-      ['apps/etcd/e2e/following/refusals.test.ts', /disk is full/],
+      ['tests/following/refusals.release.test.ts', /disk is full/],
     ],
   },
   {
@@ -326,24 +326,24 @@ export const SKIP_REASONS = [
   {
     text: 'names are looked up by the C library on this system',
     holds: () => process.platform !== 'linux',
-    tests: ['packages/rpc/src/network/lookup.test.ts'],
+    tests: ['packages/rpc/src/network/lookup.isolated.test.ts'],
   },
   {
     text: 'namespaces with IPv6 and their own name service cannot be created',
     holds: () => !canReplaceNameService(),
-    tests: ['apps/etcd/e2e/lookups/lookups.test.ts'],
+    tests: ['tests/lookups/lookups.slow.test.ts'],
   },
   {
     text: 'namespaces, bridges or overlays for pods cannot be created',
     holds: () => !canRunPods(),
-    tests: [ON_THE_RIG, 'apps/etcd/e2e/following/access.test.ts'],
+    tests: [ON_THE_RIG, 'tests/following/access.slow.test.ts'],
   },
   {
     text: 'the tests do not run as root',
     holds: () => process.getuid?.() !== 0,
     tests: [
       ['packages/utl/src/**/places.test.ts', /what root rewrites/],
-      'apps/etcd/e2e/kubeadm.test.ts',
+      'tests/kubernetes/kubeadm.release.test.ts',
     ],
   },
   {
@@ -365,7 +365,7 @@ export const SKIP_REASONS = [
   {
     text: 'the C library is not glibc',
     holds: () => process.report.getReport().header.glibcVersionRuntime === undefined,
-    tests: ['apps/etcd/src/allocator.test.ts'],
+    tests: ['apps/etcd/src/allocator.isolated.test.ts'],
   },
   {
     text: 'the kernel has no transparent huge pages',
@@ -379,17 +379,17 @@ export const SKIP_REASONS = [
         (path) => !existsSync(path),
       ),
     tests: [
-      'apps/etcd/e2e/{idle-cost,misbehaving/waiting-calls}.test.ts',
-      'apps/etcd/e2e/{ending,idle-memory,large-requests,launcher,misbehaving/misbehaving,outgoing,signals}.test.ts',
-      'apps/etcd/e2e/following/backlog.test.ts',
-      'apps/etcd/src/notify.test.ts',
-      'packages/server/src/daemon/data-dir.test.ts',
+      'tests/{idle-cost,misbehaving/waiting-calls}.test.ts',
+      'tests/{ending,idle-memory,large-requests,launcher,misbehaving/misbehaving,outgoing,signals}.test.ts',
+      'tests/following/backlog.release.test.ts',
+      'apps/etcd/src/notify.isolated.test.ts',
+      'packages/server/src/daemon/data-dir.isolated.test.ts',
       'apps/etcdctl/e2e/process.test.ts',
       ['packages/{backup,mvcc}/src/**', /at a lower priority/],
       'packages/mvcc/src/**/{identity,sqlite-replacement}.test.ts',
       'packages/rpc/src/client/transport.test.ts',
       'packages/server/src/transport/listener.test.ts',
-      'packages/wal/src/node-file-system.test.ts',
+      'packages/wal/src/node-file-system.isolated.test.ts',
     ],
   },
   {

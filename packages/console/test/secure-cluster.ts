@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { Client, prefix } from '@kv/client';
 import { freePorts } from '@kv/rpc/testing';
 import { onTestFinished } from 'vitest';
-import { writeCertificatesOf } from '../../../apps/etcd/e2e/certificates.js';
+import { writeCertificatesOf } from '../../../tests/old/certificates.js';
 import { KVCTL } from './programs.js';
 
 /** Long enough for a busy machine. */

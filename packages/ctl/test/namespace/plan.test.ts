@@ -1,4 +1,4 @@
-/** The plans of `kvctl undo --namespace`. The drill in `apps/etcd/e2e/namespace` checks that real controllers react as these tests assume. */
+/** The plans of `kvctl undo --namespace`. The drill in `tests/kubernetes/namespace` checks that real controllers react as these tests assume. */
 import { describe, expect, it } from 'vitest';
 import type { Plan } from '../../src/namespace/plan.js';
 import { revisionBeforeDeletion } from '../../src/namespace/read.js';

@@ -1,4 +1,4 @@
-/** Which layouts of a data directory are refused. The upgrades themselves run in `e2e/unit-upgrade.test.ts`. */
+/** Which layouts of a data directory are refused. The upgrades themselves run in `tests/deploy/unit-upgrade.slow.test.ts`. */
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

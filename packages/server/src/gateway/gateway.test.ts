@@ -1,7 +1,7 @@
 /**
  * Goal: the gateway respects the size limits and the ordering of HTTP and of gRPC calls. Method: in-memory requests to
  * a gateway in front of test services. Its responses are compared with etcd's in
- * `apps/etcd/conformance/gateway.test.ts`.
+ * `tests/conformance/gateway.release.test.ts`.
  */
 import { describe, expect, it } from 'vitest';
 import { PutRequest, PutResponse, RangeResponse, WatchResponse } from '@kv/proto';

@@ -1,7 +1,7 @@
 /**
  * Goal: a WebSocket passes the same access checks as other requests, and ends when its client leaves. Method: a
  * listener on a real socket and Node's WebSocket client. The messages are compared with etcd's in
- * `apps/etcd/conformance/gateway.test.ts`.
+ * `tests/conformance/gateway.release.test.ts`.
  */
 import { once } from 'node:events';
 import { request } from 'node:http';

@@ -1,5 +1,0 @@
-/** The entry point of the takeovers of Bitnami's chart. */
-import '../../run-sources.ts';
-
-const { main } = await import('./command.js');
-await main(process.argv.slice(2));

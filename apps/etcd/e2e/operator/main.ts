@@ -1,5 +1,0 @@
-/** The entry point of `npm run operator`. */
-import '../run-sources.ts';
-
-const { main } = await import('./command.js');
-process.exitCode = await main(process.argv.slice(2));

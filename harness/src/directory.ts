@@ -1,0 +1,18 @@
+/** A temporary directory for one test. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+export interface TemporaryDirectory extends Disposable {
+  readonly path: string;
+  readonly remove: () => void;
+}
+
+export function temporaryDirectory(parent: string = tmpdir()): TemporaryDirectory {
+  const path = mkdtempSync(join(parent, 'kv-test-'));
+  const remove = (): void => {
+    // The helper process of a killed member may still be writing.
+    rmSync(path, { recursive: true, force: true, maxRetries: 5 });
+  };
+  return { path, remove, [Symbol.dispose]: remove };
+}

@@ -1,0 +1,67 @@
+/** Lets a test declare what it needs: `test('joins etcd', needs(need.etcd()), async () => {})`. A skip without a reason fails the run. */
+import { existsSync } from 'node:fs';
+import { isInstalled } from './commands.js';
+import { etcdPath, REFERENCE_VERSION, releasePath } from './programs.js';
+import { mountSmallDisk } from './small-disk.js';
+
+/** The reason why a test cannot run on this machine, or undefined if it can. */
+export type SkipReason = string | undefined;
+
+export interface SkipOptions {
+  readonly skip?: true;
+  readonly meta?: object;
+}
+
+/** Returns options for `test` or `describe`, which skip it for the first reason. The summary of the run prints that reason. */
+export function needs(...reasons: readonly SkipReason[]): SkipOptions {
+  const skipReason = reasons.find((reason) => reason !== undefined);
+  return skipReason === undefined ? {} : { skip: true, meta: { skipReason } };
+}
+
+export const need = {
+  /** `otherwise` is a clause such as "the C library is not glibc". */
+  that(holds: boolean, otherwise: string): SkipReason {
+    return holds ? undefined : otherwise;
+  },
+  /** For another program or its data. A quick test must need none. */
+  available(name: string, isAvailable: boolean): SkipReason {
+    return need.that(isAvailable, `${name} is not available`);
+  },
+  /** Each name is looked up on the PATH, unless it is an absolute path. */
+  programs(...names: readonly string[]): SkipReason {
+    const missing = names.find((name) => !isInstalled(name));
+    return missing && need.available(missing, false);
+  },
+  etcd(version: string = REFERENCE_VERSION): SkipReason {
+    const names = ['etcd', 'etcdctl', 'etcdutl'] as const;
+    return need.available(
+      `etcd ${version}`,
+      names.every((name) => existsSync(etcdPath(name, version))),
+    );
+  },
+  /** One of our releases, by default the latest. */
+  release(commit?: string): SkipReason {
+    return need.available(
+      'a build of the earlier releases',
+      existsSync(releasePath('etcd', commit)),
+    );
+  },
+  /** For a test that runs only on request. */
+  variable(name: string): SkipReason {
+    return need.that(!['', '0'].includes(process.env[name] ?? ''), `${name} is not set`);
+  },
+  root(): SkipReason {
+    return need.that(process.getuid?.() === 0, 'the tests do not run as root');
+  },
+  linux(): SkipReason {
+    const files = ['/proc/locks', '/proc/net/tcp', '/proc/self/io', '/proc/self/smaps_rollup'];
+    return need.that(
+      process.platform === 'linux' && files.every(existsSync),
+      'the system is not Linux with a complete /proc',
+    );
+  },
+  smallDisk(): SkipReason {
+    using disk = mountSmallDisk(1);
+    return need.that(disk !== undefined, 'a small tmpfs cannot be mounted');
+  },
+};

@@ -1,0 +1,200 @@
+/**
+ * Processes that were restored from snapshot files. Goal: a member that started from another state exits with a clear message and serves
+ * nothing, while members that started from the same state form a cluster, whichever engine, release or program they run. Method: real
+ * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `$REF`) and release 0.2.0.
+ * Promise: unforked
+ */
+import { execFile } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { Cluster, reference, type ClusterMember } from '../old/cluster-process.js';
+import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { releasedDaemon } from '../old/released-version.js';
+
+const TEST_MS = 300_000;
+const READY = 'ready to serve client requests';
+const SHORT_LOG = ['--snapshot-count=20', '--snapshot-catchup-entries=10'];
+/** Enough puts that a member which misses them needs a snapshot. */
+const MISSED_PUTS = 80;
+
+const released = await releasedDaemon('9daeec9');
+
+/** Runs a program, and returns its standard output and standard error together. */
+const run = async (program: string, ...args: readonly string[]): Promise<string> =>
+  Object.values(await promisify(execFile)(program, args)).join('');
+const mainOf = (app: string): string =>
+  fileURLToPath(new URL(`../../apps/${app}/dist/main.js`, import.meta.url));
+const kvutl = (...args: readonly string[]) => run(process.execPath, mainOf('etcdutl'), ...args);
+const kvctl = (...args: readonly string[]) => run(process.execPath, mainOf('etcdctl'), ...args);
+
+const directory = temporaryDirectory();
+/** Snapshots of one member, in the order in which they were taken. `leased` differs from `newer` by a lease alone. */
+const older = join(directory.path, 'older.db');
+const newer = join(directory.path, 'newer.db');
+const leased = join(directory.path, 'leased.db');
+
+beforeAll(async () => {
+  const source = new DaemonProcess({ args: memberArgs(join(directory.path, 'source')) });
+  try {
+    const endpoint = `--endpoints=${await source.ready()}`;
+    await kvctl(endpoint, 'put', 'k', 'older');
+    await kvctl(endpoint, 'snapshot', 'save', older);
+    await kvctl(endpoint, 'put', 'k', 'newer');
+    await kvctl(endpoint, 'snapshot', 'save', newer);
+    await kvctl(endpoint, 'lease', 'grant', '3600');
+    await kvctl(endpoint, 'snapshot', 'save', leased);
+  } finally {
+    await source.end();
+  }
+}, TEST_MS);
+afterAll(() => {
+  directory.remove();
+});
+
+let cluster: Cluster;
+let a: ClusterMember;
+let b: ClusterMember;
+let c: ClusterMember;
+beforeEach(async () => {
+  cluster = await Cluster.unstarted(SHORT_LOG);
+  [a, b, c] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+});
+afterEach(async () => {
+  await cluster.close();
+});
+
+const restore = (member: ClusterMember, file: string, ...flags: readonly string[]) =>
+  kvutl('snapshot', 'restore', file, ...member.identityArgs, ...flags);
+
+async function startAll(...members: readonly ClusterMember[]): Promise<void> {
+  for (const member of members) member.start();
+  await Promise.all(members.map(({ process }) => process.line(READY)));
+}
+
+const fingerprintOf = async ({ process }: ClusterMember): Promise<unknown> =>
+  (await process.line('opened the data directory'))['fingerprint'];
+
+/**
+ * Starts member `c`, whose starting state differs from that of the others, and reads from it until it exits. No read
+ * may succeed, because it would return data of another history.
+ */
+async function expectRefusal(message: RegExp): Promise<void> {
+  c.start();
+  const served: (string | undefined)[] = [];
+  const { child, exit } = c.process;
+  await vi.waitFor(
+    async () => {
+      const read = await c.client.get('k').catch(() => 'failed');
+      if (read !== 'failed') served.push(read);
+      expect(child.exitCode).not.toBeNull();
+    },
+    { timeout: TEST_MS, interval: 20 },
+  );
+  const { code } = await exit;
+  expect(code).toBe(1);
+  expect(c.process.stderr).toMatch(message);
+  expect(c.process.stderr).toContain('kvctl member remove');
+  expect(c.process.stderr).not.toContain(READY);
+  expect(served).toEqual([]);
+}
+
+it(
+  'a member that started from another state exits, and joins once it is restored from the right file',
+  { timeout: TEST_MS },
+  async () => {
+    await Promise.all([restore(a, newer), restore(b, newer)]);
+    await startAll(a, b);
+    await a.client.put('after', 'the restore');
+
+    const hashOf = (file: string): Promise<string> => kvutl('hashkv', file);
+    expect(await hashOf(leased)).toBe(await hashOf(newer));
+    const cases: readonly (readonly [prepare: () => Promise<unknown>, message: RegExp])[] = [
+      [
+        () => restore(c, older),
+        /it was restored at revision 2 .* majority \(\w, \w\) .* revision 3/,
+      ],
+      [() => restore(c, leased), /it was restored at revision 3 .* majority .* revision 3/],
+      [() => Promise.resolve(), /it began with an empty store, but the majority/],
+    ];
+    for (const [prepare, message] of cases) {
+      await prepare();
+      await expectRefusal(message);
+      rmSync(c.dataDir, { recursive: true });
+    }
+    await a.process.line('refused a peer that started from another state');
+
+    const printed = await restore(c, newer);
+    await startAll(c);
+    expect(printed).toContain(await fingerprintOf(a));
+    await cluster.expectAgreement();
+    expect(await c.client.get('after')).toBe('the restore');
+  },
+);
+
+it(
+  'the fingerprint is the same on every engine, and survives compaction, defragmentation, snapshots and conversion',
+  { timeout: TEST_MS },
+  async () => {
+    const engines = [
+      [a, 'sqlite'],
+      [b, 'leveldb'],
+      [c, 'rocksdb'],
+    ] as const;
+    await Promise.all(
+      engines.map(([m, engine]) => restore(m, leased, `--storage-engine=${engine}`)),
+    );
+    for (const [member, engine] of engines) member.start(`--storage-engine=${engine}`);
+    await Promise.all(cluster.members.map(({ process }) => process.line(READY)));
+    const fingerprint = await fingerprintOf(a);
+    expect(fingerprint).toMatch(/^3-3-[0-9a-f]{32}$/);
+    expect([await fingerprintOf(b), await fingerprintOf(c)]).toEqual([fingerprint, fingerprint]);
+
+    await cluster.miss(a, b, 'missed', MISSED_PUTS);
+    await a.process.line('applied snapshot');
+    await a.client.compact();
+    await kvctl(`--endpoints=${a.clientUrl}`, 'defrag');
+    await a.kill();
+    await kvutl('convert', `--data-dir=${a.dataDir}`, '--storage-engine=leveldb');
+    a.start('--storage-engine=leveldb');
+    expect(await fingerprintOf(a)).toBe(fingerprint);
+    await cluster.expectAgreement();
+  },
+);
+
+it.skipIf(reference === undefined || released === undefined)(
+  'etcd restored by etcdutl, release 0.2.0 and this one form a cluster, and exchange snapshots',
+  { timeout: TEST_MS },
+  async () => {
+    const etcdutl = join(dirname(reference ?? ''), 'etcdutl');
+    await Promise.all([
+      restore(a, leased),
+      run(etcdutl, 'snapshot', 'restore', leased, ...b.identityArgs),
+      restore(c, leased),
+    ]);
+    b.program = reference;
+    // Release 0.2.0 does not know fingerprints, which identify the state from which a cluster started. It must
+    // open a store that has one, and it sends none to its peers.
+    c.program = released;
+    await startAll(a, b, c);
+    const fingerprint = await fingerprintOf(a);
+    for (const member of [a, b, c]) expect(await member.client.get('k')).toBe('newer');
+
+    await cluster.miss(b, a, 'from this release', MISSED_PUTS);
+    await a.process.line('sent database snapshot');
+    await cluster.expectAgreement();
+    await cluster.miss(a, b, 'from etcd', MISSED_PUTS);
+    await a.process.line('applied snapshot');
+    await cluster.expectAgreement();
+
+    await Promise.all([a.kill(), c.kill()]);
+    c.program = undefined;
+    await startAll(a, c);
+    // A store that came in a snapshot from etcd has no fingerprint. Release 0.2.0 has preserved the fingerprint
+    // in c's database, although it does not use it.
+    expect([await fingerprintOf(a), await fingerprintOf(c)]).toEqual(['none', fingerprint]);
+    await cluster.expectAgreement();
+  },
+);

@@ -1,0 +1,31 @@
+/** Finds helm, and the chart. */
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { execute, type Output } from '@kv/bench/command';
+
+export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));
+export const CHART: string = join(ROOT, 'deploy', 'chart');
+
+/** helm is in the PATH, or else where `.ci/prepare` installs it. */
+const program = [...(process.env['PATH'] ?? '').split(delimiter), join(ROOT, '.toolchain/helm/bin')]
+  .map((folder) => join(folder, 'helm'))
+  .find((file) => existsSync(file));
+
+export const hasHelm = (): boolean => program !== undefined;
+
+/**
+ * Runs helm without the user's settings. Pass `--kubeconfig` to every command but `lint` and `template`: without it, helm would try a cluster
+ * at localhost:8080, in some versions even for a dry run.
+ */
+export function helm(...args: readonly string[]): Promise<Output> {
+  const clean = ['-i', `HOME=${join(ROOT, 'node_modules/.cache/helm')}`, 'KUBECONFIG=/dev/null'];
+  return execute('env', [...clean, program ?? 'helm', ...args]);
+}
+
+/** Returns the output of a command that has succeeded, and throws it otherwise. */
+export async function textOf(running: Promise<Output>): Promise<string> {
+  const { ok, text } = await running;
+  if (!ok) throw new Error(text);
+  return text;
+}

@@ -1,0 +1,135 @@
+/** Runs one plan on real processes. */
+import { existsSync, rmSync } from 'node:fs';
+import { mountSmallDisk } from '../chaos/small-disk.js';
+import { releasedDaemon } from '../old/released-version.js';
+import { ACTIONS } from './actions.js';
+import { Clients } from './clients.js';
+import { noteGaps } from './gaps.js';
+import { Violation } from './ledger.js';
+import type { Machine } from './machine.js';
+import { argumentsOf, stepText, type Plan, type Step } from './plan.js';
+import {
+  afterFounding,
+  awaitStarts,
+  checkTwoClusters,
+  expectCleanReport,
+  keepBackup,
+  recover,
+} from './recovery.js';
+import { ETCD, Site, type SiteOptions } from './site.js';
+
+const PREVIOUS_RELEASE = '63897ade';
+
+export interface RunOptions extends Pick<SiteOptions, 'defect' | 'onNote' | 'signal'> {
+  /** The folder that gets the members' logs if the run fails. */
+  readonly logFolder?: string;
+}
+
+export interface Outcome {
+  /** A `Violation`, or another error if the campaign could not carry out the plan. */
+  readonly failure: Error | undefined;
+  /** For a failure: what happened, and the command that repeats the plan up to the step that failed. */
+  readonly report: string;
+  readonly counts: ReadonlyMap<string, number>;
+}
+
+const needsDisks = ({ steps }: Plan): boolean =>
+  steps.some(({ action }) => ACTIONS[action].needsDisks);
+
+/** Returns what this machine lacks for the plan, or undefined if it has everything. */
+export async function missingFor(plan: Plan): Promise<string | undefined> {
+  const { features } = plan;
+  if (features.includes('etcd-member') && !existsSync(ETCD)) return ETCD;
+  if (
+    features.includes('previous-release') &&
+    (await releasedDaemon(PREVIOUS_RELEASE)) === undefined
+  ) {
+    return 'a build of the previous release';
+  }
+  using disk = needsDisks(plan) ? mountSmallDisk(1) : null;
+  return disk === undefined ? 'the right to mount a tmpfs' : undefined;
+}
+
+export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Outcome> {
+  const { features, steps } = plan;
+  const missing = await missingFor(plan);
+  if (missing !== undefined) throw new Error(`the plan needs ${missing}`);
+  const previous = features.includes('previous-release')
+    ? await releasedDaemon(PREVIOUS_RELEASE)
+    : undefined;
+  const hasDisks = needsDisks(plan);
+  await using site = await Site.open({ ...options, features, hasDisks, previous });
+  await using _clients = new Clients(site.machines, site.ledger);
+  let begun = 0;
+  try {
+    await found(site);
+    for (const feature of features) site.count(`feature: ${feature}`);
+    for (const step of steps) {
+      if (begun === 0 || steps[begun - 1]?.action === 'recover') await keepBackup(site);
+      begun += 1;
+      await take(site, step);
+    }
+    if (steps.at(-1)?.action !== 'recover') await recover(site);
+    await expectCleanReport(site);
+    if (site.misunderstood.size > 0)
+      throw new Violation('advice helps', 'some of it is not understood');
+    return { failure: undefined, report: '', counts: site.counts };
+  } catch (error) {
+    const failure = error instanceof Error ? error : new Error(String(error));
+    const { logFolder, defect } = options;
+    if (logFolder !== undefined) {
+      rmSync(logFolder, { recursive: true, force: true });
+      site.saveLogs(logFolder);
+    }
+    const shortest = argumentsOf({ features, steps: steps.slice(0, Math.max(1, begun)) });
+    const report = [
+      failure.message,
+      ...[...site.misunderstood].map(
+        ([sentence, source]) => `  remedies.ts has no row for "${sentence}" in ${source}`,
+      ),
+      ...site.journal.map((line) => `# ${line}`),
+      ...(logFolder === undefined ? [] : [`# The members' logs are in ${logFolder}`]),
+      `npm run operator -- ${shortest}${defect === undefined ? '' : ` --defect ${defect}`}`,
+    ];
+    return { failure, report: report.join('\n'), counts: site.counts };
+  }
+}
+
+async function found(site: Site): Promise<void> {
+  const { fleet } = site;
+  const [first, , last] = fleet;
+  if (first === undefined || last === undefined) throw new Error('a site has three founders');
+  // etcd cannot use --join, and cannot be added once a feature that it lacks is on. So it founds such a cluster.
+  if (site.has('etcd-member')) (site.has('join') ? first : last).program = 'etcd';
+  if (site.has('previous-release')) last.program = 'previous';
+  for (const machine of fleet) {
+    if (site.has('join')) machine.clusterFlags = machine === first ? [] : site.flagsToJoin(machine);
+    else
+      machine.clusterFlags = [
+        site.listFlag(fleet),
+        ...(site.has('strict-founding') ? ['--strict-founding'] : []),
+      ];
+    site.start(machine);
+  }
+  await site.until(
+    'the cluster is founded',
+    async () => (await site.serving()).length === fleet.length,
+  );
+  await afterFounding(site);
+  await recover(site);
+}
+
+async function take(site: Site, step: Step): Promise<void> {
+  const action = ACTIONS[step.action];
+  const suits = ({ program }: Machine): boolean =>
+    action.hitsAnyProgram === true || program === 'current';
+  const candidates = site.fleet.filter(suits);
+  const victim = candidates.find(({ index }) => index + 1 >= step.machine) ?? candidates[0];
+  if (victim === undefined) throw new Error(`no machine suits ${step.action}`);
+  site.note(stepText({ ...step, machine: victim.index + 1 }).toUpperCase());
+  if (await action.run(site, victim, step.variant)) site.count(`action: ${step.action}`);
+  else site.note('there is nothing to act on');
+  noteGaps(site);
+  await awaitStarts(site);
+  await checkTwoClusters(site);
+}

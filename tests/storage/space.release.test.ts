@@ -1,0 +1,94 @@
+/**
+ * Goal: with `--autopilot`, real members stay writable without an operator, on every storage engine and beside etcd. Method: a small
+ * quota, one second of protected history, and a writer that waits while the store is 80 % full, which only a compaction
+ * can end. `member.space.test.ts` writes at a fixed pace on a simulated clock.
+ */
+import { randomBytes } from 'node:crypto';
+import { Client, prefix } from '@kv/client';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Cluster, reference, type ClusterMember } from '../old/cluster-process.js';
+
+const QUOTA_BYTES = 4 * 1024 * 1024;
+const VALUE_BYTES = 128 * 1024;
+const AUTOPILOT = [
+  '--autopilot',
+  '--autopilot-protected-history=1s',
+  `--quota-backend-bytes=${QUOTA_BYTES}`,
+];
+const PATIENT = { timeout: 60_000, interval: 100 };
+
+async function open(programs: (string | undefined)[], own: string[][]): Promise<Cluster> {
+  // A busy machine must not cause an election, in which a write can fail.
+  const cluster = await Cluster.open(programs, ['--election-timeout=3000'], own);
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+const connect = (member: ClusterMember | undefined): Promise<Client> =>
+  Client.open({ endpoints: [member?.clientUrl ?? ''], timeoutMs: 60_000 });
+
+async function fill({ kv }: Client): Promise<void> {
+  const putAll = async (): Promise<void> => {
+    for (let n = 0; n * VALUE_BYTES < 2 * QUOTA_BYTES; n++) {
+      await kv.put(`fill/${n}`, randomBytes(VALUE_BYTES));
+    }
+  };
+  await expect(putAll()).rejects.toThrow('database space exceeded');
+}
+
+it('ten times the quota is overwritten, and a full store recovers once keys are deleted', async () => {
+  const engines = ['sqlite', 'rocksdb', 'leveldb'];
+  const cluster = await open(
+    [],
+    engines.map((engine) => [...AUTOPILOT, `--storage-engine=${engine}`]),
+  );
+  await using client = await connect(cluster.members[0]);
+  const { kv, maintenance } = client;
+  const hasRoom = async (): Promise<void> => {
+    expect((await maintenance.status()).dbBytesInUse).toBeLessThan(0.8 * QUOTA_BYTES);
+  };
+  for (let n = 0; n * VALUE_BYTES < 10 * QUOTA_BYTES; n++) {
+    await vi.waitFor(hasRoom, PATIENT);
+    await kv.put(`app/${n % 4}`, randomBytes(VALUE_BYTES));
+  }
+  const warning = await cluster.members[0]?.process.line('the store is approaching its quota');
+  expect(warning?.['growing-prefixes']).toEqual([expect.stringMatching(/^app\/ \+/)]);
+
+  await fill(client);
+  await kv.delete(prefix('fill/'));
+  await vi.waitFor(() => kv.put('after', 'fits'), PATIENT);
+  expect(await maintenance.alarms()).toEqual([]);
+  await vi.waitFor(async () => {
+    expect((await maintenance.status()).dbBytes).toBeLessThan(0.8 * QUOTA_BYTES);
+  }, PATIENT);
+  await cluster.expectAgreement();
+}, 300_000);
+
+it.each(reference === undefined ? [] : [reference])(
+  'etcd applies the alarm and the compaction, and the alarm waits for an operator',
+  async (etcd) => {
+    const cluster = await open([undefined, undefined, etcd], [AUTOPILOT, AUTOPILOT]);
+    const [first, , third] = cluster.members;
+    if (first === undefined) throw new Error('there are three');
+    await cluster.lead(first);
+    await using ours = await connect(first);
+    await using theirs = await connect(third);
+    await fill(ours);
+    // A member refuses the write before its alarm is committed.
+    await vi.waitFor(async () => {
+      expect(await theirs.maintenance.alarms()).not.toEqual([]);
+    }, PATIENT);
+    await expect(theirs.kv.put('k', 'v')).rejects.toThrow('database space exceeded');
+    await ours.kv.delete(prefix('fill/'));
+    await vi.waitFor(async () => {
+      expect((await ours.maintenance.status()).dbBytes).toBeLessThan(QUOTA_BYTES / 2);
+    }, PATIENT);
+    const { members } = await first.process.line('autopilot keeps the NOSPACE alarm');
+    expect(members).toContainEqual(expect.stringContaining('runs etcd'));
+    for (const alarm of await ours.maintenance.alarms()) await ours.maintenance.disarm(alarm);
+    expect(await theirs.maintenance.alarms()).toEqual([]);
+    await theirs.kv.put('k', 'v');
+    await cluster.expectAgreement();
+  },
+  300_000,
+);

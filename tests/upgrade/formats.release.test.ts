@@ -1,0 +1,131 @@
+/**
+ * Goal: the current daemon opens every data format that a release has written. Method: the release writes a data
+ * directory. The current daemon must give the same responses on it, accept writes, and keep them across a restart. Add
+ * a row for each new format.
+ * Promise: upgradable
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Client } from '@kv/client';
+import { describe, expect, test } from 'vitest';
+import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { releasedDaemon } from '../old/released-version.js';
+import { answersOf, fillStore } from '../support/store-contents.js';
+
+interface Row {
+  readonly format: number;
+  /** The commit of the release that writes the format. Undefined means the current daemon. */
+  readonly release?: string;
+  readonly flags: readonly string[];
+  /** The log message that shows that the daemon writes this format. */
+  readonly message: string;
+}
+
+const rows: readonly Row[] = [
+  { format: 1, release: '64f8a8c', flags: [], message: 'ready to serve client requests' },
+  {
+    format: 2,
+    release: '9daeec9',
+    flags: ['--revision-times=100ms'],
+    message: 'raised the data format of the store',
+  },
+  {
+    format: 2,
+    release: '63897ade',
+    flags: ['--revision-times=100ms'],
+    message: 'raised the data format of the store',
+  },
+  {
+    format: 5,
+    release: 'ba411b50',
+    flags: ['--compression'],
+    message: 'raised the data format of the store',
+  },
+  {
+    format: 2,
+    flags: ['--revision-times=100ms'],
+    message: 'raised the data format of the store',
+  },
+];
+const TEST_MS = 300_000;
+
+const writers = await Promise.all(
+  rows.map(async (row) => {
+    if (row.release === undefined) return { ...row, program: undefined, isAtHand: true };
+    const program = await releasedDaemon(row.release);
+    return { ...row, program, isAtHand: program !== undefined };
+  }),
+);
+
+describe.each(writers)('data format $format', ({ format, program, isAtHand, flags, message }) => {
+  test.skipIf(!isAtHand).each(['SIGTERM', 'SIGKILL'] as const)(
+    'is read and written after %s',
+    { timeout: TEST_MS },
+    async (signal) => {
+      using directory = scratch();
+      const dataDir = join(directory.path, 'data');
+      const writer = { dataDir, flags, ...(program === undefined ? {} : { program }) };
+      const { from, to } = await whileRunning(writer, 'SIGTERM', async (client, daemon) => {
+        await daemon.line(message);
+        return { from: await fillStore(client), to: (await client.kv.get('/new')).revision };
+      });
+      expect(formatOf(dataDir)).toBe(format);
+      const answers = await whileRunning(writer, signal, async (client) => {
+        await client.kv.put('/last', 'word');
+        return answersOf(client, from, to + 1);
+      });
+
+      const today = { dataDir, flags: [] };
+      const next = to + 2;
+      await whileRunning(today, signal, async (client) => {
+        expect(await answersOf(client, from, to + 1)).toEqual(answers);
+        expect((await client.kv.put('/today', '1')).revision).toBe(next);
+      });
+      await whileRunning(today, 'SIGTERM', async (client) => {
+        expect(await answersOf(client, from, to + 1)).toEqual(answers);
+        expect(await client.kv.find('/today')).toMatchObject({ modRevision: next, version: 1 });
+      });
+      expect(formatOf(dataDir)).toBe(format);
+    },
+  );
+});
+
+function scratch(): { readonly path: string } & Disposable {
+  const directory = temporaryDirectory();
+  return {
+    path: directory.path,
+    [Symbol.dispose]() {
+      directory.remove();
+    },
+  };
+}
+
+interface Start {
+  readonly dataDir: string;
+  /** The program to run. The default is the current daemon. */
+  readonly program?: string;
+  readonly flags: readonly string[];
+}
+
+/** Runs a member on the data directory for the duration of `work`, and then stops it with the signal. */
+async function whileRunning<T>(
+  { dataDir, flags, ...program }: Start,
+  signal: NodeJS.Signals,
+  work: (client: Client, daemon: DaemonProcess) => Promise<T>,
+): Promise<T> {
+  const daemon = new DaemonProcess({ args: memberArgs(dataDir, ...flags), ...program });
+  try {
+    await using client = await Client.open({ endpoints: [await daemon.ready()] });
+    return await work(client, daemon);
+  } finally {
+    daemon.kill(signal);
+    await daemon.exit;
+  }
+}
+
+/** The offset of `user_version` in an SQLite header. The store keeps its data format there. */
+const USER_VERSION_AT = 60;
+
+function formatOf(dataDir: string): number {
+  return readFileSync(join(dataDir, 'member', 'snap', 'db')).readUInt32BE(USER_VERSION_AT);
+}

@@ -1,0 +1,128 @@
+/**
+ * Goal: a member that cannot serve yet is alive, is not ready, and says what it waits for, while its gRPC clients wait as before.
+ * Method: real daemons whose peers are missing, examined with probes and with `kvctl doctor`.
+ * Promise: visible
+ */
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect } from 'node:tls';
+import { freePorts } from '@kv/rpc/testing';
+import { expect, it, onTestFinished } from 'vitest';
+import { writeCertificatesOf } from '../old/certificates.js';
+import { Cluster } from '../old/cluster-process.js';
+import { DaemonProcess, temporaryDirectory } from '../old/daemon-process.js';
+import { eventually, examine } from '../doctor/patient.js';
+import { openRepairing } from '../repair/loaded-cluster.js';
+import { expectWaiting, probe } from './probes.js';
+
+const SLOW = { timeout: 200_000 };
+
+function newDirectory(): string {
+  const directory = temporaryDirectory();
+  onTestFinished(() => {
+    directory.remove();
+  });
+  return directory.path;
+}
+
+function start(...args: readonly string[]): DaemonProcess {
+  const daemon = new DaemonProcess({ args });
+  onTestFinished(() => daemon.end());
+  return daemon;
+}
+
+it.each([0, 2])(
+  'a founder shows itself through TLS, with %i I/O threads',
+  SLOW,
+  async (threads) => {
+    const folder = newDirectory();
+    const cluster = await Cluster.unstarted();
+    onTestFinished(() => cluster.close());
+    const [first, second] = cluster.members;
+    if (first === undefined || second === undefined) throw new Error('a cluster has three members');
+    const { server, clients } = writeCertificatesOf(folder, ['probe']);
+    const { certFile = '', keyFile = '' } = clients.get('probe') ?? {};
+    const ca = readFileSync(server.authorityFile);
+    const tls = { ca, cert: readFileSync(certFile), key: readFileSync(keyFile) };
+    const [port = 0, metricsPort = 0] = await freePorts(2);
+    const [secureUrl, metricsUrl] = [
+      `https://127.0.0.1:${port}`,
+      `http://127.0.0.1:${metricsPort}`,
+    ];
+    first.start(
+      `--listen-client-urls=${first.clientUrl},${secureUrl}`,
+      `--listen-metrics-urls=${metricsUrl}`,
+      `--cert-file=${server.certFile}`,
+      `--key-file=${server.keyFile}`,
+      `--trusted-ca-file=${server.authorityFile}`,
+      '--client-cert-auth',
+      `--io-threads=${threads}`,
+    );
+    const missing = /no connection to [bc] \(http:.* and [bc] \(http:/;
+    await expectWaiting(metricsUrl, 'founding', missing);
+
+    // These clients are not probes, so they get nothing until the member serves: not even a TLS handshake.
+    const served: string[] = [];
+    const grpc = connect({ ...tls, host: '127.0.0.1', port, ALPNProtocols: ['h2'] }, () =>
+      served.push(`handshake for ${String(grpc.alpnProtocol)}`),
+    );
+    onTestFinished(() => void grpc.destroy());
+    const put = first.client.put('k', 'v', 150_000).then(() => served.push('put'));
+    const version = probe(`${secureUrl}/version`, tls).then(
+      ({ status }) => served.push(`version ${String(status)}`),
+      String,
+    );
+    await expectWaiting(first.clientUrl, 'founding', missing);
+    await expectWaiting(secureUrl, 'founding', missing, tls);
+    await expect(probe(`${secureUrl}/livez`, { ca })).rejects.toThrow();
+    expect((await probe(`${metricsUrl}/health?serializable=true`)).status).toBe(200);
+    expect((await probe(`${first.clientUrl}/health?serializable=true`)).status).toBe(503);
+    const flags = `--cacert=${server.authorityFile} --cert=${certFile} --key=${keyFile}`;
+    const report = await examine(`kvctl --endpoints=${secureUrl} ${flags}`);
+    expect(report.findings).toMatchObject([
+      { id: 'member-waiting', evidence: [expect.stringMatching(missing)], command: null },
+    ]);
+    expect(served).toEqual([]);
+
+    second.start();
+    await Promise.all([put, version]);
+    await expect.poll(() => served.toSorted()).toEqual(['handshake for h2', 'put', 'version 200']);
+    expect((await probe(`${secureUrl}/readyz`, tls)).status).toBe(200);
+    expect((await probe(`${metricsUrl}/metrics`)).body).not.toMatch(/^kv_server_waiting\S* 1/m);
+  },
+);
+
+it('a member with --join says which address does not respond', SLOW, async () => {
+  const [client, peer, nobody] = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+  start(
+    `--data-dir=${join(newDirectory(), 'data')}`,
+    `--listen-client-urls=${client}`,
+    `--advertise-client-urls=${client}`,
+    `--listen-peer-urls=${peer}`,
+    `--initial-advertise-peer-urls=${peer}`,
+    `--join=${nobody}`,
+  );
+  await expectWaiting(`${client}`, 'joining', new RegExp(`${nobody}`));
+});
+
+it('doctor neither starts nor removes a member that waits for its repair', SLOW, async () => {
+  const { members } = await openRepairing();
+  const [first, second, third] = members;
+  if (!first || !second || !third) throw new Error('a cluster has three members');
+  await Promise.all([second.kill(), third.kill()]);
+  rmSync(third.dataDir, { recursive: true });
+  third.start();
+  await expectWaiting(third.clientUrl, 'repairing', /leader/);
+
+  const { findings } = await examine(`kvctl --endpoints=${first.clientUrl}`);
+  const aboutThird = findings.filter(({ summary }) => summary.startsWith('Member c '));
+  expect(aboutThird).toMatchObject([{ id: 'member-waiting', command: null }]);
+  expect(findings.find(({ id }) => id === 'no-quorum')).toMatchObject({
+    advice: expect.stringMatching(/^Start member b \(\w+\) on /) as string,
+  });
+
+  second.start();
+  await eventually(async () => {
+    expect((await probe(`${third.clientUrl}/readyz`)).status).toBe(200);
+  });
+});
