@@ -5,9 +5,8 @@
  */
 import { join } from 'node:path';
 import { Client } from '@kv/client';
-import { expect, test } from 'vitest';
-import { ChaosCluster } from './chaos-cluster.js';
-import { mountSmallDisk } from './small-disk.js';
+import { Member, mountSmallDisk, need, needs } from '@kv/harness';
+import { assert, expect, test } from 'vitest';
 
 const MIB = 1024 * 1024;
 const DISK_MIB = 768;
@@ -19,19 +18,14 @@ const LATER_VALUES = 12;
 
 test(
   'a backup without space on the disk is refused, and the member serves on',
-  { timeout: 180_000 },
-  async ({ skip }) => {
+  { ...needs(need.smallDisk()), timeout: 180_000 },
+  async () => {
     using disk = mountSmallDisk(DISK_MIB);
-    if (disk === undefined) {
-      skip('a file system of little size cannot be mounted here');
-      return;
-    }
-    await using cluster = await ChaosCluster.open({
-      size: 1,
-      dataDirs: { 0: join(disk.path, 'data') },
+    assert(disk !== undefined);
+    await using member = await Member.start({
+      dataDir: join(disk.path, 'data'),
+      args: ['--storage-engine=sqlite'],
     });
-    const [member] = cluster.members;
-    if (member === undefined) throw new Error('there is one');
     await using client = await Client.open({ endpoints: [member.endpoint] });
     const value = Buffer.alloc(VALUE_BYTES, 'x');
     for (let n = 0; n < STORE_VALUES; n += 1) await client.kv.put(`k/${n}`, value);

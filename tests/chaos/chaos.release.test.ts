@@ -1,11 +1,12 @@
 /**
  * Kills, pauses and partitions real processes under load, and then checks the recorded history against the guarantees.
- * For a longer run with another seed: `KV_CHAOS_SECONDS=600 KV_CHAOS_SEED=7 npm test -- etcd e2e/chaos`.
+ * For a longer run with another seed: `KV_CHAOS_SECONDS=600 KV_CHAOS_SEED=7 npm test -- tests/chaos`.
  * Promises: linearizable, consistent
  */
+import { Cluster } from '@kv/harness';
 import { expect, test } from 'vitest';
-import { ChaosCluster } from './chaos-cluster.js';
 import { violationsOf } from './check.js';
+import { settle } from './faults.js';
 import { countsOf, History } from './history.js';
 import { leasesExpire, runUnderFaults } from './load.js';
 import { Random } from './random.js';
@@ -25,7 +26,10 @@ test.each([
     console.log(`chaos: ${size} members, ${seconds} s, seed ${seed}`);
     const random = new Random(seed * 1000 + size);
     const history = new History();
-    await using cluster = await ChaosCluster.open({ size, engines });
+    const members = Array.from({ length: size }, (_, n) => ({
+      args: [`--storage-engine=${engines[n % engines.length] ?? ''}`],
+    }));
+    await using cluster = await Cluster.start({ members, hasNetworkFaults: true, warmsUp: true });
     const endpoints = cluster.members.map(({ endpoint }) => endpoint);
     await using first = await startWatcher('first', endpoints, history);
     await using second = await startWatcher('second', endpoints.toReversed(), history);
@@ -36,9 +40,9 @@ test.each([
     };
     const faults = await runUnderFaults(cluster, history, random, seconds * 1000, isEnough);
 
-    await cluster.settle();
+    await settle(cluster);
     await leasesExpire(endpoints, history);
-    const revision = await cluster.settle();
+    const revision = await settle(cluster);
     await Promise.all([first.sees(revision), second.sees(revision)]);
     await using late = await startWatcher('late', endpoints, history);
     await late.sees(revision);

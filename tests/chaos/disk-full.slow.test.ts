@@ -5,9 +5,9 @@
  */
 import { join } from 'node:path';
 import { Client } from '@kv/client';
-import { expect, test } from 'vitest';
-import { ChaosCluster } from './chaos-cluster.js';
-import { mountSmallDisk } from './small-disk.js';
+import { Cluster, mountSmallDisk, need, needs } from '@kv/harness';
+import { assert, expect, test } from 'vitest';
+import { settle } from './faults.js';
 
 const MIB = 1024 * 1024;
 /** The initial disk size covers a member's start-up and a few hundred values. */
@@ -20,17 +20,15 @@ const PUTS_MAX = 400;
 
 test(
   'a full disk ends its member alone, and space brings it back',
-  { timeout: 180_000 },
-  async ({ skip }) => {
+  { ...needs(need.smallDisk()), timeout: 180_000 },
+  async () => {
     using disk = mountSmallDisk(SPACE_AT_FIRST_MIB);
-    if (disk === undefined) {
-      skip('a file system of little size cannot be mounted here');
-      return;
-    }
-    const dataDirs = { 2: join(disk.path, 'data') };
-    await using cluster = await ChaosCluster.open({ size: 3, dataDirs });
-    const [first, second, victim] = cluster.members;
-    if (first === undefined || second === undefined || victim === undefined) throw new Error('no');
+    assert(disk !== undefined);
+    await using cluster = await Cluster.start({
+      members: [{}, {}, { dataDir: join(disk.path, 'data') }],
+      args: ['--storage-engine=sqlite'],
+    });
+    const [first, second, victim] = cluster.three;
     await using client = await Client.open({ endpoints: [first.endpoint, second.endpoint] });
     disk.leave(LEFT_BYTES);
 
@@ -52,7 +50,7 @@ test(
     await client.kv.put('after', 'the end of one');
     disk.resize(SPACE_LATER_MIB);
     disk.empty();
-    await cluster.settle();
+    await settle(cluster);
     await using late = await Client.open({ endpoints: [victim.endpoint] });
     expect((await late.kv.find('after'))?.text()).toBe('the end of one');
   },

@@ -1,5 +1,6 @@
 /** The faults that are injected while the clients run. They occur one at a time, each for a limited period. */
-import type { ChaosCluster, ChaosMember } from './chaos-cluster.js';
+import { deepStrictEqual } from 'node:assert';
+import { eventually, type Cluster, type Member } from '@kv/harness';
 import { pause } from './clients.js';
 import type { Random } from './random.js';
 
@@ -8,10 +9,11 @@ interface Fault {
   /** The smallest cluster size for which this fault makes sense. */
   readonly sizeMin?: number;
   /** Starts the fault, and returns a function that ends it. */
-  readonly begin: (cluster: ChaosCluster, random: Random) => Promise<() => void> | (() => void);
+  readonly begin: (cluster: Cluster, random: Random) => Promise<() => void> | (() => void);
 }
 
 const nothing = (): void => undefined;
+const indexesOf = ({ members }: Cluster): readonly number[] => [...members.keys()];
 
 const faults: readonly Fault[] = [
   {
@@ -20,7 +22,7 @@ const faults: readonly Fault[] = [
       const victim = random.pick(members);
       await victim.kill();
       return () => {
-        victim.start();
+        victim.launch();
       };
     },
   },
@@ -30,12 +32,12 @@ const faults: readonly Fault[] = [
       const victim = random.pick(members);
       for (let round = 0; round < 3; round += 1) {
         await victim.kill();
-        victim.start();
+        victim.launch();
         await pause(random.between(20, 200));
       }
       await victim.kill();
       return () => {
-        victim.start();
+        victim.launch();
       };
     },
   },
@@ -43,7 +45,7 @@ const faults: readonly Fault[] = [
     name: 'power cut',
     begin: async ({ members }) => {
       await Promise.all(members.map((member) => member.kill()));
-      for (const member of members) member.start();
+      for (const member of members) member.launch();
       return nothing;
     },
   },
@@ -64,8 +66,8 @@ const faults: readonly Fault[] = [
   {
     name: 'one alone',
     begin: (cluster, random) => {
-      const victim = random.pick(cluster.members);
-      return parted(cluster, (from, to) => (from === victim.index) !== (to === victim.index));
+      const victim = random.pick(indexesOf(cluster));
+      return parted(cluster, (from, to) => (from === victim) !== (to === victim));
     },
   },
   {
@@ -78,24 +80,24 @@ const faults: readonly Fault[] = [
   {
     name: 'one sends and does not hear',
     begin: (cluster, random) => {
-      const victim = random.pick(cluster.members);
-      return parted(cluster, (_, to) => to === victim.index);
+      const victim = random.pick(indexesOf(cluster));
+      return parted(cluster, (_, to) => to === victim);
     },
   },
   {
     name: 'one hears and does not send',
     begin: (cluster, random) => {
-      const victim = random.pick(cluster.members);
-      return parted(cluster, (from) => from === victim.index);
+      const victim = random.pick(indexesOf(cluster));
+      return parted(cluster, (from) => from === victim);
     },
   },
   {
     name: 'bridge',
     sizeMin: 5,
     begin: (cluster, random) => {
-      const bridge = random.pick(cluster.members).index;
-      const others = cluster.members.filter(({ index }) => index !== bridge);
-      const left = new Set(others.slice(0, others.length / 2).map(({ index }) => index));
+      const bridge = random.pick(indexesOf(cluster));
+      const others = indexesOf(cluster).filter((index) => index !== bridge);
+      const left = new Set(others.slice(0, others.length / 2));
       return parted(
         cluster,
         (from, to) => from !== bridge && to !== bridge && left.has(from) !== left.has(to),
@@ -104,7 +106,7 @@ const faults: readonly Fault[] = [
   },
 ];
 
-function paused(victims: readonly ChaosMember[]): () => void {
+function paused(victims: readonly Member[]): () => void {
   for (const victim of victims) victim.pause();
   return () => {
     for (const victim of victims) victim.resume();
@@ -112,11 +114,12 @@ function paused(victims: readonly ChaosMember[]): () => void {
 }
 
 function parted(
-  { members, network }: ChaosCluster,
+  { members, network }: Cluster,
   isCut: (from: number, to: number) => boolean,
 ): () => void {
-  for (const { index: from } of members) {
-    for (const { index: to } of members) if (from !== to && isCut(from, to)) network.cut(from, to);
+  for (const [from, sender] of members.entries()) {
+    for (const [to, receiver] of members.entries())
+      if (from !== to && isCut(from, to)) network.cut(sender, receiver);
   }
   return () => {
     network.heal();
@@ -128,7 +131,7 @@ function parted(
  * occurred.
  */
 export async function disturb(
-  cluster: ChaosCluster,
+  cluster: Cluster,
   random: Random,
   isOver: () => boolean,
 ): Promise<ReadonlyMap<string, number>> {
@@ -143,4 +146,20 @@ export async function disturb(
     await pause(random.between(300, 2_500));
   }
   return counts;
+}
+
+/** Ends all faults, waits until all members have the same latest revision and the same data, and returns that revision. */
+export function settle({ members, network }: Cluster): Promise<number> {
+  network.heal();
+  for (const member of members) {
+    member.resume();
+    if (!member.isRunning) member.launch();
+  }
+  return eventually(async () => {
+    // A linearizable read makes each member catch up.
+    await Promise.all(members.map(({ client }) => client.revision()));
+    const [first, ...others] = await Promise.all(members.map(({ client }) => client.hash()));
+    for (const other of others) deepStrictEqual(other, first);
+    return Number(first?.revision);
+  });
 }

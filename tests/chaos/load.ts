@@ -3,7 +3,7 @@
  * faults.
  */
 import { Client, prefix } from '@kv/client';
-import type { ChaosCluster } from './chaos-cluster.js';
+import type { Cluster } from '@kv/harness';
 import { expiryMsMax } from './check.js';
 import { pause, runClient, runLeaseKeeper, type ClientParts } from './clients.js';
 import { disturb } from './faults.js';
@@ -24,7 +24,7 @@ const PROGRESS_MS_MAX = 90_000;
  * fault occurred. By then `history` holds every request and response.
  */
 export function runUnderFaults(
-  cluster: ChaosCluster,
+  cluster: Cluster,
   history: History,
   random: Random,
   durationMs: number,

@@ -3,7 +3,7 @@
  * Linux.
  */
 import { readFileSync, readdirSync } from 'node:fs';
-import type { ChaosCluster } from './chaos-cluster.js';
+import type { Cluster } from '@kv/harness';
 import type { History } from './history.js';
 
 /**
@@ -21,11 +21,11 @@ export interface Sample {
 
 export class Sampler {
   readonly samples: Sample[] = [];
-  readonly #cluster: ChaosCluster;
+  readonly #cluster: Cluster;
   readonly #history: History;
   #seen = 0;
 
-  constructor(cluster: ChaosCluster, history: History) {
+  constructor(cluster: Cluster, history: History) {
     this.#cluster = cluster;
     this.#history = history;
   }

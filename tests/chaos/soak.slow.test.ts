@@ -1,10 +1,11 @@
 /**
  * A long run under faults and continuous compaction. Goal: memory, open files and latency do not grow, and every
- * guarantee holds. It runs only on request: `KV_SOAK_MINUTES=20 npm test -- etcd e2e/chaos/soak`.
+ * guarantee holds. It runs only on request: `KV_SOAK_MINUTES=20 npm test -- tests/chaos/soak`.
  */
+import { Cluster, need, needs } from '@kv/harness';
 import { expect, test } from 'vitest';
-import { ChaosCluster } from './chaos-cluster.js';
 import { violationsOf } from './check.js';
+import { settle } from './faults.js';
 import { History } from './history.js';
 import { runUnderFaults } from './load.js';
 import { Random } from './random.js';
@@ -28,13 +29,17 @@ const LATENCY_NOISE_MS = 5;
  */
 const compaction = ['--auto-compaction-mode=periodic', '--auto-compaction-retention=1m'];
 
-test.skipIf(minutes === 0)(
+test(
   'nothing grows, and nothing breaks',
-  { timeout: (minutes + 5) * 60_000 },
+  { ...needs(need.variable('KV_SOAK_MINUTES')), timeout: (minutes + 5) * 60_000 },
   async () => {
     const random = new Random(seed);
     const history = new History();
-    await using cluster = await ChaosCluster.open({ size: 3, args: compaction });
+    await using cluster = await Cluster.start({
+      args: ['--storage-engine=sqlite', ...compaction],
+      hasNetworkFaults: true,
+      warmsUp: true,
+    });
     const endpoints = cluster.members.map(({ endpoint }) => endpoint);
     await using watcher = await startWatcher('first', endpoints, history);
     const sampler = new Sampler(cluster, history);
@@ -43,7 +48,7 @@ test.skipIf(minutes === 0)(
     }, SAMPLE_MS);
     const faults = await runUnderFaults(cluster, history, random, minutes * 60_000);
     clearInterval(sampling);
-    await watcher.sees(await cluster.settle());
+    await watcher.sees(await settle(cluster));
 
     const resident = sampler.trend('residentMib');
     const descriptors = sampler.trend('descriptors');

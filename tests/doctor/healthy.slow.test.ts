@@ -1,55 +1,60 @@
 /** Goal: `doctor` has no warning for a healthy cluster, and says what it could not check. Method: real members with TLS and users. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
-import { writeCertificatesOf } from '../old/certificates.js';
-import { reference } from '../old/cluster-process.js';
+import {
+  Authority,
+  Cluster,
+  DAEMON,
+  etcdPath,
+  eventually,
+  freePorts,
+  Member,
+  need,
+  needs,
+  temporaryDirectory,
+} from '@kv/harness';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { HEARTBEAT } from './conditions.js';
 import {
   commandOf,
-  eventually,
   examine,
   expectFound,
   expectHealthy,
-  folder,
   kvctlFor,
-  shell,
-  startCluster,
-  succeed,
-} from './patient.js';
+  runLine,
+  succeedLine,
+} from './report.js';
 
 const PASSWORD = 'correct-horse';
 
-async function secureCluster(
-  program: string | undefined,
-  more: (directory: string) => readonly string[],
-) {
-  const directory = folder();
-  const { server, clients } = writeCertificatesOf(directory, ['operator']);
-  const args = [
-    `--cert-file=${server.certFile}`,
-    `--key-file=${server.keyFile}`,
-    `--trusted-ca-file=${server.authorityFile}`,
-    '--peer-auto-tls',
-    ...more(directory),
-  ];
-  const members = await startCluster(
-    [
-      { program, args },
-      { program, args },
-      { program, args },
+/** The peers have certificates that `doctor` cannot verify, and a client's certificate does not log it in. */
+async function secureCluster(program: string, more: (directory: string) => readonly string[]) {
+  const { path: directory, remove } = temporaryDirectory();
+  onTestFinished(remove);
+  const authority = new Authority(directory);
+  const tls = { client: authority.issue('localhost', { usage: 'server' }) };
+  const cluster = await Cluster.start({
+    program,
+    args: [
+      HEARTBEAT,
+      '--bcrypt-cost=4',
+      `--trusted-ca-file=${authority.file}`,
+      '--peer-auto-tls',
+      ...more(directory),
     ],
-    'https',
-  );
-  const { certFile = '', keyFile = '' } = clients.get('operator') ?? {};
-  const trusting = `${kvctlFor(members[0])} --cacert=${server.authorityFile}`;
+    members: (await freePorts(3)).map((port) => ({ tls, peerUrl: `https://127.0.0.1:${port}` })),
+  });
+  onTestFinished(() => cluster.close());
+  const { certFile, keyFile } = authority.issue('operator', { usage: 'client' });
+  const trusting = `${kvctlFor(cluster.member(0))} --cacert=${authority.file}`;
   const anonymous = `${trusting} --cert=${certFile} --key=${keyFile}`;
-  await succeed(
+  await succeedLine(
     `${anonymous} user add root:${PASSWORD} && ${anonymous} user grant-role root root; ${anonymous} auth enable`,
   );
   const passwordFile = join(directory, 'pass word');
   writeFileSync(passwordFile, PASSWORD);
   return {
-    members,
+    members: cluster.members,
     trusting,
     anonymous,
     root: `${anonymous} --user=root --password-file='${passwordFile}'`,
@@ -57,7 +62,7 @@ async function secureCluster(
 }
 
 it('passes every check on three members with TLS, users and a backup, and still reports once the quorum is lost', async () => {
-  const { members, trusting, anonymous, root } = await secureCluster(undefined, (directory) => [
+  const { members, trusting, anonymous, root } = await secureCluster(DAEMON, (directory) => [
     `--backup-dir=${join(directory, 'backup')}`,
     '--backup-interval=1s',
   ]);
@@ -73,17 +78,17 @@ it('passes every check on three members with TLS, users and a backup, and still 
   expect(refused.ids).toContain('credentials-refused');
   expect(refused.checks.find(({ name }) => name === 'alarms')?.status).toBe('incomplete');
 
-  await succeed(`${root} downgrade enable 3.6`);
+  await succeedLine(`${root} downgrade enable 3.6`);
   const withPassword = await expectFound(
     `${anonymous} --user=root:${PASSWORD}`,
     'downgrade-enabled',
   );
   expect(JSON.stringify(withPassword)).not.toContain(PASSWORD);
-  await succeed(`echo ${PASSWORD} | ${commandOf(withPassword, 'downgrade-enabled')}`);
+  await succeedLine(`echo ${PASSWORD} | ${commandOf(withPassword, 'downgrade-enabled')}`);
   await expectHealthy(root);
 
   // The login now hangs, so only the time limit ends the run.
-  await Promise.all(members.slice(1).map(({ process }) => process.end()));
+  await Promise.all(members.slice(1).map((member) => member.kill()));
   const lost = await expectFound(
     `ETCDCTL_COMMAND_TIMEOUT=1s ETCDCTL_DIAL_TIMEOUT=1s ${root}`,
     'no-quorum',
@@ -92,9 +97,9 @@ it('passes every check on three members with TLS, users and a backup, and still 
 });
 
 it('prints a report for people, with the name of a member made harmless', async () => {
-  const [member] = await startCluster([{ name: 'a\u001b[2Jb' }]);
+  await using member = await Member.start({ args: [HEARTBEAT], name: 'a\u001b[2Jb' });
   await expectHealthy(kvctlFor(member));
-  const { stdout } = await shell(
+  const { stdout } = await runLine(
     `${kvctlFor(member)} doctor --sample-interval=0s --ignore=single-voter`,
   );
   expect(stdout).toMatch(
@@ -103,9 +108,9 @@ it('prints a report for people, with the name of a member made harmless', async 
   expect(stdout).toMatch(/\nExamined 1 member: 0 critical, 0 warnings, 0 incomplete checks\.\n$/);
 });
 
-describe.skipIf(reference === undefined)('with etcd', () => {
+describe('with etcd', needs(need.etcd()), () => {
   it('has no finding for three members with TLS and users, and lists what etcd does not report', async () => {
-    const { root } = await secureCluster(reference, () => []);
+    const { root } = await secureCluster(etcdPath(), () => []);
     await eventually(async () => {
       const { code, findings, checks } = await examine(root);
       expect([code, findings]).toEqual([0, []]);

@@ -3,33 +3,36 @@ import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { join } from 'node:path';
-import { freePorts } from '@kv/rpc/testing';
+import {
+  Authority,
+  Cluster,
+  etcdPath,
+  eventually,
+  freePort,
+  Member,
+  need,
+  needs,
+  temporaryDirectory,
+} from '@kv/harness';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { writeCertificatesOf } from '../old/certificates.js';
-import { reference } from '../old/cluster-process.js';
+import { HEARTBEAT, withFaults, write } from './conditions.js';
 import {
   commandOf,
-  eventually,
   examine,
   expectCured,
   expectFound,
   expectHealthy,
-  folder,
   kvctlFor,
-  lead,
-  shell,
-  startCluster,
-  write,
-  type Patient,
-} from './patient.js';
+  runLine,
+} from './report.js';
 
 const DAY_MS = 86_400_000;
 const QUOTA = '--quota-backend-bytes=8000000';
 const LARGE = 'x'.repeat(200_000);
 
 /** Opens a watch on `key` that never reads. A gRPC library would first buffer many megabytes. */
-async function stallWatcher({ url }: Patient): Promise<void> {
-  const session = connect(url).on('error', () => undefined);
+async function stallWatcher({ clientUrl }: Member): Promise<void> {
+  const session = connect(clientUrl).on('error', () => undefined);
   onTestFinished(() => {
     session.destroy();
   });
@@ -44,21 +47,21 @@ async function stallWatcher({ url }: Patient): Promise<void> {
   await once(stream, 'readable');
 }
 
-async function fillAndCure(member: Patient): Promise<void> {
+async function fillAndCure(member: Member): Promise<void> {
   await expect(write(member, 1000, LARGE)).rejects.toThrow('database space exceeded');
   await expectCured(kvctlFor(member), 'alarm-nospace');
   await member.client.put('key', 'writable again');
 }
 
 it('cures a store that is nearly full, and one that is full', async () => {
-  const [member] = await startCluster([{ args: [QUOTA] }]);
+  await using member = await Member.start({ args: [HEARTBEAT, QUOTA] });
   await write(member, 34, LARGE);
   await expectCured(kvctlFor(member), 'quota-nearly-full');
   await fillAndCure(member);
 });
 
 it('cures a history that is never compacted, and finds a slow watcher', async () => {
-  const [member] = await startCluster([{ args: ['--unsafe-no-fsync'] }]);
+  await using member = await Member.start({ args: [HEARTBEAT, '--unsafe-no-fsync'] });
   await write(member, 10_000, 'v', 500);
   await expectCured(kvctlFor(member), 'compaction-missing');
 
@@ -70,16 +73,20 @@ it('cures a history that is never compacted, and finds a slow watcher', async ()
 });
 
 it('finds a slow disk, a wrong clock, elections and unequal settings, and cures a slow leader and lost members', async () => {
-  const members = await startCluster([
-    { args: [`--backup-dir=${join(folder(), 'backup')}`] },
-    { args: [QUOTA], faults: { CLOCK_SHIFT_MS: '3600000' } },
-    { args: ['--heartbeat-interval=30'], faults: { SYNC_DELAY_MS: '50' } },
-  ]);
-  const [first, second, slow] = members;
-  const kvctl = `ETCDCTL_ENDPOINTS=${first.url} kvctl`;
-  for (const next of [first, second, first, second, first, slow]) await lead(next, members);
+  using directory = temporaryDirectory();
+  await using cluster = await Cluster.start({
+    args: [HEARTBEAT],
+    members: [
+      { args: [`--backup-dir=${join(directory.path, 'backup')}`] },
+      { args: [QUOTA], ...withFaults({ CLOCK_SHIFT_MS: '3600000' }) },
+      { args: ['--heartbeat-interval=30'], ...withFaults({ SYNC_DELAY_MS: '50' }) },
+    ],
+  });
+  const [first, second, slow] = cluster.three;
+  const kvctl = `ETCDCTL_ENDPOINTS=${first.clientUrl} kvctl`;
+  for (const next of [first, second, first, second, first, slow]) await cluster.lead(next);
   await eventually(async () => {
-    await lead(slow, members);
+    await cluster.lead(slow);
     await write(slow, 12, 'v');
     expect((await examine(kvctl)).ids).toEqual(
       expect.arrayContaining([
@@ -94,15 +101,15 @@ it('finds a slow disk, a wrong clock, elections and unequal settings, and cures 
   });
   await expectCured(kvctl, 'slow-leader');
 
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   await eventually(() => first.client.addMember(`http://127.0.0.1:${port}`, true));
   await expectCured(kvctl, 'member-not-started');
 
-  await slow.process.end();
+  await slow.kill();
   await expectFound(kvctl, 'member-down', 'no-fault-tolerance');
   await expectCured(kvctl, 'member-down');
 
-  await second.process.end();
+  await second.kill();
   const lost = await expectFound(
     `ETCDCTL_COMMAND_TIMEOUT=2s ETCDCTL_DIAL_TIMEOUT=1s ${kvctl}`,
     'no-quorum',
@@ -111,23 +118,24 @@ it('finds a slow disk, a wrong clock, elections and unequal settings, and cures 
 });
 
 it('finds wrong schemes and bad certificates, and is content once they are renewed', async () => {
-  const directory = folder();
+  using directory = temporaryDirectory();
   const issue = (days: number) =>
-    writeCertificatesOf(directory, [], new Date(Date.now() + days * DAY_MS)).server;
-  const { certFile, keyFile, authorityFile } = issue(5);
-  const args = [
-    `--cert-file=${certFile}`,
-    `--key-file=${keyFile}`,
-    '--peer-auto-tls',
-    '--advertise-client-urls=https://127.0.0.2:21450',
-  ];
-  const [member] = await startCluster([{ args }], 'https');
-  const kvctl = `${kvctlFor(member)} --cacert=${authorityFile}`;
+    new Authority(directory.path).issue('localhost', {
+      usage: 'server',
+      notAfter: new Date(Date.now() + days * DAY_MS),
+    });
+  const files = issue(5);
+  await using member = await Member.start({
+    tls: { client: files },
+    peerUrl: `https://127.0.0.1:${await freePort()}`,
+    args: [HEARTBEAT, '--peer-auto-tls', '--advertise-client-urls=https://127.0.0.2:21450'],
+  });
+  const kvctl = `${kvctlFor(member)} --cacert=${files.authorityFile}`;
   await expectFound(kvctl, 'certificate-expiring', 'certificate-name');
   expect((await expectFound(kvctlFor(member), 'certificate-untrusted')).code).toBe(2);
 
   const plain = await expectFound(kvctl.replace('https:', 'http:'), 'endpoint-wrong-scheme');
-  const { stdout } = await shell(commandOf(plain, 'endpoint-wrong-scheme'));
+  const { stdout } = await runLine(commandOf(plain, 'endpoint-wrong-scheme'));
   expect(stdout).toContain('Examined 1 member');
   expect(stdout).not.toContain('endpoint-wrong-scheme');
 
@@ -140,10 +148,16 @@ it('finds wrong schemes and bad certificates, and is content once they are renew
 });
 
 it('finds a backup that is not verified or cannot be written, and endpoints that are wrong', async () => {
-  const target = join(folder(), 'backup');
-  const [member] = await startCluster([
-    { args: [`--backup-dir=${target}`, '--backup-interval=1s', '--backup-verify-interval=0'] },
-  ]);
+  using directory = temporaryDirectory();
+  const target = join(directory.path, 'backup');
+  await using member = await Member.start({
+    args: [
+      HEARTBEAT,
+      `--backup-dir=${target}`,
+      '--backup-interval=1s',
+      '--backup-verify-interval=0',
+    ],
+  });
   const kvctl = kvctlFor(member);
   await expectHealthy(kvctl);
   await eventually(async () => {
@@ -158,15 +172,15 @@ it('finds a backup that is not verified or cannot be written, and endpoints that
 
   const secure = await expectFound(kvctl.replace('http:', 'https:'), 'endpoint-wrong-scheme');
   expect(commandOf(secure, 'endpoint-wrong-scheme')).toBe(`${kvctl} doctor`);
-  await member.process.end();
+  await member.kill();
   const gone = await examine(kvctl);
   expect(gone).toMatchObject({ code: 2, ids: ['endpoint-unreachable'] });
   expect(gone.checks.filter(({ status }) => status === 'passed')).toEqual([]);
 });
 
-describe.skipIf(reference === undefined)('with etcd', () => {
+describe('with etcd', needs(need.etcd()), () => {
   it('cures a fragmented and a full store', async () => {
-    const [member] = await startCluster([{ program: reference, args: [QUOTA] }]);
+    await using member = await Member.start({ program: etcdPath(), args: [HEARTBEAT, QUOTA] });
     await write(member, 20, LARGE);
     await member.client.compact();
     // etcd counts pages as free only after later commits.

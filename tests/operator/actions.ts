@@ -1,6 +1,6 @@
 /** What the careless operator does. To add an action, add a row: the plans, the command line and the table of counts follow from it. */
 import { mixUpRecipients } from './encryption.js';
-import type { FeatureName } from './features.js';
+import type { FeatureName } from './feature-name.js';
 import type { Machine } from './machine.js';
 import * as membership from './membership.js';
 import * as mishaps from './mishaps.js';

@@ -1,5 +1,5 @@
 /** Collects the advice that the product gives at this moment: the hints in the members' logs, and the findings of `kvctl doctor`. */
-import type { LogLine } from '../old/daemon-process.js';
+import type { LogLine } from '@kv/harness';
 import { hexOf } from './gateway.js';
 import type { Machine } from './machine.js';
 import type { Site } from './site.js';
@@ -74,9 +74,9 @@ function machineNamedIn(site: Site, text: string): Machine | undefined {
   return site.fleet.find((machine) => {
     const member = site.memberOf(machine);
     const names = [
-      machine.name,
-      machine.addresses.clientUrl,
-      ...(member ? [hexOf(member.ID), member.name ?? machine.name] : []),
+      machine.member.name,
+      machine.member.clientUrl,
+      ...(member ? [hexOf(member.ID), member.name ?? machine.member.name] : []),
     ];
     return names.some((name) => words.includes(name));
   });

@@ -1,9 +1,10 @@
 /** Runs one plan on real processes. */
-import { existsSync, rmSync } from 'node:fs';
-import { mountSmallDisk } from '../chaos/small-disk.js';
-import { releasedDaemon } from '../old/released-version.js';
+import { rmSync } from 'node:fs';
+import { need, type SkipReason } from '@kv/harness';
 import { ACTIONS } from './actions.js';
 import { Clients } from './clients.js';
+import { plantingModule, type DefectName } from './defects.js';
+import { FEATURES } from './features.js';
 import { noteGaps } from './gaps.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
@@ -16,11 +17,10 @@ import {
   keepBackup,
   recover,
 } from './recovery.js';
-import { ETCD, Site, type SiteOptions } from './site.js';
+import { PREVIOUS_RELEASE, Site, type SiteOptions } from './site.js';
 
-const PREVIOUS_RELEASE = '63897ade';
-
-export interface RunOptions extends Pick<SiteOptions, 'defect' | 'onNote' | 'signal'> {
+export interface RunOptions extends Pick<SiteOptions, 'onNote' | 'signal'> {
+  readonly defect?: DefectName | undefined;
   /** The folder that gets the members' logs if the run fails. */
   readonly logFolder?: string;
 }
@@ -37,28 +37,29 @@ const needsDisks = ({ steps }: Plan): boolean =>
   steps.some(({ action }) => ACTIONS[action].needsDisks);
 
 /** Returns what this machine lacks for the plan, or undefined if it has everything. */
-export async function missingFor(plan: Plan): Promise<string | undefined> {
+export function missingFor(plan: Plan): SkipReason {
   const { features } = plan;
-  if (features.includes('etcd-member') && !existsSync(ETCD)) return ETCD;
-  if (
-    features.includes('previous-release') &&
-    (await releasedDaemon(PREVIOUS_RELEASE)) === undefined
-  ) {
-    return 'a build of the previous release';
-  }
-  using disk = needsDisks(plan) ? mountSmallDisk(1) : null;
-  return disk === undefined ? 'the right to mount a tmpfs' : undefined;
+  return (
+    (features.includes('etcd-member') ? need.etcd() : undefined) ??
+    (features.includes('previous-release') ? need.release(PREVIOUS_RELEASE) : undefined) ??
+    (needsDisks(plan) ? need.smallDisk() : undefined)
+  );
 }
 
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Outcome> {
   const { features, steps } = plan;
-  const missing = await missingFor(plan);
-  if (missing !== undefined) throw new Error(`the plan needs ${missing}`);
-  const previous = features.includes('previous-release')
-    ? await releasedDaemon(PREVIOUS_RELEASE)
-    : undefined;
-  const hasDisks = needsDisks(plan);
-  await using site = await Site.open({ ...options, features, hasDisks, previous });
+  const missing = missingFor(plan);
+  if (missing !== undefined) throw new Error(`the plan cannot run: ${missing}`);
+  const { logFolder, defect, onNote, signal } = options;
+  await using site = await Site.open({
+    features,
+    hasDisks: needsDisks(plan),
+    flagsOf: (name, ...place) => FEATURES[name].flags?.(...place) ?? [],
+    preload: defect && plantingModule(defect),
+    onStart: noteGaps,
+    onNote,
+    signal,
+  });
   await using _clients = new Clients(site.machines, site.ledger);
   let begun = 0;
   try {
@@ -76,7 +77,6 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Out
     return { failure: undefined, report: '', counts: site.counts };
   } catch (error) {
     const failure = error instanceof Error ? error : new Error(String(error));
-    const { logFolder, defect } = options;
     if (logFolder !== undefined) {
       rmSync(logFolder, { recursive: true, force: true });
       site.saveLogs(logFolder);
@@ -104,11 +104,7 @@ async function found(site: Site): Promise<void> {
   if (site.has('previous-release')) last.program = 'previous';
   for (const machine of fleet) {
     if (site.has('join')) machine.clusterFlags = machine === first ? [] : site.flagsToJoin(machine);
-    else
-      machine.clusterFlags = [
-        site.listFlag(fleet),
-        ...(site.has('strict-founding') ? ['--strict-founding'] : []),
-      ];
+    else machine.clusterFlags = site.listFlags(fleet);
     site.start(machine);
   }
   await site.until(
@@ -124,9 +120,10 @@ async function take(site: Site, step: Step): Promise<void> {
   const suits = ({ program }: Machine): boolean =>
     action.hitsAnyProgram === true || program === 'current';
   const candidates = site.fleet.filter(suits);
-  const victim = candidates.find(({ index }) => index + 1 >= step.machine) ?? candidates[0];
+  const numberOf = (machine: Machine): number => site.machines.indexOf(machine) + 1;
+  const victim = candidates.find((machine) => numberOf(machine) >= step.machine) ?? candidates[0];
   if (victim === undefined) throw new Error(`no machine suits ${step.action}`);
-  site.note(stepText({ ...step, machine: victim.index + 1 }).toUpperCase());
+  site.note(stepText({ ...step, machine: numberOf(victim) }).toUpperCase());
   if (await action.run(site, victim, step.variant)) site.count(`action: ${step.action}`);
   else site.note('there is nothing to act on');
   noteGaps(site);

@@ -14,8 +14,7 @@ test.for(DEFECT_NAMES)(
     const having = Array.from({ length: 40 }, (_, n) => planOf(n + 1)).filter(({ steps }) =>
       steps.some((step) => step.action === action),
     );
-    const plans = [];
-    for (const plan of having) if ((await missingFor(plan)) === undefined) plans.push(plan);
+    const plans = having.filter((plan) => missingFor(plan) === undefined);
     if (plans.length === 0 && ACTIONS[action].needsDisks === true)
       skip('a small tmpfs cannot be mounted');
     // The earlier the action comes, the sooner the seed can fail.

@@ -1,6 +1,8 @@
-/** The features that a seed can choose. To add one, add a row: the plans, the command line and the table of counts follow from it. */
+/** The features that a seed can choose. To add one, add a row here and its name to `FeatureName`: the plans, the command line and the table of counts follow from it. */
 import { join } from 'node:path';
 import { recipientFlags } from './backup-keys.js';
+import type { FeatureName } from './feature-name.js';
+import { ROOT } from './gateway.js';
 import type { Machine } from './machine.js';
 import { checkQuotas, setQuotas } from './quotas.js';
 import type { Site } from './site.js';
@@ -9,11 +11,11 @@ export interface Feature {
   /** The probability that a seed has the feature, unless it already has one of those in `excludes`. */
   readonly chance: number;
   /** Features in earlier rows that rule this one out. */
-  readonly excludes?: readonly string[];
+  readonly excludes?: readonly FeatureName[];
   /** Whether the seed decides about it after the steps. No action may depend on it, and adding it changes no other part of a plan. */
   readonly isChosenLast?: boolean;
   /** A feature in an earlier row without which this one makes no sense. */
-  readonly needs?: string;
+  readonly needs?: FeatureName;
   /** The flags that it adds on a machine. */
   readonly flags?: (site: Site, machine: Machine) => readonly string[];
   /** Runs whenever a cluster has been founded and serves. */
@@ -21,8 +23,6 @@ export interface Feature {
   /** Runs after each recovery, and throws a `Violation` if the feature has broken its promise. */
   readonly check?: (site: Site) => Promise<void>;
 }
-
-export const ROOT = { name: 'root', password: 'secret' } as const;
 
 /** etcd refuses the flags that only this store has. */
 const ours = ({ program }: Machine, ...flags: readonly string[]): readonly string[] =>
@@ -33,7 +33,7 @@ const engine =
   (_, { program }) =>
     program === 'current' ? [`--storage-engine=${name}`] : [];
 
-const TABLE = {
+export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
   // Exactly one of the first three says how the cluster is founded. `Site` derives the flags from it.
   join: { chance: 0.36 },
   'strict-founding': { chance: 0.36, excludes: ['join'] },
@@ -48,13 +48,8 @@ const TABLE = {
   },
   tls: {
     chance: 0.35,
-    flags: ({ directory }) =>
-      ['', 'peer-'].flatMap((side) => [
-        `--${side}cert-file=${join(directory, 'member.pem')}`,
-        `--${side}key-file=${join(directory, 'member-key.pem')}`,
-        `--${side}trusted-ca-file=${join(directory, 'authority.pem')}`,
-        ...(side === 'peer-' ? ['--peer-client-cert-auth'] : []),
-      ]),
+    // `Site` gives the members their certificates. With this flag a client needs one too, but it does not log the client in.
+    flags: ({ directory }) => [`--trusted-ca-file=${join(directory, 'authority.pem')}`],
   },
   users: {
     chance: 0.3,
@@ -107,8 +102,6 @@ const TABLE = {
     excludes: ['previous-release'],
     flags: (_, machine) => ours(machine, ...recipientFlags(machine)),
   },
-} satisfies Record<string, Feature>;
+};
 
-export type FeatureName = keyof typeof TABLE;
-export const FEATURES: Readonly<Record<FeatureName, Feature>> = TABLE;
 export const FEATURE_NAMES = Object.keys(FEATURES) as readonly FeatureName[];

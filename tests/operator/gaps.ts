@@ -40,7 +40,7 @@ function preventionOfFounding(site: Site, machine: Machine): string | undefined 
   const hasAutopilot = isOurs && site.has('autopilot');
   const isStrict = machine.clusterFlags.includes('--strict-founding');
   const listed = site.fleet.filter(
-    (other) => other !== machine && machine.clusterFlags.join().includes(other.addresses.peerUrl),
+    (other) => other !== machine && machine.clusterFlags.join().includes(other.member.peerUrl),
   );
   if (machine.linesSinceChange.some(({ msg }) => msg.startsWith('autopilot asks'))) {
     return 'a peer has shown the cluster before';

@@ -2,11 +2,14 @@
  * A client of one endpoint's JSON gateway. It never fails over and never repeats a request, so each response can be attributed to one
  * machine. It logs in when the member asks for that, because a member that has founded a new cluster has no users.
  */
+import { readFileSync } from 'node:fs';
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent, request as httpsRequest } from 'node:https';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { ROOT } from './features.js';
+import type { TlsFiles } from '@kv/harness';
+
+export const ROOT = { name: 'root', password: 'secret' } as const;
 
 const CALL_MS = 8000;
 const NEEDS_LOGIN = /user name is empty|invalid auth token|revision of auth store is old/;
@@ -43,12 +46,6 @@ export interface Response {
   readonly token?: string;
 }
 
-export interface TlsFiles {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-}
-
 export const encode = (plain: string): string => Buffer.from(plain).toString('base64');
 export const decode = (encoded: string): string => Buffer.from(encoded, 'base64').toString();
 /** The gateway writes IDs in decimal, and logs and `kvctl` in hexadecimal. */
@@ -61,7 +58,14 @@ export class Gateway {
 
   constructor(url: string, tls: TlsFiles | undefined) {
     this.#url = url;
-    this.#agent = tls ? new TlsAgent({ keepAlive: true, ...tls }) : new Agent({ keepAlive: true });
+    this.#agent = tls
+      ? new TlsAgent({
+          keepAlive: true,
+          ca: readFileSync(tls.authorityFile),
+          cert: readFileSync(tls.certFile),
+          key: readFileSync(tls.keyFile),
+        })
+      : new Agent({ keepAlive: true });
   }
 
   /** Rejects with the member's error, or with that of the connection. */

@@ -1,13 +1,16 @@
-/** One machine: its addresses, its disk, its process, and what the operator has done to them. */
-import { execFile } from 'node:child_process';
-import { globSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+/** One machine: its member, its disk, and what the operator has done to them. */
+import { globSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import type { SmallDisk } from '../chaos/small-disk.js';
-import type { DaemonProcess, LogLine } from '../old/daemon-process.js';
-import { Gateway, type TlsFiles } from './gateway.js';
+import {
+  READY,
+  succeed,
+  type DaemonProcess,
+  type LogLine,
+  type Member,
+  type SmallDisk,
+} from '@kv/harness';
+import { Gateway } from './gateway.js';
 
 export type Program = 'current' | 'previous' | 'etcd';
 
@@ -20,27 +23,14 @@ export interface Copy {
   readonly heldRevision: number;
 }
 
-export interface Addresses {
-  readonly clientUrl: string;
-  /** The advertised peer URL, which leads through the proxy that can partition the network. */
-  readonly peerUrl: string;
-  readonly listenPeerUrl: string;
-}
-
 const STARTING = 'starting an etcd server';
-const READY = 'ready to serve client requests';
 
 export class Machine {
   /** The machine's name in the journal. It stays when the member is renamed. */
   readonly label: string;
-  readonly index: number;
-  readonly addresses: Addresses;
-  readonly dataDir: string;
+  readonly member: Member;
   readonly disk: SmallDisk | undefined;
   readonly gateway: Gateway;
-  /** Every process that has run here, oldest first. */
-  readonly processes: DaemonProcess[] = [];
-  name: string;
   program: Program = 'current';
   /** The flags that say how the member finds its cluster. */
   clusterFlags: readonly string[] = [];
@@ -53,7 +43,6 @@ export class Machine {
   startedEmpty = false;
   /** Whether the store of the withdrawn member has turned out to be unreadable, in the known gap of RocksDB and LevelDB. */
   isUnreadable = false;
-  isPaused = false;
   isCutOff = false;
   /** Whether the operator has stopped the clients of this machine. */
   isFenced = false;
@@ -61,29 +50,24 @@ export class Machine {
   /** The position in the logs at which the data directory was last changed from outside. */
   #changedAt = { process: 0, line: 0 };
 
-  constructor(
-    label: string,
-    index: number,
-    addresses: Addresses,
-    place: { readonly directory: string; readonly disk?: SmallDisk | undefined },
-    tls: TlsFiles | undefined,
-  ) {
-    this.label = label;
-    this.name = label;
-    this.index = index;
-    this.addresses = addresses;
-    this.disk = place.disk;
-    this.dataDir = join(place.disk?.path ?? place.directory, label);
-    this.gateway = new Gateway(addresses.clientUrl, tls);
+  constructor(member: Member, disk: SmallDisk | undefined) {
+    this.label = member.name;
+    this.member = member;
+    this.disk = disk;
+    this.gateway = new Gateway(member.clientUrl, member.tls.client);
   }
 
+  /** The last process, or undefined if the machine has not been used yet. */
   get process(): DaemonProcess | undefined {
-    return this.processes.at(-1);
+    return this.member.processes.at(-1);
   }
 
   get isRunning(): boolean {
-    const child = this.process?.child;
-    return child !== undefined && (child.exitCode ?? child.signalCode) === null;
+    return this.member.isRunning;
+  }
+
+  get isPaused(): boolean {
+    return this.member.isPaused;
   }
 
   /** The log of the last process. */
@@ -113,13 +97,15 @@ export class Machine {
   }
 
   get hasLog(): boolean {
-    return globSync(join(this.dataDir, 'member', 'wal', '*.wal')).length > 0;
+    return globSync(join(this.member.dataDir, 'member', 'wal', '*.wal')).length > 0;
   }
 
   /** The lines that were logged since the data directory was last changed from outside. */
   get linesSinceChange(): readonly LogLine[] {
     const { process, line } = this.#changedAt;
-    return this.processes.slice(process).flatMap(({ lines }, n) => lines.slice(n === 0 ? line : 0));
+    return this.member.processes
+      .slice(process)
+      .flatMap(({ lines }, n) => lines.slice(n === 0 ? line : 0));
   }
 
   get wasReadySinceChange(): boolean {
@@ -133,46 +119,42 @@ export class Machine {
 
     this.startedEmpty = false;
     this.isUnreadable = false;
-    this.#changedAt = { process: Math.max(0, this.processes.length - 1), line: this.lines.length };
+    this.#changedAt = {
+      process: Math.max(0, this.member.processes.length - 1),
+      line: this.lines.length,
+    };
   }
 
   /** Changes `--name`, also in the machine's own `--initial-cluster`. */
   rename(name: string): void {
-    const former = new RegExp(`(?<=[=,])${this.name}=`);
+    const former = new RegExp(`(?<=[=,])${this.member.name}=`);
     this.clusterFlags = this.clusterFlags.map((flag) => flag.replace(former, `${name}=`));
-    this.name = name;
-  }
-
-  async kill(): Promise<void> {
-    this.isPaused = false;
-    await this.process?.end();
+    this.member.name = name;
   }
 
   /** Stops the member as a service manager does: with SIGTERM, and with SIGKILL if that takes too long. */
   async stop(): Promise<void> {
-    this.process?.kill('SIGCONT');
-    this.process?.kill('SIGTERM');
-    const late = setTimeout(() => void this.kill(), 10_000);
-    await this.process?.exit;
+    if (this.process === undefined) return;
+    const late = setTimeout(() => void this.member.kill(), 10_000);
+    await this.member.stop();
     clearTimeout(late);
-    this.isPaused = false;
   }
 
   async deleteData(): Promise<void> {
     this.changed('lost');
-    await rm(this.dataDir, { recursive: true, force: true, maxRetries: 5 });
+    await rm(this.member.dataDir, { recursive: true, force: true, maxRetries: 5 });
   }
 
   /** Copies the data directory of a stopped member to `path`. */
   async copyData(path: string): Promise<Copy> {
-    await copy(this.dataDir, path);
+    await copy(this.member.dataDir, path);
     return { path, heldRevision: this.heldRevision };
   }
 
   /** Replaces the data directory of a stopped member with the copy, which is used up. */
   async putBack({ path, heldRevision }: Copy, data: Data): Promise<void> {
     await this.deleteData();
-    await copy(path, this.dataDir);
+    await copy(path, this.member.dataDir);
     await rm(path, { recursive: true });
     this.changed(data, heldRevision);
   }
@@ -180,34 +162,5 @@ export class Machine {
 
 /** Most of a WAL segment is preallocated and empty, and `cp` skips that. */
 async function copy(from: string, to: string): Promise<void> {
-  await promisify(execFile)('cp', ['-a', '--sparse=always', from, to]);
-}
-
-/** Finds the machine whose process has opened the other end of a loopback connection. The proxy cannot read that from TLS traffic. */
-export function diallerOf(socket: Socket, machines: readonly Machine[]): Machine | undefined {
-  const address = (port = 0): string =>
-    `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  const ends = `${address(socket.remotePort)} ${address(socket.localPort)}`;
-  const rows = readFileSync('/proc/net/tcp', 'latin1').split('\n');
-  const inode = rows
-    .find((row) => row.includes(ends))
-    ?.trim()
-    .split(/\s+/)[9];
-  return machines.find(({ isRunning, process }) => {
-    return isRunning && openFiles(process?.pid ?? 0).includes(`socket:[${inode ?? ''}]`);
-  });
-}
-
-function openFiles(pid: number): readonly string[] {
-  // The process may close a file, or exit, at any moment.
-  const orNothing = (read: () => readonly string[]): readonly string[] => {
-    try {
-      return read();
-    } catch {
-      return [];
-    }
-  };
-  return orNothing(() => readdirSync(`/proc/${pid}/fd`)).flatMap((fd) =>
-    orNothing(() => [readlinkSync(`/proc/${pid}/fd/${fd}`)]),
-  );
+  await succeed('cp', ['-a', '--sparse=always', from, to]);
 }

@@ -1,4 +1,5 @@
 /** The actions that change who belongs to the cluster, or that bring a second cluster close to it. */
+import { initialClusterArgs } from '@kv/harness';
 import { readOrigin } from './clients.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
@@ -10,7 +11,7 @@ import { ELECTION_MS, type Site } from './site.js';
 const TAKEOVER_MS: number = 8 * ELECTION_MS;
 
 function hire(site: Site): Machine | undefined {
-  const machine = site.machines.find(({ processes }) => processes.length === 0);
+  const machine = site.machines.find(({ process }) => process === undefined);
   if (machine !== undefined) site.fleet.push(machine);
   return machine;
 }
@@ -57,7 +58,7 @@ export async function remove(site: Site, victim: Machine, variant: number): Prom
 /** Removes a member that has lost its data while it waits for its repair. */
 export async function removeWaiting(site: Site, victim: Machine): Promise<boolean> {
   const { ID } = site.memberOf(victim) ?? {};
-  await victim.kill();
+  await victim.member.kill();
   await victim.deleteData();
   site.start(victim);
   const hasAsked = (): boolean => victim.lines.some(({ msg }) => msg.startsWith('autopilot asks'));
@@ -71,7 +72,7 @@ export async function removeWaiting(site: Site, victim: Machine): Promise<boolea
 /** Starts the member under another name, also in its own `--initial-cluster`. In variant 1, it has lost its data too. */
 export async function rename(site: Site, victim: Machine, variant: number): Promise<boolean> {
   await victim.stop();
-  victim.rename(`${victim.name}x`);
+  victim.rename(`${victim.member.name}x`);
   if (variant === 1) {
     victim.volume = undefined;
     await victim.deleteData();
@@ -85,18 +86,19 @@ export async function rename(site: Site, victim: Machine, variant: number): Prom
  * stranger even has the member's name, so that only its token differs.
  */
 export async function reuseAddress(site: Site, victim: Machine, variant: number): Promise<boolean> {
-  await victim.kill();
+  await victim.member.kill();
   await victim.deleteData();
-  const stranger = await site.addMachine(
-    `stranger${site.machines.length}`,
-    victim.index,
-    victim.addresses,
-  );
+  const stranger = await site.addMachine(`stranger${site.machines.length}`);
+  stranger.member.peerUrl = victim.member.peerUrl;
+  stranger.member.listenPeerUrl = victim.member.listenPeerUrl;
   // Only the token tells a stranger with the victim's name apart, and only a leader of this release that has it in its flags records it.
   const knowsToken =
     !site.hasOutdatedToken && site.fleet.every(({ program }) => program === 'current');
-  stranger.name = variant === 1 && knowsToken ? victim.name : 'staging';
-  stranger.clusterFlags = [site.listFlag([stranger]), '--initial-cluster-token=staging'];
+  stranger.member.name = variant === 1 && knowsToken ? victim.member.name : 'staging';
+  stranger.clusterFlags = [
+    ...initialClusterArgs([stranger.member]),
+    '--initial-cluster-token=staging',
+  ];
   site.start(stranger);
   await awaitStarts(site, [stranger]);
   const place = site.memberOf(victim)?.ID;
@@ -109,7 +111,7 @@ export async function reuseAddress(site: Site, victim: Machine, variant: number)
       throw new Violation('a stranger stays outside', `it has got the place of ${victim.label}`);
     return !stranger.isRunning;
   });
-  await stranger.kill();
+  await stranger.member.kill();
   return true;
 }
 

@@ -18,7 +18,7 @@ const NOTICE_MS = 4000;
 /** Variant 1 starts the member again at once, as a service manager does. */
 export async function kill(site: Site, victim: Machine, variant: number): Promise<boolean> {
   if (!victim.isRunning) return false;
-  await victim.kill();
+  await victim.member.kill();
   if (variant === 1) site.start(victim);
   await site.elapse(OUTAGE_MS / 2);
   return true;
@@ -26,8 +26,7 @@ export async function kill(site: Site, victim: Machine, variant: number): Promis
 
 export async function pause(site: Site, victim: Machine): Promise<boolean> {
   if (!victim.isRunning) return false;
-  victim.isPaused = true;
-  victim.process?.kill('SIGSTOP');
+  victim.member.pause();
   await site.elapse(OUTAGE_MS);
   return true;
 }
@@ -40,7 +39,7 @@ export async function partition(site: Site, victim: Machine): Promise<boolean> {
 
 /** Variant 1 deletes the data directory under the running member. */
 export async function wipe(site: Site, victim: Machine, variant: number): Promise<boolean> {
-  if (variant === 0) await victim.kill();
+  if (variant === 0) await victim.member.kill();
   victim.volume = undefined;
   await victim.deleteData();
   if (variant === 0) site.start(victim);
@@ -93,7 +92,9 @@ export async function rollBack(site: Site, victim: Machine, variant: number): Pr
   await site.until('the copies are old', () =>
     victims.every(({ heldRevision }) => heldRevision > revision),
   );
-  await Promise.all((victims.length > 1 ? site.fleet : victims).map((machine) => machine.kill()));
+  await Promise.all(
+    (victims.length > 1 ? site.fleet : victims).map((machine) => machine.member.kill()),
+  );
   for (const { machine, copy } of copies) await machine.putBack(copy, 'old');
   for (const machine of victims) site.start(machine);
   if (victims.length > 1) await site.within(10_000, async () => (await site.serving()).length > 1);
@@ -104,8 +105,8 @@ export async function rollBack(site: Site, victim: Machine, variant: number): Pr
 export async function damage(site: Site, victim: Machine, variant: number): Promise<boolean> {
   if (victim.data !== 'intact' || !victim.hasLog) return false;
   await victim.stop();
-  if (variant === 0) damageStore(victim.dataDir, 500);
-  else damageLog(victim.dataDir);
+  if (variant === 0) damageStore(victim.member.dataDir, 500);
+  else damageLog(victim.member.dataDir);
   victim.changed('damaged');
   site.start(victim);
   return true;
@@ -117,7 +118,7 @@ export async function fillDisk(site: Site, victim: Machine): Promise<boolean> {
   victim.disk?.shrink(0);
   // The member fails when its store or its log next has to grow. If that takes too long, it meets the full disk at a start.
   if (!(await site.within(6000, () => !victim.isRunning))) {
-    await victim.kill();
+    await victim.member.kill();
     victim.disk?.shrink(0);
     site.start(victim);
   }
@@ -126,10 +127,11 @@ export async function fillDisk(site: Site, victim: Machine): Promise<boolean> {
 
 /** The damaged data would be set aside on a disk that has no room for the new ones. */
 export async function damageOnFullDisk(site: Site, victim: Machine): Promise<boolean> {
-  const setAside = (): string => globSync(join(victim.dataDir, 'member', 'set-aside', '*')).join();
+  const setAside = (): string =>
+    globSync(join(victim.member.dataDir, 'member', 'set-aside', '*')).join();
   const before = { setAside: setAside(), id: site.memberOf(victim)?.ID ?? '0' };
   await victim.stop();
-  damageLog(victim.dataDir);
+  damageLog(victim.member.dataDir);
   victim.changed('damaged');
   victim.isDiskFull = true;
   victim.disk?.shrink(16 * MIB);
@@ -169,7 +171,7 @@ export async function mountLate(site: Site, victim: Machine, variant: number): P
 
 /** All members are killed and start at once. Variant 0 keeps all volumes, variant 1 loses the victim's, and variant 2 loses all. */
 export async function recreatePods(site: Site, victim: Machine, variant: number): Promise<boolean> {
-  await Promise.all(site.fleet.map((machine) => machine.kill()));
+  await Promise.all(site.fleet.map((machine) => machine.member.kill()));
   for (const machine of [[], [victim], site.fleet][variant] ?? []) {
     machine.volume = undefined;
     await machine.deleteData();

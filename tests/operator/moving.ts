@@ -1,7 +1,7 @@
 /** The action that moves production to a follower, and builds a new cluster around it. */
 import { join } from 'node:path';
 import { RunningKvctl, STOP_THE_SOURCE } from '../promotion/running-command.js';
-import { ROOT } from './features.js';
+import { ROOT } from './gateway.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
 import { addMember, clear, forgetBackups } from './procedures.js';
@@ -13,7 +13,7 @@ import type { Site } from './site.js';
  * the follower crashes. In variant 2, all members are killed while clients write.
  */
 export async function moveToFollower(site: Site, _: Machine, variant: number): Promise<boolean> {
-  const follower = site.machines.find(({ processes }) => processes.length === 0);
+  const follower = site.machines.find(({ process }) => process === undefined);
   if (follower === undefined) return false;
   const old = site.fleet;
   follower.clusterFlags = followFlags(site);
@@ -41,7 +41,7 @@ export async function moveToFollower(site: Site, _: Machine, variant: number): P
 function followFlags(site: Site): readonly string[] {
   const files = { cacert: 'authority.pem', cert: 'member.pem', key: 'member-key.pem' };
   return [
-    `--follow=${site.fleet.map(({ addresses }) => addresses.clientUrl).join()}`,
+    `--follow=${site.fleet.map(({ member }) => member.clientUrl).join()}`,
     ...Object.entries(site.has('tls') ? files : {}).map(
       ([flag, file]) => `--follow-${flag}=${join(site.directory, file)}`,
     ),
@@ -75,7 +75,7 @@ async function promote(site: Site, follower: Machine, flags = ''): Promise<numbe
 }
 
 async function afterDisaster(site: Site, follower: Machine): Promise<void> {
-  await Promise.all(site.fleet.map((machine) => machine.kill()));
+  await Promise.all(site.fleet.map((machine) => machine.member.kill()));
   await expectRefusal(site, follower);
   follower.isFenced = true;
   site.ledger.excuse(await promote(site, follower, '--source-lost --yes'));
@@ -102,7 +102,7 @@ async function asPlanned(site: Site, follower: Machine, isCareless: boolean): Pr
     await using first = new RunningKvctl(args, site.directory);
     await first.prints(STOP_THE_SOURCE);
     await first.interrupt();
-    await follower.kill();
+    await follower.member.kill();
     site.start(follower);
     await catchUp(site, follower);
   }

@@ -1,7 +1,8 @@
 /** Turns a seed into a plan, and a plan into the command line that repeats it. A plan is fixed, but real processes may react differently each time. */
 import { Random } from '../chaos/random.js';
 import { ACTIONS, ACTION_NAMES, type ActionName } from './actions.js';
-import { FEATURES, FEATURE_NAMES, type FeatureName } from './features.js';
+import type { FeatureName } from './feature-name.js';
+import { FEATURES, FEATURE_NAMES } from './features.js';
 
 export interface Step {
   readonly action: ActionName;

@@ -1,4 +1,5 @@
 /** The procedures of the manual, carried out as it describes them. Advice refers to them, and actions use parts of them. */
+import { identityArgs, initialClusterArgs } from '@kv/harness';
 import { identityFlag } from './backup-keys.js';
 import { noteFailedSnapshot } from './gaps.js';
 import { hexOf } from './gateway.js';
@@ -61,7 +62,7 @@ export async function addByHand(
 ): Promise<boolean> {
   await clear(machine);
   site.note(`member add ${machine.label}${isLearner ? ' --learner' : ''}`);
-  const request = { peerURLs: [machine.addresses.peerUrl], isLearner };
+  const request = { peerURLs: [machine.member.peerUrl], isLearner };
   const response = await site.attempt(
     'cluster/member/add',
     request,
@@ -81,10 +82,7 @@ export async function addByHand(
 /** Gives the machine the flags that `kvctl member add` prints. */
 export function listMembersInFlags(site: Site, machine: Machine): void {
   const members = site.fleet.filter((each) => site.memberOf(each) !== undefined);
-  const state = site.has('strict-founding')
-    ? '--strict-founding'
-    : '--initial-cluster-state=existing';
-  machine.clusterFlags = [site.listFlag(members), state];
+  machine.clusterFlags = site.listFlags(members, 'existing');
 }
 
 /** "Replace a member". */
@@ -119,7 +117,7 @@ export async function saveSnapshotBy(site: Site, command: string): Promise<strin
   if (code !== 0) {
     const error = stderr.trim().split('\n').at(-1) ?? '';
     site.note(`no snapshot is saved: ${error}`);
-    const source = site.fleet.find(({ addresses }) => command.includes(addresses.clientUrl));
+    const source = site.fleet.find(({ member }) => command.includes(member.clientUrl));
     if (source !== undefined) noteFailedSnapshot(site, source);
     return error;
   }
@@ -212,9 +210,12 @@ export async function restore(
     const engineFlags = site
       .featureFlags(machine)
       .filter((flag) => flag.startsWith('--storage-engine='));
+    const memberFlags = [
+      ...identityArgs(machine.member),
+      ...initialClusterArgs(site.fleet.map(({ member }) => member)),
+    ];
     const { code, stderr } = await site.shell(
-      `kvutl snapshot restore ${source} ${identityFlag(site)} --name=${machine.name} --data-dir=${machine.dataDir} ${site.listFlag(site.fleet)} ` +
-        `--initial-advertise-peer-urls=${machine.addresses.peerUrl} --initial-cluster-token=${token} ` +
+      `kvutl snapshot restore ${source} ${identityFlag(site)} ${memberFlags.join(' ')} --initial-cluster-token=${token} ` +
         `--bump-revision=${BUMP} --mark-compacted ${engineFlags.join(' ')}`,
     );
     const restored = /restored snapshot.*"revision": ?"?(\d+)/.exec(stderr)?.[1];

@@ -114,11 +114,14 @@ function checkFoundings(site: Site): void {
       .filter(({ msg }) => msg.startsWith('now serving peer'))
       .map((line) => line['local-member-id']);
   for (const machine of site.fleet) {
-    const { data, program, label, processes } = machine;
+    const { data, program, label, member } = machine;
     if (!machine.startedEmpty || data === 'intact' || program !== 'current') continue;
     if (!mayFound(machine) || site.isInGap(machine)) continue;
     const [id] = idsIn(machine.lines);
-    if (id === undefined || !processes.slice(0, -1).some(({ lines }) => idsIn(lines).includes(id)))
+    if (
+      id === undefined ||
+      !member.processes.slice(0, -1).some(({ lines }) => idsIn(lines).includes(id))
+    )
       continue;
     throw new Violation(
       'no second founding',

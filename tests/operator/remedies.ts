@@ -2,6 +2,7 @@
  * Reads advice as an operator would: sentence by sentence, doing what a sentence says if its condition is true. The operator knows the
  * truth about the disks. A sentence that no row of these tables matches fails the seed, so new advice has to be added here.
  */
+import { initialClusterArgs } from '@kv/harness';
 import type { Advice } from './advice.js';
 import type { Machine } from './machine.js';
 import {
@@ -218,7 +219,10 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     /^start every member of --initial-cluster, each with the same/,
     (situation) => {
       const { site } = situation;
-      const flags = [site.listFlag(site.fleet), '--strict-founding'];
+      const flags = [
+        ...initialClusterArgs(site.fleet.map(({ member }) => member)),
+        '--strict-founding',
+      ];
       const odd = site.fleet.filter(
         ({ hasLog, clusterFlags }) => !hasLog && clusterFlags.join() !== flags.join(),
       );

@@ -1,23 +1,27 @@
 /** The machines of one seed with their network, backup and tools, and the journal of what happens to them. */
-import { execFile } from 'node:child_process';
 import { globSync, mkdirSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { freePorts, selfSigned, signedBy } from '@kv/rpc/testing';
-import { PeerNetwork } from '../chaos/peer-network.js';
-import { mountSmallDisk } from '../chaos/small-disk.js';
-import { DaemonProcess, temporaryDirectory } from '../old/daemon-process.js';
+import {
+  Authority,
+  Cluster,
+  DAEMON,
+  etcdPath,
+  initialClusterArgs,
+  mountSmallDisk,
+  releasePath,
+  shell,
+  withCompileCache,
+  type MemberTls,
+  type Output,
+} from '@kv/harness';
 import { write, type Written } from './clients.js';
-import { plantingModule, type DefectName } from './defects.js';
-import { FEATURES, ROOT, type FeatureName } from './features.js';
-import { noteGaps } from './gaps.js';
-import type { ListedMember, Response, TlsFiles } from './gateway.js';
+import type { FeatureName } from './feature-name.js';
+import { ROOT, type ListedMember, type Response } from './gateway.js';
 import { Ledger, Violation } from './ledger.js';
-import { diallerOf, Machine } from './machine.js';
+import { Machine } from './machine.js';
 
-export const ETCD: string = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd');
+export const PREVIOUS_RELEASE = '63897ade';
 export const DISK_MIB = 1024;
 export const ELECTION_MS = 1500;
 /** How long the campaign waits for something that must happen. It only ends a seed that hangs. */
@@ -25,26 +29,26 @@ export const PATIENCE_MS = 150_000;
 
 const POLL_MS = 700;
 const POLL_MS_MAX = 3000;
-const BIN = fileURLToPath(new URL('../../bin', import.meta.url));
-const COMPILE_CACHE = fileURLToPath(new URL('../../apps/etcd/node_modules/.cache/compiled', import.meta.url));
 /** Three founders, and room to add two members. */
 const MACHINES = 5;
+const PROGRAM_PATHS = {
+  current: () => DAEMON,
+  previous: () => releasePath('etcd', PREVIOUS_RELEASE),
+  etcd: () => etcdPath(),
+};
 
 export interface SiteOptions {
   readonly features: readonly FeatureName[];
   /** Whether each machine gets a disk of its own, which can be filled. That needs root. */
   readonly hasDisks: boolean;
-  /** The daemon of the previous release. */
-  readonly previous?: string | undefined;
-  readonly defect?: DefectName | undefined;
+  /** Returns the flags that a feature adds on a machine. */
+  readonly flagsOf: (feature: FeatureName, site: Site, machine: Machine) => readonly string[];
+  /** The URL of a module that rewrites the code of the current release as a member loads it. */
+  readonly preload: string | undefined;
+  /** Runs whenever a process has been started. */
+  readonly onStart: (site: Site) => void;
   readonly onNote?: ((line: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
-}
-
-export interface Output {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
 }
 
 export class Site implements AsyncDisposable {
@@ -66,32 +70,34 @@ export class Site implements AsyncDisposable {
   /** Whether production has another token than the flags, which the careless operator never updates after a restore. */
   hasOutdatedToken = false;
   readonly #options: SiteOptions;
-  readonly #temporary = temporaryDirectory();
-  readonly #resources = new AsyncDisposableStack();
+  readonly #cluster: Cluster;
+  readonly #disks = new DisposableStack();
   readonly #startedMs = performance.now();
-  readonly #tls: TlsFiles | undefined;
+  readonly #tls: MemberTls | undefined;
   readonly #gaps = new Set<string>();
-  #network: PeerNetwork | undefined;
   #paths = 0;
 
-  private constructor(options: SiteOptions) {
+  private constructor(options: SiteOptions, cluster: Cluster) {
     this.#options = options;
-    this.#resources.defer(() => {
-      this.#temporary.remove();
-    });
+    this.#cluster = cluster;
     if (!this.has('tls')) return;
-    const authority = selfSigned('authority');
     // The gateway refuses a client certificate with a common name while authentication is on.
-    const { cert, key } = signedBy(authority, '');
-    this.#tls = { ca: authority.cert, cert, key };
-    writeFileSync(join(this.directory, 'authority.pem'), authority.cert);
-    writeFileSync(join(this.directory, 'member.pem'), cert);
-    writeFileSync(join(this.directory, 'member-key.pem'), key, { mode: 0o600 });
+    const files = new Authority(this.directory).issue('', { file: 'member' });
+    this.#tls = { client: files, peer: files };
   }
 
   /** Prepares the machines, and starts nothing. */
   static async open(options: SiteOptions): Promise<Site> {
-    const site = new Site(options);
+    const cluster = await Cluster.create({
+      members: 0,
+      hasNetworkFaults: true,
+      args: [
+        `--heartbeat-interval=${ELECTION_MS / 5}`,
+        `--election-timeout=${ELECTION_MS}`,
+        '--initial-cluster-token=production',
+      ],
+    });
+    const site = new Site(options, cluster);
     try {
       await site.#build();
       return site;
@@ -102,52 +108,29 @@ export class Site implements AsyncDisposable {
   }
 
   async #build(): Promise<void> {
-    const peerPorts = await freePorts(MACHINES);
-    const network = await PeerNetwork.open(
-      peerPorts,
-      (socket) => diallerOf(socket, this.machines)?.index,
-    );
-    this.#network = network;
-    this.#resources.defer(() => network.close());
-    for (const [index, port] of peerPorts.entries()) {
-      const peerUrls = { peerUrl: this.#url(network.port(index)), listenPeerUrl: this.#url(port) };
-      await this.addMachine(`m${index + 1}`, index, peerUrls);
-    }
+    for (let n = 1; n <= MACHINES; n++) await this.addMachine(`m${n}`);
     this.fleet = this.machines.slice(0, 3);
     writeFileSync(join(this.directory, 'password'), ROOT.password, { mode: 0o600 });
   }
 
-  /** Adds a machine with a client URL and a data directory of its own. `index` is its place in the peer network. */
-  async addMachine(
-    label: string,
-    index: number,
-    { peerUrl, listenPeerUrl }: { readonly peerUrl: string; readonly listenPeerUrl: string },
-  ): Promise<Machine> {
-    const [port = 0] = await freePorts(1);
-    const disk = this.#options.hasDisks ? this.#resources.use(mountSmallDisk(DISK_MIB)) : undefined;
+  /** Adds a machine with URLs and a data directory of its own. */
+  async addMachine(name: string): Promise<Machine> {
+    const disk = this.#options.hasDisks ? this.#disks.use(mountSmallDisk(DISK_MIB)) : undefined;
     if (this.#options.hasDisks && disk === undefined) throw new Error('mounting a disk needs root');
-    const addresses = { clientUrl: this.#url(port), peerUrl, listenPeerUrl };
+    const dataDir = join(disk?.path ?? this.directory, name);
     const machine = new Machine(
-      label,
-      index,
-      addresses,
-      { directory: this.directory, disk },
-      this.#tls,
+      await this.#cluster.prepare({ name, dataDir, tls: this.#tls }),
+      disk,
     );
-    this.#resources.defer(async () => {
-      await machine.kill();
-      machine.gateway.close();
-    });
     this.machines.push(machine);
     return machine;
   }
 
-  #url(port: number): string {
-    return `${this.has('tls') ? 'https' : 'http'}://127.0.0.1:${port}`;
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#resources.disposeAsync();
+    // A disk can be unmounted only after its member has exited.
+    using _disks = this.#disks;
+    for (const { gateway } of this.machines) gateway.close();
+    await this.#cluster.close();
   }
 
   has(feature: FeatureName): boolean {
@@ -155,7 +138,7 @@ export class Site implements AsyncDisposable {
   }
 
   get directory(): string {
-    return this.#temporary.path;
+    return this.#cluster.path();
   }
 
   get backupDir(): string {
@@ -172,8 +155,8 @@ export class Site implements AsyncDisposable {
     return join(this.directory, `${name}-${++this.#paths}`);
   }
 
-  memberOf({ addresses }: Machine): ListedMember | undefined {
-    return this.members.find(({ peerURLs }) => peerURLs.includes(addresses.peerUrl));
+  memberOf({ member }: Machine): ListedMember | undefined {
+    return this.members.find(({ peerURLs }) => peerURLs.includes(member.peerUrl));
   }
 
   get voters(): readonly Machine[] {
@@ -202,72 +185,59 @@ export class Site implements AsyncDisposable {
 
   enterGap(machine: Machine, gap: string): void {
     if (this.isInGap(machine)) return;
-    this.#gaps.add(`${machine.label} ${machine.processes.length}`);
+    this.#gaps.add(`${machine.label} ${machine.member.processes.length}`);
     this.note(`known gap on ${machine.label}: ${gap}`);
     this.count(`gap: ${gap}`);
   }
 
   /** Whether the machine's last process has entered a known gap. */
-  isInGap({ label, processes }: Machine): boolean {
-    return this.#gaps.has(`${label} ${processes.length}`);
+  isInGap({ label, member }: Machine): boolean {
+    return this.#gaps.has(`${label} ${member.processes.length}`);
   }
 
-  listFlag(machines: readonly Machine[]): string {
-    const pairs = machines.map(({ name, addresses }) => `${name}=${addresses.peerUrl}`);
-    return `--initial-cluster=${pairs.join()}`;
+  /** Returns the flags that list these machines as the members of a new cluster, or of an existing one. */
+  listFlags(machines: readonly Machine[], state?: 'existing'): readonly string[] {
+    const peers = machines.map(({ member }) => member);
+    return this.has('strict-founding')
+      ? [...initialClusterArgs(peers), '--strict-founding']
+      : initialClusterArgs(peers, state);
   }
 
   /** Returns the flags with which a machine enters the running cluster of these machines, in the way that this site does that. */
   flagsToJoin(machine: Machine, members: readonly Machine[] = this.fleet): readonly string[] {
     if (this.has('join') && machine.program !== 'etcd') {
-      return [`--join=${this.fleet.map(({ addresses }) => addresses.clientUrl).join()}`];
+      return [`--join=${this.fleet.map(({ member }) => member.clientUrl).join()}`];
     }
-    const state = this.has('strict-founding')
-      ? '--strict-founding'
-      : '--initial-cluster-state=existing';
-    return [this.listFlag(members), state];
+    return this.listFlags(members, 'existing');
   }
 
   featureFlags(machine: Machine): readonly string[] {
-    return this.#options.features.flatMap((name) => FEATURES[name].flags?.(this, machine) ?? []);
+    return this.#options.features.flatMap((name) => this.#options.flagsOf(name, this, machine));
   }
 
   start(machine: Machine): void {
-    const flags = machine.clusterFlags;
-    const { previous, defect, signal } = this.#options;
+    const { member, program, clusterFlags: flags } = machine;
+    const { preload, onStart, signal } = this.#options;
     signal?.throwIfAborted();
-    const { clientUrl, peerUrl, listenPeerUrl } = machine.addresses;
-    const args = [
-      ...[`--name=${machine.name}`, `--data-dir=${machine.dataDir}`],
-      ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
-      ...[`--listen-peer-urls=${listenPeerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
-      ...[`--heartbeat-interval=${ELECTION_MS / 5}`, `--election-timeout=${ELECTION_MS}`],
-      '--initial-cluster-token=production',
-      ...this.featureFlags(machine),
-      ...flags,
-    ];
-    const program = { current: undefined, previous, etcd: ETCD }[machine.program];
-    const isPlanted = program === undefined && defect !== undefined;
-    const env = isPlanted
-      ? { NODE_OPTIONS: `--import=${plantingModule(defect)}`, KV_BUNDLE: 'off' }
-      : { NODE_COMPILE_CACHE: COMPILE_CACHE };
+    member.program = PROGRAM_PATHS[program]();
+    member.env =
+      program === 'current' && preload !== undefined
+        ? { NODE_OPTIONS: `--import=${preload}`, KV_BUNDLE: 'off' }
+        : withCompileCache();
     machine.startedEmpty = !machine.hasLog;
     machine.gateway.forgetToken();
-    machine.processes.push(new DaemonProcess({ args, env, ...(program && { program }) }));
+    // The machine's own flags come last, so that they can replace the token.
+    member.launch(...this.featureFlags(machine), ...flags);
     this.note(
       `start ${machine.label} (data: ${machine.data}) ${flags.join(' ').replaceAll(/=\S*\/\/\S*/g, '')}`,
     );
-    noteGaps(this);
+    onStart(this);
   }
 
   /** Drops all peer traffic to and from the machine. */
   cutOff(machine: Machine): void {
     machine.isCutOff = true;
-    for (let other = 0; other < MACHINES; other++) {
-      if (other === machine.index) continue;
-      this.#network?.cut(machine.index, other);
-      this.#network?.cut(other, machine.index);
-    }
+    this.#cluster.network.isolate(machine.member);
   }
 
   /** Ends the faults that end by themselves: pauses and partitions. */
@@ -275,10 +245,9 @@ export class Site implements AsyncDisposable {
     if (this.machines.some(({ isPaused, isCutOff }) => isPaused || isCutOff)) {
       this.note('pauses and partitions end');
     }
-    this.#network?.heal();
+    this.#cluster.network.heal();
     for (const machine of this.machines) {
-      if (machine.isPaused) machine.process?.kill('SIGCONT');
-      machine.isPaused = false;
+      machine.member.resume();
       machine.isCutOff = false;
     }
   }
@@ -369,7 +338,7 @@ export class Site implements AsyncDisposable {
   /** Returns the start of a `kvctl` command for these machines, with the site's credentials. */
   kvctl(machines: readonly Machine[]): string {
     return [
-      `kvctl --endpoints=${machines.map(({ addresses }) => addresses.clientUrl).join()}`,
+      `kvctl --endpoints=${machines.map(({ member }) => member.clientUrl).join()}`,
       ...(this.has('tls') ? ['--cacert=authority.pem --cert=member.pem --key=member-key.pem'] : []),
       ...(this.has('users') ? [`--user=${ROOT.name} --password-file=password`] : []),
     ].join(' ');
@@ -378,30 +347,23 @@ export class Site implements AsyncDisposable {
   /** Runs a command line in the operator's shell, which has `kvctl` and `kvutl`. */
   shell(command: string): Promise<Output> {
     const env = {
-      PATH: `${BIN}:${process.env['PATH'] ?? ''}`,
-      NODE_COMPILE_CACHE: COMPILE_CACHE,
       // A busy test machine can need more than the defaults.
       ETCDCTL_DIAL_TIMEOUT: '20s',
       ETCDCTL_COMMAND_TIMEOUT: '20s',
     };
-    const options = {
+    return shell(command, {
       cwd: this.directory,
       env,
-      timeout: PATIENCE_MS,
+      timeoutMs: PATIENCE_MS,
       signal: this.#options.signal,
-    };
-    return new Promise((resolve) => {
-      execFile('sh', ['-c', command], options, (error, stdout, stderr) => {
-        resolve({ code: error === null ? 0 : Number(error.code ?? -1), stdout, stderr });
-      });
     });
   }
 
   /** Writes the log of every process into the folder. */
   saveLogs(folder: string): void {
     mkdirSync(folder, { recursive: true });
-    for (const { label, processes } of this.machines) {
-      for (const [n, { stderr }] of processes.entries()) {
+    for (const { label, member } of this.machines) {
+      for (const [n, { stderr }] of member.processes.entries()) {
         writeFileSync(join(folder, `${label}-${n + 1}.log`), stderr);
       }
     }

@@ -2,11 +2,12 @@
  * Runs application processes through a seeded series of faults in the cluster, the network, the certificates and the
  * processes themselves. Afterwards it reports the problems from which the applications have not recovered.
  */
+import { Cluster, freePort, temporaryDirectory } from '@kv/harness';
 import { pause } from '../chaos/clients.js';
 import type { Random } from '../chaos/random.js';
 import { ApplicationProcess } from './application-process.js';
-import type { LineProxy } from './line-proxy.js';
-import { SecureCluster } from './secure-cluster.js';
+import { Certificates } from './certificates.js';
+import { LineProxy } from './line-proxy.js';
 
 /** How long the applications may take to recover after the last fault. */
 const RECOVERY_MS_MAX = 60_000;
@@ -14,7 +15,9 @@ const ASK_AGAIN_MS = 500;
 const APPLICATION_NAMES = ['app-0', 'app-1'] as const;
 
 interface Scene {
-  readonly cluster: SecureCluster;
+  readonly cluster: Cluster;
+  readonly certificates: Certificates;
+  readonly proxies: readonly LineProxy[];
   readonly applications: readonly ApplicationProcess[];
   readonly random: Random;
 }
@@ -23,29 +26,29 @@ interface Scene {
 type Fault = (scene: Scene) => Promise<() => unknown> | (() => unknown);
 
 /** Chooses at random either one or all of the TCP proxies between the applications and the members. */
-function proxiesOf({ cluster, random }: Scene): readonly LineProxy[] {
-  return random.next() < 0.5 ? cluster.proxies : [random.pick(cluster.proxies)];
+function proxiesOf({ proxies, random }: Scene): readonly LineProxy[] {
+  return random.next() < 0.5 ? proxies : [random.pick(proxies)];
 }
 
-function hangUp({ proxies }: SecureCluster): void {
+function hangUp(proxies: readonly LineProxy[]): void {
   for (const proxy of proxies) proxy.hangUp();
 }
 
 const faults: Readonly<Record<string, Fault>> = {
-  'certificates renewed, the authorities before': ({ cluster }) => {
-    cluster.renewMembers();
-    cluster.trust('both');
-    hangUp(cluster);
+  'certificates renewed, the authorities before': ({ certificates, proxies }) => {
+    certificates.renewMembers();
+    certificates.trust('both');
+    hangUp(proxies);
     return () => {
-      cluster.trust('new');
-      hangUp(cluster);
+      certificates.trust('new');
+      hangUp(proxies);
     };
   },
-  'certificates renewed, the authorities too late': ({ cluster }) => {
-    cluster.renewMembers();
-    hangUp(cluster);
+  'certificates renewed, the authorities too late': ({ certificates, proxies }) => {
+    certificates.renewMembers();
+    hangUp(proxies);
     return () => {
-      cluster.trust('new');
+      certificates.trust('new');
     };
   },
   'member stands still': ({ cluster, random }) => {
@@ -66,7 +69,7 @@ const faults: Readonly<Record<string, Fault>> = {
     const member = random.pick(cluster.members);
     await member.kill();
     return () => {
-      member.start();
+      member.launch();
     };
   },
   'proxy stands still': (scene) => {
@@ -108,11 +111,23 @@ export interface Campaign {
 /** Runs the campaign, and resolves with the problems that remain at its end. */
 export async function outlive(campaign: Campaign): Promise<readonly string[]> {
   const { seconds, faultCount, ttlSeconds, random, tell } = campaign;
-  await using cluster = await SecureCluster.open();
-  await using processes = new AsyncDisposableStack();
-  const ports = cluster.proxies.map(({ port }) => port);
+  using directory = temporaryDirectory();
+  const certificates = new Certificates(directory.path);
+  await using cluster = await Cluster.start({
+    members: certificates.members.map((tls) => ({ tls })),
+    warmsUp: true,
+  });
+  await using resources = new AsyncDisposableStack();
+  const proxies: LineProxy[] = [];
+  for (const { clientUrl } of cluster.members) {
+    const proxy = new LineProxy(await freePort(), Number(new URL(clientUrl).port));
+    await proxy.start();
+    resources.defer(() => proxy.stop());
+    proxies.push(proxy);
+  }
+  const ports = proxies.map(({ port }) => port);
   const applications = APPLICATION_NAMES.map((name) =>
-    processes.use(new ApplicationProcess(name, ttlSeconds, cluster.authorityFile, ports)),
+    resources.use(new ApplicationProcess(name, ttlSeconds, certificates.bundleFile, ports)),
   );
   // Wait until the applications work. One that meets a fault before it has ever connected is allowed to give up.
   const atFirst = await complaintsOf(applications);
@@ -126,7 +141,7 @@ export async function outlive(campaign: Campaign): Promise<readonly string[]> {
     const isLong = random.next() < 0.5;
     const lastsMs = ttlSeconds * (isLong ? random.between(1_200, 2_000) : random.between(200, 800));
     tell(`${elapsedSeconds().toFixed(1)} s: ${name}, for ${(lastsMs / 1_000).toFixed(1)} s`);
-    const end = await faults[name]?.({ cluster, applications, random });
+    const end = await faults[name]?.({ cluster, certificates, proxies, applications, random });
     await pause(lastsMs);
     await end?.();
     await pause(random.between(0, ttlSeconds * 500));

@@ -1,7 +1,7 @@
 /**
  * Goal: applications built on the client library survive outages, paused processes and certificate renewals without a
- * restart. Method: real processes behind proxies. `KV_OUTAGES_SEED=7 pnpm --filter @kv/etcd outages` runs for ten
- * minutes.
+ * restart. Method: real processes behind proxies. For a run of ten minutes:
+ * `KV_OUTAGES_SECONDS=600 KV_OUTAGES_SEED=7 npm test -- tests/outages`.
  */
 import { expect, test } from 'vitest';
 import { Random } from '../chaos/random.js';
