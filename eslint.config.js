@@ -7,7 +7,10 @@ import tseslint from 'typescript-eslint';
 // Tests are not part of what is built, so they have their own project beside each package's tsconfig.json. Each package names only
 // its own project, so that linting one package loads no other.
 const PROJECTS = globSync(
-  ['{proto,bench,examples,harness,tests,packages/*,apps/*}/tsconfig.test.json', 'tidy/tsconfig.json'],
+  [
+    '{proto,bench,examples,harness,tests,packages/*,apps/*}/tsconfig.test.json',
+    'tidy/tsconfig.json',
+  ],
   { cwd: import.meta.dirname },
 );
 
@@ -34,6 +37,13 @@ const BARE_REGEXP = {
   selector:
     "CallExpression[callee.property.name='toMatchObject'] :matches(Property, ArrayExpression) > Literal[regex]",
   message: 'A RegExp inside toMatchObject checks nothing. Use expect.stringMatching.',
+};
+
+/** A run notices a skip without a reason only on a machine that skips the test. */
+const BARE_SKIP = {
+  selector:
+    "MemberExpression:matches([property.name=/^(skipIf|runIf)$/], [object.name=/^(it|test|describe)$/][property.name='skip'])",
+  message: 'Give the reason for the skip with needs() of @kv/harness.',
 };
 
 export default tseslint.config(
@@ -94,7 +104,7 @@ export default tseslint.config(
     ignores: ['**/*.test.ts'],
     rules: { 'no-restricted-syntax': ['error', PRIVATE_MEMBERS, CONSTANTS, BARE_REGEXP] },
   },
-  { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP] } },
+  { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP, BARE_SKIP] } },
   {
     files: PURE_CORES,
     ignores: ['**/*.test.ts', '**/testing/**'],
@@ -112,13 +122,6 @@ export default tseslint.config(
         { selector: 'AwaitExpression', message: 'A core runs to completion.' },
       ],
     },
-  },
-  {
-    // Belongs to no project: it is what the projects' tests are run by.
-    files: ['vitest.config.ts'],
-    extends: [tseslint.configs.disableTypeChecked],
-    languageOptions: { parserOptions: { project: false } },
-    rules: { 'no-restricted-exports': 'off' },
   },
   {
     files: ['**/*.{js,mjs}'],

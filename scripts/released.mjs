@@ -5,7 +5,7 @@
 // Ends with 3, and the reason on stderr, where this machine cannot have it: the history is cut off, or nothing can be installed.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { RELEASES } from './releases.mjs';
 import { NODE_VERSION, nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
@@ -54,7 +54,8 @@ function build(commit, folder) {
   run('git', ['archive', '-o', archive, commit], root, 1, `${commit} cannot be exported`);
   run('tar', ['-xf', archive], folder, 1, `${commit} cannot be unpacked`);
   rmSync(archive);
-  symlinkSync(join(root, '.toolchain'), join(folder, '.toolchain'));
+  // The link is relative, so that the checkout can be moved.
+  symlinkSync(relative(folder, join(root, '.toolchain')), join(folder, '.toolchain'));
   const apps = APPS.filter((app) => existsSync(join(folder, 'apps', app)));
   // The programs and their dependencies, without the packages that only their tests need.
   const parts = apps.flatMap((app) => ['--filter-prod', `@kv/${app}...`]);

@@ -14,5 +14,6 @@ jobs:
         with:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
-      - uses: ./.github/actions/setup
-      - run: .ci/prepare && source .ci/env && npm run test:all
+      - uses: ./.github/actions/system-tests
+        with:
+          command: npm run test:all

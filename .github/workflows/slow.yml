@@ -18,10 +18,9 @@ jobs:
         with:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
-      - uses: ./.github/actions/setup
-      - run: .ci/prepare && source .ci/env && npm run test:slow
-        env:
-          KV_SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
+      - uses: ./.github/actions/system-tests
+        with:
+          command: npm run test:slow -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
   quarter:
     runs-on: ubuntu-latest
     timeout-minutes: 45
@@ -29,5 +28,6 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - uses: ./.github/actions/setup
-      - run: .ci/prepare && source .ci/env && npm run test:quarter
+      - uses: ./.github/actions/system-tests
+        with:
+          command: npm run test:quarter

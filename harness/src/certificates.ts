@@ -15,6 +15,8 @@ export interface IssueOptions {
   readonly usage?: 'server' | 'client' | undefined;
   /** Names and IPv4 addresses. The default is `localhost` and 127.0.0.1, and none for a client. */
   readonly hosts?: readonly string[] | undefined;
+  /** With false, the name is the subject's organization, so the certificate identifies no user. */
+  readonly hasCommonName?: boolean | undefined;
   readonly notAfter?: Date | undefined;
   /** The files are `FILE.pem` and `FILE-key.pem`. The default is the common name. */
   readonly file?: string | undefined;
@@ -33,8 +35,10 @@ const oid = (hex: string): Buffer => der(0x06, Buffer.from(hex, 'hex'));
 const octets = (value: Uint8Array): Buffer => der(0x04, value);
 const yes = der(0x01, Buffer.of(0xff));
 
-const commonName = (text: string): Buffer =>
-  sequence(der(0x31, sequence(oid('550403'), der(0x0c, Buffer.from(text)))));
+const nameOf = (text: string, isCommonName = true): Buffer =>
+  sequence(
+    der(0x31, sequence(oid(isCommonName ? '550403' : '55040a'), der(0x0c, Buffer.from(text)))),
+  );
 const utcTime = (date: Date): Buffer =>
   der(0x17, Buffer.from(date.toISOString().replace(/^\d\d|[-:T]|\.\d+/g, '')));
 const validity = (notAfter = new Date('2049-12-31T23:59:59Z')): Buffer =>
@@ -104,15 +108,20 @@ export class Authority {
   /** Writes a new key and a certificate with this common name. */
   issue(name: string, options: IssueOptions = {}): TlsFiles {
     const { publicKey, privateKey } = generateKeys(this.#keyType);
-    const { file = name, notAfter } = options;
+    const { file = name } = options;
     return {
       authorityFile: this.file,
       keyFile: this.#write(`${file}-key`, privateKey.export({ type: 'pkcs8', format: 'pem' })),
-      certFile: this.#write(file, this.#sign(name, publicKey, extensionsOf(options), notAfter)),
+      certFile: this.#write(file, this.#sign(name, publicKey, extensionsOf(options), options)),
     };
   }
 
-  #sign(name: string, publicKey: KeyObject, extensions: Buffer, notAfter?: Date): string {
+  #sign(
+    name: string,
+    publicKey: KeyObject,
+    extensions: Buffer,
+    { notAfter, hasCommonName }: IssueOptions = {},
+  ): string {
     const algorithm = SIGNATURE_WITH_SHA256[this.#keyType];
     const version = der(0xa0, der(0x02, Buffer.of(2)));
     const serial = der(0x02, Buffer.of(1), randomBytes(8));
@@ -121,9 +130,9 @@ export class Authority {
       version,
       serial,
       algorithm,
-      commonName(this.#name),
+      nameOf(this.#name),
       validity(notAfter),
-      commonName(name),
+      nameOf(name, hasCommonName),
       key,
       der(0xa3, extensions),
     );

@@ -41,6 +41,7 @@ export class Cluster implements AsyncDisposable {
   readonly #options: ClusterOptions;
   readonly #directory: TemporaryDirectory;
   readonly #prepared: Member[] = [];
+  readonly #names: string[] = [];
   #authority: Authority | undefined;
   #rootCertificate: Credentials | undefined;
   #rootUser: Credentials['user'];
@@ -131,9 +132,10 @@ export class Cluster implements AsyncDisposable {
    */
   async prepare(own: MemberOptions = {}): Promise<Member> {
     const shared = this.#options;
-    const count = this.#prepared.length;
+    const count = this.#names.length;
     const name = own.name ?? (10 + count).toString(36);
-    const isNameTaken = this.#prepared.some((other) => other.name === name);
+    const isNameTaken = this.#names.includes(name);
+    this.#names.push(name);
     const member = await Member.create({
       ...shared,
       ...this.#securityOf(name),

@@ -7,6 +7,7 @@ import { BIN, commandOf, KVCTL, KVUTL, withCompileCache } from './programs.js';
 export interface RunOptions {
   /** These variables are added to those of this process, from which the settings of etcd and its tools are removed. */
   readonly env?: NodeJS.ProcessEnv | undefined;
+  readonly signal?: AbortSignal | undefined;
   readonly cwd?: string | undefined;
   readonly input?: string | Uint8Array | undefined;
   /** The program is killed after this time. */
@@ -37,6 +38,7 @@ export function run(
   const settings = {
     env,
     cwd: options.cwd,
+    signal: options.signal,
     timeout: options.timeoutMs,
     killSignal: 'SIGKILL',
     maxBuffer: Infinity,

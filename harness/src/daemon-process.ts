@@ -1,6 +1,6 @@
 /** The one launcher: runs a daemon as a child process. Tests wait for its log lines, and can always kill it. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { createInterface } from 'node:readline';
+import { createInterface, type Interface } from 'node:readline';
 import { commandOf, DAEMON, withCompileCache } from './programs.js';
 
 export const READY = 'ready to serve client requests';
@@ -16,6 +16,7 @@ export const storageEngine: string | undefined = process.env['KV_STORAGE_ENGINE'
  * missing line together with the log.
  */
 const LINE_MS_MAX = 90_000;
+const LOG_TAIL_CHARACTERS = 8192;
 
 export type LogLine = Readonly<Record<string, unknown>> & {
   readonly level: string;
@@ -79,6 +80,7 @@ export class DaemonProcess implements AsyncDisposable {
   stdout = '';
   stderr = '';
   readonly #lineTimeoutMs: number;
+  readonly #reader: Interface | undefined;
   readonly #waiting = new Set<() => void>();
   #ended: Exit | undefined;
 
@@ -92,7 +94,7 @@ export class DaemonProcess implements AsyncDisposable {
       this.stdout += text;
     });
     if (this.child.stderr !== null) {
-      createInterface({ input: this.child.stderr }).on('line', (line) => {
+      this.#reader = createInterface({ input: this.child.stderr }).on('line', (line) => {
         this.#read(line);
       });
     }
@@ -183,6 +185,15 @@ export class DaemonProcess implements AsyncDisposable {
     }
   }
 
+  /** Stops parsing the log, and keeps only the end of `stderr`. A benchmark should not pay for what a loaded member logs. */
+  keepOnlyLogTail(): void {
+    this.#reader?.close();
+    const keep = (text: string): void => {
+      this.stderr = (this.stderr + text).slice(-LOG_TAIL_CHARACTERS);
+    };
+    this.child.stderr?.removeAllListeners('data').setEncoding('utf8').on('data', keep).resume();
+  }
+
   kill(signal: NodeJS.Signals): void {
     this.child.kill(signal);
   }
@@ -203,6 +214,9 @@ export class DaemonProcess implements AsyncDisposable {
     if (line.startsWith('{') && line.endsWith('}')) {
       const parsed: unknown = JSON.parse(line);
       if (isLogLine(parsed)) this.lines.push(parsed);
+    } else if (line.includes(READY)) {
+      // This is the format of --log-format=console, or of etcd 3.4.
+      this.lines.push({ level: 'info', msg: READY });
     }
     this.#wake();
   }

@@ -1,17 +1,49 @@
 /** The test harness. It starts real processes and imports no product code. */
-export * from './certificates.js';
-export * from './client.js';
-export * from './cluster.js';
-export * from './commands.js';
-export * from './credentials.js';
-export * from './daemon-process.js';
-export * from './directory.js';
-export * from './eventually.js';
-export * from './flags.js';
-export * from './member.js';
-export * from './needs.js';
-export * from './peer-network.js';
-export * from './ports.js';
-export * from './programs.js';
-export * from './small-disk.js';
-export * from './users.js';
+export { Authority, type TlsFiles, type IssueOptions, type KeyType } from './certificates.js';
+export { TestClient, type Status, type ListedMember, type Alarm } from './client.js';
+export { Cluster, type ClusterOptions, type AddOptions } from './cluster.js';
+export { run, succeed, shell, isInstalled, type RunOptions, type Output } from './commands.js';
+export { ctlArgs, type Credentials } from './credentials.js';
+export {
+  READY,
+  storageEngine,
+  DaemonProcess,
+  type LogLine,
+  type Exit,
+  type DaemonOptions,
+} from './daemon-process.js';
+export { temporaryDirectory, type TemporaryDirectory } from './directory.js';
+export { eventually, type Patience } from './eventually.js';
+export {
+  identityArgs,
+  addressArgs,
+  initialClusterArgs,
+  tlsArgs,
+  memberArgs,
+  type Peer,
+  type MemberAddress,
+  type MemberTls,
+} from './flags.js';
+export { Member, type MemberOptions } from './member.js';
+export { needs, need, type SkipReason, type SkipOptions } from './needs.js';
+export { PeerNetwork } from './peer-network.js';
+export { freePort, freePorts } from './ports.js';
+export {
+  RELEASES,
+  ROOT,
+  BIN,
+  DAEMON,
+  KVCTL,
+  KVUTL,
+  REFERENCE_VERSION,
+  etcdFolder,
+  etcdPath,
+  otherEtcdVersions,
+  releaseFolder,
+  releasePath,
+  commandOf,
+  withCompileCache,
+  type EtcdProgram,
+} from './programs.js';
+export { mountSmallDisk, type SmallDisk } from './small-disk.js';
+export { enableAuthentication, type User } from './users.js';

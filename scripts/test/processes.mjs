@@ -1,28 +1,11 @@
-// Runs the child processes of a test run: several at a time, each with a time limit.
+// Runs one child process of a test run, and ends whatever it leaves behind.
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
-
-/**
- * @typedef {object} Exit
- * @property {string | undefined} problem Why the process counts as failed. It is undefined after exit code 0.
- * @property {string} output Standard output and standard error together.
- */
-
-/** Holds one function for each running process, which kills that process and its children. */
-const running = new Set();
-
-/** Kills every process that `runProcess` has started and that is still running. */
-export function interruptProcesses() {
-  for (const kill of running) kill('was interrupted');
-}
+import { writeFileSync } from 'node:fs';
+import { root, toolchainEnv } from '../toolchain.mjs';
 
 const LOWEST_PRIORITY = '19';
 
-/**
- * Linux may divide the CPU among sessions first, and each of our children leads a session of its own. `nice` then has no effect unless the
- * session gets the same value (see "autogroup" in sched(7)).
- */
+/** Linux may divide the CPU among sessions first. `nice` then needs the same value for the session (see "autogroup" in sched(7)). */
 function lowerSessionPriority(pid) {
   try {
     writeFileSync(`/proc/${pid}/autogroup`, LOWEST_PRIORITY);
@@ -32,80 +15,43 @@ function lowerSessionPriority(pid) {
 }
 
 /**
- * Runs a command in a process group of its own, and kills the group when the command exits or exceeds its time limit. This way no
- * daemon outlives the test that started it.
- * @param {object} options
- * @param {readonly string[]} options.command The program and its arguments.
- * @param {string} options.cwd
- * @param {NodeJS.ProcessEnv} options.env
- * @param {string} [options.log] The file that receives the output. Without one, the output goes to this process's own.
- * @param {number} [options.limitSeconds]
+ * Runs a command in a process group of its own, and kills the group when the command exits, so that no daemon outlives its test.
+ * @param {readonly string[]} command
+ * @param {object} [options]
+ * @param {NodeJS.ProcessEnv} [options.env]
+ * @param {AbortSignal} [options.signal]
+ * @param {boolean} [options.isQuiet] Whether the output is only returned, and not printed too.
  * @param {boolean} [options.isBackground] Whether the process gets only the CPU time that others leave.
- * @returns {Promise<Exit>}
+ * @returns {Promise<{ problem: string | undefined, output: string }>} There is no problem after exit code 0.
  */
-export function runProcess({ command, cwd, env, log, limitSeconds, isBackground = false }) {
+export function runProcess(command, { env, signal, isQuiet = false, isBackground = false } = {}) {
   const [program, ...args] = isBackground ? ['nice', '-n', LOWEST_PRIORITY, ...command] : command;
-  if (log !== undefined) mkdirSync(dirname(log), { recursive: true });
-  const file = log === undefined ? 'inherit' : openSync(log, 'w');
-  const child = spawn(program, args, { cwd, env, detached: true, stdio: ['ignore', file, file] });
-  if (file !== 'inherit') closeSync(file);
+  const child = spawn(program, args, {
+    cwd: root,
+    env: { ...toolchainEnv(), ...env },
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    signal,
+  });
   if (isBackground) lowerSessionPriority(child.pid);
-
+  let output = '';
   let problem;
-  const kill = (why) => {
-    problem ??= why;
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding('utf8').on('data', (text) => (output += text));
+    if (!isQuiet) stream.pipe(process.stdout);
+  }
+  child.on(
+    'error',
+    (error) => (problem ??= error.cause?.message ?? `could not start: ${error.message}`),
+  );
+  child.on('exit', (code, killer) => {
+    if (code !== 0)
+      problem ??= killer === null ? `exited with code ${code}` : `was killed by ${killer}`;
     try {
       process.kill(-child.pid, 'SIGKILL');
     } catch {
-      // The group has no processes left, or the program never started.
+      // The group has no processes left.
     }
-  };
-  running.add(kill);
-  const timer =
-    limitSeconds === undefined
-      ? undefined
-      : setTimeout(kill, limitSeconds * 1000, `timed out after ${limitSeconds} s`);
-
-  return new Promise((resolve) => {
-    const finish = (why) => {
-      clearTimeout(timer);
-      running.delete(kill);
-      kill(why);
-      resolve({ problem, output: log === undefined ? '' : readFileSync(log, 'utf8') });
-    };
-    child.once('error', (error) => finish(`could not start: ${error.message}`));
-    child.once('exit', (code, signal) => {
-      if (signal !== null) finish(`was killed by ${signal}`);
-      else finish(code === 0 ? undefined : `exited with code ${code}`);
-    });
   });
-}
-
-/**
- * Calls `run` for each job, keeping the total weight of the running jobs within `capacity`. Heavy jobs start first, and among equally
- * heavy jobs the longest, so that light and short jobs remain to fill the gaps and no core is idle towards the end.
- * @template {{ weight: number, seconds: number }} Job
- * @param {readonly Job[]} jobs
- * @param {number} capacity
- * @param {(job: Job) => Promise<void>} run
- */
-export async function schedule(jobs, capacity, run) {
-  const waiting = jobs.toSorted((a, b) => b.weight - a.weight || b.seconds - a.seconds);
-  const active = new Set();
-  let load = 0;
-  while (waiting.length > 0) {
-    const next = waiting.findIndex(({ weight }) => load + weight <= capacity || active.size === 0);
-    if (next < 0) {
-      await Promise.race(active);
-      continue;
-    }
-    const [job] = waiting.splice(next, 1);
-    load += job.weight;
-    const done = run(job).finally(() => {
-      load -= job.weight;
-      active.delete(done);
-    });
-    active.add(done);
-  }
-  await Promise.all(active);
+  return new Promise((resolve) => child.on('close', () => resolve({ problem, output })));
 }

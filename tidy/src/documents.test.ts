@@ -45,7 +45,8 @@ describe('the pages', () => {
   it('name folders and scripts that exist, if they are written for contributors', () => {
     const forContributors = /(^|\/)DESIGN\.md$|^docs\/(architecture|extending|testing)\.md$/;
     // A word in backticks counts as a source path if it has a part `src`, starts at the root, or ends like a folder or a script.
-    const sourcePath = /(^|\/)src\/|^(apps|packages|scripts|tidy)\/|\/.+\/$|\.(mjs|tsx)$/;
+    const sourcePath =
+      /(^|\/)src\/|^(apps|harness|packages|scripts|tests|tidy)\/|\/.+\/$|\.(mjs|tsx)$/;
     const named = pages
       .filter(({ path }) => forContributors.test(path))
       .flatMap(({ path, text }) =>
@@ -93,7 +94,7 @@ function readPromises(): ReadonlyMap<string, readonly string[]> {
   return new Map(
     [...items].map(([, name = '', item = '']) => {
       const tests = [...item.matchAll(/`([^`\s]+\.test\.ts)`/g)].map(([, path = '']) =>
-        path.startsWith('apps/') ? path : `packages/${path}`,
+        /^(apps|tests)\//.test(path) ? path : `packages/${path}`,
       );
       return [name, tests];
     }),
@@ -121,6 +122,13 @@ describe('the promises of docs/guarantees.md', () => {
       (path) => !files.has(path) || !promisesNamedIn(path).includes(name),
     );
     expect(silent, `these do not exist, or have no "Promise: ${name}" at their head`).toEqual([]);
+  });
+
+  it('each have a test in every CI run', () => {
+    const isAlwaysRun = (path: string): boolean =>
+      !path.endsWith('.release.test.ts') &&
+      !readFileSync(join(root, path), 'utf8').includes('need.variable(');
+    expect([...promises].filter(([, tests]) => !tests.some(isAlwaysRun))).toEqual([]);
   });
 
   it('are all that tests name', () => {

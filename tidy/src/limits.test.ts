@@ -1,6 +1,6 @@
 /**
  * Goal: the numbers in `docs/reference/limits.md` are those of the code. Method: read each constant from its source file, and each default
- * from the generated reference of flags, and look for the value in its row. The daemon's e2e tests check what happens beyond a limit.
+ * from the generated reference of flags, and look for the value in its row. The system tests check what happens beyond a limit.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

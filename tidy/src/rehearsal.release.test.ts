@@ -18,14 +18,13 @@ import {
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { freePort, need, needs } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { freePort, putAndGet, withMember } from '../../scripts/package/programs.mjs';
+import { putAndGet, withMember } from '../../scripts/package/programs.mjs';
 import { currentVersion } from '../../scripts/release/version.mjs';
 import { root } from './workspace.js';
 
-const hasTools = ['apt-get', 'dpkg-deb', 'minisign', 'verdaccio'].every(
-  (name) => spawnSync('sh', ['-c', 'command -v "$0"', name]).status === 0,
-);
+const withTools = needs(need.programs('apt-get', 'dpkg-deb', 'minisign', 'verdaccio'));
 /** A step builds and packs everything, possibly beside other tests. */
 const STEP_MS_MAX = 15 * 60_000;
 const ARCH = `--arch=${process.arch}`;
@@ -129,7 +128,7 @@ const APPLICATION = `
     console.log((await client.kv.find('copy')).text());
   }`;
 
-describe.skipIf(!hasTools)('a release', { timeout: STEP_MS_MAX }, () => {
+describe('a release', { ...withTools, timeout: STEP_MS_MAX }, () => {
   let work: string;
   let clone: string;
   let files: string;

@@ -17,10 +17,11 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { need, needs } from '@kv/harness';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { root } from './workspace.js';
 
-const hasMinisign = spawnSync('sh', ['-c', 'command -v minisign']).status === 0;
+const withMinisign = needs(need.programs('minisign'));
 const TEST_MS_MAX = 10 * 60_000;
 
 const env = {
@@ -119,7 +120,7 @@ describe('the step version', { timeout: TEST_MS_MAX }, () => {
   });
 });
 
-describe.skipIf(!hasMinisign)('the steps after pack', { timeout: TEST_MS_MAX }, () => {
+describe('the steps after pack', { ...withMinisign, timeout: TEST_MS_MAX }, () => {
   const SIGNATURE = 'release/SHA256SUMS.minisig';
   const signAndTag = (key: string): Promise<string> =>
     release('--only=sign', '--only=tag', `--key=${key}.key`);

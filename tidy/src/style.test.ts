@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import ts from 'typescript';
 import { importsOf, placeOf, readPackages, readSources, root, walk } from './workspace.js';
 
-const sources = readPackages().flatMap(({ dir }) => readSources(dir));
+const sources = readPackages(['harness', 'tests']).flatMap(({ dir }) => readSources(dir));
 const shipped = sources.filter((file) => !file.isTest);
 
 /** Calls that read the world, and the only files that may: ports to it, and the programs' own entries. */
@@ -73,7 +73,7 @@ describe('tidy', () => {
     const entries =
       /\/(index|main|model|codec|worker|writer)\.ts$|\.(test|config|bench)\.ts$|\/(bench|cli)\//;
     const dead: string[] = [];
-    for (const { dir, manifest } of readPackages()) {
+    for (const { dir, manifest } of readPackages(['harness', 'tests'])) {
       const files = readSources(dir);
       const named = JSON.stringify([manifest.exports, manifest.bin, manifest.browser]);
       const imported = new Set(
@@ -160,7 +160,7 @@ describe('tidy', () => {
       });
     }
     const settings = [
-      'vitest.config.ts',
+      'vitest.config.mjs',
       ...readPackages().map(({ dir }) => `${dir}/package.json`),
     ];
     wrong.push(

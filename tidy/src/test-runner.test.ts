@@ -1,77 +1,69 @@
 /**
- * Goal: the test runner runs every file once, on a fresh build, and its tables name files that exist. Method: compare the tables with the
- * repository, drive the scheduler with fake jobs, and change files in a small workspace.
+ * Goal: the test commands run every file once, on a fresh build. Method: compare what they choose with the repository, and change files in
+ * a small workspace.
  */
 import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, matchesGlob } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { filesOfTier, shardOf } from '../../scripts/test/jobs.mjs';
-import { schedule } from '../../scripts/test/processes.mjs';
-import { chooseQuarter } from '../../scripts/test/rotation.mjs';
-import { SKIP_REASONS } from '../../scripts/test/skips.mjs';
-import { TIERS, tierOf } from '../../scripts/test/tiers.mjs';
+import { secondsOf, shardOf } from '../../scripts/test/durations.mjs';
+import { chooseQuarter, chosenByArguments, quarterOfRun } from '../../scripts/test/selection.mjs';
 import { root } from '../../scripts/toolchain.mjs';
-import { fingerprintOf, removeOrphans } from '../../scripts/workspace-state.mjs';
+import { fingerprintOf, packageDirs, removeOrphans } from '../../scripts/workspace-state.mjs';
 import { files } from './documents.js';
-import { readPackages } from './workspace.js';
+import type { Manifest } from './workspace.js';
 
-const testFiles = [...files].filter((path) => path.endsWith('.test.ts'));
-const filesOf = (glob: string): string[] => testFiles.filter((path) => matchesGlob(path, glob));
-const globOf = (test: string | readonly [string, RegExp]): string =>
-  typeof test === 'string' ? test : test[0];
+it('every package has the tasks of turbo, and the shared configuration of vitest', () => {
+  for (const dir of packageDirs(root)) {
+    const { scripts = {}, private: isPrivate } = JSON.parse(
+      readFileSync(join(root, dir, 'package.json'), 'utf8'),
+    ) as Manifest;
+    const tasks = ['lint', 'types', ...(isPrivate === true ? [] : ['tarball'])];
+    expect(Object.keys(scripts), dir).toEqual(expect.arrayContaining(tasks));
+    expect(scripts['test'], dir).toContain('vitest run --project=quick --project=isolated');
+    expect(files.has(`${dir}/vitest.config.mjs`), dir).toBe(true);
+  }
+});
 
-/** Expands `a/{b,c}` to `a/b` and `a/c`, so that each alternative is checked. */
-function alternativesOf(glob: string): string[] {
-  const [braces, list] = /\{([^{}]*)\}/.exec(glob) ?? [];
-  if (braces === undefined || list === undefined) return [glob];
-  return list.split(',').flatMap((choice) => alternativesOf(glob.replace(braces, choice)));
-}
+describe('the arguments of a test command', () => {
+  const primary = join(root, 'packages/lease/src/primary.test.ts');
 
-describe('the tables of tiers and skips', () => {
-  it('name only test files that exist', () => {
-    const globs = [
-      ...TIERS.map(([glob]) => glob),
-      ...SKIP_REASONS.flatMap(({ tests }) => tests.map(globOf)),
-    ];
-    expect(globs.flatMap(alternativesOf).filter((glob) => filesOf(glob).length === 0)).toEqual([]);
+  it('choose a tier of a package, or files of any tier', () => {
+    expect(chosenByArguments(['slow'], ['--shard=1/3'])).toEqual(['--project=slow', '--shard=1/3']);
+    expect(chosenByArguments(['quick'], ['lease'])).toEqual(
+      expect.arrayContaining([primary, '--project=quick']),
+    );
+    expect(chosenByArguments(['slow'], ['lease', 'primary.test', '-t', 'x'])).toEqual([
+      primary,
+      '-t',
+      'x',
+    ]);
+    expect(chosenByArguments(['slow'], ['./packages/lease/src/primary.test'])).toEqual([primary]);
   });
 
-  // A run notices a missing reason only on a machine that skips the test, and in the release tier only at every fourth commit.
-  it('give a reason for every file that skips a test', () => {
-    const named = new Set(SKIP_REASONS.flatMap(({ tests }) => tests.map(globOf)).flatMap(filesOf));
-    const skips = (path: string): boolean =>
-      /^\s*(it|test|describe)\b[\w.]*\.(skipIf|runIf)\(/m.test(
-        readFileSync(join(root, path), 'utf8'),
-      );
-    expect(testFiles.filter((path) => !named.has(path) && skips(path))).toEqual([]);
-  });
-
-  it('keep every file that needs another program out of the quick tier', () => {
-    const needing = SKIP_REASONS.filter(({ isProgram }) => isProgram === true)
-      .flatMap(({ tests }) => tests.map(globOf))
-      .flatMap(filesOf);
-    expect(needing.filter((path) => tierOf(path).tier === 'quick')).toEqual([]);
+  it('are refused if one matches nothing', () => {
+    expect(() => chosenByArguments([], ['leases'])).toThrow('leases is not a package');
+    expect(() => chosenByArguments([], ['lease', 'primary', 'absent'])).toThrow('matches absent');
   });
 });
 
 it('shards have every job once, and about equal durations', () => {
-  const jobs = [1, 50, 30, 20, 49].map((seconds) => ({ seconds }));
-  expect([1, 2, 3].map((number) => shardOf(jobs, number, 3))).toEqual([
-    [{ seconds: 50 }],
-    [{ seconds: 49 }, { seconds: 1 }],
-    [{ seconds: 30 }, { seconds: 20 }],
-  ]);
+  const shards = [1, 2, 3].map((number) =>
+    shardOf(['1', '50', '30', '20', '49'], number, 3, Number),
+  );
+  expect(shards).toEqual([['50'], ['49', '1'], ['30', '20']]);
 });
 
 describe('the rotation of the release tier', () => {
   it('has every file in one quarter, and quarters of about equal duration', () => {
-    const all = filesOfTier('release');
-    const quarters = [1, 2, 3, 4].map((number) => shardOf(all, number, 4));
-    expect(quarters.flatMap((quarter) => quarter.map(({ path }) => path)).sort()).toEqual(
-      testFiles.filter((path) => tierOf(path).tier === 'release').sort(),
-    );
-    const sums = quarters.map((quarter) => quarter.reduce((sum, file) => sum + file.seconds, 0));
+    const quarters = ['1', '2', '3', '4'].map((number) => quarterOfRun(number).files);
+    expect(
+      quarters
+        .flat()
+        .map((path) => relative(root, path))
+        .sort(),
+    ).toEqual([...files].filter((path) => path.endsWith('.release.test.ts')).sort());
+    const sums = quarters.map((quarter) => quarter.reduce((sum, path) => sum + secondsOf(path), 0));
     expect(Math.max(...sums) / Math.min(...sums)).toBeLessThan(1.2);
   });
 
@@ -88,27 +80,6 @@ describe('the rotation of the release tier', () => {
   });
 });
 
-it('the scheduler starts heavy and long jobs first, and stays within its capacity', async () => {
-  const jobs = [
-    { name: 'short', weight: 1, seconds: 1 },
-    { name: 'cluster c', weight: 1.5, seconds: 5 },
-    { name: 'long', weight: 1, seconds: 99 },
-    { name: 'cluster a', weight: 1.5, seconds: 9 },
-    { name: 'cluster b', weight: 1.5, seconds: 7 },
-  ];
-  const started: string[] = [];
-  let load = 0;
-  await schedule(jobs, 4, async ({ name, weight }) => {
-    started.push(name);
-    load += weight;
-    expect(load).toBeLessThanOrEqual(4);
-    await new Promise(setImmediate);
-    load -= weight;
-  });
-  expect(started).toEqual(['cluster a', 'cluster b', 'long', 'cluster c', 'short']);
-  expect(load).toBe(0);
-});
-
 describe('the build before a test', () => {
   function write(workspace: string, ...paths: readonly string[]): void {
     for (const path of paths) {
@@ -116,13 +87,6 @@ describe('the build before a test', () => {
       writeFileSync(join(workspace, path), '{}');
     }
   }
-
-  it('is not bypassed by a script that calls vitest directly', () => {
-    const bypassing = readPackages().filter(({ manifest }) =>
-      Object.values(manifest.scripts ?? {}).some((script) => script.includes('vitest')),
-    );
-    expect(bypassing.map(({ dir }) => dir)).toEqual([]);
-  });
 
   it.each([
     ['src/index.ts', true],

@@ -49,11 +49,12 @@ function* pathsBelow(dir: string): Generator<string> {
   }
 }
 
-export function readPackages(): WorkspacePackage[] {
+/** Returns the product's packages, and those in the folders `more`. */
+export function readPackages(more: readonly string[] = []): WorkspacePackage[] {
   const groups = ['packages', 'apps'].flatMap((group) =>
     readdirSync(join(root, group)).map((name) => `${group}/${name}`),
   );
-  return ['proto', ...groups]
+  return ['proto', ...groups, ...more]
     .filter((dir) => existsSync(join(root, dir, 'package.json')))
     .map((dir) => ({
       dir,
@@ -80,9 +81,11 @@ function parseSources(dir: string): readonly SourceFile[] {
         path: relative(root, path).replaceAll('\\', '/'),
         text,
         lineCount: text.split('\n').length - 1,
-        isTest: /\.test\.ts$|[\\/](test|e2e|conformance|bench|testing)[\\/]/.test(
-          path.slice(join(root, dir).length),
-        ),
+        isTest:
+          ['harness', 'tests'].includes(dir) ||
+          /\.test\.ts$|[\\/](test|e2e|conformance|bench|testing)[\\/]/.test(
+            path.slice(join(root, dir).length),
+          ),
         syntax: ts.createSourceFile(path, text, ts.ScriptTarget.ES2022, true),
       };
     });

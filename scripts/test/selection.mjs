@@ -1,0 +1,82 @@
+// Chooses test files: those that a command names, and the quarter of the release tier that a CI run takes.
+import { spawnSync } from 'node:child_process';
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../toolchain.mjs';
+import { packageDirs, readManifest } from '../workspace-state.mjs';
+import { shardOf } from './durations.mjs';
+
+const QUARTERS = 4;
+
+/** Returns the absolute paths of the files that match a glob in these packages. */
+export function testFiles(glob, dirs = packageDirs(root)) {
+  const patterns = dirs.map((dir) => `${dir}/${glob}`);
+  return globSync(patterns, { cwd: root, exclude: ['**/node_modules', '**/dist'] }).map((path) =>
+    join(root, path),
+  );
+}
+
+/**
+ * Turns `[PACKAGE [FILE...]] [VITEST_OPTION...]` into the arguments of vitest. `projects` apply unless files are named.
+ * @returns {string[]}
+ */
+export function chosenByArguments(projects, args) {
+  const firstOption = args.findIndex((argument) => argument.startsWith('-'));
+  const options = firstOption < 0 ? [] : args.slice(firstOption);
+  const words = args
+    .slice(0, args.length - options.length)
+    .map((word) => word.replace(/^\.\//, ''));
+  const ofTier = projects.map((name) => `--project=${name}`);
+  if (words.length === 0) return [...ofTier, ...options];
+
+  const [target, ...rest] = words;
+  const dirs = packageDirs(root);
+  const dir = dirs.find(
+    (each) =>
+      [each, `${each}/`].includes(target) ||
+      [target, `@kv/${target}`].includes(readManifest(root, each).name),
+  );
+  if (dir !== undefined && rest.length === 0)
+    return [...testFiles('**/*.test.ts', [dir]), ...ofTier, ...options];
+  if (dir === undefined && !target.includes('/'))
+    throw new Error(`${target} is not a package. The packages: ${dirs.join(', ')}`);
+
+  const all = testFiles('**/*.test.ts', dir === undefined ? dirs : [dir]);
+  const named = (dir === undefined ? words : rest).flatMap((part) => {
+    const found = all.filter((path) => path.includes(part, root.length));
+    if (found.length === 0) throw new Error(`No test file matches ${part}.`);
+    return found;
+  });
+  return [...named, ...options];
+}
+
+/**
+ * Returns the number of the quarter, from 1, and the reason for it. The same commit always gets the same quarter, so a failure can be repeated.
+ * @param {string | undefined} chosen The value of `KV_QUARTER`.
+ * @param {string | undefined} commit
+ */
+export function chooseQuarter(chosen, commit) {
+  if (chosen !== undefined && chosen !== '') {
+    const number = Number(chosen);
+    if (Number.isInteger(number) && number >= 1 && number <= QUARTERS) {
+      return { number, reason: 'KV_QUARTER chose it' };
+    }
+    throw new Error(`KV_QUARTER must be a number from 1 to ${QUARTERS}, but is ${chosen}.`);
+  }
+  if (commit === undefined) return { number: 1, reason: 'there is no commit to choose one' };
+  const short = commit.slice(0, 8);
+  return { number: (parseInt(short, 16) % QUARTERS) + 1, reason: `commit ${short} chose it` };
+}
+
+/** Returns the files of this run's quarter, and a note that says how to repeat it. The whole tier does not fit into one CI run. */
+export function quarterOfRun(chosen = process.env['KV_QUARTER']) {
+  const { status, stdout } = spawnSync('git', ['rev-parse', 'HEAD'], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  const { number, reason } = chooseQuarter(chosen, status === 0 ? stdout : undefined);
+  return {
+    files: shardOf(testFiles('**/*.release.test.ts'), number, QUARTERS),
+    note: `This run has quarter ${number} of the release tier, because ${reason}. To repeat it: KV_QUARTER=${number} npm run test:quarter`,
+  };
+}
