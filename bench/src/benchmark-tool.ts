@@ -1,5 +1,5 @@
 /** The reference's own `benchmark` program: etcd's Go client under load, and the summaries that it prints. */
-import { runCommand } from './command.js';
+import { succeed } from '@kv/harness';
 import type { Sample } from './comparison.js';
 
 const RUN_MS_MAX = 300_000;
@@ -33,7 +33,7 @@ export async function runBenchmarkTool(
   args: readonly string[],
 ): Promise<readonly ToolSummary[]> {
   const words = [`--endpoints=${endpoint}`, '--precise', ...args];
-  const output = await runCommand(program, words, { timeoutMs: RUN_MS_MAX });
+  const output = await succeed(program, words, { timeoutMs: RUN_MS_MAX });
   const summaries = parseSummaries(output);
   if (summaries === undefined) {
     throw new Error(`benchmark ${args.join(' ')}: no clean result:\n${output.slice(-2000)}`);

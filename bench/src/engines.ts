@@ -2,8 +2,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { BIN } from '@kv/harness';
 import { describeMachine } from './machine.js';
-import { findReference, root } from './reference.js';
+import { findReference } from './reference.js';
 import { Side } from './side.js';
 import { measureEngine, measureHuge, type EngineFigures } from './suites/engines.js';
 
@@ -39,7 +40,7 @@ async function openSide(engine: string): Promise<Side> {
     return new Side({ ...common, executable: reference.etcd, flags: [quota] });
   }
   const flags = [quota, `--storage-engine=${engine}`];
-  return new Side({ ...common, executable: join(root, 'bin', 'etcd'), flags });
+  return new Side({ ...common, executable: join(BIN, 'etcd'), flags });
 }
 
 function table(results: Results): string {

@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runCommand } from './command.js';
+import { succeed } from '@kv/harness';
 import type { Sample } from './comparison.js';
 import { elapsedMs, parseRequestLog, tailOf } from './request-log.js';
 import type { RequestLog } from './request-log.js';
@@ -70,7 +70,7 @@ export async function runH2load(run: H2loadRun): Promise<H2loadResult> {
       ...Object.entries(side.metadata).map(([name, value]) => `--header=${name}: ${value}`),
       `${side.url}${run.path}`,
     ];
-    const output = await runCommand('h2load', args, { timeoutMs: RUN_MS_MAX });
+    const output = await succeed('h2load', args, { timeoutMs: RUN_MS_MAX });
     const summary = parseH2load(output);
     if (summary?.others !== 0 || summary.succeeded !== requests) {
       throw new Error(`h2load ${run.path}: not all of ${String(requests)} succeeded:\n${output}`);

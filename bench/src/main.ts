@@ -1,6 +1,6 @@
 /** `pnpm bench`: ours and etcd 3.7.1 side by side in one run, alternating, every workload verified. Usage: options.ts. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { isInstalled } from './command.js';
+import { isInstalled } from '@kv/harness';
 import type { LoadGenerator } from './generators.js';
 import { h2loadGenerator, toolGenerator } from './generators.js';
 import { describeMachine } from './machine.js';
@@ -29,7 +29,7 @@ const reference = await findReference(say).catch((error: unknown) => {
   process.exit(2);
 });
 
-const h2load = await isInstalled('h2load');
+const h2load = isInstalled('h2load');
 // These suites make their own load.
 const ownLoad = ['kubernetes', 'control-plane', 'zookeeper', 'snapshot', 'ready'];
 const usesGenerator =

@@ -5,17 +5,18 @@
  * V8 optimizes each process differently, by up to 5 %, so the rounds are repeated with new processes. These begin with a store that has its
  * quotas already. Otherwise only some of them would have served other requests than puts, which slows puts by itself.
  */
+import { ok } from 'node:assert';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { BIN, eventually, Member } from '@kv/harness';
 import { kvService, PutRequest, RangeRequest } from '@kv/proto';
 import { QuotaListRequest, quotasService } from '@kv/proto/quotas';
 import { Command, InvalidArgumentError } from 'commander';
-import { Service, until } from './control-plane/services.js';
 import { LoadConnection } from './load-connection.js';
 import { describeMachine } from './machine.js';
+import { startMeasured } from './measured-member.js';
 import { processorMicrosOf } from './proc.js';
-import { root } from './reference.js';
 import { markdownTable } from './report.js';
 import { framed, RpcClient } from './rpc-client.js';
 
@@ -25,6 +26,7 @@ const WARM_UP_PUTS = 300_000;
 const EXTRA_PERCENT_MAX = 5;
 /** No limit is reached, so that all members store the same. */
 const LIMIT = 10n ** 12n;
+const PATIENCE = { timeoutMs: 600_000, intervalMs: 250 };
 
 function positive(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Not a whole number above 0.');
@@ -57,40 +59,45 @@ const bodies = Array.from({ length: KEYS }, (_, n) => {
 });
 
 const directory = mkdtempSync(join(tmpdir(), 'kv-bench-'));
-const ours = join(root, 'bin', 'etcd');
-const sides = [
+const ours = join(BIN, 'etcd');
+const variants = [
   { name: 'no quotas', program: ours, rate: undefined },
   { name: `${options.quotas} quotas`, program: ours, rate: 0n },
   { name: `${options.quotas} quotas with rates`, program: ours, rate: LIMIT },
   ...(options.baseline === undefined
     ? []
     : [{ name: 'baseline', program: resolve(options.baseline), rate: undefined }]),
-].map((side, n) => ({
-  ...side,
-  port: options.port + 2 * n,
-  service: new Service(`m${n}`, directory, side.program),
-  micros: [] as number[],
-}));
+];
+const sides = await Promise.all(
+  variants.map(async (variant, n) => {
+    const port = options.port + 2 * n;
+    const member = await Member.create({
+      program: variant.program,
+      dataDir: join(directory, `m${n}`),
+      clientUrl: `http://127.0.0.1:${port}`,
+      peerUrl: `http://127.0.0.1:${port + 1}`,
+      args: ['--quota-backend-bytes=-1'],
+      cwd: directory,
+      env: { HOME: directory },
+      warmsUp: true,
+      lineTimeoutMs: PATIENCE.timeoutMs,
+    });
+    return { ...variant, port, member, micros: [] as number[] };
+  }),
+);
 type Side = (typeof sides)[number];
 
-const dataDirOf = ({ service }: Side): string => join(directory, service.name);
-const preparedDirOf = (side: Side): string => `${dataDirOf(side)}-prepared`;
+const preparedDirOf = ({ member }: Side): string => `${member.dataDir}-prepared`;
 
-async function start(side: Side): Promise<void> {
-  const { service, port } = side;
-  const url = `http://127.0.0.1:${port}`;
-  service.start([
-    `--data-dir=${dataDirOf(side)}`,
-    `--listen-client-urls=${url}`,
-    `--advertise-client-urls=${url}`,
-    `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
-    '--quota-backend-bytes=-1',
-  ]);
-  await until('the member serves', [service], async () => (await fetch(`${url}/readyz`)).ok);
+async function start({ member }: Side): Promise<void> {
+  await startMeasured(member);
+  await eventually(async () => {
+    ok((await fetch(`${member.clientUrl}/readyz`)).ok, 'the member is not ready');
+  }, PATIENCE);
 }
 
-async function setQuotas({ service, port, rate }: Side): Promise<void> {
-  const client = new RpcClient(`http://127.0.0.1:${port}`);
+async function setQuotas({ member, rate }: Side): Promise<void> {
+  const client = new RpcClient(member.clientUrl);
   try {
     await client.unary(kvService.range, RangeRequest.create({ key: Buffer.from('ready') }));
     if (rate === undefined) return;
@@ -98,18 +105,18 @@ async function setQuotas({ service, port, rate }: Side): Promise<void> {
       const limits = { maxBytes: LIMIT, maxKeys: LIMIT, maxBytesPerSecond: rate };
       await client.unary(quotasService.set, { prefix: Buffer.from(prefixOf(n)), ...limits });
     }
-    await until('the quotas are counted', [service], async () => {
+    await eventually(async () => {
       const { quotas } = await client.unary(quotasService.list, QuotaListRequest.create());
-      return quotas.every(({ counting }) => !counting);
-    });
+      ok(!quotas.some(({ counting }) => counting), 'the quotas are not counted');
+    }, PATIENCE);
   } finally {
     client.close();
   }
 }
 
 /** Returns the microseconds of CPU time for one put, in all threads of the member. */
-async function measure({ service, port }: Side, puts: number): Promise<number> {
-  const before = processorMicrosOf(service.pid);
+async function measure({ member, port }: Side, puts: number): Promise<number> {
+  const before = processorMicrosOf(member.process.pid);
   let sent = 0;
   await new LoadConnection({
     host: '127.0.0.1',
@@ -119,29 +126,30 @@ async function measure({ service, port }: Side, puts: number): Promise<number> {
     nextBody: () => (sent < puts ? bodies[sent++ % KEYS] : undefined),
     onAnswer: () => undefined,
   }).done;
-  return (processorMicrosOf(service.pid) - before) / puts;
+  return (processorMicrosOf(member.process.pid) - before) / puts;
 }
 
 // The members are killed on exit, which a signal's default action would skip.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 process.once('exit', () => {
+  for (const { member } of sides) member.processes.at(-1)?.kill('SIGKILL');
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 try {
   for (const side of sides) {
     await start(side);
     await setQuotas(side);
-    await side.service.stop('SIGTERM');
-    cpSync(dataDirOf(side), preparedDirOf(side), { recursive: true });
+    await side.member.stop();
+    cpSync(side.member.dataDir, preparedDirOf(side), { recursive: true });
   }
   for (let n = 0; n < options.processes; n++) {
     // The member that starts and connects first may have an advantage, so each has every position in turn.
     const first = n % sides.length;
     const ordered = [...sides.slice(first), ...sides.slice(0, first)];
     for (const side of ordered) {
-      await side.service.stop();
-      rmSync(dataDirOf(side), { recursive: true });
-      cpSync(preparedDirOf(side), dataDirOf(side), { recursive: true });
+      await side.member.kill();
+      side.member.deleteData();
+      cpSync(preparedDirOf(side), side.member.dataDir, { recursive: true });
       await start(side);
     }
     await Promise.all(ordered.map((side) => measure(side, WARM_UP_PUTS)));
@@ -152,7 +160,7 @@ try {
     }
   }
 } finally {
-  await Promise.all(sides.map(({ service }) => service.stop()));
+  await Promise.all(sides.map(({ member }) => member.kill()));
 }
 
 /** The mean, because a full garbage collection falls into another round on each side, and a median would compare rounds with and without one. */

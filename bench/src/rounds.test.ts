@@ -4,8 +4,7 @@ import { compare } from './rounds.js';
 import { Side } from './side.js';
 import { withRevisionCheck } from './verified.js';
 
-const side = (name: string): Side =>
-  new Side({ name, executable: 'unused', members: 1, firstPort: 1 });
+const side = (name: string): Side => new Side({ name, executable: 'unused', members: 1 });
 const [ours, theirs] = [side('ours'), side('etcd')];
 afterAll(async () => {
   await ours[Symbol.asyncDispose]();

@@ -1,25 +1,17 @@
 /** Goal: the suites of small requests, starts and snapshots yield their rows on both programs. Method: their shortest run. */
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { etcdPath, need, needs } from '@kv/harness';
 import { expect, test } from 'vitest';
 import { toolGenerator } from './generators.js';
 import { parseOptions } from './options.js';
 import { Run } from './run.js';
 
-const folder = process.env['REF'] ?? join(homedir(), 'ref');
-const reference = {
-  etcd: join(folder, 'etcd'),
-  benchmark: join(folder, 'benchmark'),
-  zooKeeperJars: '',
-};
-const hasReference = ['etcd', 'etcdctl', 'etcdutl', 'benchmark'].every((name) =>
-  existsSync(join(folder, name)),
-);
+const reference = { etcd: etcdPath(), benchmark: etcdPath('benchmark'), zooKeeperJars: '' };
+const needTool = need.available("etcd's benchmark tool", existsSync(reference.benchmark));
 
-test.skipIf(!hasReference)(
+test(
   'a short run has every row, and no problem',
-  { timeout: 900_000 },
+  { ...needs(need.etcd(), needTool), timeout: 900_000 },
   async () => {
     const sizes = '--shapes=2x3 --rounds=1 --seconds=0.1 --keys=1000 --port=22440'.split(' ');
     const parsed = parseOptions(['--only=put 2x3,ready,snapshot', ...sizes]);

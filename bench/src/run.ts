@@ -1,15 +1,14 @@
 /** One run: the suites in their order, each on servers of its own; what fails is noted and the rest goes on. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isInstalled } from './command.js';
+import { BIN, isInstalled } from '@kv/harness';
+import { needControlPlane } from '@kv/harness/kubernetes';
 import type { Comparison } from './comparison.js';
 import { contendersOf } from './contenders.js';
 import type { Contender } from './contenders.js';
-import { NO_KUBERNETES, hasKubernetes } from './control-plane/programs.js';
 import type { LoadGenerator } from './generators.js';
 import { isChosen } from './options.js';
 import type { Options } from './options.js';
-import { root } from './reference.js';
 import type { Reference } from './reference.js';
 import { compare, compareAll } from './rounds.js';
 import type { Setting, Workload } from './rounds.js';
@@ -119,7 +118,7 @@ export class Run {
     if (this.isAbandoned()) throw new Error('the run was interrupted');
     const { options, reference } = this.#context;
     const { flags, ourFlags, baseline = '', commitWindow = '' } = options;
-    const executable = join(root, 'bin', 'etcd');
+    const executable = join(BIN, 'etcd');
     return {
       ours: { executable, flags: [...flags, ...ourFlags] },
       window: { executable, flags: [...flags, ...ourFlags, `--commit-window=${commitWindow}`] },
@@ -243,8 +242,9 @@ export class Run {
   async #controlPlane(): Promise<void> {
     const { options, say } = this.#context;
     if (!isChosen(options, 'control-plane')) return;
-    if (!hasKubernetes()) {
-      this.notes.push(`control-plane: not measured, ${NO_KUBERNETES}`);
+    const missing = needControlPlane();
+    if (missing !== undefined) {
+      this.notes.push(`control-plane: not measured, ${missing}`);
       return;
     }
     await this.#guarded('control-plane', async () => {
@@ -333,7 +333,7 @@ export class Run {
   async #zooKeeper(): Promise<void> {
     const { options, reference, say } = this.#context;
     if (!isChosen(options, 'zookeeper')) return;
-    const found = findZooKeeper(reference.zooKeeperJars, await isInstalled('java'));
+    const found = findZooKeeper(reference.zooKeeperJars, isInstalled('java'));
     if (typeof found === 'string') {
       this.notes.push(`zookeeper: not measured, ${found}`);
       return;

@@ -1,7 +1,5 @@
 /** One side of the comparison: one member or a local cluster of a program, with data of its own below the temporary folder. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { Cluster, freePort, type Member, type MemberOptions } from '@kv/harness';
 import {
   AuthEnableRequest,
   AuthRoleAddRequest,
@@ -14,22 +12,17 @@ import {
   kvService,
   maintenanceService,
 } from '@kv/proto';
-import { MemberProcess } from './member-process.js';
+import { measuredOptions, processorMicros, startMeasured, type Daemon } from './measured-member.js';
 import { RpcClient } from './rpc-client.js';
 
-export interface SideOptions {
+export interface SideOptions extends Daemon {
   /** For messages: `ours` or `etcd`. */
   readonly name: string;
-  readonly executable: string;
   readonly members: number;
-  /** The first of 2 x `members` ports. */
-  readonly firstPort: number;
+  /** The first of 2 x `members` ports. The default is free ports. */
+  readonly firstPort?: number | undefined;
   /** What calls go through: `tls` with a certificate that the member makes, `users` with a token of root. Nothing by default. */
   readonly access?: Access;
-  /** Of each member, besides those that all have. */
-  readonly flags?: readonly string[];
-  /** Variables of each member, besides those of this process. */
-  readonly env?: Readonly<Record<string, string>>;
   /**
    * Starts each member in a session of its own, which Linux schedules as a group, like a container. On a busy machine, the members and the
    * benchmark would otherwise divide a single share of the CPU. Ctrl+C does not reach such a member, so the caller must stop it.
@@ -41,52 +34,36 @@ export type Access = 'plain' | 'tls' | 'users';
 
 export class Side {
   readonly name: string;
-  readonly members: readonly MemberProcess[];
-  readonly #dir: string;
-  readonly #access: Access;
+  readonly #options: SideOptions;
+  #cluster: Cluster | undefined;
   #metadata: Readonly<Record<string, string>> = {};
-  #leader: MemberProcess | undefined;
+  #leader: Member | undefined;
   #client: RpcClient | undefined;
 
   constructor(options: SideOptions) {
-    const { name, executable, members, firstPort, access = 'plain', flags, env } = options;
-    this.name = name;
-    this.#access = access;
-    this.#dir = mkdtempSync(join(tmpdir(), 'kv-bench-'));
-    const numbers = Array.from({ length: members }, (_, i) => i);
-    const memberName = (i: number): string => `m${String(i + 1)}`;
-    const peerScheme = members > 1 ? this.#scheme : 'http';
-    const peerUrl = (i: number): string => `${peerScheme}://127.0.0.1:${firstPort + 2 * i + 1}`;
-    const initialCluster = numbers.map((i) => `${memberName(i)}=${peerUrl(i)}`).join(',');
-    this.members = numbers.map(
-      (i) =>
-        new MemberProcess({
-          name: memberName(i),
-          executable,
-          dataDir: join(this.#dir, memberName(i)),
-          clientUrl: `${this.#scheme}://127.0.0.1:${String(firstPort + 2 * i)}`,
-          peerUrl: peerUrl(i),
-          initialCluster,
-          flags,
-          env,
-          hasOwnSession: options.hasOwnSession,
-        }),
-    );
+    this.name = options.name;
+    this.#options = options;
+  }
+
+  /** A side has no members before its first start. */
+  get members(): readonly Member[] {
+    return this.#cluster?.members ?? [];
   }
 
   /** Starts all members, finds the leader, and resolves with the milliseconds until it answered a linearizable read. */
   async start(): Promise<number> {
+    this.#cluster ??= await this.#createCluster();
     const startedMs = performance.now();
-    await Promise.all(this.members.map((member) => member.start()));
+    await Promise.all(this.members.map(startMeasured));
     this.#leader = await this.#findLeader();
     this.#client = new RpcClient(this.url);
-    if (this.#access === 'users') await this.#becomeRoot(this.#client);
+    if (this.#options.access === 'users') await this.#becomeRoot(this.#client);
     await this.#client.unary(kvService.range, RangeRequest.create({ key: Buffer.from('ready') }));
     return performance.now() - startedMs;
   }
 
   /** The member that leads: the only one, or the one that Status names. */
-  get leader(): MemberProcess {
+  get leader(): Member {
     if (this.#leader === undefined) throw new Error(`${this.name} does not run`);
     return this.#leader;
   }
@@ -97,13 +74,13 @@ export class Side {
 
   /** The same with its scheme. */
   get url(): string {
-    return `${this.#scheme}://${this.endpoint}`;
+    return this.leader.clientUrl;
   }
 
   /** The client URLs of all members, the leader's first. */
   get urls(): string[] {
     const followers = this.members.filter((member) => member !== this.leader);
-    return [this.url, ...followers.map(({ endpoint }) => `${this.#scheme}://${endpoint}`)];
+    return [this.url, ...followers.map(({ clientUrl }) => clientUrl)];
   }
 
   /** What each call carries beside gRPC's own headers. */
@@ -113,7 +90,7 @@ export class Side {
 
   /** Processor time of all members so far. */
   processorMicros(): number {
-    return this.members.reduce((sum, member) => sum + member.processorMicros(), 0);
+    return this.members.reduce((sum, member) => sum + processorMicros(member), 0);
   }
 
   /** A connection to the leader, for questions beside the load. */
@@ -139,11 +116,26 @@ export class Side {
   /** Stops it and removes its data. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
-    rmSync(this.#dir, { recursive: true, force: true });
+    await this.#cluster?.close();
   }
 
-  get #scheme(): string {
-    return this.#access === 'tls' ? 'https' : 'http';
+  async #createCluster(): Promise<Cluster> {
+    const { members: count, firstPort, access, flags = [], hasOwnSession } = this.#options;
+    const hasTls = access === 'tls';
+    const hasPeerTls = hasTls && count > 1;
+    const url = async (isTls: boolean, offset: number): Promise<string> =>
+      `${isTls ? 'https' : 'http'}://127.0.0.1:${firstPort === undefined ? await freePort() : firstPort + offset}`;
+    const members: MemberOptions[] = [];
+    for (let n = 0; n < count; n++) {
+      members.push({
+        name: `m${n + 1}`,
+        clientUrl: await url(hasTls, 2 * n),
+        peerUrl: await url(hasPeerTls, 2 * n + 1),
+      });
+    }
+    const autoTls = [...(hasTls ? ['--auto-tls'] : []), ...(hasPeerTls ? ['--peer-auto-tls'] : [])];
+    const shared = measuredOptions({ ...this.#options, flags: [...autoTls, ...flags] });
+    return Cluster.create({ ...shared, members, hasOwnSession });
   }
 
   /** Turns access control on for a fresh store; from then on every call shows a token. */
@@ -160,9 +152,9 @@ export class Side {
     client.metadata = this.#metadata;
   }
 
-  async #findLeader(): Promise<MemberProcess> {
+  async #findLeader(): Promise<Member> {
     for (const member of this.members) {
-      const client = new RpcClient(`${this.#scheme}://${member.endpoint}`);
+      const client = new RpcClient(member.clientUrl);
       try {
         const { header, leader } = await client.unary(
           maintenanceService.status,

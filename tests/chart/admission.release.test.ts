@@ -4,15 +4,19 @@
  */
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasKubernetes, KubeApiServer } from '@kv/bench/control-plane';
-import { freePorts } from '@kv/rpc/testing';
+import { Member, need, needs, ROOT } from '@kv/harness';
+import { needApiServer, KubeApiServer } from '@kv/harness/kubernetes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import { CHART, hasHelm, helm, ROOT, textOf } from './rig/helm.js';
+import { CHART, helm, needHelm, textOf } from './rig/helm.js';
 import { VARIANTS } from './variants.js';
 
 const DEFINITIONS = join(ROOT, '.toolchain', 'definitions');
-const hasDefinitions = existsSync(DEFINITIONS) && readdirSync(DEFINITIONS).length === 4;
+const withDefinitions = needs(
+  need.available(
+    'a definition of cert-manager or the Prometheus operator',
+    existsSync(DEFINITIONS) && readdirSync(DEFINITIONS).length === 4,
+  ),
+);
 const PATIENT = 600_000;
 
 interface Workload {
@@ -21,7 +25,7 @@ interface Workload {
   readonly spec: { readonly template: { metadata: object; spec: { volumes?: object[] } } };
 }
 
-describe.skipIf(!hasKubernetes() || !hasHelm())('the objects', { timeout: PATIENT }, () => {
+describe('the objects', { ...needs(needApiServer(), needHelm()), timeout: PATIENT }, () => {
   const stack = new AsyncDisposableStack();
   let folder: string;
   let api: KubeApiServer;
@@ -59,14 +63,11 @@ describe.skipIf(!hasKubernetes() || !hasHelm())('the objects', { timeout: PATIEN
   }
 
   beforeAll(async () => {
-    folder = stack.adopt(temporaryDirectory(), (made) => {
-      made.remove();
-    }).path;
-    const store = new DaemonProcess({ args: memberArgs(join(folder, 'data')) });
-    stack.defer(() => store.end());
-    const endpoints = [`http://${await store.ready()}`];
-    api = await KubeApiServer.start(folder, { store: { endpoints }, ports: freePorts });
-    stack.defer(() => api.end());
+    const member = stack.use(await Member.start());
+    folder = member.path('.');
+    api = stack.use(
+      await KubeApiServer.start(folder, { store: { endpoints: [member.clientUrl] } }),
+    );
     const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
     const body = { metadata: { name: 'shop', labels } };
     await api.call('/api/v1/namespaces', { method: 'POST', body });
@@ -100,7 +101,7 @@ describe.skipIf(!hasKubernetes() || !hasHelm())('the objects', { timeout: PATIEN
     expect(status).toBe(404);
   });
 
-  it.skipIf(!hasDefinitions)('match the definitions of the custom resources', async () => {
+  it('match the definitions of the custom resources', withDefinitions, async () => {
     await textOf(api.kubectl('create', `--filename=${DEFINITIONS}`));
     const established = ['--for=condition=Established', '--timeout=10m'];
     await textOf(api.kubectl('wait', ...established, `--filename=${DEFINITIONS}`));

@@ -3,11 +3,10 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
-import { runCommand } from '@kv/bench/command';
+import { releaseFolder, ROOT, succeed } from '@kv/harness';
 import { applyOverRelease } from './manifest.js';
 import { Release, TAGS, type Setting } from './release.js';
 import { restoreFromBucket, restoreFromClaim } from './restores.js';
-import { ROOT } from './rig/helm.js';
 import { packImage, unpackImage, withDaemonOf, type Image } from './rig/images.js';
 import { Rig } from './rig/rig.js';
 import { enterSandbox, isInSandbox } from './rig/sandbox.js';
@@ -66,8 +65,6 @@ type Options = ReturnType<typeof parse>;
 
 const newFolder = (parent = tmpdir()): string => mkdtempSync(join(parent, 'kv-chart-'));
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
-const script = (path: string, ...args: readonly string[]): Promise<string> =>
-  runCommand(process.execPath, [join(ROOT, 'scripts', path), ...args], { timeoutMs: 3_600_000 });
 
 /** Packs what the options do not name, and returns the arguments that name it. */
 async function pack(options: Options): Promise<readonly string[]> {
@@ -75,11 +72,12 @@ async function pack(options: Options): Promise<readonly string[]> {
   process.on('exit', () => {
     rmSync(folder, { recursive: true, force: true });
   });
-  await script('package/main.mjs', '--only=chart', `--out=${folder}`);
+  const flags = ['--only=chart', `--out=${folder}`];
+  await succeed(join(ROOT, 'scripts/package/main.mjs'), flags, { timeoutMs: 3_600_000 });
   const args = [`--chart=${join(folder, readdirSync(folder)[0] ?? '')}`];
   if (options.image === undefined) args.push(`--image=${await packImage(ROOT, newFolder(folder))}`);
   if (!options.scenarios.includes('manifest')) return args;
-  return [...args, `--released=${(await script('released.mjs')).trim()}`];
+  return [...args, `--released=${releaseFolder()}`];
 }
 
 /** Runs one scenario, reports it, and returns whether it has passed. */

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeAuthority, tlsSecret } from './certificates.js';
+import { ROOT } from '@kv/harness';
+import { issuerIn, tlsSecret } from './certificates.js';
 import { Cluster } from './cluster.js';
 import type { Setting } from './release.js';
-import { CHART, helm, ROOT, textOf } from './rig/helm.js';
+import { CHART, helm, textOf } from './rig/helm.js';
 import type { Image } from './rig/images.js';
 import { Writer } from './rig/writer.js';
 
@@ -45,10 +46,10 @@ export async function applyOverRelease(
   current: Image,
 ): Promise<void> {
   await rig.createNamespace(namespace, 'restricted');
-  const issue = await makeAuthority(rig.folder);
+  const issue = issuerIn(rig.folder);
   const hosts = ['localhost', 'etcd', 'etcd-0.etcd', 'etcd-1.etcd', 'etcd-2.etcd'];
-  await rig.apply(namespace, tlsSecret('etcd-tls', await issue('/CN=member', hosts)));
-  const tls = { ...(await issue('/O=shop', ['writer'])), servername: 'etcd' };
+  await rig.apply(namespace, tlsSecret('etcd-tls', issue('/CN=member', hosts)));
+  const tls = { ...issue('/O=shop', ['writer']), servername: 'etcd' };
   await using cluster = new Cluster(rig, namespace, 'etcd', new Writer(rig, namespace, { tls }));
   const apply = async ({ manifest, image }: Build): Promise<void> => {
     // Until the version is raised, both manifests name the same image.

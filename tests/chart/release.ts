@@ -1,7 +1,7 @@
 /** A release of the chart, either with its defaults or with TLS and users, and a writer that has access to it. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeAuthority, tlsSecret } from './certificates.js';
+import { issuerIn, tlsSecret } from './certificates.js';
 import { Cluster } from './cluster.js';
 import { dataOf } from './rig/objects.js';
 import type { Rig } from './rig/rig.js';
@@ -29,13 +29,13 @@ export interface Setting {
 
 /** Creates the Secrets of a user who brings certificates. They have the names and subjects that the chart asks of cert-manager. */
 async function secure({ rig, namespace }: Setting): Promise<{ values: object } & Access> {
-  const issue = await makeAuthority(rig.folder);
+  const issue = issuerIn(rig.folder);
   const pods = `*.${NAME}-headless.${namespace}.svc.cluster.local`;
   const servername = `${NAME}.${namespace}.svc.cluster.local`;
   await rig.apply(
     namespace,
-    tlsSecret('client', await issue('/O=etcd', [pods, servername])),
-    tlsSecret('peer', await issue('/CN=member', [pods])),
+    tlsSecret('client', issue('/O=etcd', [pods, servername])),
+    tlsSecret('peer', issue('/CN=member', [pods])),
   );
   const values = {
     auth: { enabled: true },
@@ -44,7 +44,7 @@ async function secure({ rig, namespace }: Setting): Promise<{ values: object } &
       peer: { enabled: true, secretName: 'peer', allowedCommonName: 'member' },
     },
   };
-  return { values, tls: { ...(await issue('/O=shop', ['writer'])), servername } };
+  return { values, tls: { ...issue('/O=shop', ['writer']), servername } };
 }
 
 export class Release extends Cluster {

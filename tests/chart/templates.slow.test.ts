@@ -4,11 +4,10 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execute } from '@kv/bench/command';
+import { needs, ROOT, succeed, temporaryDirectory } from '@kv/harness';
 import { afterAll, describe, expect, it } from 'vitest';
-import { temporaryDirectory } from '../old/daemon-process.js';
 import { generateManifest, MANIFEST } from './manifest.js';
-import { CHART, hasHelm, helm, ROOT, textOf } from './rig/helm.js';
+import { CHART, helm, needHelm, textOf } from './rig/helm.js';
 import { RECIPIENT, VARIANTS } from './variants.js';
 
 const folder = temporaryDirectory();
@@ -52,10 +51,10 @@ it('the reference describes every value', () => {
   expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });
 
-describe.skipIf(!hasHelm())('helm', { timeout: 120_000 }, () => {
+describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
   it('finds nothing to criticize in the packed chart', async () => {
     const pack = [join(ROOT, 'scripts/package/main.mjs'), '--only=chart', `--out=${folder.path}`];
-    await textOf(execute(process.execPath, pack));
+    await succeed(process.execPath, pack);
     const { version } = JSON.parse(read(ROOT, 'package.json')) as { version: string };
     const chart = join(folder.path, `kv-chart-${version}.tgz`);
     for (const variant of ['defaults', 'all-on-s3']) {
@@ -154,9 +153,9 @@ describe.skipIf(!hasHelm())('helm', { timeout: 120_000 }, () => {
     ['recovery.survivor=shop-etcd-3', 'recovery.survivor'],
     ['extraFlags={--force-new-cluster}', 'extraFlags'],
   ])('refuses %s, and names %s', async (values, name) => {
-    const { ok, text } = await helm('template', 'shop', CHART, '--set', values);
-    expect(ok).toBe(false);
+    const { code, stdout, stderr } = await helm('template', 'shop', CHART, '--set', values);
+    expect(code).not.toBe(0);
     // Some versions of helm write the path of a value with slashes.
-    expect(text.replaceAll('/', '.')).toContain(name);
+    expect((stdout + stderr).replaceAll('/', '.')).toContain(name);
   });
 });

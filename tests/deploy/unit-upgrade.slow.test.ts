@@ -5,8 +5,8 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { DaemonProcess, memberArgs, temporaryDirectory } from '@kv/harness';
 import { expect, it, onTestFinished } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
 const unit = readFileSync(new URL('../../deploy/etcd.service', import.meta.url), 'utf8');
 

@@ -4,11 +4,9 @@
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execute, has } from '@kv/bench/command';
-import { freePorts } from '@kv/rpc/testing';
+import { DaemonProcess, freePorts, KVCTL, need, needs, run, temporaryDirectory } from '@kv/harness';
 import { expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import { DaemonProcess, temporaryDirectory } from '../old/daemon-process.js';
 
 const SETTINGS = { timeout: 300_000 };
 /** kubeadm refuses a loopback address. This one is reserved for documentation, and nothing connects to it. */
@@ -49,20 +47,18 @@ async function generate(root: string): Promise<StaticPod> {
     ['etcd', 'local'],
   ]) {
     const args = ['init', 'phase', ...phase, `--rootfs=${root}`, '--config=/config.yaml'];
-    const { ok, text } = await execute('kubeadm', args);
-    expect(ok, text).toBe(true);
+    const { code, stdout, stderr } = await run('kubeadm', args);
+    expect(code, stdout + stderr).toBe(0);
   }
   return parse(readFileSync(join(root, 'etc/kubernetes/manifests/etcd.yaml'), 'utf8')) as StaticPod;
 }
 
-it.skipIf(!has('kubeadm') || process.getuid?.() !== 0)(
+it(
   "runs kubeadm's static Pod with autopilot, compression and a backup",
-  SETTINGS,
+  { ...needs(need.programs('kubeadm'), need.root()), ...SETTINGS },
   async () => {
-    await using stack = new AsyncDisposableStack();
-    const { path: root } = stack.adopt(temporaryDirectory(), (made) => {
-      made.remove();
-    });
+    using directory = temporaryDirectory();
+    const root = directory.path;
     const { containers, volumes } = (await generate(root)).spec;
     const [{ image, command, env, volumeMounts, startupProbe }] = containers;
     expect(image).toMatch(/^localhost\/etcd:3\.7\./);
@@ -83,18 +79,16 @@ it.skipIf(!has('kubeadm') || process.getuid?.() !== 0)(
         .replace(/(?<=:)23(79|80|81)$/, (port) => String(ports[Number(port) - 2379])),
     );
     const variables = Object.fromEntries(env.map(({ name, value }) => [name, onNode(value)]));
-    const daemon = new DaemonProcess({ args, env: variables });
-    stack.defer(() => daemon.end());
+    await using daemon = new DaemonProcess({ args, env: variables });
     const pki = onNode('/etc/kubernetes/pki/etcd');
     const kvctl = [
-      join(import.meta.dirname, '../../apps/etcdctl/dist/main.js'),
       ...[`--endpoints=https://${await daemon.ready()}`, `--cacert=${pki}/ca.crt`],
       ...[`--cert=${pki}/healthcheck-client.crt`, `--key=${pki}/healthcheck-client.key`],
     ];
     await vi.waitFor(
       async () => {
-        const { text } = await execute(process.execPath, [...kvctl, 'feature', 'list']);
-        expect(text).toMatch(/^compression, enabled/m);
+        const { stdout } = await run(KVCTL, [...kvctl, 'feature', 'list']);
+        expect(stdout).toMatch(/^compression, enabled/m);
         const backup = readdirSync(join(root, 'mnt/etcd-backup'), { recursive: true });
         expect(backup).toContainEqual(expect.stringMatching(/\.db$/));
       },

@@ -8,16 +8,13 @@ import { request } from 'node:https';
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { has } from '@kv/bench/command';
-import { KubeApiServer } from '@kv/bench/control-plane';
-import { freePorts } from '@kv/rpc/testing';
+import { Member, need, needs } from '@kv/harness';
+import { KubeApiServer, needApiServer } from '@kv/harness/kubernetes';
 import { expect, it, vi } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
 const OBJECTS = 1000;
 const OBJECT_BYTES = 500_000;
 const PATH = '/api/v1/namespaces/default/configmaps';
-const runs = process.env['KV_KUBERNETES'] === '1' && has('kube-apiserver') && has('kubectl');
 
 /** Lists and watches return only the metadata, which the API server takes from the whole objects in its cache. */
 function ask(
@@ -45,25 +42,18 @@ async function create(api: KubeApiServer, name: string): Promise<void> {
   expect(response.statusCode, await text(response)).toBe(201);
 }
 
-it.skipIf(!runs)(
+it(
   'kube-apiserver restarts on 500 MB of ConfigMaps, then lists and watches them',
-  { timeout: 20 * 60_000 },
+  { ...needs(need.variable('KV_KUBERNETES'), needApiServer()), timeout: 20 * 60_000 },
   async () => {
-    await using stack = new AsyncDisposableStack();
-    const directory = stack.adopt(temporaryDirectory(), (made) => {
-      made.remove();
-    });
     const env = { NODE_OPTIONS: '--max-old-space-size=256' };
-    const member = new DaemonProcess({ args: memberArgs(`${directory.path}/data`), env });
-    stack.defer(() => member.end());
-    const access = { store: { endpoints: [`http://${await member.ready()}`] }, ports: freePorts };
-    const first = await KubeApiServer.start(directory.path, access);
-    stack.defer(() => first.end());
+    await using member = await Member.start({ env });
+    const access = { store: { endpoints: [member.clientUrl] } };
+    await using first = await KubeApiServer.start(member.path('.'), access);
     for (let n = 0; n < OBJECTS; n++) await create(first, `large-${n}`);
     await first.end();
 
-    const api = await KubeApiServer.start(directory.path, access);
-    stack.defer(() => api.end());
+    await using api = await KubeApiServer.start(member.path('.'), access);
     // With `resourceVersion=0`, the API server responds from its watch cache, and with status 429 until that cache is
     // filled.
     const list = await vi.waitFor(
@@ -86,7 +76,7 @@ it.skipIf(!runs)(
     }
     watch.destroy();
     expect(events).toBe(OBJECTS + 1);
-    const peak = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, 'utf8'));
+    const peak = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${member.process.pid}/status`, 'utf8'));
     process.stdout.write(`peak resident memory of the member: ${Number(peak?.[1]) >> 10} MiB\n`);
   },
 );

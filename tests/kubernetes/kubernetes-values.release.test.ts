@@ -3,50 +3,36 @@
  * a member. Each stored value must decode to the JSON that the API server returns, and the API server must read edited values.
  */
 import { join } from 'node:path';
-import { has } from '@kv/bench/command';
-import { KubeApiServer } from '@kv/bench/control-plane';
+import { Member, needs } from '@kv/harness';
+import { KubeApiServer, needApiServer } from '@kv/harness/kubernetes';
 import { Client, prefix } from '@kv/client';
 import { decode, fieldAt, parseJson, removeField, setField } from '@kv/kubernetes';
 import type { Json, JsonObject } from '@kv/kubernetes';
-import { freePorts } from '@kv/rpc/testing';
 import { describe, expect, it, vi } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
 const WAIT = { timeout: 120_000, interval: 500 };
 
 const bytesOf = (array: Uint8Array): string => Buffer.from(array).toString('latin1');
 const uidOf = (object: Json | undefined): Json | undefined => fieldAt(object, ['metadata', 'uid']);
 
-describe.skipIf(!has('kube-apiserver') || !has('kubectl'))('the values of Kubernetes', () => {
+describe('the values of Kubernetes', needs(needApiServer()), () => {
   it('are decoded to the JSON of the API server, which also reads edited ones', async () => {
-    await using stack = new AsyncDisposableStack();
-    const temporary = temporaryDirectory();
-    stack.defer(() => {
-      temporary.remove();
-    });
-    const directory = temporary.path;
-    const member = new DaemonProcess({ args: memberArgs(join(directory, 'data')) });
-    stack.defer(() => member.end());
-    const url = `http://${await member.ready()}`;
+    await using member = await Member.start();
+    const url = member.clientUrl;
     const limits = { timeoutMs: 60_000, dialTimeoutMs: 60_000 };
-    const client = stack.use(await Client.open({ endpoints: [url], ...limits }));
-    const server = await KubeApiServer.start(directory, {
+    await using client = await Client.open({ endpoints: [url], ...limits });
+    await using server = await KubeApiServer.start(member.path('.'), {
       store: { endpoints: [url] },
-      ports: freePorts,
       // Without a controller manager there is no default account for a pod.
       apiServerFlags: ['--disable-admission-plugins=ServiceAccount'],
     });
-    stack.defer(() => server.end());
     const kubectl = async (...args: string[]): Promise<string> => {
-      const { ok, text } = await server.kubectl(...args);
-      expect(ok, text).toBe(true);
-      return text;
+      const { code, stdout, stderr } = await server.kubectl(...args);
+      expect(code, stdout + stderr).toBe(0);
+      return stdout;
     };
-    /** Warnings about deprecated kinds follow the JSON. */
-    const get = async (...args: string[]): Promise<Json> => {
-      const text = await kubectl('get', ...args, '-o=json', '--show-managed-fields');
-      return parseJson(text.slice(0, text.lastIndexOf('\n}') + 2));
-    };
+    const get = async (...args: string[]): Promise<Json> =>
+      parseJson(await kubectl('get', ...args, '-o=json', '--show-managed-fields'));
     // A Service can be created only once the allocator of addresses is ready, which this one shows.
     await vi.waitFor(() => kubectl('get', 'service', 'kubernetes'), WAIT);
     const manifest = join(import.meta.dirname, 'kubernetes-values.yaml');

@@ -2,14 +2,10 @@
  * The full drill as a command:
  * `node tests/promotion/main.ts [--pods=500] [--rounds=undo,promote] [--program=ETCD] [--first-port=PORT]`
  */
-import { homedir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { portsFrom } from '@kv/bench/control-plane';
-import { freePorts } from '@kv/rpc/testing';
+import { etcdPath, freePorts } from '@kv/harness';
+import { portsFrom } from '@kv/harness/kubernetes';
 import { ROUNDS, runDrill, type Round } from './drill.js';
-
-export const ETCD: string = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd');
 
 function roundOf(text: string): Round {
   const round = ROUNDS.find((each) => each === text);
@@ -23,7 +19,7 @@ export async function main(args: string[]): Promise<void> {
     options: {
       pods: { type: 'string', default: '500' },
       rounds: { type: 'string', default: ROUNDS.join() },
-      program: { type: 'string', default: ETCD },
+      program: { type: 'string', default: etcdPath() },
       'first-port': { type: 'string' },
     },
   });

@@ -1,16 +1,16 @@
 /** Runs a real control plane on etcd with a follower beside it, and uses the follower for an undo and for a move. Every failed check throws. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { ctlArgs, freePorts, Member, type Cluster } from '@kv/harness';
 import {
+  compact,
   ControlPlane,
   deploy,
   PATIENT_FLAGS,
+  revisionOf,
   untilConverged,
   type ControlPlaneOptions,
-  type ProductionCluster,
-} from '@kv/bench/control-plane';
-import { DaemonProcess } from '../old/daemon-process.js';
+} from '@kv/harness/kubernetes';
 import { APPS, CORE, list, SHOP } from '../kubernetes/namespace/shop.js';
 import { RunningKvctl, runKvctl, STOP_THE_SOURCE } from './running-command.js';
 
@@ -50,12 +50,12 @@ export async function runDrill(options: DrillOptions): Promise<void> {
 
 class Drill implements AsyncDisposable {
   readonly #plane: ControlPlane;
-  readonly #source: ProductionCluster;
+  readonly #source: Cluster;
   readonly #options: DrillOptions;
   readonly #processes = new AsyncDisposableStack();
   #followerUrl = '';
 
-  constructor(plane: ControlPlane, source: ProductionCluster, options: DrillOptions) {
+  constructor(plane: ControlPlane, source: Cluster, options: DrillOptions) {
     this.#plane = plane;
     this.#source = source;
     this.#options = options;
@@ -66,7 +66,7 @@ class Drill implements AsyncDisposable {
   }
 
   async follow(): Promise<void> {
-    this.#followerUrl = await this.#startMember('follow', this.#source.access.endpoints);
+    this.#followerUrl = await this.#startMember('follow', this.#source.clientUrls);
     await this.#catchUp();
   }
 
@@ -78,16 +78,16 @@ class Drill implements AsyncDisposable {
   async undo(): Promise<void> {
     const [plane, source] = [this.#plane, this.#source];
     const before = await this.#objects();
-    const to = `--to=${await source.revision()}`;
+    const to = `--to=${await revisionOf(source)}`;
     await plane.api.call(CORE, { method: 'DELETE' });
     await plane.until(
       'the namespace is gone',
       async () => (await plane.api.send(CORE)).status === 404,
     );
-    const revision = await source.revision();
+    const revision = await revisionOf(source);
     await this.#catchUp();
-    await source.compact(revision);
-    const undo = [...source.ctlArgs, 'undo', `--namespace=${SHOP}`, to, '--yes'];
+    await compact(source, revision);
+    const undo = [...this.#accessTo(source.clientUrls), 'undo', `--namespace=${SHOP}`, to, '--yes'];
     assert.match((await runKvctl(undo)).stderr, /required revision has been compacted/);
     await this.#succeed([...undo, `--follower=${this.#followerUrl}`]);
     await plane.until('every object is back with its UID', async () => {
@@ -107,10 +107,10 @@ class Drill implements AsyncDisposable {
     await writer.advance();
     // The API server is killed in the middle of the writes, as it is when its manifest is moved away.
     await plane.api.service.stop();
-    const revision = await source.revision();
+    const revision = await revisionOf(source);
     await using command = new RunningKvctl(this.#atFollower('promote'));
     await command.prints(STOP_THE_SOURCE);
-    await source.end();
+    await Promise.all(source.members.map((member) => member.kill()));
     const { code, stdout, stderr } = await command.result;
     assert.equal(code, 0, stderr);
     log(`$ kvctl promote\n${stdout}`);
@@ -129,27 +129,35 @@ class Drill implements AsyncDisposable {
 
   /** Starts a process of this store with the source's certificates, and returns its client URL. */
   async #startMember(how: 'follow' | 'join', endpoints: readonly string[]): Promise<string> {
-    const { members, rootTls } = this.#source;
-    const [url = '', peerUrl = ''] = (await this.#options.ports(2)).map(
+    const { tls, args } = this.#source.member(0);
+    const root = this.#source.authority.issue('root', { file: how });
+    const { ports = freePorts } = this.#options;
+    const [clientUrl = '', peerUrl = ''] = (await ports(2)).map(
       (port) => `https://127.0.0.1:${port}`,
     );
-    const args = [
-      ...[`--name=${how}`, `--data-dir=${join(this.#plane.directory, how)}`],
-      ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-      ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
-      ...(members[0]?.flags.filter((flag) => /^--[\w-]*(-file|cert-)/.test(flag)) ?? []),
-      ...PATIENT_FLAGS,
-      ...[`--${how}=${endpoints.join()}`, `--${how}-cacert=${rootTls.authorityFile}`],
-      ...[`--${how}-cert=${rootTls.certFile}`, `--${how}-key=${rootTls.keyFile}`],
-    ];
-    const daemon = this.#processes.adopt(new DaemonProcess({ args }), (each) => each.end());
-    await daemon.ready();
-    return url;
+    const member = await Member.start({
+      name: how,
+      dataDir: this.#source.path(how),
+      clientUrl,
+      peerUrl,
+      tls,
+      args: [...args.filter((flag) => flag.startsWith('--peer-cert-allowed-cn')), ...PATIENT_FLAGS],
+      clusterArgs: [
+        ...[`--${how}=${endpoints.join()}`, `--${how}-cacert=${root.authorityFile}`],
+        ...[`--${how}-cert=${root.certFile}`, `--${how}-key=${root.keyFile}`],
+      ],
+    });
+    return this.#processes.use(member).clientUrl;
   }
 
   #atFollower(...args: readonly string[]): readonly string[] {
-    const tls = this.#source.ctlArgs.filter((flag) => !flag.startsWith('--endpoints'));
-    return [`--endpoints=${this.#followerUrl}`, ...tls, ...args];
+    return [...this.#accessTo([this.#followerUrl]), ...args];
+  }
+
+  /** `RunningKvctl` sets the timeouts in variables, and `kvctl` refuses a setting that is also given as a flag. */
+  #accessTo(urls: readonly string[]): readonly string[] {
+    const { credentials } = this.#source.member(0);
+    return ctlArgs(urls, credentials).filter((flag) => !flag.includes('-timeout='));
   }
 
   #catchUp(): Promise<void> {

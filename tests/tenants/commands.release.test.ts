@@ -2,54 +2,39 @@
  * Goal: `kvctl` sets quotas and shows them in `top` and `doctor`, and a continuous backup restores them with their use. Method: one real member.
  * Promise: limited
  */
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { expect, it, onTestFinished } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { KVCTL, KVUTL, Member, run } from '@kv/harness';
+import { expect, it } from 'vitest';
 
 const WAIT = { timeout: 120_000, interval: 200 };
 
 /** Resolves with both outputs of a program of this workspace, whatever its exit code. */
-function run(app: string, args: readonly string[]): Promise<string> {
-  const main = fileURLToPath(new URL(`../../apps/${app}/dist/main.js`, import.meta.url));
-  return new Promise((resolve) => {
-    execFile(process.execPath, [main, ...args], (_, stdout, stderr) => {
-      resolve(stdout + stderr);
-    });
-  });
+async function outputOf(program: string, args: readonly string[]): Promise<string> {
+  const { stdout, stderr } = await run(program, args);
+  return stdout + stderr;
 }
 
-async function start(dataDir: string, ...flags: readonly string[]) {
-  const daemon = new DaemonProcess({ args: memberArgs(dataDir, ...flags) });
-  onTestFinished(() => daemon.end());
-  const address = await daemon.ready();
-  const options = [`--endpoints=${address}`, '--dial-timeout=60s', '--command-timeout=60s'];
+function commandsOf({ endpoint, clientUrl }: Member) {
+  const options = [`--endpoints=${endpoint}`, '--dial-timeout=60s', '--command-timeout=60s'];
   return {
-    daemon,
-    kvctl: (words: string) => run('etcdctl', [...options, ...words.split(' ')]),
+    kvctl: (words: string) => outputOf(KVCTL, [...options, ...words.split(' ')]),
     put: async (key: string, bytes: number): Promise<string> => {
       const body = 'x'.repeat(bytes - key.length);
-      const response = await fetch(`http://${address}/kv/${key}`, { method: 'PUT', body });
+      const response = await fetch(`${clientUrl}/kv/${key}`, { method: 'PUT', body });
       return `${response.status} ${await response.text()}`;
     },
   };
 }
 
 it('sets, shows, diagnoses, restores and deletes quotas', { timeout: 600_000 }, async () => {
-  const folder = temporaryDirectory();
-  onTestFinished(() => {
-    folder.remove();
-  });
-  const [data, backup, restored] = ['data', 'backup', 'restored'].map((name) =>
-    join(folder.path, name),
-  ) as [string, string, string];
+  await using member = await Member.create();
+  const [data, backup] = [member.dataDir, member.path('backup')];
   const flags = [
     `--backup-dir=${backup}`,
     '--backup-interval=1s',
     '--quota-backend-bytes=10000000',
   ];
-  const { daemon, kvctl, put } = await start(data, ...flags);
+  await member.start(...flags);
+  const { kvctl, put } = commandsOf(member);
   const backedUp = async (): Promise<number> =>
     Number(/"revision":"?(\d+)/.exec(await kvctl('backup status -w json'))?.[1] ?? 0);
   await put('a/1', 1000);
@@ -78,20 +63,16 @@ it('sets, shows, diagnoses, restores and deletes quotas', { timeout: 600_000 }, 
   expect(report).toContain('The history of the prefix b/ threatens the quota of the whole store.');
 
   await expect.poll(backedUp, WAIT).toBe(9);
-  await daemon.end();
-  expect(await run('etcdutl', ['export', `--data-dir=${data}`, `--output=${data}.etcd`])).toContain(
-    'kvctl feature disable quotas',
-  );
-  const peer = 'http://127.0.0.1:21401';
-  const place = [
-    '--name=m',
-    `--initial-cluster=m=${peer}`,
-    `--initial-advertise-peer-urls=${peer}`,
-  ];
+  await member.kill();
   expect(
-    await run('etcdutl', ['snapshot', 'restore', backup, `--data-dir=${restored}`, ...place]),
+    await outputOf(KVUTL, ['export', `--data-dir=${data}`, `--output=${data}.etcd`]),
+  ).toContain('kvctl feature disable quotas');
+  await using restored = await Member.create();
+  expect(
+    await outputOf(KVUTL, ['snapshot', 'restore', backup, ...restored.identityArgs]),
   ).toContain('restored snapshot');
-  const second = await start(restored);
+  await restored.start();
+  const second = commandsOf(restored);
   expect(await second.kvctl('quota list')).toBe(listed);
   expect(await second.put('a/3', 10)).toMatch(/^507/);
   expect(await second.kvctl('quota delete a/')).toBe('Quota of a/ deleted\n');

@@ -3,53 +3,46 @@
  * the other. Method: a whole control plane with a fake node and a second kube-apiserver, each with a user of its own, on three members.
  * Promise: limited
  */
-import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { needs, type Cluster } from '@kv/harness';
 import {
+  checkAgreement,
   ControlPlane,
   deploy,
-  hasKubernetes,
   KubeApiServer,
+  needControlPlane,
   PATIENT_FLAGS,
-  ProductionCluster,
+  startProductionCluster,
+  storeAccessOf,
   untilConverged,
   type StoreAccess,
-} from '@kv/bench/control-plane';
-import { freePorts } from '@kv/rpc/testing';
+} from '@kv/harness/kubernetes';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../old/daemon-process.js';
 
-const KVCTL = fileURLToPath(new URL('../../apps/etcdctl/dist/main.js', import.meta.url));
 const REFUSAL = /prefix quota exceeded: \\?"\/blue\/\\?" is limited to \d+ bytes/;
 
-async function kvctl(cluster: ProductionCluster, ...args: readonly string[]): Promise<string> {
-  const patience = ['--dial-timeout=60s', '--command-timeout=60s'];
-  const all = [KVCTL, ...cluster.ctlArgs, ...patience, ...args];
-  return (await promisify(execFile)(process.execPath, all, { maxBuffer: 1 << 28 })).stdout;
+function kvctl(cluster: Cluster, ...args: readonly string[]): Promise<string> {
+  return cluster.kvctl('--dial-timeout=60s', '--command-timeout=60s', ...args);
 }
 
 async function addTenant(
-  cluster: ProductionCluster,
+  cluster: Cluster,
   name: string,
-): Promise<{ store: StoreAccess; apiServerFlags: string[]; ports: typeof freePorts }> {
+): Promise<{ store: StoreAccess; apiServerFlags: string[] }> {
   await kvctl(cluster, 'role', 'add', name);
   await kvctl(cluster, 'role', 'grant-permission', name, 'readwrite', '--prefix', `/${name}/`);
   await kvctl(cluster, 'user', 'add', name, '--no-password');
   await kvctl(cluster, 'user', 'grant-role', name, name);
   await kvctl(cluster, 'quota', 'set', `/${name}/`, '--bytes=100MB', '--bytes-per-second=2MB');
   return {
-    store: { endpoints: cluster.access.endpoints, tls: await cluster.issue(name) },
+    store: storeAccessOf(cluster, name),
     apiServerFlags: [`--etcd-prefix=/${name}`, '--etcd-compaction-interval=0'],
-    ports: freePorts,
   };
 }
 
 /** Returns the bytes that the quota has counted, after comparing them with the keys at the same revision. */
-async function checkedUse(cluster: ProductionCluster, prefix: string): Promise<number> {
+async function checkedUse(cluster: Cluster, prefix: string): Promise<number> {
   const { header, quotas } = JSON.parse(
     await kvctl(cluster, 'quota', 'list', prefix, '-w=json'),
   ) as {
@@ -72,23 +65,16 @@ function createConfigMap(api: KubeApiServer, namespace: string, bytes: number) {
   return api.send(`/api/v1/namespaces/${namespace}/configmaps`, { method: 'POST', body });
 }
 
-it.skipIf(!hasKubernetes())(
+it(
   'a tenant at its quota gets a clear error, deletes a pod and a namespace, and recovers, while the other sees no error',
-  { timeout: 30 * 60_000 },
+  { ...needs(needControlPlane()), timeout: 30 * 60_000 },
   async () => {
     await using stack = new AsyncDisposableStack();
-    const folder = stack.adopt(temporaryDirectory(), (each) => {
-      each.remove();
-    });
-    const options = { ports: freePorts, memberFlags: PATIENT_FLAGS };
-    const cluster = stack.adopt(await ProductionCluster.start(folder.path, options), (each) =>
-      each.end(),
-    );
-    const greenFolder = join(folder.path, 'green');
+    const cluster = stack.use(await startProductionCluster({ memberFlags: PATIENT_FLAGS }));
+    const greenFolder = cluster.path('green');
     mkdirSync(greenFolder);
-    const green = stack.adopt(
+    const green = stack.use(
       await KubeApiServer.start(greenFolder, await addTenant(cluster, 'green')),
-      (each) => each.end(),
     );
     const blue = stack.use(
       await ControlPlane.start({ ...(await addTenant(cluster, 'blue')), nodes: 1 }),
@@ -125,7 +111,7 @@ it.skipIf(!hasKubernetes())(
       'more',
       `--from-literal=a=${'x'.repeat(20_000)}`,
     );
-    expect(refused.text).toMatch(REFUSAL);
+    expect(refused.stderr).toMatch(REFUSAL);
     expect(await kvctl(cluster, 'alarm', 'list')).toBe('');
 
     // With the limit just below the use, the larger object that a graceful deletion writes can fit only into the margin.
@@ -155,6 +141,6 @@ it.skipIf(!hasKubernetes())(
     expect(readFileSync(green.service.logFile, 'utf8')).not.toMatch(
       /quota exceeded|permission denied/,
     );
-    await cluster.checkAgreement();
+    await checkAgreement(cluster);
   },
 );

@@ -1,10 +1,15 @@
 /** One round of the suite `control-plane` on one side: the start, rollouts, idling, and a restart of the API server. */
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Cluster } from '@kv/harness';
+import {
+  checkAgreement,
+  compact,
+  ControlPlane,
+  deploy,
+  revisionOf,
+  type ControlPlaneOptions,
+} from '@kv/harness/kubernetes';
 import { anonymousBytesOf, familyAnonymousBytesOf, familyMicrosOf } from '../proc.js';
-import { ControlPlane } from './control-plane.js';
-import type { ControlPlaneOptions } from './control-plane.js';
-import { deploy } from './deployments.js';
-import type { ProductionCluster } from './production-cluster.js';
 
 export interface Plan {
   readonly nodes: number;
@@ -44,7 +49,7 @@ const TAILS_TO_REST = 3;
 
 class Round {
   readonly #plane: ControlPlane;
-  readonly #cluster: ProductionCluster;
+  readonly #cluster: Cluster;
   readonly #plan: Plan;
   #version = 0;
 
@@ -73,7 +78,7 @@ class Round {
     await delay(TAILS_TO_REST * tailSeconds * 1000);
     const finalMiB = this.#mostMiB(familyAnonymousBytesOf);
     const finalOwnMiB = this.#mostMiB(anonymousBytesOf);
-    await this.#cluster.checkAgreement();
+    await checkAgreement(this.#cluster);
     this.#plane.check();
     return {
       startCpuSeconds,
@@ -106,7 +111,7 @@ class Round {
     return this.#costOf(async (revision) => {
       const version = ++this.#version;
       await deploy(this.#plane, { namespace: NAMESPACE, pods: this.#plan.pods, version });
-      await this.#cluster.compact(revision);
+      await compact(this.#cluster, revision);
     });
   }
 
@@ -115,23 +120,23 @@ class Round {
     work: (revision: number) => Promise<void>,
     tailSeconds = this.#plan.tailSeconds,
   ): Promise<Cost> {
-    const revision = await this.#cluster.revision();
+    const revision = await revisionOf(this.#cluster);
     const [cpuBefore, startedMs] = [this.#cpuSeconds(), performance.now()];
     await work(revision);
     const seconds = (performance.now() - startedMs) / 1000;
     await delay(tailSeconds * 1000);
     const cpuSeconds = this.#cpuSeconds() - cpuBefore;
-    return { cpuSeconds, seconds, writes: (await this.#cluster.revision()) - revision };
+    return { cpuSeconds, seconds, writes: (await revisionOf(this.#cluster)) - revision };
   }
 
   #cpuSeconds(): number {
     return (
-      this.#cluster.members.reduce((sum, { service }) => sum + familyMicrosOf(service.pid), 0) / 1e6
+      this.#cluster.members.reduce((sum, { process }) => sum + familyMicrosOf(process.pid), 0) / 1e6
     );
   }
 
   #mostMiB(bytesOf: (pid: number) => number): number {
-    return Math.max(...this.#cluster.members.map(({ service }) => bytesOf(service.pid))) / MEBIBYTE;
+    return Math.max(...this.#cluster.members.map(({ process }) => bytesOf(process.pid))) / MEBIBYTE;
   }
 }
 

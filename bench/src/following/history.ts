@@ -7,6 +7,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { Apiserver } from '../kubernetes/apiserver.js';
 import { IN_FLIGHT_MAX, WriteMix } from '../kubernetes/write-mix.js';
+import { residentBytes, startMeasured, storeBytes } from '../measured-member.js';
 import { median } from '../statistics.js';
 import { MIB, Pair, type Figure, type Plan } from './pair.js';
 
@@ -77,18 +78,18 @@ export async function fill(plan: Plan): Promise<readonly Figure[]> {
   if (existsSync(followerDir)) throw new Error(`${filled} is in use: give --filled a new folder`);
   mkdirSync(filled, { recursive: true });
   const source = { executable: plan.ours, flags: ['--unsafe-no-fsync'] };
-  await using pair = new Pair(plan, { source, followerDir });
+  await using pair = await Pair.create(plan, { source, followerDir });
   const { follower } = pair;
-  await pair.source.start();
-  using writer = new Writer(pair.sourceUrl, plan.pods);
+  await startMeasured(pair.source);
+  using writer = new Writer(pair.source.clientUrl, plan.pods);
   await writer.write(writer.mix.initialWrites);
-  await follower.start();
+  await startMeasured(follower);
   await pair.caughtUp();
   await follower.stop();
   cpSync(followerDir, join(filled, BEFORE), { recursive: true });
-  await follower.start();
+  await startMeasured(follower);
   const [startedMs, bytesBefore] = [performance.now(), writer.bytes];
-  const resident = (): number => follower.residentBytes() / MIB;
+  const resident = (): number => residentBytes(follower) / MIB;
   // The last burst comes after the comparison, so that the kill leaves entries for the next start to replay.
   const last = Math.min(BURST, Math.ceil(revisions / 10));
   for (let written = 0; written < revisions - last;) {
@@ -119,19 +120,19 @@ export async function measureRestarts(plan: Plan): Promise<readonly Figure[]> {
   }
   const record = JSON.parse(readFileSync(join(filled, RECORD), 'utf8')) as FillRecord;
   const start = async (name: string) => {
-    await using pair = new Pair(plan, { followerDir: join(filled, name) });
+    await using pair = await Pair.create(plan, { followerDir: join(filled, name) });
     const { follower } = pair;
     const startedMs = performance.now();
-    await follower.start();
+    await startMeasured(follower);
     const seconds = (performance.now() - startedMs) / 1000;
     const { header, oldestRevision } = await pair.status();
     const revision = Number(header?.revision);
     if (name === AFTER && revision < record.revision) {
       throw new Error(`the follower has revision ${revision}, but it had ${record.revision}`);
     }
-    const memory = follower.residentBytes() / MIB;
+    const memory = residentBytes(follower) / MIB;
     await follower.stop();
-    const disk = follower.storeBytes() / MIB;
+    const disk = storeBytes(follower) / MIB;
     say(
       `${name} the fill: ready after ${seconds.toFixed(2)} s, ${Math.round(memory)} MiB resident`,
     );

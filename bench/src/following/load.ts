@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { kvService, PutRequest, WatchRequest, watchService } from '@kv/proto';
 import { ControlPlane } from '../kubernetes/control-plane.js';
 import type { Acknowledged } from '../kubernetes/ledger.js';
+import { processorMicros, startMeasured } from '../measured-member.js';
 import { RpcClient } from '../rpc-client.js';
 import { median, quantile } from '../statistics.js';
 import { Pair, until, withClient, type Figure, type Plan } from './pair.js';
@@ -27,10 +28,10 @@ async function underTraffic(
   plan: Plan,
   measure: (pair: Pair, plane: ControlPlane) => Promise<readonly Figure[]>,
 ): Promise<readonly Figure[]> {
-  await using pair = new Pair(plan);
-  await pair.source.start();
+  await using pair = await Pair.create(plan);
+  await startMeasured(pair.source);
   using plane = new ControlPlane({
-    urls: [pair.sourceUrl],
+    urls: [pair.source.clientUrl],
     revision: 1,
     pods: plan.pods,
     values: 'real',
@@ -51,22 +52,22 @@ export const measureCost = (plan: Plan): Promise<readonly Figure[]> =>
       plane.writeSteadily(perSecond, () => delay(seconds * 1000));
     const millicores = async (): Promise<number> => {
       await plane.awaitExpiry();
-      const [micros, startedMs] = [source.processorMicros(), performance.now()];
+      const [micros, startedMs] = [processorMicros(source), performance.now()];
       await write();
-      const used = (source.processorMicros() - micros) / (performance.now() - startedMs);
+      const used = (processorMicros(source) - micros) / (performance.now() - startedMs);
       await plane.check();
       return used;
     };
     const runs: Record<'alone' | 'watched' | 'followed', number>[] = [];
     for (let round = 1; round <= rounds; round++) {
       const alone = await millicores();
-      const watched = await withClient(pair.sourceUrl, (watcher) => {
+      const watched = await withClient(pair.source.clientUrl, (watcher) => {
         const all = Uint8Array.of(0);
         const { path, request } = watchService.watch;
         watcher.open(path, () => undefined).send(request.encode(watchOf(all, all)));
         return millicores();
       });
-      await follower.start();
+      await startMeasured(follower);
       await pair.caughtUp();
       const followed = await millicores();
       if (round < rounds) await follower.stop();
@@ -90,9 +91,9 @@ export const measureCost = (plan: Plan): Promise<readonly Figure[]> =>
 export const measureSaturation = (plan: Plan): Promise<readonly Figure[]> =>
   underTraffic(plan, async (pair, plane) => {
     const { source, follower } = pair;
-    await follower.start();
+    await startMeasured(follower);
     await pair.caughtUp();
-    const before = [source.processorMicros(), follower.processorMicros()] as const;
+    const before = [processorMicros(source), processorMicros(follower)] as const;
     let writingMs = 0;
     let catchingUpMs = 0;
     const lags = await lagsDuring(pair, plane, async () => {
@@ -108,8 +109,8 @@ export const measureSaturation = (plan: Plan): Promise<readonly Figure[]> =>
       ['lag p50 at saturation, ms', quantile(lags, 0.5)],
       ['longest lag at saturation, ms', quantile(lags, 1)],
       ['time to catch up after the last write, ms', catchingUpMs],
-      ["source's CPU time per write, µs", perWrite(source.processorMicros() - before[0])],
-      ["follower's CPU time per write, µs", perWrite(follower.processorMicros() - before[1])],
+      ["source's CPU time per write, µs", perWrite(processorMicros(source) - before[0])],
+      ["follower's CPU time per write, µs", perWrite(processorMicros(follower) - before[1])],
     ];
     await plane.check();
     return figures;
@@ -121,7 +122,10 @@ async function lagsDuring(
   { ledger }: ControlPlane,
   work: () => Promise<unknown>,
 ): Promise<Float64Array> {
-  const [source, follower] = [new RpcClient(pair.sourceUrl), new RpcClient(pair.followerUrl)];
+  const [source, follower] = [
+    new RpcClient(pair.source.clientUrl),
+    new RpcClient(pair.follower.clientUrl),
+  ];
   const arrivedMs = new Map<bigint, number>();
   const acknowledgedMs = new Map<bigint, number>();
   const working = new AbortController();

@@ -2,9 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { BIN } from '@kv/harness';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { describeMachine } from '../machine.js';
-import { findReference, root } from '../reference.js';
+import { findReference } from '../reference.js';
 import { figure, markdownTable } from '../report.js';
 import { fill, measureRestarts } from './history.js';
 import { measureCost, measureSaturation } from './load.js';
@@ -54,7 +55,7 @@ try {
     const figures = await measure({
       ...options,
       etcd,
-      ours: join(root, 'bin', 'etcd'),
+      ours: join(BIN, 'etcd'),
       followerFlags: options.flags.split(' ').filter((flag) => flag !== ''),
       directory,
       filled: resolve(options.filled ?? join(scratch, 'filled')),

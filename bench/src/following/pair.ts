@@ -1,9 +1,10 @@
 /** A source of one member and its follower, as processes, and what every part of the measurement needs of them. */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { Member } from '@kv/harness';
 import { kvService, RangeRequest } from '@kv/proto';
 import { followService, type FollowStatusResponse } from '@kv/proto/follow';
-import { MemberProcess } from '../member-process.js';
+import { measuredOptions, type Daemon } from '../measured-member.js';
 import { RpcClient } from '../rpc-client.js';
 
 export interface Plan {
@@ -33,58 +34,54 @@ const PATIENCE_MS = 600_000;
 
 export interface PairOptions {
   /** The default is etcd. */
-  readonly source?: { readonly executable: string; readonly flags: readonly string[] };
+  readonly source?: Daemon;
   readonly followerDir?: string;
 }
 
 export class Pair {
-  readonly source: MemberProcess;
-  readonly follower: MemberProcess;
-  readonly sourceUrl: string;
-  readonly followerUrl: string;
+  readonly source: Member;
+  readonly follower: Member;
 
-  constructor(plan: Plan, { source, followerDir }: PairOptions = {}) {
+  private constructor(source: Member, follower: Member) {
+    this.source = source;
+    this.follower = follower;
+  }
+
+  /** Prepares both without starting them. */
+  static async create(plan: Plan, options: PairOptions = {}): Promise<Pair> {
     const url = (n: number): string => `http://127.0.0.1:${plan.firstPort + n}`;
-    this.sourceUrl = url(0);
-    this.followerUrl = url(2);
-    this.source = new MemberProcess({
+    const source = await Member.create({
+      ...measuredOptions(options.source ?? { executable: plan.etcd }),
       name: 'source',
-      executable: plan.etcd,
       dataDir: join(plan.directory, 'source'),
       clientUrl: url(0),
       peerUrl: url(1),
-      initialCluster: `source=${url(1)}`,
-      ...source,
     });
-    this.follower = new MemberProcess({
+    // Neither the size nor the age of the history makes the follower compact.
+    const flags = ['--quota-backend-bytes=-1', '--follow-history=0', ...plan.followerFlags];
+    const follower = await Member.create({
+      ...measuredOptions({ executable: plan.ours, flags }),
       name: 'follower',
-      executable: plan.ours,
-      dataDir: followerDir ?? join(plan.directory, 'follower'),
+      dataDir: options.followerDir ?? join(plan.directory, 'follower'),
       clientUrl: url(2),
       peerUrl: url(3),
-      initialCluster: '',
-      // Neither the size nor the age of the history makes the follower compact.
-      flags: [
-        `--follow=${url(0)}`,
-        '--quota-backend-bytes=-1',
-        '--follow-history=0',
-        ...plan.followerFlags,
-      ],
+      clusterArgs: [`--follow=${source.clientUrl}`],
     });
+    return new Pair(source, follower);
   }
 
   status(): Promise<FollowStatusResponse> {
-    return withClient(this.followerUrl, (client) => client.unary(followService.status, {}));
+    return withClient(this.follower.clientUrl, (client) => client.unary(followService.status, {}));
   }
 
   /** Waits until the follower has the revision that the source has now, and returns that revision. */
   async caughtUp(): Promise<number> {
     const read = RangeRequest.create({ key: Uint8Array.of(0) });
-    const { header } = await withClient(this.sourceUrl, (client) =>
+    const { header } = await withClient(this.source.clientUrl, (client) =>
       client.unary(kvService.range, read),
     );
     const revision = header?.revision ?? 0n;
-    await withClient(this.followerUrl, (client) =>
+    await withClient(this.follower.clientUrl, (client) =>
       until('the follower has not caught up', async () => {
         const found = await client.unary(followService.status, {});
         return found.state === 'following' && (found.header?.revision ?? 0n) >= revision;
@@ -95,7 +92,7 @@ export class Pair {
 
   /** Throws unless the follower has the source's hash, and still has its first store. */
   async assertEqual(): Promise<void> {
-    const { difference } = await withClient(this.followerUrl, (client) =>
+    const { difference } = await withClient(this.follower.clientUrl, (client) =>
       client.unary(followService.compare, {}),
     );
     const { differences, keptFiles, problem } = await this.status();
@@ -105,7 +102,7 @@ export class Pair {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([this.follower.stop('SIGKILL'), this.source.stop('SIGKILL')]);
+    await Promise.all([this.follower.close(), this.source.close()]);
   }
 }
 

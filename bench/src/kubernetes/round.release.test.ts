@@ -7,10 +7,10 @@ import { connect, createServer } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { BIN } from '@kv/harness';
 import { kvService, watchService } from '@kv/proto';
 import type { Event } from '@kv/proto';
 import { describe, expect, test } from 'vitest';
-import { root } from '../reference.js';
 import { MessageCutter, framed } from '../rpc-client.js';
 import { Side } from '../side.js';
 import type { Access } from '../side.js';
@@ -33,9 +33,8 @@ const PLAN: Plan = {
 const openSide = (access: Access, flags: readonly string[] = []): Side =>
   new Side({
     name: 'ours',
-    executable: join(root, 'bin', 'etcd'),
+    executable: join(BIN, 'etcd'),
     members: 1,
-    firstPort: 22_480,
     access,
     flags,
   });

@@ -1,7 +1,15 @@
 /** One round of the Kubernetes workload on a new store of one side: a steady rate, saturation, a compaction, and lists. */
 import { availableParallelism } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { MemberProcess } from '../member-process.js';
+import type { Member } from '@kv/harness';
+import {
+  anonymousBytes,
+  diskBytes,
+  residentBytes,
+  residentPeakBytes,
+  storeBytes,
+  writtenBytes,
+} from '../measured-member.js';
 import type { Side } from '../side.js';
 import { quantile } from '../statistics.js';
 import type { ListForm } from './apiserver.js';
@@ -158,8 +166,8 @@ class Round {
   async run(): Promise<Figures> {
     const plane = this.#plane;
     const { steadySeconds, warmUpSeconds } = this.#plan;
-    const anonymous = (): number => this.#mostMiB((member) => member.anonymousBytes());
-    const store = (): number => this.#mostMiB((member) => member.storeBytes());
+    const anonymous = (): number => this.#mostMiB(anonymousBytes);
+    const store = (): number => this.#mostMiB(storeBytes);
     await plane.populate();
     const initialWrites = plane.written.writes;
     await this.#restart();
@@ -184,16 +192,16 @@ class Round {
     const sizes = {
       storeMiB,
       compactedStoreMiB: store(),
-      dataDirMiB: this.#mostMiB((member) => member.diskBytes()),
+      dataDirMiB: this.#mostMiB(diskBytes),
       anonymousMiB: anonymous(),
-      residentMiB: this.#mostMiB((member) => member.residentBytes()),
+      residentMiB: this.#mostMiB(residentBytes),
     };
     const besideWrites = await this.#listsBesideWrites();
     await this.#steadily(() => delay(steadySeconds * 1000));
     const anonymousBetweenListsMiB = anonymous();
     await plane.awaitExpiry();
     const alone = await this.#listInEveryForm();
-    const residentPeakMiB = this.#mostMiB((member) => member.residentPeakBytes());
+    const residentPeakMiB = this.#mostMiB(residentPeakBytes);
     for (const resource of RESOURCES) if (resource !== 'pods') await plane.list(resource, 500);
     await this.#restart();
     const newList = await this.#list(LIST_FORMS.smallPages);
@@ -218,7 +226,7 @@ class Round {
     };
   }
 
-  #mostMiB(bytesOf: (member: MemberProcess) => number): number {
+  #mostMiB(bytesOf: (member: Member) => number): number {
     return Math.max(...this.#side.members.map(bytesOf)) / MEBIBYTE;
   }
 
@@ -242,7 +250,7 @@ class Round {
   async #saturation(): Promise<SaturationFigures> {
     const [side, plane] = [this.#side, this.#plane];
     const diskWrites = (): number =>
-      side.members.reduce((sum, member) => sum + member.writtenBytes(), 0) / side.members.length;
+      side.members.reduce((sum, member) => sum + writtenBytes(member), 0) / side.members.length;
     const [writtenBefore, storedBefore] = [diskWrites(), plane.written.bytes];
     // Large batches run code that the steady rate has seldom run.
     const warmUpWrites = Math.floor(this.#plan.saturationWrites * WARM_UP_SHARE);

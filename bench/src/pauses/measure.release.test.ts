@@ -22,7 +22,7 @@ it(
   async () => {
     const bestMs = new Map<string, number>();
     for (let round = 0; round < ROUNDS; round++) {
-      const phases = measurePauses({ keys: 200_000, putsPerSecond: 2000, firstPort: 22_930 });
+      const phases = measurePauses({ keys: 200_000, putsPerSecond: 2000 });
       for await (const { name, turnProcessorMs } of phases) {
         bestMs.set(name, Math.min(turnProcessorMs, bestMs.get(name) ?? Infinity));
       }

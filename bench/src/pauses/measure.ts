@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { BIN, freePort, ROOT } from '@kv/harness';
 import { fillByTxns, loadByPuts, putSteadily } from '../loader.js';
 import { compact, defragment, measureSpace, readSnapshot } from '../maintenance.js';
-import { root } from '../reference.js';
 import { Side } from '../side.js';
 import type { Pauses } from './probe.js';
 
 export interface PausePlan {
   readonly keys: number;
   readonly putsPerSecond: number;
-  /** The first of three. */
-  readonly firstPort: number;
+  /** The first of three. The default is free ports. */
+  readonly firstPort?: number;
 }
 
 export interface Phase extends Readonly<Pauses> {
@@ -30,11 +30,11 @@ const AFTER_START_MS = 3000;
 
 export async function* measurePauses(plan: PausePlan): AsyncGenerator<Phase, void> {
   const { keys, putsPerSecond, firstPort } = plan;
-  const probePort = firstPort + 2;
-  const probe = pathToFileURL(join(root, 'bench', 'dist', 'pauses', 'probe.js'));
+  const probePort = firstPort === undefined ? await freePort() : firstPort + 2;
+  const probe = pathToFileURL(join(ROOT, 'bench', 'dist', 'pauses', 'probe.js'));
   await using side = new Side({
     name: 'ours',
-    executable: join(root, 'bin', 'etcd'),
+    executable: join(BIN, 'etcd'),
     members: 1,
     firstPort,
     env: { NODE_OPTIONS: `--import=${probe.href}`, KV_PROBE_PORT: String(probePort) },

@@ -1,5 +1,5 @@
 /** Makes up varied applications, with what Helm charts and service meshes usually put into a deployment. */
-import type { Manifest } from '../control-plane/deployments.js';
+import type { Manifest } from '@kv/harness/kubernetes';
 import type { Random } from '../kubernetes/random.js';
 import { WORDS } from './vocabulary.js';
 

@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { ROOT } from '@kv/harness';
 import { RangeResponse, kvService } from '@kv/proto';
-import { root } from '../reference.js';
 
-export const FIXTURE_FILE: string = join(root, 'bench', 'testdata', 'kubernetes-objects.zst');
+export const FIXTURE_FILE: string = join(ROOT, 'bench', 'testdata', 'kubernetes-objects.zst');
 
 /** Of each recorded application. A string that all replicas have belongs to the application, and not to one pod. */
 export const REPLICAS = 3;

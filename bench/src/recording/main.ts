@@ -1,10 +1,8 @@
 /** `pnpm --filter @kv/bench record`: records the objects of the Kubernetes workload from a real kube-apiserver. */
 import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { ControlPlane, PATIENT_FLAGS, portsFrom } from '@kv/harness/kubernetes';
 import { Command, InvalidArgumentError } from 'commander';
-import { ControlPlane } from '../control-plane/control-plane.js';
-import { portsFrom } from '../control-plane/ports.js';
-import { PATIENT_FLAGS } from '../control-plane/production-cluster.js';
 import { Random } from '../kubernetes/random.js';
 import { figure, markdownTable } from '../report.js';
 import { ApplicationMaker } from './applications.js';

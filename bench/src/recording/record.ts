@@ -1,9 +1,10 @@
 /** Runs made-up applications on a real control plane, and records every value that kube-apiserver writes to the store. */
+import { readFileSync } from 'node:fs';
+import type { Cluster } from '@kv/harness';
+import { apply, revisionOf, untilConverged, type ControlPlane } from '@kv/harness/kubernetes';
 import { WatchRequest, watchService } from '@kv/proto';
-import type { ControlPlane } from '../control-plane/control-plane.js';
-import { apply, untilConverged } from '../control-plane/deployments.js';
-import type { ProductionCluster } from '../control-plane/production-cluster.js';
 import { PREFIXES } from '../kubernetes/resources.js';
+import { RpcClient } from '../rpc-client.js';
 import type { Application } from './applications.js';
 import { REPLICAS, applicationOf } from './fixture.js';
 import type { Recorded } from './fixture.js';
@@ -18,28 +19,27 @@ export interface Recording {
 }
 
 /** Reads the history through `revision`. The API server must not have compacted it. */
-async function historyOf(
-  cluster: ProductionCluster,
-  revision: number,
-): Promise<Recording['versions']> {
+async function historyOf(cluster: Cluster, revision: number): Promise<Recording['versions']> {
   const versions: Recording['versions'][number][] = [];
-  await cluster.asRoot(
-    (client) =>
-      new Promise<void>((resolve, reject) => {
-        const watch = client.bidi(watchService.watch, ({ events, canceled, cancelReason }) => {
-          if (canceled) reject(new Error(`the history cannot be read: ${cancelReason}`));
-          for (const { kv } of events) {
-            if (kv === undefined) continue;
-            const [key, value] = [Buffer.from(kv.key).toString(), Buffer.from(kv.value)];
-            if (value.length > 0) versions.push({ key, value, revision: Number(kv.modRevision) });
-            if (kv.modRevision >= revision) resolve();
-          }
-        });
-        watch.ended.catch(reject);
-        const value = { key: Buffer.of(0), rangeEnd: Buffer.of(0), startRevision: 1n };
-        watch.send(WatchRequest.create({ requestUnion: { $case: 'createRequest', value } }));
-      }),
-  );
+  const { certFile, keyFile } = cluster.authority.issue('root', { file: 'recorder' });
+  const identity = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
+  const client = new RpcClient(cluster.member(0).clientUrl, identity);
+  await new Promise<void>((resolve, reject) => {
+    const watch = client.bidi(watchService.watch, ({ events, canceled, cancelReason }) => {
+      if (canceled) reject(new Error(`the history cannot be read: ${cancelReason}`));
+      for (const { kv } of events) {
+        if (kv === undefined) continue;
+        const [key, value] = [Buffer.from(kv.key).toString(), Buffer.from(kv.value)];
+        if (value.length > 0) versions.push({ key, value, revision: Number(kv.modRevision) });
+        if (kv.modRevision >= revision) resolve();
+      }
+    });
+    watch.ended.catch(reject);
+    const value = { key: Buffer.of(0), rangeEnd: Buffer.of(0), startRevision: 1n };
+    watch.send(WatchRequest.create({ requestUnion: { $case: 'createRequest', value } }));
+  }).finally(() => {
+    client.close();
+  });
   return versions;
 }
 
@@ -68,9 +68,9 @@ export async function record(
   }
   await reportNodes();
   await scale(REPLICAS);
-  const runningRevision = await cluster.revision();
+  const runningRevision = await revisionOf(cluster);
   await scale(0);
-  return { versions: await historyOf(cluster, await cluster.revision()), runningRevision };
+  return { versions: await historyOf(cluster, await revisionOf(cluster)), runningRevision };
 }
 
 /**

@@ -2,7 +2,7 @@
  * Turns recorded objects into templates, from which any number of objects can be made. Every token is replaced by another of the same
  * length. The recording itself shows how far a token is shared, and its replacement is shared exactly as far.
  */
-import { SUFFIX_CHARACTERS } from '../control-plane/kubelet-reports.js';
+import { SUFFIX_CHARACTERS } from '@kv/harness/kubernetes';
 import { REPLICAS } from './fixture.js';
 import type { Recorded } from './fixture.js';
 import { readVarint, tokensOfText, tokensOfValue } from './tokens.js';

@@ -1,5 +1,5 @@
 /** Finds the parts of a recorded object that differ from one cluster, application or pod to the next: IDs, names, addresses and times. */
-import { SUFFIX_CHARACTERS } from '../control-plane/kubelet-reports.js';
+import { SUFFIX_CHARACTERS } from '@kv/harness/kubernetes';
 import { WORDS } from './vocabulary.js';
 
 export type TokenKind = 'hex' | 'digits' | 'suffix' | 'word' | 'seconds' | 'nanos';

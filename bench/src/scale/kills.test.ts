@@ -1,8 +1,8 @@
 /** Goal: the campaign of kills notices a lost, changed or invented write, and passes on a real member. */
 import { join } from 'node:path';
+import { BIN } from '@kv/harness';
 import { expect, test } from 'vitest';
 import type { KubeObject } from '../kubernetes/objects.js';
-import { root } from '../reference.js';
 import { Side } from '../side.js';
 import { checkHistory, KillCampaign } from './kills.js';
 import type { Sent } from './kills.js';
@@ -31,9 +31,9 @@ test('a history may have unacknowledged writes and expired events, but must have
 });
 
 test('a member with compression keeps its writes through kills', { timeout: 600_000 }, async () => {
-  const executable = join(root, 'bin', 'etcd');
+  const executable = join(BIN, 'etcd');
   const flags = ['--compression'];
-  await using side = new Side({ name: 'ours', executable, members: 1, firstPort: 25_490, flags });
+  await using side = new Side({ name: 'ours', executable, members: 1, flags });
   await side.start();
   const campaign = await KillCampaign.begin(side);
   await campaign.kill(false);

@@ -3,7 +3,9 @@ import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { findReference, root } from '../reference.js';
+import { BIN } from '@kv/harness';
+import { residentPeakBytes, storeBytes } from '../measured-member.js';
+import { findReference } from '../reference.js';
 import { figure } from '../report.js';
 import { Side } from '../side.js';
 import { loadObjects } from './load.js';
@@ -70,7 +72,7 @@ async function main(): Promise<void> {
   checkDisk(objects.count, names.includes('join') ? 2 : 1);
   const options = {
     name: values.etcd ? 'etcd' : 'ours',
-    executable: values.etcd ? (await findReference(say)).etcd : join(root, 'bin', 'etcd'),
+    executable: values.etcd ? (await findReference(say)).etcd : join(BIN, 'etcd'),
     members: 1,
     firstPort: numberOf('port'),
     flags: ['--quota-backend-bytes=107374182400', ...(values.etcd ? [] : ['--compression'])],
@@ -92,7 +94,7 @@ async function main(): Promise<void> {
     return step;
   });
   const sizes = (): void => {
-    const [store, peak] = [side.leader.storeBytes(), side.leader.residentPeakBytes()];
+    const [store, peak] = [storeBytes(side.leader), residentPeakBytes(side.leader)];
     say(
       `  the store has ${figure(store / MEBIBYTE)} MiB; resident memory peaked at ${figure(peak / MEBIBYTE)} MiB`,
     );

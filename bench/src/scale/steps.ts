@@ -1,11 +1,9 @@
 /** The measurements on a store that is loaded with objects. Each prints its figures, and rejects if the store has lost a write. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { initialClusterArgs, Member } from '@kv/harness';
 import { clusterService, maintenanceService, MemberAddRequest, StatusRequest } from '@kv/proto';
 import { compact } from '../maintenance.js';
-import { MemberProcess } from '../member-process.js';
+import { measuredOptions, startMeasured } from '../measured-member.js';
 import { figure } from '../report.js';
 import { RpcClient } from '../rpc-client.js';
 import type { Side, SideOptions } from '../side.js';
@@ -18,7 +16,7 @@ import { SteadyWriter } from './writer.js';
 
 export interface Scale {
   readonly side: Side;
-  readonly options: SideOptions;
+  readonly options: SideOptions & { readonly firstPort: number };
   readonly objects: Objects;
   readonly perSecond: number;
   readonly say: (line: string) => void;
@@ -91,26 +89,23 @@ export async function killRepeatedly({ side, objects, say }: Scale, kills: numbe
 /** Adds a learner, and measures the time from its start until it has the leader's revision. */
 export async function joinMember({ side, options, objects, say }: Scale): Promise<void> {
   const urlOf = (offset: number): string => `http://127.0.0.1:${options.firstPort + offset}`;
-  const dataDir = mkdtempSync(join(tmpdir(), 'kv-bench-'));
-  const learner = new MemberProcess({
+  await using learner = await Member.create({
+    ...measuredOptions(options),
     name: 'm2',
-    executable: options.executable,
-    dataDir,
     clientUrl: urlOf(2),
     peerUrl: urlOf(3),
-    initialCluster: `m1=${urlOf(1)},m2=${urlOf(3)}`,
-    flags: [...(options.flags ?? []), '--initial-cluster-state=existing'],
   });
+  learner.clusterArgs = initialClusterArgs([...side.members, learner], 'existing');
   await side.client.unary(
     clusterService.memberAdd,
-    MemberAddRequest.create({ peerURLs: [urlOf(3)], isLearner: true }),
+    MemberAddRequest.create({ peerURLs: [learner.peerUrl], isLearner: true }),
   );
   const revision = await side.revision();
   let client: RpcClient | undefined;
   try {
     const took = await timed(async () => {
-      await learner.start();
-      const opened = (client = new RpcClient(urlOf(2)));
+      await startMeasured(learner);
+      const opened = (client = new RpcClient(learner.clientUrl));
       const status = (): Promise<bigint | undefined> =>
         opened
           .unary(maintenanceService.status, StatusRequest.create())
@@ -121,7 +116,5 @@ export async function joinMember({ side, options, objects, say }: Scale): Promis
     if (client !== undefined) await checkObjects(client, objects, sampleOf(objects));
   } finally {
     client?.close();
-    await learner.stop('SIGKILL');
-    rmSync(dataDir, { recursive: true, force: true });
   }
 }

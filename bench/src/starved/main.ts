@@ -2,12 +2,12 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { Authority, BIN, tlsArgs } from '@kv/harness';
 import { Command, InvalidArgumentError } from 'commander';
 import { describeMachine } from '../machine.js';
-import { findReference, root } from '../reference.js';
+import { findReference } from '../reference.js';
 import { figure, markdownTable } from '../report.js';
 import { quantile } from '../statistics.js';
-import { makeCertificates } from './certificates.js';
 import { measureStarved, type Contestant, type StarvedRun } from './measure.js';
 
 function positive(text: string): number {
@@ -38,7 +38,7 @@ const say = (line: string): void => {
 
 const { baseline, only, logs } = options;
 const contestants: Contestant[] = [
-  { name: 'ours', executable: join(root, 'bin', 'etcd'), flags: ['--autopilot'] },
+  { name: 'ours', executable: join(BIN, 'etcd'), flags: ['--autopilot'] },
   { name: 'etcd', executable: (await findReference(say)).etcd, flags: [] },
   ...(baseline === undefined
     ? []
@@ -91,7 +91,13 @@ const runs: { readonly name: string; readonly round: number; readonly run: Starv
 const dir = mkdtempSync(join(tmpdir(), 'kv-bench-'));
 process.stdout.write(`${describeMachine().join('\n')}\n\n`);
 try {
-  const tls = await makeCertificates(dir);
+  // kubeadm makes RSA keys of 2,048 bits. With `--auto-tls`, etcd would use a slower key than ours.
+  const files = new Authority(dir, { keyType: 'RSA' }).issue('member');
+  const tls = [
+    '--auto-tls=false',
+    '--peer-auto-tls=false',
+    ...tlsArgs({ client: files, peer: files }),
+  ];
   if (logs !== undefined) mkdirSync(logs, { recursive: true });
   for (let round = 1; round <= options.rounds; round++) {
     const first = (round - 1) % contestants.length;

@@ -56,7 +56,7 @@ export async function measureStarved(
   const changesBefore = await leaderChangesOf(side);
   const microsBefore = side.processorMicros();
   const task: LimiterTask = {
-    pids: side.members.map(({ pid }) => pid),
+    pids: side.members.map(({ process }) => process.pid),
     quotaMs,
     periodMs,
     durationMs,

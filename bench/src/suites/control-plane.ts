@@ -1,8 +1,8 @@
 /** A real Kubernetes control plane on three members with production settings. Every round starts a new one, and only one runs at a time. */
+import { portsFrom } from '@kv/harness/kubernetes';
 import type { Comparison } from '../comparison.js';
 import { runContest } from '../contenders.js';
 import type { Contender } from '../contenders.js';
-import { portsFrom } from '../control-plane/ports.js';
 import { runRound } from '../control-plane/round.js';
 import type { Figures, Plan } from '../control-plane/round.js';
 import type { FigureRow } from '../figures.js';

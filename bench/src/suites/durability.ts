@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isInstalled } from '../command.js';
+import { isInstalled } from '@kv/harness';
 import { putsByH2load } from '../generators.js';
 import type { Setting } from '../rounds.js';
 
@@ -64,11 +64,11 @@ export async function countSyncs(pid: number, work: () => Promise<unknown>): Pro
 
 /** A line for the head of the report; rejects when a side answered a put without a sync of its own. */
 export async function checkDurability({ ours, theirs }: Setting): Promise<string> {
-  if (!(await isInstalled('strace'))) return 'durability: not checked, strace is not installed';
+  if (!isInstalled('strace')) return 'durability: not checked, strace is not installed';
   const counts: string[] = [];
   for (const side of [ours, theirs]) {
     const puts = (): Promise<unknown> => putsByH2load(side, { connections: 1, streams: 1 }, PUTS);
-    const count = (await countSyncs(side.leader.pid, puts)) / PUTS;
+    const count = (await countSyncs(side.leader.process.pid, puts)) / PUTS;
     if (count < 1) {
       throw new Error(`${side.name} syncs ${count.toFixed(2)} times for each put that it answers`);
     }

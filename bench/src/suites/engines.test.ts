@@ -1,16 +1,15 @@
 /** The storage engines' measurement, small: that it puts what it says, and reads its figures. */
 import { join } from 'node:path';
+import { BIN } from '@kv/harness';
 import { expect, it } from 'vitest';
-import { root } from '../reference.js';
 import { Side } from '../side.js';
 import { measureHuge } from './engines.js';
 
 it('puts large values into a member and says what that took', async () => {
-  const executable = join(root, 'bin', 'etcd');
+  const executable = join(BIN, 'etcd');
   await using side = new Side({
     name: 'sqlite',
     members: 1,
-    firstPort: 42_360,
     executable,
     flags: [],
   });

@@ -2,6 +2,7 @@
 import { CompactionRequest, kvService } from '@kv/proto';
 import { loadLarge } from '../large-values.js';
 import { loadByPuts, readScattered } from '../loader.js';
+import { diskBytes, residentBytes } from '../measured-member.js';
 import type { Side } from '../side.js';
 
 const CROWD = { connections: 100, streams: 1 };
@@ -17,8 +18,8 @@ export async function measureEngine(side: Side, keys: number): Promise<EngineFig
   await side.start();
   const puts = await loadByPuts(side, Math.ceil(keys / 10), CROWD);
   const load = await loadByPuts(side, keys, BULK);
-  const residentMiB = side.leader.residentBytes() / MEBIBYTE;
-  const diskMiB = side.leader.diskBytes() / MEBIBYTE;
+  const residentMiB = residentBytes(side.leader) / MEBIBYTE;
+  const diskMiB = diskBytes(side.leader) / MEBIBYTE;
   // The first puts are overwritten by now.
   const compactionMs = await compact(side);
   await side.stop();
@@ -59,7 +60,7 @@ export async function measureHuge(
   await side.start();
   let peakBytes = 0;
   const look = (): void => {
-    peakBytes = Math.max(peakBytes, side.leader.residentBytes());
+    peakBytes = Math.max(peakBytes, residentBytes(side.leader));
   };
   const looking = setInterval(look, 500);
   try {
@@ -72,7 +73,7 @@ export async function measureHuge(
       'p50, ms': load.p50Ms ?? Number.NaN,
       'p99, ms': load.p99Ms ?? Number.NaN,
       'peak memory, MiB': peakBytes / MEBIBYTE,
-      'disk, MiB': side.leader.diskBytes() / MEBIBYTE,
+      'disk, MiB': diskBytes(side.leader) / MEBIBYTE,
     };
   } finally {
     clearInterval(looking);

@@ -1,10 +1,9 @@
 /** The costs of a member that does no work: printing its version and waiting with watchers. */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { runCommand } from '../command.js';
+import { BIN, succeed } from '@kv/harness';
 import type { Comparison } from '../comparison.js';
 import { IdleWatchers } from '../idle-watchers.js';
-import { root } from '../reference.js';
 import { inTurn } from '../rounds.js';
 import type { Setting } from '../rounds.js';
 import type { Side } from '../side.js';
@@ -39,7 +38,7 @@ async function compareVersions(runs: number): Promise<Comparison> {
     for (const which of inTurn(NAMES, run)) {
       const [program, word] = commands[which];
       const startedMs = performance.now();
-      await runCommand(join(root, 'bin', program), [word], { timeoutMs: 10_000 });
+      await succeed(join(BIN, program), [word], { timeoutMs: 10_000 });
       row[which].values.push(performance.now() - startedMs);
     }
   }

@@ -2,13 +2,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { runCommand } from '../command.js';
+import { BIN, succeed } from '@kv/harness';
 import type { Comparison } from '../comparison.js';
 import { runContest } from '../contenders.js';
 import type { Contender } from '../contenders.js';
 import { fillByTxns } from '../loader.js';
 import type { Options } from '../options.js';
-import { root } from '../reference.js';
 import type { Reference } from '../reference.js';
 import { figure } from '../report.js';
 import type { Side } from '../side.js';
@@ -40,9 +39,9 @@ export function compareSnapshots({
     try {
       const file = join(folder, 'snapshot.db');
       const startedMs = performance.now();
-      await runCommand(ctl, [`--endpoints=${side.url}`, 'snapshot', 'save', file], COMMAND);
+      await succeed(ctl, [`--endpoints=${side.url}`, 'snapshot', 'save', file], COMMAND);
       const ms = performance.now() - startedMs;
-      const status = await runCommand(
+      const status = await succeed(
         toolOfEtcd('etcdutl'),
         ['snapshot', 'status', file, '-w', 'json'],
         COMMAND,
@@ -72,7 +71,7 @@ export function compareSnapshots({
       return {
         firstMs: await save(side, etcdctl),
         secondMs: await save(side, etcdctl),
-        ownToolMs: await save(side, contender === 'etcd' ? etcdctl : join(root, 'bin', 'kvctl')),
+        ownToolMs: await save(side, contender === 'etcd' ? etcdctl : join(BIN, 'kvctl')),
       };
     },
   });

@@ -3,6 +3,7 @@ import { RangeRequest, kvService } from '@kv/proto';
 import type { Comparison } from '../comparison.js';
 import { keyOf, loadByPuts } from '../loader.js';
 import { loadAverage } from '../machine.js';
+import { diskBytes, residentBytes } from '../measured-member.js';
 import { inTurn } from '../rounds.js';
 import type { Side } from '../side.js';
 import { median } from '../statistics.js';
@@ -105,11 +106,11 @@ async function readPages(side: Side, keys: number, revision: bigint): Promise<vo
 async function measure(side: Side, keys: number): Promise<StoreFigures> {
   await side.start();
   const load = await loadByPuts(side, keys, SHAPE);
-  const residentMiB = side.leader.residentBytes() / MEBIBYTE;
-  const diskMiB = side.leader.diskBytes() / MEBIBYTE;
+  const residentMiB = residentBytes(side.leader) / MEBIBYTE;
+  const diskMiB = diskBytes(side.leader) / MEBIBYTE;
   await side.stop();
   const restartMs = await side.start();
-  const residentAfterRestartMiB = side.leader.residentBytes() / MEBIBYTE;
+  const residentAfterRestartMiB = residentBytes(side.leader) / MEBIBYTE;
   const countsMs: number[] = [];
   for (let i = 0; i < COUNTS; i += 1) countsMs.push(await timed(() => count(side, keys)));
   const revision = BigInt(await side.revision());

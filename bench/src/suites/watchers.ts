@@ -3,6 +3,7 @@ import type { Comparison } from '../comparison.js';
 import type { LoadGenerator } from '../generators.js';
 import { IdleWatchers } from '../idle-watchers.js';
 import { fillByTxns } from '../loader.js';
+import { residentBytes } from '../measured-member.js';
 import { compare, inTurn } from '../rounds.js';
 import type { Setting } from '../rounds.js';
 import type { Side } from '../side.js';
@@ -17,9 +18,9 @@ interface Weighed {
 }
 
 async function openAndWeigh(side: Side): Promise<Weighed> {
-  const before = side.leader.residentBytes();
+  const before = residentBytes(side.leader);
   const opened = await IdleWatchers.open(side, WATCHERS);
-  return { watchers: opened, grownMiB: (side.leader.residentBytes() - before) / 2 ** 20 };
+  return { watchers: opened, grownMiB: (residentBytes(side.leader) - before) / 2 ** 20 };
 }
 
 /** Writes each watched key once: every watcher must get its event. Resolves with the milliseconds until the last has. */

@@ -1,5 +1,5 @@
 /** Small puts and reads on one member, beside a standalone ZooKeeper server. */
-import { isInstalled } from '../command.js';
+import { isInstalled } from '@kv/harness';
 import type { Comparison } from '../comparison.js';
 import { compare } from '../rounds.js';
 import type { Setting } from '../rounds.js';
@@ -20,7 +20,7 @@ export async function checkZooKeeperDurability({
   ours,
   theirs,
 }: Setting<Contestant>): Promise<string> {
-  if (!(await isInstalled('strace')))
+  if (!isInstalled('strace'))
     return 'durability beside ZooKeeper: not checked, strace is not installed';
   const counts: string[] = [];
   for (const contestant of [ours, theirs]) {

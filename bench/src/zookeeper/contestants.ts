@@ -47,7 +47,7 @@ export async function storeContestant(side: Side): Promise<Contestant> {
   const paths = { put: kvService.put.path, get: kvService.range.path };
   return {
     name: side.name,
-    pid: side.leader.pid,
+    pid: side.leader.process.pid,
     bodies: {
       put: framed(kvService.put.request.encode(put)),
       get: framed(kvService.range.request.encode(range)),

@@ -1,16 +1,14 @@
 /** Takes over releases of Bitnami's chart on the rig. It prints one line for each, and exits with 1 if one has failed. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
-import { ROOT } from '../rig/helm.js';
+import { etcdFolder, ROOT } from '@kv/harness';
 import { packImage, unpackImage } from '../rig/images.js';
 import { Rig } from '../rig/rig.js';
 import { enterSandbox, isInSandbox } from '../rig/sandbox.js';
 import { IMAGE, imageOf } from './layout.js';
 import { OUR_TAG, takeOver } from './takeover.js';
-
-const REFERENCE = process.env['REF'] ?? join(homedir(), 'ref');
 
 const USAGE = `Usage: node tests/chart/bitnami/main.ts [OPTION...]
 
@@ -34,8 +32,8 @@ function parse(args: readonly string[]) {
     args,
     options: {
       charts: { ...text, default: '8,12' },
-      'etcd-8': { ...text, default: join(REFERENCE, 'v3.5.17') },
-      'etcd-12': { ...text, default: join(REFERENCE, 'v3.6.5') },
+      'etcd-8': { ...text, default: etcdFolder('3.5.17') },
+      'etcd-12': { ...text, default: etcdFolder('3.6.5') },
       ...{ 'chart-8': text, 'chart-12': text, image: text },
       ...{ swap: flag, short: flag, verbose: flag, help: flag },
     },

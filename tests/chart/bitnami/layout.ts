@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { runCommand } from '@kv/bench/command';
+import { succeed } from '@kv/harness';
 import type { Image } from '../rig/images.js';
 
 export const RELEASE = 'shop';
@@ -186,7 +186,7 @@ export async function imageOf(parent: string, programs: string): Promise<Image> 
   ]);
   // ldd fails for a program that is linked statically.
   const listing = ['-c', 'ldd "$@" || true', 'sh', ...files.values()];
-  const libraries = await runCommand('sh', listing, { timeoutMs: 600_000 });
+  const libraries = await succeed('sh', listing, { timeoutMs: 600_000 });
   for (const path of libraries.match(/\/\S+(?= \(0x)/g) ?? []) files.set(path, path);
   for (const [path, source] of files) copyFileSync(source, placeOf(path));
   for (const [path, text] of Object.entries(SHELL_SCRIPTS)) {

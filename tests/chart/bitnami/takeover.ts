@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ROOT } from '@kv/harness';
 import { parse } from 'yaml';
-import { makeAuthority } from '../certificates.js';
+import { issuerIn } from '../certificates.js';
 import { Cluster } from '../cluster.js';
-import { CHART, ROOT, textOf } from '../rig/helm.js';
+import { CHART, textOf } from '../rig/helm.js';
 import type { Rig } from '../rig/rig.js';
 import { Writer, type Access } from '../rig/writer.js';
 import {
@@ -49,14 +50,14 @@ function valuesInGuide({ version, hasTls }: Layout): object {
 }
 
 async function issueCertificates(rig: Rig, namespace: string): Promise<Access['tls']> {
-  const issue = await makeAuthority(rig.folder);
+  const issue = issuerIn(rig.folder);
   const servername = `${NAME}.${namespace}.svc.cluster.local`;
   const hosts = [`*.${NAME}-headless.${namespace}.svc.cluster.local`, servername];
-  const { ca, cert, key } = await issue('/O=etcd', hosts);
+  const { ca, cert, key } = issue('/O=etcd', hosts);
   const stringData = { 'ca.crt': ca, 'cert.pem': cert, 'key.pem': key };
   const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'client' }, stringData };
   await rig.apply(namespace, secret);
-  return { ...(await issue('/O=shop', ['writer'])), servername };
+  return { ...issue('/O=shop', ['writer']), servername };
 }
 
 /** Installs the release, and does what Bitnami's image does at its first start. */

@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { execute, type Output } from '@kv/bench/command';
+import { run, type Output } from '@kv/harness';
 import type { Variables } from './environment.js';
 import type { Image } from './images.js';
 import { quoted } from './network.js';
@@ -63,6 +63,9 @@ function mountCommands({ folder, image, mounts, security }: ContainerOptions): s
   ];
 }
 
+/** The result of a command that had no container to run in. */
+export const notRun = (stderr: string): Output => ({ code: -1, signal: null, stdout: '', stderr });
+
 export class Container {
   /** Resolves with the exit code, which is not 0 after a kill. */
   readonly exited: Promise<number>;
@@ -105,9 +108,9 @@ export class Container {
   /** Runs a further command in the container, as `kubectl exec` does. */
   exec(command: readonly string[]): Promise<Output> {
     const pid = this.#pid();
-    if (pid === undefined) return Promise.resolve({ ok: false, text: 'no container is running' });
+    if (pid === undefined) return Promise.resolve(notRun('no container is running'));
     const enter = [`--target=${pid}`, '--net', '--mount', '--uts', '--pid'];
-    return execute('nsenter', [...enter, ...this.#inRoot(command)]);
+    return run('nsenter', [...enter, ...this.#inRoot(command)]);
   }
 
   #pid(): number | undefined {

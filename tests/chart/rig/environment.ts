@@ -1,5 +1,5 @@
 /** Works out a container's variables and its command line, as the kubelet does each time that it starts the container. */
-import type { KubeApiServer } from '@kv/bench/control-plane';
+import type { KubeApiServer } from '@kv/harness/kubernetes';
 import type { Image } from './images.js';
 import { dataOf, type ContainerSpec, type Pod, type Variable } from './objects.js';
 

@@ -1,10 +1,8 @@
 /** Finds helm, and the chart. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { execute, type Output } from '@kv/bench/command';
+import { need, ROOT, run, type Output, type SkipReason } from '@kv/harness';
 
-export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));
 export const CHART: string = join(ROOT, 'deploy', 'chart');
 
 /** helm is in the PATH, or else where `.ci/prepare` installs it. */
@@ -12,7 +10,7 @@ const program = [...(process.env['PATH'] ?? '').split(delimiter), join(ROOT, '.t
   .map((folder) => join(folder, 'helm'))
   .find((file) => existsSync(file));
 
-export const hasHelm = (): boolean => program !== undefined;
+export const needHelm = (): SkipReason => need.available('helm', program !== undefined);
 
 /**
  * Runs helm without the user's settings. Pass `--kubeconfig` to every command but `lint` and `template`: without it, helm would try a cluster
@@ -20,12 +18,13 @@ export const hasHelm = (): boolean => program !== undefined;
  */
 export function helm(...args: readonly string[]): Promise<Output> {
   const clean = ['-i', `HOME=${join(ROOT, 'node_modules/.cache/helm')}`, 'KUBECONFIG=/dev/null'];
-  return execute('env', [...clean, program ?? 'helm', ...args]);
+  return run('env', [...clean, program ?? 'helm', ...args]);
 }
 
 /** Returns the output of a command that has succeeded, and throws it otherwise. */
 export async function textOf(running: Promise<Output>): Promise<string> {
-  const { ok, text } = await running;
-  if (!ok) throw new Error(text);
+  const { code, stdout, stderr } = await running;
+  const text = stdout + stderr;
+  if (code !== 0) throw new Error(text);
   return text;
 }

@@ -1,7 +1,7 @@
 /** Packs and unpacks container images. */
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runCommand } from '@kv/bench/command';
+import { succeed } from '@kv/harness';
 
 const PATIENT = { timeoutMs: 3_600_000 };
 
@@ -20,7 +20,7 @@ export interface Image {
 export async function packImage(checkout: string, out: string): Promise<string> {
   const script = join(checkout, 'scripts', 'package', 'main.mjs');
   const flags = ['--only=image', `--arch=${process.arch}`, `--out=${out}`];
-  await runCommand(process.execPath, [script, ...flags], PATIENT);
+  await succeed(process.execPath, [script, ...flags], PATIENT);
   return join(out, readdirSync(out).find((name) => name.endsWith('.image.tar')) ?? '');
 }
 
@@ -32,11 +32,11 @@ export async function unpackImage(file: string, target: string): Promise<Image> 
   const read = (name: string): unknown => JSON.parse(readFileSync(join(folder, name), 'utf8'));
   if (isNew) {
     mkdirSync(root, { recursive: true });
-    await runCommand('tar', ['-xf', file, '-C', folder], PATIENT);
+    await succeed('tar', ['-xf', file, '-C', folder], PATIENT);
   }
   const [manifest] = read('manifest.json') as [{ Config: string; Layers: string[] }];
   for (const layer of isNew ? manifest.Layers : []) {
-    await runCommand('tar', ['-xf', join(folder, layer), '-C', root], PATIENT);
+    await succeed('tar', ['-xf', join(folder, layer), '-C', root], PATIENT);
     rmSync(join(folder, layer));
   }
   const { config } = read(manifest.Config) as {

@@ -1,8 +1,9 @@
 /** Stands in for the kubelets of all nodes: it runs each pod that the scheduler has bound, and completes its deletion. */
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
-import type { Output } from '@kv/bench/command';
-import type { KubeApiServer } from '@kv/bench/control-plane';
+import type { Output } from '@kv/harness';
+import type { KubeApiServer } from '@kv/harness/kubernetes';
+import { notRun } from './container.js';
 import { Dns, type EndpointSlice } from './dns.js';
 import type { Image } from './images.js';
 import type { Network } from './network.js';
@@ -80,7 +81,7 @@ export class Kubelet {
   /** Runs a command in the pod's first container. */
   async exec(namespace: string, name: string, command: readonly string[]): Promise<Output> {
     const running = this.#podsIn(namespace).findLast(({ pod }) => pod.metadata.name === name);
-    return (await running?.exec(command)) ?? { ok: false, text: `there is no pod ${name}` };
+    return (await running?.exec(command)) ?? notRun(`there is no pod ${name}`);
   }
 
   /** Kills the containers of the pod with this name, and starts none until the returned function is called. */

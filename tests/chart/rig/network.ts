@@ -1,7 +1,7 @@
 /** The network of the pods: a bridge in the sandbox, and a network namespace with one address for each pod. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runCommand } from '@kv/bench/command';
+import { succeed } from '@kv/harness';
 
 /** The address of the bridge, at which the rig serves DNS. */
 export const GATEWAY = '10.244.0.1';
@@ -10,7 +10,7 @@ export const GATEWAY = '10.244.0.1';
 export const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 async function shell(...lines: readonly string[]): Promise<void> {
-  await runCommand('sh', ['-ec', lines.join('\n')], { timeoutMs: 600_000 });
+  await succeed('sh', ['-ec', lines.join('\n')], { timeoutMs: 600_000 });
 }
 
 export interface PodNetwork {

@@ -1,7 +1,7 @@
 /** The fields of Kubernetes' objects that the rig reads, and a way to follow all objects of one kind. */
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { KubeApiServer } from '@kv/bench/control-plane';
+import type { KubeApiServer } from '@kv/harness/kubernetes';
 
 export interface Metadata {
   readonly name: string;

@@ -2,9 +2,9 @@
 import { chmodSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Output } from '@kv/bench/command';
-import type { KubeApiServer } from '@kv/bench/control-plane';
-import { Container, type Mount } from './container.js';
+import type { Output } from '@kv/harness';
+import type { KubeApiServer } from '@kv/harness/kubernetes';
+import { Container, notRun, type Mount } from './container.js';
 import { CLUSTER_DOMAIN } from './dns.js';
 import { commandOf, variablesOf } from './environment.js';
 import type { Image } from './images.js';
@@ -119,7 +119,7 @@ export class RunningPod {
 
   async exec(command: readonly string[]): Promise<Output> {
     const output = await this.#slots[0]?.container?.exec(command);
-    return output ?? { ok: false, text: 'no container is running' };
+    return output ?? notRun('no container is running');
   }
 
   async #stopContainer({ spec, container }: Slot, graceSeconds: number): Promise<void> {
@@ -129,7 +129,8 @@ export class RunningPod {
     }, 1000 * graceSeconds);
     const hook = spec.lifecycle?.preStop?.exec;
     if (hook !== undefined && graceSeconds > 0) {
-      this.#log(`preStop: ${(await container.exec(hook.command)).text.trim()}`);
+      const { stdout, stderr } = await container.exec(hook.command);
+      this.#log(`preStop: ${(stdout + stderr).trim()}`);
     }
     container.signal('SIGTERM');
     await container.exited;

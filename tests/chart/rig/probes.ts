@@ -22,8 +22,8 @@ async function passes({ spec, container, address }: Probed, probe: Probe): Promi
   const { exec, httpGet, tcpSocket } = probe;
   const signal = AbortSignal.timeout(1000 * probe.timeoutSeconds);
   if (exec !== undefined) {
-    const timedOut = once(signal, 'abort').then(() => ({ ok: false }));
-    return (await Promise.race([container.exec(exec.command), timedOut])).ok;
+    const timedOut = once(signal, 'abort').then(() => ({ code: -1 }));
+    return (await Promise.race([container.exec(exec.command), timedOut])).code === 0;
   }
   const named = (httpGet ?? tcpSocket)?.port;
   const port = spec.ports?.find(({ name }) => name === named)?.containerPort ?? Number(named);

@@ -3,14 +3,14 @@ import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ControlPlane, portsFrom, type KubeApiServer } from '@kv/bench/control-plane';
-import { DaemonProcess, memberArgs } from '../../old/daemon-process.js';
-import { helm, textOf } from './helm.js';
+import { Member, need, type SkipReason } from '@kv/harness';
+import { ControlPlane, needControlPlane, type KubeApiServer } from '@kv/harness/kubernetes';
+import { helm, needHelm, textOf } from './helm.js';
 import type { Image } from './images.js';
 import { Kubelet } from './kubelet.js';
 import { Network } from './network.js';
 import type { Metadata } from './objects.js';
-import { isInSandbox } from './sandbox.js';
+import { canSandbox, isInSandbox } from './sandbox.js';
 
 /** Only a failure takes this long, even on a very busy machine. */
 const PATIENCE_MS = 600_000;
@@ -35,6 +35,13 @@ interface StatefulSet {
   readonly spec: { readonly replicas: number };
   readonly status: Readonly<Record<string, number | undefined>>;
 }
+
+/** The need of a test that packs an image and runs it on the rig. */
+export const needRig = (): SkipReason =>
+  needControlPlane() ??
+  needHelm() ??
+  need.programs('apt-get', 'dpkg-deb') ??
+  need.that(canSandbox(), 'namespaces, bridges or overlays for pods cannot be created');
 
 export class Rig {
   /** The images that the nodes have, by the name that a pod gives. */
@@ -65,13 +72,10 @@ export class Rig {
     if (!isInSandbox()) throw new Error('Call enterSandbox first.');
     await using stack = new AsyncDisposableStack();
     const network = await Network.create();
-    const dataDir = mkdtempSync(join(tmpdir(), 'store-'));
-    const store = new DaemonProcess({ args: memberArgs(dataDir, '--unsafe-no-fsync') });
-    stack.defer(() => store.end());
+    const store = stack.use(await Member.start({ args: ['--unsafe-no-fsync'] }));
     const plane = stack.use(
       await ControlPlane.start({
-        store: { endpoints: [`http://${await store.ready()}`] },
-        ports: portsFrom(6443),
+        store: { endpoints: [store.clientUrl] },
         nodes: NODES,
         ignoresPods: true,
         managerFlags: [`--controllers=${CONTROLLERS.join()}`, '--pvclaimbinder-sync-period=2s'],

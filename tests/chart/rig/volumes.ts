@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { KubeApiServer } from '@kv/bench/control-plane';
+import type { KubeApiServer } from '@kv/harness/kubernetes';
 import { dataOf, type Metadata, type Pod, type Projection, type Volume } from './objects.js';
 
 export interface Claim {

@@ -3,8 +3,8 @@
  * `node tests/kubernetes/namespace/main.ts [--pods=500] [--hold=120] [--rounds=history,backup+encrypted] [--program=ETCD] [--first-port=PORT]`
  */
 import { parseArgs } from 'node:util';
-import { freePorts } from '@kv/rpc/testing';
-import { portsFrom } from '@kv/bench/control-plane';
+import { freePorts } from '@kv/harness';
+import { portsFrom } from '@kv/harness/kubernetes';
 import { runDrill, type Round } from './drill.js';
 
 function roundOf(text: string): Round {

@@ -4,14 +4,18 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { execute, type Output } from '@kv/bench/command';
-import { ControlPlane, PATIENT_FLAGS, type ControlPlaneOptions } from '@kv/bench/control-plane';
+import { KVCTL, run, succeed, type Cluster } from '@kv/harness';
+import {
+  ControlPlane,
+  PATIENT_FLAGS,
+  revisionOf,
+  type ControlPlaneOptions,
+} from '@kv/harness/kubernetes';
 import { NEIGHBOUR, Neighbour } from './neighbour.js';
 import { collectionsOf, observe, type Observation } from './observe.js';
 import { APPS, CORE, createShop, get, list, NODE_PORT, patch, SHOP, WIDGETS } from './shop.js';
 
-const KVCTL = fileURLToPath(new URL('../../../bin/kvctl', import.meta.url));
+const PATIENCE = ['--dial-timeout=2m', '--command-timeout=2m'];
 /** The scheduler does not spread pods evenly, and a node that is full has no room for the pod of the DaemonSet. */
 const PODS_PER_NODE = 20;
 /** An address that the fake nodes give to a pod. In quotes, it is only the name of a field in `managedFields`. */
@@ -83,7 +87,7 @@ class Drill {
     );
     await this.#deleteShop();
     if (source === 'backup') {
-      const revision = await this.#revision();
+      const revision = await revisionOf(this.#cluster);
       await this.#plane.until('the history is compacted', async () => {
         const { ok, text } = await this.#kvctl('compaction', String(revision));
         return ok || text.includes('has been compacted');
@@ -150,23 +154,20 @@ class Drill {
 
   /** Returns the flags that name the present state. For our members that is a time, and for etcd a revision or a snapshot. */
   async #restorePoint(source: Round['source']): Promise<readonly string[]> {
-    const revision = await this.#revision();
+    const revision = await revisionOf(this.#cluster);
     if (this.#options.program !== undefined) {
       if (source === 'history') return [`--to=${revision}`];
       const file = join(this.#plane.directory, 'snapshot.db');
-      const [endpoint = ''] = this.#plane.cluster?.access.endpoints ?? [];
-      const access = this.#access().filter((flag) => !flag.startsWith('--endpoints'));
-      const { ok, text } = await execute(KVCTL, [
-        ...access,
-        `--endpoints=${endpoint}`,
+      await succeed(KVCTL, [
+        ...this.#cluster.member(0).ctlArgs,
+        ...PATIENCE,
         'snapshot',
         'save',
         file,
       ]);
-      assert.ok(ok, text);
       return [`--backup=${file}`];
     }
-    const backup = source === 'backup' ? [`--backup=${join(this.#plane.directory, 'backup')}`] : [];
+    const backup = source === 'backup' ? [`--backup=${this.#cluster.path('backup')}`] : [];
     const now = (): string[] => [...backup, `--to=${new Date().toISOString()}`];
     let flags = now();
     // Times are recorded at intervals, and the backup lags behind. So this waits for a time that stands for the settled namespace.
@@ -183,7 +184,7 @@ class Drill {
   /** A finalizer holds the deletion until the refusals for a terminating namespace have been checked. */
   async #deleteShop(): Promise<void> {
     const plane = this.#plane;
-    const revision = await this.#revision();
+    const revision = await revisionOf(this.#cluster);
     const deleted = JSON.parse(await plane.api.call(CORE, { method: 'DELETE' })) as {
       metadata: { resourceVersion: string };
     };
@@ -192,7 +193,7 @@ class Drill {
       return (await get(plane, `${WIDGETS}/guarded`)).metadata.deletionTimestamp !== undefined;
     });
     await this.#expectRefusal([`--to=${revision}`], 'is still terminating');
-    const during = await this.#revision();
+    const during = await revisionOf(this.#cluster);
     await patch(plane, `${WIDGETS}/guarded`, { metadata: { finalizers: null } });
     await plane.until(
       'the namespace is gone',
@@ -287,16 +288,18 @@ class Drill {
     assert.ok(!ok && text.includes(reason), `expected "${reason}" in: ${text}`);
   }
 
-  async #revision(): Promise<number> {
+  get #cluster(): Cluster {
     assert.ok(this.#plane.cluster);
-    return this.#plane.cluster.revision();
+    return this.#plane.cluster;
   }
 
-  #access(): readonly string[] {
-    return [...(this.#plane.cluster?.ctlArgs ?? []), '--dial-timeout=2m', '--command-timeout=2m'];
-  }
-
-  #kvctl(...args: readonly string[]): Promise<Output> {
-    return execute(KVCTL, [...this.#access(), ...args]);
+  /** The text has both outputs, as the operator sees them. */
+  async #kvctl(...args: readonly string[]): Promise<{ ok: boolean; text: string }> {
+    const { code, stdout, stderr } = await run(KVCTL, [
+      ...this.#cluster.ctlArgs,
+      ...PATIENCE,
+      ...args,
+    ]);
+    return { ok: code === 0, text: stdout + stderr };
   }
 }

@@ -1,7 +1,7 @@
 /** Another team's namespace, which keeps changing during the drill and must show no trace of a restore. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { deploy, type ControlPlane } from '@kv/bench/control-plane';
+import { deploy, type ControlPlane } from '@kv/harness/kubernetes';
 import { list, type Item } from './shop.js';
 
 /** Its name starts with that of the namespace that is restored, so a careless prefix would include it. */

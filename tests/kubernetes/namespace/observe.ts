@@ -1,6 +1,6 @@
 /** Looks at the namespace through the API server, so the checks do not depend on how kvctl finds and decodes objects. */
 import assert from 'node:assert/strict';
-import type { ControlPlane } from '@kv/bench/control-plane';
+import type { ControlPlane } from '@kv/harness/kubernetes';
 import { APPS, CORE, get, list, SHOP, type Item } from './shop.js';
 
 const TRIGGER_TIME = 'endpoints.kubernetes.io/last-change-trigger-time';

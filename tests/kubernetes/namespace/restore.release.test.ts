@@ -1,15 +1,15 @@
 /** The short form of the drill for `kvctl undo --namespace`, on a real control plane. `main.ts` runs it with 500 pods. */
-import { hasKubernetes } from '@kv/bench/control-plane';
-import { freePorts } from '@kv/rpc/testing';
+import { needs } from '@kv/harness';
+import { needControlPlane } from '@kv/harness/kubernetes';
 import { expect, it } from 'vitest';
 import { runDrill } from './drill.js';
 
-it.skipIf(!hasKubernetes())(
+it(
   'brings back a deleted namespace from the history, and from a backup with encrypted Secrets',
+  { ...needs(needControlPlane()), timeout: 30 * 60_000 },
   async () => {
     const lines: string[] = [];
     await runDrill({
-      ports: freePorts,
       pods: 5,
       holdMs: 2000,
       rounds: [
@@ -24,5 +24,4 @@ it.skipIf(!hasKubernetes())(
     expect(plain).not.toContain('/registry');
     expect(encrypted).toContain('These objects are encrypted');
   },
-  30 * 60_000,
 );

@@ -1,5 +1,5 @@
 /** The namespace that the drill deletes. Besides ordinary applications, it has one object for each trap that a restore must avoid. */
-import { deploy, type ControlPlane } from '@kv/bench/control-plane';
+import { deploy, type ControlPlane } from '@kv/harness/kubernetes';
 
 export const SHOP = 'shop';
 export const CORE: string = `/api/v1/namespaces/${SHOP}`;

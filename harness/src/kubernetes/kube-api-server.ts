@@ -6,8 +6,8 @@ import { Agent, request } from 'node:https';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TlsFiles } from '../certificates.js';
-import { execute } from '../command.js';
-import type { Output } from '../command.js';
+import { run, type Output } from '../commands.js';
+import { freePorts } from '../ports.js';
 import type { PortSource } from './ports.js';
 import { kubernetesProgram } from './programs.js';
 import { Service, until } from './services.js';
@@ -34,7 +34,7 @@ export interface StoreAccess {
 
 export interface ApiServerOptions {
   readonly store: StoreAccess;
-  readonly ports: PortSource;
+  readonly ports?: PortSource | undefined;
   /** Whether a controller manager will run beside it. */
   readonly hasControllers?: boolean;
   /** Further flags of kube-apiserver. */
@@ -65,7 +65,7 @@ function kubeconfigOf(server: string): object {
   };
 }
 
-export class KubeApiServer {
+export class KubeApiServer implements AsyncDisposable {
   readonly service: Service;
   readonly url: string;
   readonly kubeconfigFile: string;
@@ -122,7 +122,7 @@ export class KubeApiServer {
 
   /** Starts an API server, which keeps its keys, certificates and log in `directory`, and waits until it is ready. */
   static async start(directory: string, options: ApiServerOptions): Promise<KubeApiServer> {
-    const [port = 0] = await options.ports(1);
+    const [port = 0] = await (options.ports ?? freePorts)(1);
     const server = new KubeApiServer(directory, port, options);
     try {
       await server.restart();
@@ -160,7 +160,7 @@ export class KubeApiServer {
   }
 
   kubectl(...args: readonly string[]): Promise<Output> {
-    return execute(kubernetesProgram('kubectl'), [...this.access, ...args]);
+    return run(kubernetesProgram('kubectl'), [...this.access, ...args]);
   }
 
   /** Resolves when the response begins, so that a watch can be read line by line. */
@@ -197,6 +197,10 @@ export class KubeApiServer {
   async end(): Promise<void> {
     this.#agent.destroy();
     await this.service.stop();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end();
   }
 
   async #untilReady(): Promise<void> {

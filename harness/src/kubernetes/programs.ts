@@ -1,7 +1,8 @@
 /** Finds the programs of Kubernetes: in the PATH, or else where `.ci/prepare` installs them. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { root } from '../reference.js';
+import { need, type SkipReason } from '../needs.js';
+import { ROOT } from '../programs.js';
 
 const PROGRAMS = [
   'kube-apiserver',
@@ -11,18 +12,22 @@ const PROGRAMS = [
 ] as const;
 type KubernetesProgram = (typeof PROGRAMS)[number];
 
-export const NO_KUBERNETES: string = `the PATH lacks one of ${PROGRAMS.join(', ')}`;
-
 function find(name: KubernetesProgram): string | undefined {
   const path = process.env['PATH'] ?? '';
-  const folders = [...path.split(delimiter), join(root, '.toolchain', 'kubernetes', 'bin')];
+  const folders = [...path.split(delimiter), join(ROOT, '.toolchain', 'kubernetes', 'bin')];
   return folders.map((folder) => join(folder, name)).find((file) => existsSync(file));
 }
 
-/** Whether all the programs of a control plane are installed. */
-export function hasKubernetes(): boolean {
-  return PROGRAMS.every((name) => find(name) !== undefined);
+function needAll(names: readonly KubernetesProgram[]): SkipReason {
+  const missing = names.find((name) => find(name) === undefined);
+  return missing && need.available(missing, false);
 }
+
+/** The need of a test that starts a `ControlPlane`. */
+export const needControlPlane = (): SkipReason => needAll(PROGRAMS);
+
+/** The need of a test that starts only a `KubeApiServer`. */
+export const needApiServer = (): SkipReason => needAll(['kube-apiserver', 'kubectl']);
 
 export function kubernetesProgram(name: KubernetesProgram): string {
   const file = find(name);

@@ -1,4 +1,4 @@
-/** The long-running processes of a control plane. Each writes its log to a file, so that reading it takes no CPU time from a measurement. */
+/** The long-running processes of Kubernetes. Each writes its log to a file, so that reading it takes no CPU time from a measurement. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Only a failure takes this long, even on a very busy machine. */
-const PATIENCE_MS = 600_000;
+export const PATIENCE_MS = 600_000;
 const POLL_MS = 250;
 const LOG_TAIL_CHARACTERS = 4000;
 
@@ -14,6 +14,12 @@ const running = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
+
+/** An interrupted command exits without disposing of its processes. */
+export function killOnExit(child: ChildProcess): void {
+  running.add(child);
+  child.once('close', () => running.delete(child));
+}
 
 export class Service {
   readonly name: string;
@@ -31,13 +37,6 @@ export class Service {
     this.#program = program;
   }
 
-  get pid(): number {
-    this.check();
-    const pid = this.#child?.pid;
-    if (pid === undefined) throw new Error(`${this.name} is not running`);
-    return pid;
-  }
-
   /** The process inherits no settings, such as `ETCD_` variables or a proxy, from the environment. */
   start(args: readonly string[]): void {
     if (this.#child !== undefined) throw new Error(`${this.name} was not stopped`);
@@ -49,10 +48,9 @@ export class Service {
     });
     closeSync(log);
     this.#child = child;
-    running.add(child);
+    killOnExit(child);
     this.#exited = new Promise((resolve) => {
       const end = (how: string): void => {
-        running.delete(child);
         if (this.#child === child) this.#failure = how;
         resolve();
       };

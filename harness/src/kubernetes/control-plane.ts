@@ -2,17 +2,18 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Cluster } from '../cluster.js';
 import { FakeNodes } from './fake-nodes.js';
 import type { FakeNodesOptions } from './fake-nodes.js';
 import { KubeApiServer } from './kube-api-server.js';
 import type { ApiServerOptions, StoreAccess } from './kube-api-server.js';
-import { ProductionCluster } from './production-cluster.js';
-import type { ClusterOptions } from './production-cluster.js';
+import { checkRunning, startProductionCluster, storeAccessOf } from './production-cluster.js';
+import type { ProductionOptions } from './production-cluster.js';
 import { kubernetesProgram } from './programs.js';
 import { Service, until } from './services.js';
 
 export interface ControlPlaneOptions
-  extends ClusterOptions, FakeNodesOptions, Omit<ApiServerOptions, 'store' | 'hasControllers'> {
+  extends ProductionOptions, FakeNodesOptions, Omit<ApiServerOptions, 'store' | 'hasControllers'> {
   /** A store that is already running. Without it, the control plane starts three members of `program`. */
   readonly store?: StoreAccess | undefined;
   /** Further flags of kube-controller-manager. */
@@ -30,7 +31,7 @@ const CONTROLLER_FLAGS = [
 
 interface Parts {
   readonly directory: string;
-  readonly cluster: ProductionCluster | undefined;
+  readonly cluster: Cluster | undefined;
   readonly api: KubeApiServer;
   readonly controllers: readonly Service[];
   readonly nodes: FakeNodes;
@@ -40,7 +41,7 @@ export class ControlPlane implements Parts {
   /** A temporary folder with the data, certificates and logs. */
   readonly directory: string;
   /** Undefined if the store was given. */
-  readonly cluster: ProductionCluster | undefined;
+  readonly cluster: Cluster | undefined;
   readonly api: KubeApiServer;
   readonly controllers: readonly Service[];
   readonly nodes: FakeNodes;
@@ -66,16 +67,14 @@ export class ControlPlane implements Parts {
     // An interrupted command exits while the control plane is starting or running.
     process.on('exit', remove);
     stack.defer(remove);
-    const own = <T extends { end(): Promise<void> }>(part: T): T =>
-      stack.adopt(part, () => part.end());
     let { store } = options;
-    let cluster: ProductionCluster | undefined;
+    let cluster: Cluster | undefined;
     if (store === undefined) {
-      cluster = own(await ProductionCluster.start(directory, options));
-      store = cluster.access;
+      cluster = stack.use(await startProductionCluster(options, directory));
+      store = storeAccessOf(cluster, 'apiserver');
     }
     const apiOptions = { ...options, store, hasControllers: true };
-    const api = own(await KubeApiServer.start(directory, apiOptions));
+    const api = stack.use(await KubeApiServer.start(directory, apiOptions));
     const run = (name: 'kube-controller-manager' | 'kube-scheduler', flags: string[]): Service => {
       const service = new Service(name, directory, kubernetesProgram(name));
       service.start([`--kubeconfig=${api.kubeconfigFile}`, ...CONTROLLER_FLAGS, ...flags]);
@@ -91,7 +90,7 @@ export class ControlPlane implements Parts {
       ]),
       run('kube-scheduler', []),
     ];
-    const nodes = own(new FakeNodes(api, options));
+    const nodes = stack.adopt(new FakeNodes(api, options), (each) => each.end());
     const plane = new ControlPlane({ directory, cluster, api, controllers, nodes }, stack.move());
     try {
       await plane.#untilWorking();
@@ -105,9 +104,8 @@ export class ControlPlane implements Parts {
   /** Throws if a process has exited without being stopped, or if the fake nodes have failed. */
   check(): void {
     if (this.#cleanUp.disposed) throw new Error('the control plane was stopped');
-    for (const part of [this.cluster, this.api.service, ...this.controllers, this.nodes]) {
-      part?.check();
-    }
+    if (this.cluster !== undefined) checkRunning(this.cluster);
+    for (const part of [this.api.service, ...this.controllers, this.nodes]) part.check();
   }
 
   /** Polls until `holds` returns true, for up to ten minutes. An error of `holds` means "not yet". */
