@@ -8,13 +8,14 @@
  * Promise: private
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { Cluster, etcdPath, need, needs } from '@kv/harness';
 import { methodsByPath } from '@kv/proto';
 import { describe, expect, test } from 'vitest';
 import { head, lineOf } from './access/golden.js';
 import { Matrix } from './access/matrix.js';
 import { rows, type Row } from './access/requests.js';
 import { answerToRunningWatch } from './access/running-watch.js';
-import { reference } from './transcript-of.js';
+import { addSites } from './access/sites.js';
 
 const goldenFile = new URL('access/etcd-3.7.1.txt', import.meta.url);
 
@@ -32,20 +33,31 @@ const REPEATED_REQUEST = /^.*(?= {2}v3\w+\.(Lock\/Lock|Election\/Campaign)$)/gm;
 const withRewrittenKeys = (answers: string): string =>
   answers.replace(REPEATED_REQUEST, (marks) => marks.replaceAll('.', '+'));
 
+const FLAGS = [
+  '--auth-token-ttl=1',
+  '--bcrypt-cost=4',
+  // With the strict reconfiguration check, the response to a membership change would depend on how long the members
+  // have been connected.
+  '--strict-reconfig-check=false',
+  // Use a long timeout, so that a busy machine does not cause an election, which would change the responses.
+  '--election-timeout=5000',
+  '--unsafe-no-fsync',
+];
+
 async function answersOf(
   count: number,
   requests: readonly Row[],
   program?: string,
 ): Promise<string> {
-  const matrix = await Matrix.open(count, program);
-  try {
-    const watch = await answerToRunningWatch(matrix.members);
-    const lines = [head, `a running watch whose user may no longer read: ${watch}\n`];
-    for (const row of requests) lines.push(lineOf(row, await matrix.answersTo(row)));
-    return lines.join('');
-  } finally {
-    await matrix.close();
-  }
+  await using cluster = await Cluster.create({ members: count, program, args: FLAGS });
+  using connections = new DisposableStack();
+  const sites = (await addSites(cluster)).map((site) => connections.use(site));
+  await cluster.start();
+  const matrix = await Matrix.open(sites);
+  const watch = await answerToRunningWatch(sites);
+  const lines = [head, `a running watch whose user may no longer read: ${watch}\n`];
+  for (const row of requests) lines.push(lineOf(row, await matrix.answersTo(row)));
+  return lines.join('');
 }
 
 const golden = (): string => readFileSync(goldenFile, 'utf8');
@@ -63,8 +75,8 @@ describe.each([1, 3])('members: %i', { timeout: 240_000 }, (count) => {
     expect(ours.replace(meant, etcd)).toBe(withRewrittenKeys(golden()));
   });
 
-  test.skipIf(reference === undefined)('etcd answers as recorded', async () => {
-    const theirs = await answersOf(count, rows, reference);
+  test('etcd answers as recorded', needs(need.etcd()), async () => {
+    const theirs = await answersOf(count, rows, etcdPath());
     if (count === 1 && process.env['UPDATE_TESTDATA'] === '1') writeFileSync(goldenFile, theirs);
     expect(theirs).toBe(golden());
   });

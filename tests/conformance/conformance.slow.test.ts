@@ -6,17 +6,15 @@
  * If etcd is not installed, the test cluster is compared with our daemon. `CONFORMANCE_SEEDS=100` runs more random
  * request sequences.
  */
+import { DAEMON, etcdPath, need, needs } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
 import { findDifferences } from './expected-differences.js';
 import type { Script } from './script.js';
 import { scripts } from './scripts/all.js';
 import { membershipScripts } from './scripts/membership.js';
-import { reference, transcriptOfDaemon, transcriptOfTestCluster } from './transcript-of.js';
+import { transcriptOfDaemon, transcriptOfTestCluster } from './transcript-of.js';
 
-if (reference === undefined) {
-  process.stdout.write('conformance skipped: no etcd in the folder that REF names\n');
-}
-
+const reference = need.etcd() === undefined ? etcdPath() : DAEMON;
 const known = new Map<Script, Promise<readonly string[]>>();
 
 /**
@@ -40,8 +38,9 @@ const named = (list: readonly Script[]): (readonly [string, Script])[] =>
 
 // The scripts run concurrently, because each spends most of its time waiting for its server.
 describe.concurrent('as etcd 3.7.1', { timeout: 240_000 }, () => {
-  test.skipIf(reference === undefined).each(named([...scripts, ...membershipScripts]))(
+  test.each(named([...scripts, ...membershipScripts]))(
     'our daemon: %s',
+    needs(need.etcd()),
     async (_name, script) => {
       await compare(script, transcriptOfDaemon(script));
     },

@@ -4,15 +4,19 @@
  * and `UPDATE_TESTDATA=1` records etcd's responses anew.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { freePorts } from '@kv/rpc/testing';
+import {
+  Authority,
+  etcdPath,
+  freePort,
+  Member,
+  need,
+  needs,
+  temporaryDirectory,
+} from '@kv/harness';
 import { expect, test } from 'vitest';
-import { writeCertificatesOf } from '../old/certificates.js';
-import { DaemonProcess, temporaryDirectory } from '../old/daemon-process.js';
 import { Caller } from './gateway/caller.js';
 import { readScript, writeScript } from './gateway/script.js';
 import type { Block } from './gateway/script.js';
-import { reference } from './transcript-of.js';
 
 const goldenFile = new URL('gateway/etcd-3.7.1.txt', import.meta.url);
 const golden = readScript(readFileSync(goldenFile, 'utf8'));
@@ -22,29 +26,28 @@ const golden = readScript(readFileSync(goldenFile, 'utf8'));
  * is our daemon.
  */
 async function answersOf(blocks: readonly Block[], program?: string): Promise<readonly Block[]> {
-  const directory = temporaryDirectory();
-  const { server, clients } = writeCertificatesOf(directory.path, ['root']);
-  const [plain = 0, secure = 0, peer = 0] = await freePorts(3);
-  const own = clients.get('root');
-  const peerUrl = 'http://127.0.0.1:21401';
-  const daemon = new DaemonProcess({
-    ...(program === undefined ? {} : { program }),
+  using directory = temporaryDirectory();
+  const authority = new Authority(directory.path);
+  const server = authority.issue('localhost', { usage: 'server' });
+  const root = authority.issue('root', { usage: 'client' });
+  const [plain, secure] = [await freePort(), await freePort()];
+  await using member = await Member.create({
+    program,
+    // The recording contains the advertised URLs, and the IDs that are derived from them.
+    clientUrl: 'http://127.0.0.1:21400',
+    peerUrl: 'http://127.0.0.1:21401',
+    listenClientUrl: `http://127.0.0.1:${plain},https://127.0.0.1:${secure}`,
+    listenPeerUrl: `http://127.0.0.1:${await freePort()}`,
+    tls: { client: server, isMutual: true },
     args: [
-      ...['--name=m', `--data-dir=${join(directory.path, 'data')}`],
-      `--listen-client-urls=http://127.0.0.1:${plain},https://127.0.0.1:${secure}`,
-      `--advertise-client-urls=http://127.0.0.1:21400`,
-      `--listen-peer-urls=http://127.0.0.1:${peer}`,
-      ...[`--initial-advertise-peer-urls=${peerUrl}`, `--initial-cluster=m=${peerUrl}`],
-      ...[`--cert-file=${server.certFile}`, `--key-file=${server.keyFile}`],
-      ...[`--trusted-ca-file=${server.authorityFile}`, '--client-cert-auth'],
       // etcd's gateway is a gRPC client of its own member, and needs this certificate to connect to it.
-      ...[`--client-cert-file=${own?.certFile ?? ''}`, `--client-key-file=${own?.keyFile ?? ''}`],
+      ...[`--client-cert-file=${root.certFile}`, `--client-key-file=${root.keyFile}`],
       ...['--bcrypt-cost=4', '--unsafe-no-fsync'],
     ],
   });
-  const caller = new Caller({ plain, secure, server, clients });
+  await member.start();
+  const caller = new Caller({ plain, secure, server, clients: new Map([['root', root]]) });
   try {
-    await daemon.line('ready to serve client requests');
     const answered: Block[] = [];
     for (const block of blocks) {
       answered.push({ ...block, answer: await caller.ask(block.request) });
@@ -52,8 +55,6 @@ async function answersOf(blocks: readonly Block[], program?: string): Promise<re
     return answered;
   } finally {
     caller.close();
-    await daemon.end();
-    directory.remove();
   }
 }
 
@@ -65,11 +66,11 @@ test('our gateway answers as recorded', { timeout: 120_000 }, async () => {
 // runs only with the long tests (`KV_LONG=1`) or to record the file.
 const checksRecording = process.env['KV_LONG'] === '1' || process.env['UPDATE_TESTDATA'] === '1';
 
-test.runIf(checksRecording && reference !== undefined)(
+test(
   'the gateway of etcd answers as recorded',
-  { timeout: 120_000 },
+  { ...needs(need.that(checksRecording, 'KV_LONG is not set'), need.etcd()), timeout: 120_000 },
   async () => {
-    const theirs = writeScript(await answersOf(golden, reference));
+    const theirs = writeScript(await answersOf(golden, etcdPath()));
     if (process.env['UPDATE_TESTDATA'] === '1') writeFileSync(goldenFile, theirs);
     expect(theirs).toBe(readFileSync(goldenFile, 'utf8'));
   },

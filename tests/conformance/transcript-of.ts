@@ -2,22 +2,13 @@
  * Runs a conformance script against one server and returns the transcript. The server is a fresh etcd, a fresh daemon
  * of ours or a test cluster; all advertise the same URLs.
  */
-import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { freePort, Member } from '@kv/harness';
 import { runProxy } from '@kv/proxy';
-import { freePorts } from '@kv/rpc/testing';
 import { silentLogger } from '@kv/server';
 import { createTestCluster, type TestCluster } from '@kv/testing';
-import { DaemonProcess, temporaryDirectory } from '../old/daemon-process.js';
 import { PortWire } from './port-wire.js';
 import { Session, type Script } from './script.js';
 import { GrpcWire, type Wire } from './wire.js';
-
-/** The path of the etcd 3.7.1 binary, or undefined if it is not installed. */
-export const reference: string | undefined = [
-  join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd'),
-].find((path) => existsSync(path));
 
 const NAME = 'm';
 
@@ -36,26 +27,16 @@ export async function transcriptOfDaemon(
   script: Script,
   program?: string,
 ): Promise<readonly string[]> {
-  const directory = temporaryDirectory();
-  const daemon = new DaemonProcess({
-    ...(program === undefined ? {} : { program }),
-    args: [
-      `--name=${NAME}`,
-      `--data-dir=${directory.path}/data`,
-      '--listen-client-urls=http://127.0.0.1:0',
-      `--advertise-client-urls=${CLIENT_URL}`,
-      '--listen-peer-urls=http://127.0.0.1:0',
-      `--initial-advertise-peer-urls=${PEER_URL}`,
-      `--initial-cluster=${NAME}=${PEER_URL}`,
-      '--unsafe-no-fsync',
-    ],
+  await using member = await Member.start({
+    program,
+    name: NAME,
+    clientUrl: CLIENT_URL,
+    peerUrl: PEER_URL,
+    listenClientUrl: 'http://127.0.0.1:0',
+    listenPeerUrl: 'http://127.0.0.1:0',
+    args: ['--unsafe-no-fsync'],
   });
-  try {
-    return await transcriptOver(script, new GrpcWire(await daemon.ready()));
-  } finally {
-    await daemon.end();
-    directory.remove();
-  }
+  return await transcriptOver(script, new GrpcWire(await member.process.ready()));
 }
 
 /** How a script connects to a test cluster: in the process, over a real socket, or through `etcd grpc-proxy`. */
@@ -107,7 +88,7 @@ async function wireTo(cluster: TestCluster, way: Way): Promise<Wire> {
  * itself.
  */
 async function proxied(endpoint: string): Promise<Wire> {
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const address = `127.0.0.1:${port}`;
   const words = ['grpc-proxy', 'start', `--endpoints=${endpoint}`, `--listen-addr=${address}`];
   const proxy = await runProxy([...words, '--advertise-client-url=', '--max-send-bytes=4000000'], {

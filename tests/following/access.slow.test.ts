@@ -2,17 +2,14 @@
  * Goal: a follower gives nothing to a client that its source would refuse, on any route. Method: a source and its follower run in one
  * network namespace, and clients run there as two users, and in a second namespace.
  */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { Cluster, need, needs, succeed, tlsArgs } from '@kv/harness';
 import { expect, it, onTestFinished } from 'vitest';
-import { writeCertificatesOf } from '../old/certificates.js';
 import { canSandbox } from '../chart/rig/sandbox.js';
-import { mainPath } from '../old/daemon-process.js';
-import { READY, Site } from '../join/site.js';
 import type { Visit } from './try-routes.js';
 
 const CLIENT = fileURLToPath(new URL('try-routes.ts', import.meta.url));
@@ -60,8 +57,8 @@ async function newNetwork(): Promise<string> {
   return String(holder.pid);
 }
 
-const runIn = async (network: string, ...command: readonly string[]): Promise<string> =>
-  (await promisify(execFile)('nsenter', ['-n', '-t', network, ...command])).stdout;
+const runIn = (network: string, ...command: readonly string[]): Promise<string> =>
+  succeed('nsenter', ['-n', '-t', network, ...command]);
 
 interface Setup {
   readonly source: (typeof SOURCES)[number];
@@ -70,7 +67,7 @@ interface Setup {
 }
 
 /** Returns a function that tries all routes as one client. */
-async function start(site: Site, { source: protection, flags = [], env = {} }: Setup) {
+async function start(cluster: Cluster, { source: protection, flags = [], env = {} }: Setup) {
   const [here, there] = [await newNetwork(), await newNetwork()];
   const up = (address: string): string =>
     `ip address add ${address}/24 dev eth0; ip link set eth0 up`;
@@ -81,26 +78,27 @@ async function start(site: Site, { source: protection, flags = [], env = {} }: S
     `ip link add eth0 type veth peer name eth0 netns ${there}; ${up(ADDRESS)}`,
   );
   await runIn(there, 'sh', '-ec', up('10.9.0.2'));
-  const { server, clients } = writeCertificatesOf(site.path, ['app']);
-  const { certFile: cert, keyFile: key } = clients.get('app') ?? server;
-  const ca = server.authorityFile;
-  const common = [
-    `--cert-file=${server.certFile}`,
-    `--key-file=${server.keyFile}`,
-    `--trusted-ca-file=${ca}`,
-    '--bcrypt-cost=4',
-  ];
-  const daemon = async (name: string, more: readonly string[]): Promise<string> => {
-    const machine = await site.machine(name);
-    const args = ['-n', '-t', here, process.execPath, mainPath, ...machine.args, ...common];
-    await site.start({ ...machine, args }, more, { program: 'nsenter', env }).line(READY);
-    return machine.dataDir;
+  const server = cluster.authority.issue('localhost', { usage: 'server' });
+  const {
+    authorityFile: ca,
+    certFile: cert,
+    keyFile: key,
+  } = cluster.authority.issue('app', { usage: 'client' });
+  const common = {
+    wrapper: ['nsenter', '-n', '-t', here],
+    args: [...tlsArgs({ client: server }), `--trusted-ca-file=${ca}`, '--bcrypt-cost=4'],
+    env,
   };
   const post = (url: string, body: object): Promise<string> =>
     runIn(here, 'curl', '-sSf', '--noproxy', '*', url, '-d', JSON.stringify(body));
 
   const [plain, secure] = ['http://127.0.0.1:1000', `https://127.0.0.1:${SOURCE_TLS}`];
-  await daemon('source', [`--listen-client-urls=${plain},${secure}`]);
+  const source = await cluster.prepare({
+    ...common,
+    name: 'source',
+    listenClientUrl: `${plain},${secure}`,
+  });
+  await source.start();
   await post(`${plain}/v3/kv/put`, { key: btoa('k'), value: btoa('secret') });
   const hasUsers = protection === 'users' || protection === 'both';
   const root = { name: 'root', password: 'right' };
@@ -109,8 +107,15 @@ async function start(site: Site, { source: protection, flags = [], env = {} }: S
     await post(`${plain}/v3/auth/user/grant`, { user: 'root', role: 'root' });
     await post(`${plain}/v3/auth/enable`, {});
   }
-  const shared = join(site.path, 'shared');
-  const dataDir = await daemon('follower', [
+  const shared = cluster.path('shared');
+  const follower = await cluster.prepare({
+    ...common,
+    name: 'follower',
+    listenClientUrl: `http://0.0.0.0:${PLAIN},https://0.0.0.0:${TLS},unix://${shared}`,
+    listenPeerUrl: `http://0.0.0.0:${PEER}`,
+  });
+  const { dataDir } = follower;
+  await follower.start(
     ...(protection === 'certificates' || protection === 'both'
       ? [
           `--follow=${secure}`,
@@ -120,13 +125,12 @@ async function start(site: Site, { source: protection, flags = [], env = {} }: S
         ]
       : [`--follow=${plain}`]),
     ...(hasUsers ? ['--follow-user=root:right'] : []),
-    `--listen-client-urls=http://0.0.0.0:${PLAIN},https://0.0.0.0:${TLS},unix://${shared}`,
-    `--listen-peer-urls=http://0.0.0.0:${PEER}`,
+    '--storage-engine=sqlite',
     '--enable-pprof',
     '--enable-console',
     ...flags,
-  ]);
-  for (const path of [site.path, dataDir, join(dataDir, 'member')]) chmodSync(path, 0o755);
+  );
+  for (const path of [cluster.path(), dataDir, join(dataDir, 'member')]) chmodSync(path, 0o755);
   chmodSync(shared, 0o777);
   const login = hasUsers
     ? await post(`http://127.0.0.1:${PLAIN}/v3/auth/authenticate`, root)
@@ -168,30 +172,28 @@ async function start(site: Site, { source: protection, flags = [], env = {} }: S
   };
 }
 
-const TEST = { timeout: 600_000 };
-const isolated = it.skipIf(!canSandbox());
+const TEST = {
+  ...needs(need.that(canSandbox(), 'namespaces, bridges or overlays for pods cannot be created')),
+  timeout: 600_000,
+};
 
-isolated.for(SOURCES)(
-  'shows who gets what if the source is protected by %s',
-  TEST,
-  async (source) => {
-    await using site = new Site();
-    const visit = await start(site, { source });
-    const rows = (Object.keys(TABLE) as Client[]).map(async (client) => {
-      const peer = source === 'nothing' || client.startsWith('owner') ? 'served' : 'refused';
-      const data = TABLE[client][SOURCES.indexOf(source)];
-      expect.soft(await visit(client), client).toEqual(onEachRoute(data, peer));
-    });
-    await Promise.all(rows);
-  },
-);
+it.for(SOURCES)('shows who gets what if the source is protected by %s', TEST, async (source) => {
+  await using cluster = await Cluster.create({ members: 0 });
+  const visit = await start(cluster, { source });
+  const rows = (Object.keys(TABLE) as Client[]).map(async (client) => {
+    const peer = source === 'nothing' || client.startsWith('owner') ? 'served' : 'refused';
+    const data = TABLE[client][SOURCES.indexOf(source)];
+    expect.soft(await visit(client), client).toEqual(onEachRoute(data, peer));
+  });
+  await Promise.all(rows);
+});
 
-isolated.for([{ flags: ['--io-threads=1'] }, { env: { KV_TRANSPORT: 'grpc-js' } }])(
+it.for([{ flags: ['--io-threads=1'] }, { env: { KV_TRANSPORT: 'grpc-js' } }])(
   'gives the same with %j',
   TEST,
   async (variant) => {
-    await using site = new Site();
-    const visit = await start(site, { source: 'certificates', ...variant });
+    await using cluster = await Cluster.create({ members: 0 });
+    const visit = await start(cluster, { source: 'certificates', ...variant });
     expect(await visit('owner')).toEqual(onEachRoute('served', 'served'));
     expect(await visit('other')).toEqual(onEachRoute('refused', 'refused'));
     expect(await visit('remote')).toEqual(onEachRoute('refused', 'refused'));
@@ -199,12 +201,12 @@ isolated.for([{ flags: ['--io-threads=1'] }, { env: { KV_TRANSPORT: 'grpc-js' } 
   },
 );
 
-isolated(
+it(
   "is opened neither by TLS alone, by the source's CA, nor by the owner's browser",
   TEST,
   async () => {
-    await using site = new Site();
-    const visit = await start(site, { source: 'certificates', flags: ['--trusted-ca-file='] });
+    await using cluster = await Cluster.create({ members: 0 });
+    const visit = await start(cluster, { source: 'certificates', flags: ['--trusted-ca-file='] });
     expect(await visit('remoteWithCertificate')).toEqual(onEachRoute('refused', 'refused'));
     for (const [headers, flag] of [
       [{ origin: 'https://page.example' }, '--cors'],
@@ -219,9 +221,9 @@ isolated(
   },
 );
 
-isolated('still demands a login with --follow-open-access, but no certificate', TEST, async () => {
-  await using site = new Site();
-  const visit = await start(site, { source: 'both', flags: ['--follow-open-access'] });
+it('still demands a login with --follow-open-access, but no certificate', TEST, async () => {
+  await using cluster = await Cluster.create({ members: 0 });
+  const visit = await start(cluster, { source: 'both', flags: ['--follow-open-access'] });
   expect(await visit('other')).toEqual(onEachRoute('login', 'served'));
   expect(await visit('remoteWithLogin')).toEqual(onEachRoute('served', 'served'));
 });

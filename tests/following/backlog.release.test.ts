@@ -4,16 +4,14 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { etcdPath, freePort, Member, need, needs, REFERENCE_VERSION } from '@kv/harness';
 import { kvService, PutRequest, RangeRequest } from '@kv/proto';
 import { followService } from '@kv/proto/follow';
-import { freePorts } from '@kv/rpc/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { READY, Site } from '../join/site.js';
-import { hasRelease, programOf, REFERENCE_RELEASE } from '../migration/releases.js';
 import { LineProxy } from '../outages/line-proxy.js';
 import { Connection } from './connection.js';
 
-const RELEASE = process.env['KV_FOLLOW_FROM']?.split(',')[0] ?? REFERENCE_RELEASE;
+const RELEASE = process.env['KV_FOLLOW_FROM']?.split(',')[0] ?? REFERENCE_VERSION;
 const CASES = [
   // At this rate, the responses to other requests queue behind the watch for longer than their timeout.
   { megabytes: 1.2, writes: 1, megabits: 1 },
@@ -31,26 +29,28 @@ function mebibytesOf(pid: number, field: 'VmRSS' | 'VmHWM'): number {
   return parseInt(status.split(`${field}:`)[1] ?? '', 10) / 1024;
 }
 
-it.skipIf(!hasRelease(RELEASE) || process.platform !== 'linux').each(CASES)(
+it.each(CASES)(
   'catches up $megabytes MB at $megabits Mbit/s',
-  { timeout: 600_000 },
+  { ...needs(need.etcd(RELEASE), need.linux()), timeout: 600_000 },
   async ({ megabytes, writes, megabits }) => {
-    await using site = new Site();
-    const [origin, machine] = [await site.machine('source'), await site.machine('follower')];
-    const founding = [`--initial-cluster=source=${origin.peerUrl}`, '--unsafe-no-fsync'];
-    await site.start(origin, founding, { program: programOf(RELEASE, 'etcd') }).line(READY);
-    const [port = 0] = await freePorts(1);
+    await using origin = await Member.start({
+      name: 'source',
+      program: etcdPath('etcd', RELEASE),
+      args: ['--unsafe-no-fsync'],
+    });
+    await using machine = await Member.create({ name: 'follower', clusterArgs: [] });
+    const port = await freePort();
     const link = new LineProxy(port, Number(new URL(origin.clientUrl).port), megabits * 125_000);
     await link.start();
     onTestFinished(() => link.stop());
     using source = new Connection(origin.clientUrl);
     using follower = new Connection(machine.clientUrl);
     const flags = [`--follow=http://127.0.0.1:${port}`, '--storage-engine=sqlite'];
-    let daemon = site.start(machine, flags);
+    let daemon = machine.launch(...flags);
     await daemon.line('following the source');
     await daemon.end();
     // The first process has converted a snapshot, so a second one gives the memory without a backlog.
-    daemon = site.start(machine, flags);
+    daemon = machine.launch(...flags);
     await daemon.line('following the source');
     const idleMib = mebibytesOf(daemon.pid, 'VmRSS');
     await daemon.end();
@@ -60,7 +60,7 @@ it.skipIf(!hasRelease(RELEASE) || process.platform !== 'linux').each(CASES)(
       await source.call(kvService.put, PutRequest.create({ key: Buffer.from(`k${n}`), value }));
     }
     const startedMs = performance.now();
-    daemon = site.start(machine, flags);
+    daemon = machine.launch(...flags);
     const last = { key: Buffer.from('x'), revision: BigInt(1 + writes), serializable: true };
     await follower.eventually(kvService.range, RangeRequest.create(last));
     const seconds = Math.round((performance.now() - startedMs) / 1000);

@@ -3,18 +3,22 @@
  * one member of this store as the source.
  * Promise: unguessed
  */
-import { execFile } from 'node:child_process';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
+import {
+  Cluster,
+  initialClusterArgs,
+  KVUTL,
+  Member,
+  mountSmallDisk,
+  READY,
+  succeed,
+} from '@kv/harness';
 import { authService, kvService, maintenanceService, PutRequest, RangeRequest } from '@kv/proto';
 import { StatusResponse } from '@kv/proto';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { writeCertificatesOf } from '../old/certificates.js';
-import { mountSmallDisk } from '../chaos/small-disk.js';
-import { READY, refusalOf, Site, type Machine } from '../join/site.js';
-import { kvutl } from '../migration/releases.js';
 import { Connection, PATIENCE } from './connection.js';
 
 const TEST = { timeout: 600_000 };
@@ -38,9 +42,9 @@ const filesOf = (folder: string): readonly string[] =>
     return `${name} ${size} ${mtimeMs}`;
   });
 
-async function found(site: Site, name: string, ...flags: readonly string[]) {
-  const machine = await site.machine(name);
-  const process = site.start(machine, [`--initial-cluster=${name}=${machine.peerUrl}`, ...flags]);
+async function found(cluster: Cluster, name: string, ...flags: readonly string[]) {
+  const machine = await cluster.prepare({ name });
+  const process = machine.launch(...initialClusterArgs([machine]), ...flags);
   await process.line(READY);
   const connection = new Connection(machine.clientUrl);
   onTestFinished(() => {
@@ -50,20 +54,15 @@ async function found(site: Site, name: string, ...flags: readonly string[]) {
 }
 
 /** Restores a backup as an ordinary member, and starts it. */
-async function restored(site: Site, backup: string, ...flags: readonly string[]): Promise<Machine> {
-  const machine = await site.machine('restored');
-  const founding = [`--initial-cluster=restored=${machine.peerUrl}`];
-  const identity = machine.args.filter((flag) => !/^--(listen|advertise)/.test(flag));
-  await promisify(execFile)(process.execPath, [
-    kvutl,
-    'snapshot',
-    'restore',
-    backup,
-    ...identity,
-    ...founding,
-    ...flags,
-  ]);
-  await site.start(machine, founding).line(READY);
+async function restored(
+  cluster: Cluster,
+  backup: string,
+  ...flags: readonly string[]
+): Promise<Member> {
+  const machine = await cluster.prepare({ name: 'restored' });
+  machine.clusterArgs = initialClusterArgs([machine]);
+  await succeed(KVUTL, ['snapshot', 'restore', backup, ...machine.identityArgs, ...flags]);
+  await machine.start();
   return machine;
 }
 
@@ -71,21 +70,21 @@ it(
   'needs the credentials of root, and takes a corrected password without a restart',
   TEST,
   async () => {
-    await using site = new Site();
-    const source = await found(site, 'source', '--bcrypt-cost=4');
+    await using cluster = await Cluster.create({ members: 0 });
+    const source = await found(cluster, 'source', '--bcrypt-cost=4');
     await put(source.connection, 'key', 'one');
     for (const user of ['root', 'reader'])
-      await site.kvctl(source.machine, 'user', 'add', `${user}:right`);
-    await site.kvctl(source.machine, 'auth', 'enable');
-    const machine = await site.machine('follower');
-    const passwordFile = join(site.path, 'password');
+      await source.machine.kvctl('user', 'add', `${user}:right`);
+    await source.machine.kvctl('auth', 'enable');
+    const machine = await cluster.prepare({ name: 'follower' });
+    const passwordFile = cluster.path('password');
     const asRoot = [
       ...source.flags,
       '--follow-user=root',
       `--follow-password-file=${passwordFile}`,
     ];
     const refusal = (flags: readonly string[]): Promise<string> =>
-      refusalOf(site.start(machine, flags));
+      machine.launch(...flags).refusal();
 
     expect(await refusal(source.flags)).toContain('needs a user with the role root');
     expect(await refusal([...source.flags, '--follow-user=reader:right'])).toContain(
@@ -97,11 +96,11 @@ it(
     expect(readdirSync(machine.dataDir)).toEqual([]);
 
     writeFileSync(passwordFile, 'right\n');
-    const first = site.start(machine, asRoot);
+    const first = machine.launch(...asRoot);
     await first.line(FOLLOWING);
     await first.end();
     writeFileSync(passwordFile, 'wrong\n');
-    await site.start(machine, asRoot).line(READY);
+    await machine.start(...asRoot);
     using follower = new Connection(machine.clientUrl);
     await expect(put(follower, 'key', 'two')).rejects.toThrow(source.machine.clientUrl);
     follower.token = (
@@ -115,36 +114,32 @@ it(
 );
 
 it('follows over TLS with a client certificate, and says which flag is missing', TEST, async () => {
-  await using site = new Site();
-  const { server, clients } = writeCertificatesOf(site.path, ['follower']);
-  const { certFile, keyFile, authorityFile } = server;
-  const own = clients.get('follower') ?? server;
-  const [source, machine] = [await site.machine('source', 'https'), await site.machine('follower')];
-  const tls = ['', 'peer-'].flatMap((side) => [
-    `--${side}cert-file=${certFile}`,
-    `--${side}key-file=${keyFile}`,
-    `--${side}trusted-ca-file=${authorityFile}`,
-  ]);
-  await site
-    .start(source, [`--initial-cluster=source=${source.peerUrl}`, ...tls, '--client-cert-auth'])
-    .line(READY);
+  await using cluster = await Cluster.create({ members: 0 });
+  const server = cluster.authority.issue('localhost', { usage: 'server' });
+  const { keyFile, authorityFile } = server;
+  const own = cluster.authority.issue('follower', { usage: 'client' });
+  await using source = await Member.start({
+    name: 'source',
+    tls: { client: server, peer: server, isMutual: true },
+  });
+  const machine = await cluster.prepare({ name: 'follower' });
   const flags = [`--follow=${source.clientUrl}`, ...QUICK];
-  expect(await refusalOf(site.start(machine, flags))).toContain('set --follow-cacert');
+  expect(await machine.launch(...flags).refusal()).toContain('set --follow-cacert');
   const trusting = [...flags, `--follow-cacert=${authorityFile}`];
-  expect(await refusalOf(site.start(machine, trusting))).toContain(
+  expect(await machine.launch(...trusting).refusal()).toContain(
     'set --follow-cert and --follow-key',
   );
   const mismatched = [...trusting, `--follow-cert=${own.certFile}`, `--follow-key=${keyFile}`];
-  expect(await refusalOf(site.start(machine, mismatched))).toContain(
+  expect(await machine.launch(...mismatched).refusal()).toContain(
     'set --follow-key to the private key of --follow-cert',
   );
-  await site
-    .start(machine, [...trusting, `--follow-cert=${own.certFile}`, `--follow-key=${own.keyFile}`])
+  await machine
+    .launch(...trusting, `--follow-cert=${own.certFile}`, `--follow-key=${own.keyFile}`)
     .line(FOLLOWING);
 });
 
 it('refuses a source that is too old', TEST, async () => {
-  await using site = new Site();
+  await using cluster = await Cluster.create({ members: 0 });
   const server = new Server();
   onTestFinished(() => {
     server.forceShutdown();
@@ -165,11 +160,9 @@ it('refuses a source that is too old', TEST, async () => {
     '127.0.0.1:0',
     ServerCredentials.createInsecure(),
   );
-  const process = site.start(await site.machine('follower'), [
-    `--follow=http://127.0.0.1:${port}`,
-    ...QUICK,
-  ]);
-  expect(await refusalOf(process)).toContain(
+  const follower = await cluster.prepare({ name: 'follower' });
+  const process = follower.launch(`--follow=http://127.0.0.1:${port}`, ...QUICK);
+  expect(await process.refusal()).toContain(
     'runs etcd 3.5.16, but only 3.5.17 to 3.7 can be followed',
   );
 });
@@ -178,17 +171,17 @@ it(
   'changes nothing in the directory of another cluster, and does not follow a second source',
   TEST,
   async () => {
-    await using site = new Site();
-    const [source, other] = await Promise.all([found(site, 'source'), found(site, 'other')]);
+    await using cluster = await Cluster.create({ members: 0 });
+    const [source, other] = await Promise.all([found(cluster, 'source'), found(cluster, 'other')]);
     await put(source.connection, 'key', 'ours');
-    const machine = await site.machine('follower');
+    const machine = await cluster.prepare({ name: 'follower' });
     using follower = new Connection(machine.clientUrl);
-    const first = site.start(machine, source.flags);
+    const first = machine.launch(...source.flags);
     await first.line(FOLLOWING);
     await first.end();
 
-    expect(await refusalOf(site.start(machine, QUICK.slice(1)))).toContain('belongs to a follower');
-    const mistaken = site.start(machine, other.flags);
+    expect(await machine.launch(...QUICK.slice(1)).refusal()).toContain('belongs to a follower');
+    const mistaken = machine.launch(...other.flags);
     const { problem } = await follower.statusWhen(({ state }) => state === 'stopped');
     expect(problem).toContain(`${other.machine.clientUrl} belongs to cluster`);
     expect(await get(follower, 'key', true)).toBe('ours');
@@ -199,11 +192,11 @@ it(
     ]);
     expect((await fetch(`${machine.clientUrl}/livez`)).status).toBe(200);
     await mistaken.end();
-    await site.start(machine, source.flags).line(FOLLOWING);
+    await machine.launch(...source.flags).line(FOLLOWING);
 
     await other.process.end();
     const before = filesOf(other.machine.dataDir);
-    expect(await refusalOf(site.start(other.machine, source.flags))).toContain('is not a follower');
+    expect(await other.machine.launch(...source.flags).refusal()).toContain('is not a follower');
     expect(filesOf(other.machine.dataDir)).toEqual(before);
   },
 );
@@ -212,11 +205,11 @@ it(
   'backs up every revision, and keeps its store when the source has compacted past it',
   TEST,
   async () => {
-    await using site = new Site();
-    const source = await found(site, 'source');
-    const machine = await site.machine('follower');
+    await using cluster = await Cluster.create({ members: 0 });
+    const source = await found(cluster, 'source');
+    const machine = await cluster.prepare({ name: 'follower' });
     using follower = new Connection(machine.clientUrl);
-    const backup = join(site.path, 'backup');
+    const backup = cluster.path('backup');
     const flags = [...source.flags, `--backup-dir=${backup}`];
     const backedUp = (revision: number): Promise<void> =>
       vi.waitFor(async () => {
@@ -224,56 +217,51 @@ it(
         expect(status).toMatchObject({ backup: { revision: String(revision) } });
       }, PATIENCE);
     await put(source.connection, 'key', 'v2');
-    const first = site.start(machine, flags);
+    const first = machine.launch(...flags);
     await backedUp(2);
     // The revisions that it misses while it is stopped then arrive in one log entry.
     first.kill('SIGTERM');
     await first.exit;
     for (let revision = 3; revision <= 6; revision++)
       await put(source.connection, 'key', `v${revision}`);
-    const second = site.start(machine, flags);
+    const second = machine.launch(...flags);
     await backedUp(6);
     await second.end();
-    using past = new Connection((await restored(site, backup, '--at=4')).clientUrl);
+    using past = new Connection((await restored(cluster, backup, '--at=4')).clientUrl);
     expect(await get(past, 'key')).toBe('v4');
     await put(past, 'key', 'an ordinary member accepts writes');
 
     for (const value of ['v7', 'v8']) await put(source.connection, 'key', value);
     await source.connection.call(kvService.compact, { revision: 8n, physical: true });
-    site.start(machine, flags);
+    machine.launch(...flags);
     const { keptFiles } = await follower.statusWhen(
       ({ snapshotRevision }) => snapshotRevision === 8n,
     );
     await put(source.connection, 'key', 'v9');
     expect(await get(follower, 'key')).toBe('v9');
     await backedUp(9);
-    const { stdout } = await promisify(execFile)(process.execPath, [
-      kvutl,
-      'snapshot',
-      'list',
-      '--write-out=json',
-      backup,
-    ]);
+    const stdout = await succeed(KVUTL, ['snapshot', 'list', '--write-out=json', backup]);
     expect((JSON.parse(stdout) as { histories: unknown[] }).histories).toHaveLength(2);
-    using kept = new Connection((await restored(site, keptFiles[0] ?? '')).clientUrl);
+    using kept = new Connection((await restored(cluster, keptFiles[0] ?? '')).clientUrl);
     expect(await get(kept, 'key')).toBe('v6');
   },
 );
 
 it('waits while its disk is full, and loses nothing', TEST, async ({ skip }) => {
-  using disk = mountSmallDisk(400) ?? skip('no small disk can be mounted');
-  await using site = new Site();
-  const source = await found(site, 'source');
+  using disk = mountSmallDisk(400) ?? skip('a small tmpfs cannot be mounted');
+  await using cluster = await Cluster.create({ members: 0 });
+  const source = await found(cluster, 'source');
   await put(source.connection, 'key', 'x'.repeat(1_200_000));
   await put(source.connection, 'key', 'one');
-  const machine = await site.machine('follower');
+  const machine = await cluster.prepare({ name: 'follower' });
   using follower = new Connection(machine.clientUrl);
-  const flags = [...source.flags, `--data-dir=${join(disk.path, 'data')}`];
+  machine.dataDir = join(disk.path, 'data');
+  const { flags } = source;
 
   disk.shrink(512 * 1024);
-  expect(await refusalOf(site.start(machine, flags))).toContain('free some space');
+  expect(await machine.launch(...flags).refusal()).toContain('free some space');
   disk.resize(400);
-  await site.start(machine, flags).line(FOLLOWING);
+  await machine.launch(...flags).line(FOLLOWING);
   disk.shrink(20 * 1024 * 1024);
   const { problem } = await follower.statusWhen(({ state }) => state === 'full');
   expect(problem).toBe('the disk of the data directory is full');

@@ -4,13 +4,11 @@
  * responses to random ranges are compared. `KV_FOLLOW_RANGES` sets the number of ranges, and `KV_FOLLOW_ROUNDS` that of the kills.
  * Promise: mirrored, gentle
  */
+import { Cluster, DAEMON, etcdPath, need, needs, READY } from '@kv/harness';
 import { clusterService, kvService, leaseService, RangeRequest, TxnRequest } from '@kv/proto';
 import type { RequestOp } from '@kv/proto';
 import { followService } from '@kv/proto/follow';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { Cluster } from '../old/cluster-process.js';
-import { READY, Site } from '../join/site.js';
-import { hasRelease, programOf } from '../migration/releases.js';
+import { expect, it, vi } from 'vitest';
 import { Connection, PATIENCE } from './connection.js';
 
 const RANGES = Number(process.env['KV_FOLLOW_RANGES'] ?? 500);
@@ -101,18 +99,16 @@ function randomRange(
   });
 }
 
-async function follow(program: string | undefined, isOlder = false): Promise<void> {
-  const cluster = await Cluster.open([program, program, program]);
-  onTestFinished(() => cluster.close());
-  await using site = new Site();
+async function follow(program: string, isOlder = false): Promise<void> {
+  await using cluster = await Cluster.start({ program });
   using connections = new DisposableStack();
   const sources = cluster.members.map(({ clientUrl }) =>
     connections.use(new Connection(clientUrl)),
   );
   const source = sources[0] as Connection;
-  const machine = await site.machine('follower');
+  const machine = await cluster.prepare({ name: 'follower', program: DAEMON });
   const follower = connections.use(new Connection(machine.clientUrl));
-  const urls = cluster.members.map(({ clientUrl }) => clientUrl).join(',');
+  const urls = cluster.clientUrls.join(',');
   const flags = [`--follow=${urls}`, '--follow-check-interval=100ms', '--storage-engine=sqlite'];
   const members = async () =>
     (await source.eventually(clusterService.memberList, { linearizable: true })).members;
@@ -133,17 +129,16 @@ async function follow(program: string | undefined, isOlder = false): Promise<voi
 
   await traffic.write(200);
   await compact(traffic.revision - 50n);
-  let process = site.start(machine, flags);
+  let process = machine.launch(...flags);
   await Promise.all([process.line(READY), traffic.write(300)]);
   for (let round = 0; round < ROUNDS; round++) {
     const leader = await cluster.leader();
     await Promise.all([traffic.write(200), leader.kill()]);
-    leader.start();
-    await leader.process.line(READY);
+    await leader.start();
     // The source compacts only what the follower has applied, so that the follower never needs a new store.
     await compact(await newest(follower));
     await Promise.all([traffic.write(100), process.end()]);
-    process = site.start(machine, flags);
+    process = machine.launch(...flags);
     await Promise.all([process.line(READY), traffic.write(200)]);
   }
 
@@ -188,16 +183,16 @@ async function follow(program: string | undefined, isOlder = false): Promise<voi
   }, PATIENCE);
   const quiet = await newest(source);
   await process.end();
-  await site.start(machine, flags).line('following the source');
+  await machine.launch(...flags).line('following the source');
   await follower.eventually(followService.compare, {});
   expect(await newest(source)).toBe(quiet);
   expect(await members()).toEqual(membersBefore);
 }
 
-it('follows this store', { timeout: TEST_MS }, () => follow(undefined));
+it('follows this store', { timeout: TEST_MS }, () => follow(DAEMON));
 
 for (const release of RELEASES) {
-  it.skipIf(!hasRelease(release))(`follows etcd ${release}`, { timeout: TEST_MS }, () =>
-    follow(programOf(release, 'etcd'), !release.startsWith('3.7')),
+  it(`follows etcd ${release}`, { ...needs(need.etcd(release)), timeout: TEST_MS }, () =>
+    follow(etcdPath('etcd', release), !release.startsWith('3.7')),
   );
 }

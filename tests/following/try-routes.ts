@@ -1,4 +1,4 @@
-/** A client for `access.test.ts`, which runs as another user or on another network. It tries each route of a follower, and prints the outcomes. */
+/** A client for `access.slow.test.ts`, which runs as another user or on another network. It tries each route of a follower, and prints the outcomes. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { request, type IncomingMessage } from 'node:http';

@@ -3,12 +3,19 @@
  * store. Method: with all checks on, one member is taken over and handed back, and each program sends a snapshot to the other.
  * Promise: migratable
  */
-import { execFile } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { promisify } from 'node:util';
+import {
+  Cluster,
+  DAEMON,
+  etcdPath,
+  eventually,
+  need,
+  needs,
+  succeed,
+  type Member,
+} from '@kv/harness';
 import { expect, it } from 'vitest';
-import { eventually, fieldOf, MixedCluster, type MixedMember } from './mixed-cluster.js';
-import { hasRelease, programOf, REFERENCE_RELEASE } from './releases.js';
+import { addLearner, etcdctl, expectSameState, fieldOf, grow, promote } from './etcdctl.js';
+import { exportInPlace, startAs } from './steps.js';
 
 const flags = [
   '--strict-reconfig-check=false',
@@ -16,61 +23,58 @@ const flags = [
   '--corrupt-check-time=500ms',
   '--compact-hash-check-time=730ms',
 ];
-const etcd = { path: programOf(REFERENCE_RELEASE, 'etcd'), flags };
-const ours = { path: undefined, flags };
 
-async function restoreWithBump(member: MixedMember): Promise<void> {
-  const { name, dataDir, peerUrl } = member;
-  await member.ctl('snapshot', 'save', `${dataDir}.db`);
-  await member.stop('SIGKILL');
-  rmSync(dataDir, { recursive: true });
-  await promisify(execFile)(programOf(REFERENCE_RELEASE, 'etcdutl'), [
+async function restoreWithBump(member: Member): Promise<void> {
+  const { dataDir } = member;
+  await etcdctl(member, 'snapshot', 'save', `${dataDir}.db`);
+  await member.kill();
+  member.deleteData();
+  await succeed(etcdPath('etcdutl'), [
     ...['snapshot', 'restore', `${dataDir}.db`, '--bump-revision=1000', '--mark-compacted'],
-    ...[`--name=${name}`, `--data-dir=${dataDir}`, `--initial-cluster=${name}=${peerUrl}`],
-    `--initial-advertise-peer-urls=${peerUrl}`,
+    ...member.identityArgs,
   ]);
   await member.start();
 }
 
-it.skipIf(!hasRelease(REFERENCE_RELEASE))(
+it(
   'raises no alarm in a cluster that etcd has restored with a bump',
-  { timeout: 300_000 },
+  { ...needs(need.etcd()), timeout: 300_000 },
   async () => {
-    await using cluster = new MixedCluster(etcd, programOf(REFERENCE_RELEASE, 'etcdctl'));
-    const a = await cluster.found('a');
+    await using cluster = await Cluster.start({ members: 1, program: etcdPath(), args: flags });
+    const a = cluster.member(0);
     for (const key of ['first', 'second']) {
-      await a.ctl('put', key, 'value');
+      await etcdctl(a, 'put', key, 'value');
       await restoreWithBump(a);
     }
-    const b = await cluster.grow('b', a);
-    await b.stop('SIGTERM');
-    await b.start(ours);
-    await cluster.expectAgreement();
+    const b = await grow(cluster, 'b', a);
+    await b.stop();
+    await startAs(b, DAEMON);
+    await expectSameState(cluster);
 
-    const writeAndCompact = async (leader: MixedMember, ...args: string[]): Promise<void> => {
-      await cluster.lead(leader, a, b);
-      const written = await leader.ctl(...args, '--write-out=fields');
-      await cluster.expectAgreement();
-      await leader.ctl('compaction', '--physical', fieldOf(written, 'Revision'));
+    const writeAndCompact = async (leader: Member, ...args: string[]): Promise<void> => {
+      await cluster.lead(leader);
+      const written = await etcdctl(leader, ...args, '--write-out=fields');
+      await expectSameState(cluster);
+      await etcdctl(leader, 'compaction', '--physical', fieldOf(written, 'Revision'));
       leader.process.lines.length = 0;
       await leader.process.line('finished peer corruption check');
       await leader.process.line('finished compaction hash check');
       // A member returns the hash of its compaction once that has finished.
-      await eventually(() => cluster.expectAgreement());
-      expect(await leader.ctl('alarm', 'list')).toBe('');
+      await eventually(() => expectSameState(cluster));
+      expect(await etcdctl(leader, 'alarm', 'list')).toBe('');
     };
     await writeAndCompact(a, 'put', 'third', 'value');
-    const fromEtcd = await cluster.addLearner('c', a, ours);
-    await cluster.promote(fromEtcd, a);
+    const fromEtcd = await addLearner(cluster, a, { program: DAEMON });
+    await promote(fromEtcd, a);
     // Without keys, the empty record alone is in etcd's keep set.
     await writeAndCompact(b, 'del', '', '--from-key');
-    await cluster.grow('d', b);
-    await b.ctl('put', 'fourth', 'value');
-    await cluster.expectAgreement();
+    await grow(cluster, 'd', b);
+    await etcdctl(b, 'put', 'fourth', 'value');
+    await expectSameState(cluster);
 
-    await b.stop('SIGTERM');
-    await b.exportInPlace();
-    await b.start(etcd);
+    await b.stop();
+    await exportInPlace(b);
+    await startAs(b, etcdPath());
     await writeAndCompact(b, 'put', 'fifth', 'value');
   },
 );

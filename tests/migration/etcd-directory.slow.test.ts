@@ -3,20 +3,25 @@
  * content. Our daemon takes it over, `kvutl export` returns it to etcd, and a snapshot brings it back to our daemon.
  * The member's responses must be the same at each step.
  */
-import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Client } from '@kv/client';
+import {
+  etcdPath,
+  identityArgs,
+  initialClusterArgs,
+  KVUTL,
+  need,
+  needs,
+  storageEngine,
+  succeed,
+  temporaryDirectory,
+} from '@kv/harness';
 import { afterEach, expect, it } from 'vitest';
 import { askMember } from '../support/ask-member.js';
-import { reference } from '../old/cluster-process.js';
-import { storageEngine, temporaryDirectory } from '../old/daemon-process.js';
 import { answersOf, fillStore } from '../support/store-contents.js';
 
-const kvutl = fileURLToPath(new URL('../../apps/etcdutl/dist/main.js', import.meta.url));
-const run = (...args: readonly string[]): string =>
-  execFileSync(process.execPath, [kvutl, ...args], { encoding: 'utf8', stdio: 'pipe' });
+const kvutl = (...args: readonly string[]): Promise<string> => succeed(KVUTL, args);
 
 const directory = temporaryDirectory();
 afterEach(() => {
@@ -29,10 +34,11 @@ const ask = <T>(
   question: (client: Client) => Promise<T>,
 ): Promise<T> => askMember({ dataDir: join(directory.path, name), program }, question);
 
-it.skipIf(reference === undefined)(
+it(
   'keeps keys, history, leases and members on the way from etcd, back, and through a snapshot',
+  needs(need.etcd()),
   async () => {
-    const written = await ask('etcd', reference, async (client) => {
+    const written = await ask('etcd', etcdPath(), async (client) => {
       const from = await fillStore(client);
       const { revision } = await client.kv.put('last', 'one');
       return { from, to: revision, answers: await answersOf(client, from, revision) };
@@ -42,7 +48,7 @@ it.skipIf(reference === undefined)(
     expect(await ask('etcd', undefined, answer)).toEqual(answers);
     expect(readdirSync(join(directory.path, 'etcd'))).toEqual(['member', 'member.etcd']);
 
-    run(
+    await kvutl(
       'export',
       '--data-dir',
       join(directory.path, 'etcd'),
@@ -50,19 +56,23 @@ it.skipIf(reference === undefined)(
       join(directory.path, 'back'),
     );
     const backup = join(directory.path, 'backup.db');
-    await ask('back', reference, async (client) => {
+    await ask('back', etcdPath(), async (client) => {
       expect(await answer(client)).toEqual(answers);
       await client.maintenance.saveSnapshot(backup);
     });
 
-    run('snapshot', 'verify', backup);
+    await kvutl('snapshot', 'verify', backup);
+    const member = {
+      name: 'm',
+      dataDir: join(directory.path, 'restored'),
+      peerUrl: 'http://127.0.0.1:2',
+    };
     const restored = [
-      '--name=m',
-      '--initial-cluster=m=http://127.0.0.1:2',
-      '--initial-advertise-peer-urls=http://127.0.0.1:2',
+      ...identityArgs(member),
+      ...initialClusterArgs([member]),
       `--storage-engine=${storageEngine ?? 'sqlite'}`,
     ];
-    run('snapshot', 'restore', backup, '--data-dir', join(directory.path, 'restored'), ...restored);
+    await kvutl('snapshot', 'restore', backup, ...restored);
     expect(existsSync(join(directory.path, 'restored/member/wal'))).toBe(true);
     expect(await ask('restored', undefined, answer)).toEqual(answers);
   },

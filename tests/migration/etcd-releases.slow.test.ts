@@ -5,14 +5,13 @@
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import { prefix, type Client } from '@kv/client';
+import { DaemonProcess, etcdPath, memberArgs, need, needs, temporaryDirectory } from '@kv/harness';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { askMember } from '../support/ask-member.js';
-import { reference } from '../old/cluster-process.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 import { answersOf, fillStore } from '../support/store-contents.js';
 
 const TEST_MS = 300_000;
@@ -46,26 +45,22 @@ describe.each([
 ])('a member of etcd %s', (release, engine) => {
   const archive = fileURLToPath(new URL(`./testdata/etcd-${release}.tar.br`, import.meta.url));
 
-  it.runIf(process.env['UPDATE_TESTDATA'] === '1')(
-    'is recorded',
-    { timeout: TEST_MS },
-    async () => {
-      const program = join(dirname(reference ?? ''), `v${release}`, 'etcd');
-      const written = await askMember({ dataDir: dataDir(), program }, async (client) => {
-        const from = await fillStore(client);
-        const { revision } = await client.kv.put('/last', 'one');
-        await addUsers(client);
-        return { from, to: revision };
-      });
-      const answers = await askMember({ dataDir: dataDir(), program, auth: root }, (client) =>
-        allAnswersOf(client, written),
-      );
-      writeFileSync(answersFile(), JSON.stringify({ ...written, answers }, jsonValue));
-      const args = ['--owner=0', '--group=0', '-C', directory.path, '-c', 'data', 'answers.json'];
-      const contents = execFileSync('tar', args, { maxBuffer: ARCHIVE_BYTES_MAX });
-      writeFileSync(archive, brotliCompressSync(contents));
-    },
-  );
+  it('is recorded', { ...needs(need.variable('UPDATE_TESTDATA')), timeout: TEST_MS }, async () => {
+    const program = etcdPath('etcd', release);
+    const written = await askMember({ dataDir: dataDir(), program }, async (client) => {
+      const from = await fillStore(client);
+      const { revision } = await client.kv.put('/last', 'one');
+      await addUsers(client);
+      return { from, to: revision };
+    });
+    const answers = await askMember({ dataDir: dataDir(), program, auth: root }, (client) =>
+      allAnswersOf(client, written),
+    );
+    writeFileSync(answersFile(), JSON.stringify({ ...written, answers }, jsonValue));
+    const args = ['--owner=0', '--group=0', '-C', directory.path, '-c', 'data', 'answers.json'];
+    const contents = execFileSync('tar', args, { maxBuffer: ARCHIVE_BYTES_MAX });
+    writeFileSync(archive, brotliCompressSync(contents));
+  });
 
   const unpack = (): void => {
     const input = brotliDecompressSync(readFileSync(archive));

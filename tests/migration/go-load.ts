@@ -1,11 +1,10 @@
 /** Runs etcd's own Go client (`clients/go/load.go`), which writes and watches continuously and checks the results in the end. */
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { succeed, type TlsFiles } from '@kv/harness';
 import { expect, vi } from 'vitest';
-import type { TlsFiles } from './recipes.js';
 
 const folder = fileURLToPath(new URL('../clients/go', import.meta.url));
 /** The client reports once per this many acknowledged writes. */
@@ -15,7 +14,7 @@ const WAIT = { timeout: 120_000, interval: 20 };
 /** Builds the client into `directory`, and returns the program. Needs Go. */
 export async function buildGoClient(directory: string): Promise<string> {
   const program = join(directory, 'go-client');
-  await promisify(execFile)('go', ['build', '-o', program, '.'], { cwd: folder });
+  await succeed('go', ['build', '-o', program, '.'], { cwd: folder });
   return program;
 }
 
@@ -33,7 +32,7 @@ export class GoLoad implements Disposable {
     password: string,
     tls?: TlsFiles,
   ) {
-    const files = tls === undefined ? [] : [tls.ca, tls.cert, tls.key];
+    const files = tls === undefined ? [] : [tls.authorityFile, tls.certFile, tls.keyFile];
     const child = spawn(program, ['load', endpoints.join(), user, password, ...files], {
       stdio: 'pipe',
     });

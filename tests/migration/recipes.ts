@@ -1,21 +1,13 @@
 /** Makes certificates with the settings of the page "Generate Certificates Manually" in Kubernetes' manual. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-
-export interface TlsFiles {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-}
-
-export const hasTool = (name: 'openssl' | 'cfssl'): boolean =>
-  spawnSync(name, ['version']).status === 0;
+import type { TlsFiles } from '@kv/harness';
 
 const filesIn = (folder: string, name: string): TlsFiles => ({
-  ca: join(folder, 'ca.pem'),
-  cert: join(folder, `${name}.pem`),
-  key: join(folder, `${name}.key`),
+  authorityFile: join(folder, 'ca.pem'),
+  certFile: join(folder, `${name}.pem`),
+  keyFile: join(folder, `${name}.key`),
 });
 
 function run(cwd: string, command: string, input = ''): string {
@@ -50,8 +42,8 @@ export function cfssl(folder: string): (name: string) => TlsFiles {
     const output = run(folder, `cfssl gencert ${flags} -`, JSON.stringify(request));
     const { cert, key } = JSON.parse(output) as { cert: string; key: string };
     const files = filesIn(folder, name);
-    writeFileSync(files.cert, cert);
-    writeFileSync(files.key, key);
+    writeFileSync(files.certFile, cert);
+    writeFileSync(files.keyFile, key);
     return files;
   };
   generate('ca', '-initca', subject);

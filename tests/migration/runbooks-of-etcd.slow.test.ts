@@ -1,47 +1,50 @@
 /** Goal: steps that operators know from etcd, but that do not work here, end with a message that names the right way. Method: one real member. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@kv/rpc/testing';
-import { expect, it, onTestFinished } from 'vitest';
-import { DaemonProcess } from '../old/daemon-process.js';
-import { eventually, examine, folder, succeed } from '../doctor/patient.js';
-
-async function start(dataDir: string, ...more: readonly string[]) {
-  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-  const urls = [
-    `--listen-peer-urls=${peer}`,
-    `--listen-client-urls=${client}`,
-    `--advertise-client-urls=${client}`,
-  ];
-  const daemon = new DaemonProcess({ args: [`--data-dir=${dataDir}`, ...urls, ...more] });
-  onTestFinished(() => daemon.end());
-  return { daemon, kvctl: `kvctl --endpoints=${client}` };
-}
+import { eventually, KVCTL, Member, run } from '@kv/harness';
+import { expect, it } from 'vitest';
 
 it(
   'warns of a downgrade, and of a snapshot in the place of the store',
   { timeout: 120_000 },
   async () => {
-    const { daemon, kvctl } = await start(join(folder(), 'data'));
-    await daemon.line('ready to serve client requests');
-    const copied = folder();
-    mkdirSync(join(copied, 'member', 'snap'), { recursive: true });
-    await succeed(`${kvctl} snapshot save ${copied}/member/snap/db`);
+    await using member = await Member.start();
+    await using copy = await Member.create();
+    const folder = join(copy.dataDir, 'member', 'snap');
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    await member.kvctl('snapshot', 'save', join(folder, 'db'));
 
-    expect(await eventually(() => succeed(`${kvctl} downgrade enable 3.6 2>&1`))).toContain(
-      '"kvutl export"',
-    );
+    const output = await eventually(async () => {
+      const { code, stdout, stderr } = await run(KVCTL, [
+        ...member.ctlArgs,
+        'downgrade',
+        'enable',
+        '3.6',
+      ]);
+      expect(code, stderr).toBe(0);
+      return stdout + stderr;
+    });
+    expect(output).toContain('"kvutl export"');
     expect(
-      (await daemon.line('a downgrade is enabled, but etcd cannot open the store of this member'))[
-        'hint'
-      ],
+      (
+        await member.process.line(
+          'a downgrade is enabled, but etcd cannot open the store of this member',
+        )
+      )['hint'],
     ).toContain('kvutl export');
-    const { findings } = await examine(kvctl);
+    const report = await run(KVCTL, [
+      ...member.ctlArgs,
+      'doctor',
+      '-w=json',
+      '--sample-interval=10ms',
+    ]);
+    expect(report.stderr).toBe('');
+    const { findings } = JSON.parse(report.stdout) as { findings: { id: string }[] };
     expect(JSON.stringify(findings.find(({ id }) => id === 'downgrade-enabled'))).toContain(
       'Cancel the downgrade. etcd cannot open',
     );
 
-    const forced = (await start(copied, '--force-new-cluster')).daemon;
+    const forced = copy.launch('--force-new-cluster');
     expect((await forced.exit).code).toBe(1);
     const { error, hint } = await forced.line('discovery failed');
     expect([error, hint]).toEqual([

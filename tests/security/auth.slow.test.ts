@@ -4,45 +4,25 @@
  * output, errors and exit codes line by line.
  * Promise: private
  */
-import { spawn } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { Client, fromKey } from '@kv/client';
-import { freePorts } from '@kv/rpc/testing';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cluster, reference } from '../old/cluster-process.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { Cluster, DAEMON, etcdPath, KVCTL, Member, need, needs, run } from '@kv/harness';
+import { beforeAll, describe, expect, it } from 'vitest';
 
 const TEST_MS = 300_000;
-const kvctl = fileURLToPath(new URL('../../apps/etcdctl/dist/main.js', import.meta.url));
-const etcdctl = reference === undefined ? undefined : join(dirname(reference), 'etcdctl');
+const CHEAP_PASSWORDS = '--bcrypt-cost=4';
 
 /** The exit code and output of a command, without etcdctl's log lines and kvctl's hints. */
 interface Answer {
-  readonly code: number | null;
+  readonly code: number;
   readonly text: string;
 }
 
-function run(program: readonly string[], endpoint: string, words: string): Promise<Answer> {
-  const [file = '', ...before] = program;
-  return new Promise((resolve, reject) => {
-    const child = spawn(file, [...before, ...words.split(' ')], {
-      env: { PATH: process.env['PATH'], ETCDCTL_ENDPOINTS: endpoint },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    let text = '';
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.setEncoding('utf8').on('data', (more: string) => {
-        text += more;
-      });
-    }
-    child.on('error', reject);
-    child.on('close', (code) => {
-      const said = text.split('\n').filter((line) => !/^(\{"level"|Hint: |$)/.test(line));
-      resolve({ code, text: said.join('\n') });
-    });
-  });
+async function answerOf(program: string, endpoint: string, words: string): Promise<Answer> {
+  const env = { ETCDCTL_ENDPOINTS: endpoint };
+  const { code, stdout, stderr } = await run(program, words.split(' '), { env });
+  const said = (stdout + stderr).split('\n').filter((line) => !/^(\{"level"|Hint: |$)/.test(line));
+  return { code, text: said.join('\n') };
 }
 
 /** The commands create roles and users, and then test what each user may do. */
@@ -102,82 +82,47 @@ const commands = [
   'auth status',
 ];
 
-const directory = temporaryDirectory();
-const servers: DaemonProcess[] = [];
-
-async function serve(
-  program: string | undefined,
-  name: string,
-  ...more: readonly string[]
-): Promise<string> {
-  const [client = 0, peer = 0] = await freePorts(2);
-  const urls = [client, peer].map((port) => `http://127.0.0.1:${port.toString()}`);
-  const [clientUrl = '', peerUrl = ''] = urls;
-  const server = new DaemonProcess({
-    ...(program === undefined ? {} : { program }),
-    args: [
-      ...memberArgs(join(directory.path, name)),
-      `--listen-client-urls=${clientUrl}`,
-      `--advertise-client-urls=${clientUrl}`,
-      `--listen-peer-urls=${peerUrl}`,
-      `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=m=${peerUrl}`,
-      '--bcrypt-cost=4',
-      ...more,
-    ],
-  });
-  servers.push(server);
-  await server.line('ready to serve client requests');
-  return clientUrl;
-}
-
-afterAll(async () => {
-  await Promise.all(servers.map((server) => server.end()));
-  directory.remove();
-});
-
-async function transcript(program: readonly string[], endpoint: string): Promise<string> {
+async function transcript(ctl: string, program: string): Promise<string> {
+  await using member = await Member.start({ program, args: [CHEAP_PASSWORDS] });
   let all = '';
   for (const words of commands) {
-    const { code, text } = await run(program, endpoint, words);
+    const { code, text } = await answerOf(ctl, member.clientUrl, words);
     all += `$ ${words}\n${text}\n=> ${String(code)}\n`;
   }
   return all;
 }
 
-describe.skipIf(etcdctl === undefined || !existsSync(etcdctl))(
-  'the same answers as from etcd',
-  () => {
-    let expected = '';
-    beforeAll(async () => {
-      expected = await transcript([etcdctl ?? ''], await serve(reference, 'etcd'));
-    }, TEST_MS);
+describe('the same answers as from etcd', needs(need.etcd()), () => {
+  let expected = '';
+  beforeAll(async () => {
+    expected = await transcript(etcdPath('etcdctl'), etcdPath());
+  }, TEST_MS);
 
-    it.each([
-      ['etcdctl', () => [etcdctl ?? '']],
-      ['kvctl', () => [process.execPath, kvctl]],
-    ])('to %s', { timeout: TEST_MS }, async (name, program) => {
-      expect(expected).toContain('Authentication Enabled');
-      expect(await transcript(program(), await serve(undefined, name))).toBe(expected);
-    });
-  },
-);
+  it.each([
+    ['etcdctl', etcdPath('etcdctl')],
+    ['kvctl', KVCTL],
+  ])('to %s', { timeout: TEST_MS }, async (_, ctl) => {
+    expect(expected).toContain('Authentication Enabled');
+    expect(await transcript(ctl, DAEMON)).toBe(expected);
+  });
+});
 
 it(
   'with signed tokens users do the same, and the audit knows of it',
   { timeout: TEST_MS },
   async () => {
-    const key = join(directory.path, 'key');
-    const audit = join(directory.path, 'audit.log');
+    await using member = await Member.create();
+    const key = member.path('key');
+    const audit = member.path('audit.log');
     writeFileSync(key, 'a secret of the cluster');
     const tokens = `--auth-token=jwt,sign-method=HS256,priv-key=${key}`;
-    const endpoint = await serve(undefined, 'signed', tokens, `--audit-log=${audit}`);
+    await member.start(CHEAP_PASSWORDS, tokens, `--audit-log=${audit}`);
     const said: string[] = [];
     for (const words of [
       ...['user add root:hidden', 'user grant-role root root', 'auth enable'],
       ...['--user=root:hidden put a value', 'get a', '--user=root:hidden get a'],
     ]) {
-      said.push((await run([process.execPath, kvctl], endpoint, words)).text);
+      said.push((await answerOf(KVCTL, member.clientUrl, words)).text);
     }
     expect(said.slice(3)).toEqual(['OK', 'Error: etcdserver: user name is empty', 'a\nvalue']);
     const written = readFileSync(audit, 'utf8');
@@ -187,11 +132,15 @@ it(
   },
 );
 
-it.skipIf(reference === undefined)(
+it(
   'one member of ours and two of etcd agree about users, whichever of them is asked to change them',
-  { timeout: TEST_MS },
+  { ...needs(need.etcd()), timeout: TEST_MS },
   async () => {
-    const cluster = await Cluster.open([undefined, reference, reference], ['--bcrypt-cost=4']);
+    const etcd = { program: etcdPath() };
+    await using cluster = await Cluster.start({
+      members: [{}, etcd, etcd],
+      args: [CHEAP_PASSWORDS],
+    });
     const clients: Client[] = [];
     const connect = async (user?: string): Promise<readonly Client[]> => {
       const auth = user === undefined ? {} : { auth: { user, password: user } };
@@ -226,7 +175,6 @@ it.skipIf(reference === undefined)(
       await cluster.expectAgreement();
     } finally {
       await Promise.all(clients.map((client) => client.close()));
-      await cluster.close();
     }
   },
 );

@@ -3,20 +3,24 @@
  * message. Method: grpc-js, plain HTTPS requests, and etcdctl if it is installed in `$REF`, all with the certificate
  * from `--auto-tls`.
  */
-import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { request } from 'node:https';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { promisify } from 'node:util';
+import {
+  ctlArgs,
+  DaemonProcess,
+  etcdPath,
+  memberArgs,
+  need,
+  needs,
+  succeed,
+  temporaryDirectory,
+  TestClient,
+} from '@kv/harness';
 import { afterEach, describe, expect, it } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
-const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
-const execute = promisify(execFile);
 const opened: (() => Promise<void> | void)[] = [];
 
 afterEach(async () => {
@@ -64,7 +68,7 @@ async function serve(dataDir: string, ...more: readonly string[]): Promise<Serve
 }
 
 function client(address: string, certFile?: string): TestClient {
-  const made = new TestClient(address, certFile === undefined ? undefined : readFileSync(certFile));
+  const made = new TestClient(address, { authorityFile: certFile });
   opened.push(() => {
     made.close();
   });
@@ -116,12 +120,11 @@ describe('TLS for clients', () => {
     expect(await client(second.secure, second.certFile).get('a')).toBe('b');
   });
 
-  it.skipIf(!existsSync(etcdctl))('works with etcdctl', async () => {
+  it('works with etcdctl', needs(need.etcd()), async () => {
     const { secure, certFile } = await serve(directory());
-    const ctl = async (...words: readonly string[]): Promise<string> => {
-      const common = [`--endpoints=https://${secure}`, `--cacert=${certFile}`];
-      return (await execute(etcdctl, [...common, ...words], { env: {} })).stdout;
-    };
+    const flags = ctlArgs([`https://${secure}`], { authorityFile: certFile });
+    const ctl = (...words: readonly string[]): Promise<string> =>
+      succeed(etcdPath('etcdctl'), [...flags, ...words]);
     expect(await ctl('put', 'a', 'b')).toBe('OK\n');
     expect(await ctl('get', 'a')).toBe('a\nb\n');
   });

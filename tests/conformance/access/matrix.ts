@@ -5,9 +5,9 @@ import { vi } from 'vitest';
 import { bytes } from '../script.js';
 import { CALLERS, foundation, passwordOf, type Caller } from './callers.js';
 import type { Endpoint, Reply } from './endpoint.js';
-import { Members, type Site } from './members.js';
 import type { Row } from './requests.js';
 import { change, findSituation, look } from './root.js';
+import { leaderOf, siteAt, type Site } from './sites.js';
 import { step } from './step.js';
 
 /**
@@ -26,36 +26,24 @@ const EXPIRY_MS = 2_500;
  */
 const LOGINS_MAX = 10;
 
-const certified = ['root', ...CALLERS.flatMap(({ certificate }) => certificate ?? [])];
-
 export type Answers = ReadonlyMap<Caller, string>;
 
 export class Matrix {
-  readonly members: Members;
+  readonly #sites: readonly Site[];
   readonly #tokens = new Map<string, string>();
   #expired = '';
 
-  private constructor(members: Members) {
-    this.members = members;
+  private constructor(sites: readonly Site[]) {
+    this.#sites = sites;
   }
 
-  /** Starts and sets up a cluster of `count` members. `program` is the server to run; the default is our daemon. */
-  static async open(count: number, program?: string): Promise<Matrix> {
-    const members = await Members.open(count, program, [...new Set(certified)]);
-    try {
-      await Promise.all(foundation.map((steps) => change(members, steps)));
-      await change(members, [step(services.auth.authEnable, {})]);
-      const matrix = new Matrix(members);
-      await matrix.#expire();
-      return matrix;
-    } catch (error) {
-      await members.close();
-      throw error;
-    }
-  }
-
-  close(): Promise<void> {
-    return this.members.close();
+  /** Creates the users and keys in a fresh cluster, and enables authentication. */
+  static async open(sites: readonly Site[]): Promise<Matrix> {
+    await Promise.all(foundation.map((steps) => change(sites, steps)));
+    await change(sites, [step(services.auth.authEnable, {})]);
+    const matrix = new Matrix(sites);
+    await matrix.#expire();
+    return matrix;
   }
 
   /**
@@ -64,11 +52,11 @@ export class Matrix {
    * the denied callers together, because they should change nothing, and each other caller alone.
    */
   async answersTo(row: Row, group: readonly Caller[] = CALLERS): Promise<Answers> {
-    const site = this.members.site(0);
+    const site = siteAt(this.#sites, 0);
     const before = await look(site, row.method);
     const answers = await this.#ask(row, group);
     if ((await look(site, row.method)) === before) return answers;
-    await change(this.members, row.undo);
+    await change(this.#sites, row.undo);
     if (group.length === 1) {
       return new Map([...answers].map(([caller, text]) => [caller, `${text}, took effect`]));
     }
@@ -83,11 +71,11 @@ export class Matrix {
   }
 
   async #ask(row: Row, group: readonly Caller[]): Promise<Answers> {
-    const { members } = this;
-    const request = row.request(await findSituation(members.site(0)));
-    const leader = row.atLeader ? await members.leader() : undefined;
+    const sites = this.#sites;
+    const request = row.request(await findSituation(siteAt(sites, 0)));
+    const leader = row.atLeader ? await leaderOf(sites) : undefined;
     const answers = group.map(async (caller): Promise<[Caller, string]> => {
-      const site = leader ?? members.site(CALLERS.indexOf(caller));
+      const site = leader ?? siteAt(sites, CALLERS.indexOf(caller));
       return [caller, await this.#askAs(caller, site, row.method, request)];
     });
     return new Map(await Promise.all(answers));
@@ -119,8 +107,8 @@ export class Matrix {
    * further apart than its lifetime.
    */
   async #expire(): Promise<void> {
-    const { sites } = this.members;
-    const token = await logIn('exact', this.members.site(0).plain);
+    const sites = this.#sites;
+    const token = await logIn('exact', siteAt(this.#sites, 0).plain);
     const isExpired = async (): Promise<void> => {
       const request = { key: bytes('k5') };
       const asked = sites.map(({ plain }) => plain.ask(services.kv.range, request, token));

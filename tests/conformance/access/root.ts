@@ -2,8 +2,8 @@
 import { services } from '@kv/proto';
 import type { MethodDescriptor } from '@kv/proto';
 import { bytes } from '../script.js';
-import type { Members, Site } from './members.js';
 import type { Situation } from './requests.js';
+import type { Site } from './sites.js';
 import type { Step } from './step.js';
 
 /** For each gRPC service, a function that reads the state which its requests can change, apart from keys and users. */
@@ -46,7 +46,7 @@ export async function findSituation(site: Site): Promise<Situation> {
  * Sends the requests in `steps` as root, and waits until every member has applied them. Errors are ignored, because
  * some of the changes may already be in place.
  */
-export async function change({ sites }: Members, steps: readonly Step[]): Promise<void> {
+export async function change(sites: readonly Site[], steps: readonly Step[]): Promise<void> {
   const root = sites[0]?.as('root');
   for (const { method, request } of steps) await root?.ask(method, request);
   await Promise.all(sites.map((site) => site.askAsRoot(services.auth.authStatus, {})));

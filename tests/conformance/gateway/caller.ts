@@ -1,12 +1,12 @@
 /**
  * Sends the requests of the gateway script to one member: without TLS, with a client certificate, or over a WebSocket.
  */
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { Agent, request as httpRequest } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https';
-import { once } from 'node:events';
-import type { CertificateFiles, KeyPairFiles } from '../../old/certificates.js';
+import type { TlsFiles } from '@kv/harness';
 import { answerText } from './answer-text.js';
 import type { HttpAnswer } from './answer-text.js';
 import type { GatewayRequest } from './script.js';
@@ -14,8 +14,8 @@ import type { GatewayRequest } from './script.js';
 export interface Addresses {
   readonly plain: number;
   readonly secure: number;
-  readonly server: CertificateFiles;
-  readonly clients: ReadonlyMap<string, KeyPairFiles>;
+  readonly server: TlsFiles;
+  readonly clients: ReadonlyMap<string, TlsFiles>;
 }
 
 /** The timeout for one request. It is generous, because a busy machine is slow. */

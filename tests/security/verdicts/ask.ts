@@ -4,18 +4,27 @@ import { writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { freePorts, startHttpProxy } from '@kv/rpc/testing';
+import {
+  addressArgs,
+  DaemonProcess,
+  freePort,
+  initialClusterArgs,
+  temporaryDirectory,
+  tlsArgs,
+} from '@kv/harness';
+import { startHttpProxy } from '@kv/rpc/testing';
 import { Random } from '../../chaos/random.js';
-import { DaemonProcess, temporaryDirectory } from '../../old/daemon-process.js';
 import type { Case } from './cases.js';
 import { altNames, issue, keyOf, revocationList } from './drafts.js';
 import { chainOf } from './recipes.js';
 
 export interface Programs {
-  /** Each is a program followed by its first arguments. */
-  readonly daemon: readonly [string, ...string[]];
-  readonly ctl: readonly [string, ...string[]];
+  readonly daemon: string;
+  readonly ctl: string;
+  readonly nodeArgs?: readonly string[];
 }
+
+type Command = readonly [program: string, ...args: string[]];
 
 const sendsData = (socket: TLSSocket): Promise<boolean> =>
   new Promise((resolve) => {
@@ -73,20 +82,18 @@ async function member(
   name: string,
   peers: readonly string[],
 ): Promise<{ args: string[]; clientPort: number; peerPort: number }> {
-  const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const [client, peer] = [
-    `https://127.0.0.1:${String(clientPort)}`,
-    `https://127.0.0.1:${String(peerPort)}`,
-  ];
-  const files = ['cert-file=cert', 'key-file=key', 'trusted-ca-file=ca', 'client-cert-auth'];
+  const [clientPort, peerPort] = [await freePort(), await freePort()];
+  const own = {
+    name,
+    dataDir: name,
+    clientUrl: `https://127.0.0.1:${clientPort}`,
+    peerUrl: `https://127.0.0.1:${peerPort}`,
+  };
+  const files = { certFile: 'cert', keyFile: 'key', authorityFile: 'ca' };
   const args = [
-    `--name=${name}`,
-    `--listen-client-urls=${client}`,
-    `--advertise-client-urls=${client}`,
-    `--listen-peer-urls=${peer}`,
-    `--initial-advertise-peer-urls=${peer}`,
-    `--initial-cluster=${[`${name}=${peer}`, ...peers.map((url, at) => `m${String(at)}=${url}`)].join()}`,
-    ...files.flatMap((flag) => [`--${flag}`, `--peer-${flag}`]),
+    ...addressArgs(own),
+    ...initialClusterArgs([own, ...peers.map((peerUrl, at) => ({ name: `m${at}`, peerUrl }))]),
+    ...tlsArgs({ client: files, peer: files, isMutual: true }),
     '--client-crl-file=crl',
     '--peer-crl-file=crl',
     // The time limits for dialling grow with this one. A timeout would look like a refusal.
@@ -97,7 +104,7 @@ async function member(
 
 /** Returns whether the programs accept each case. Three processes judge all the cases. */
 export async function ask(
-  { daemon, ctl }: Programs,
+  { daemon, ctl, nodeArgs }: Programs,
   cases: readonly Case[],
 ): Promise<Map<Case, boolean>> {
   const verdicts = new Map<Case, boolean>();
@@ -108,11 +115,11 @@ export async function ask(
   process.getBuiltinModule('node:events').setMaxListeners(0, finished.signal);
 
   async function run(
-    [program, ...args]: Programs['ctl'],
+    [program, ...args]: Command,
     work: (child: DaemonProcess) => Promise<void>,
   ): Promise<void> {
     const env = { HTTPS_PROXY: `http://${proxy.address}` };
-    const child = new DaemonProcess({ program, args, env, cwd: directory.path });
+    const child = new DaemonProcess({ program, args, nodeArgs, env, cwd: directory.path });
     try {
       await work(child);
     } finally {
@@ -122,7 +129,7 @@ export async function ask(
 
   async function dialled(
     role: Case['role'],
-    command: (urls: string[]) => Programs['ctl'] | Promise<Programs['ctl']>,
+    command: (urls: string[]) => Command | Promise<Command>,
   ): Promise<void> {
     const chosen = cases.filter((each) => each.role === role);
     if (chosen.length === 0) return;
@@ -143,7 +150,7 @@ export async function ask(
   try {
     writeFiles(directory.path, cases);
     const { args, clientPort, peerPort } = await member('listening', []);
-    await run([...daemon, ...args], async (child) => {
+    await run([daemon, ...args], async (child) => {
       await child.ready();
       for (const each of cases) {
         if (each.role === 'client') verdicts.set(each, await request(clientPort, each));
@@ -152,7 +159,7 @@ export async function ask(
     });
     const patient = ['--dial-timeout=80s', '--command-timeout=80s'];
     await dialled('server', (urls) => [
-      ...ctl,
+      ctl,
       '--cacert=ca',
       `--endpoints=${urls.join()}`,
       ...patient,
@@ -160,7 +167,7 @@ export async function ask(
       'health',
     ]);
     await dialled('dialled peer', async (urls) => [
-      ...daemon,
+      daemon,
       ...(await member('dialling', urls)).args,
     ]);
     return verdicts;

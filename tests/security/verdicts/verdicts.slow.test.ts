@@ -2,9 +2,9 @@
  * Goal: our programs accept the certificates that etcd's accept, and no others except for those in docs/differences.md. Method: present
  * generated chains to both. `KV_CERTIFICATE_CASES` sets the number of cases, and `KV_CERTIFICATE_SEED` the seed of the first.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DAEMON, etcdPath, KVCTL, need, needs, ROOT } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { ask, type Programs } from './ask.js';
 import { caseOf, type Case } from './cases.js';
@@ -16,13 +16,8 @@ const COUNT = Number(process.env['KV_CERTIFICATE_CASES'] ?? 200);
 const FIRST_SEED = Number(process.env['KV_CERTIFICATE_SEED'] ?? (COUNT > 200 ? 1 : 1201));
 const BATCH = 200;
 
-const root = join(import.meta.dirname, '../../..');
-const reference = process.env['REF'] ?? join(homedir(), 'ref');
-const etcd: Programs = { daemon: [join(reference, 'etcd')], ctl: [join(reference, 'etcdctl')] };
-const ours = (...nodeFlags: string[]): Programs => ({
-  daemon: [process.execPath, ...nodeFlags, join(root, 'apps/etcd/dist/main.js')],
-  ctl: [process.execPath, ...nodeFlags, join(root, 'apps/etcdctl/dist/main.js')],
-});
+const etcd: Programs = { daemon: etcdPath(), ctl: etcdPath('etcdctl') };
+const ours = (...nodeArgs: string[]): Programs => ({ daemon: DAEMON, ctl: KVCTL, nodeArgs });
 
 const ACCEPT_EVERYTHING = `process.getBuiltinModule('node:module').registerHooks({
   load(url, context, next) {
@@ -67,7 +62,7 @@ function countsOf(results: readonly Result[]) {
   };
 }
 
-describe.skipIf(!existsSync(etcd.daemon[0]) || !existsSync(etcd.ctl[0]))('beside etcd', () => {
+describe('beside etcd', needs(need.etcd()), () => {
   it('our verdicts are the same', { timeout: 180_000 + COUNT * 500 }, async () => {
     const results = await compare(ours(), FIRST_SEED, COUNT);
     const counts = countsOf(results);
@@ -100,6 +95,6 @@ describe.skipIf(!existsSync(etcd.daemon[0]) || !existsSync(etcd.ctl[0]))('beside
 });
 
 it('the page of differences lists each one that the comparison allows', () => {
-  const page = readFileSync(join(root, 'docs/differences.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/differences.md'), 'utf8');
   expect(Object.keys(DIFFERENCES).filter((phrase) => !page.includes(phrase))).toEqual([]);
 });
