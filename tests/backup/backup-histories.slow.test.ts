@@ -3,17 +3,23 @@
  * command to run. Method: run the manual's commands on real processes, starting with the daemon of release 0.2.0.
  * Promises: separate, restorable
  */
-import { execFile } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import {
+  DaemonProcess,
+  KVUTL,
+  memberArgs,
+  need,
+  needs,
+  releasePath,
+  run,
+  temporaryDirectory,
+  TestClient,
+} from '@kv/harness';
 import { afterEach, expect, it, vi } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import { releasedDaemon } from '../old/released-version.js';
 
-const released = await releasedDaemon('9daeec9');
-const main = fileURLToPath(new URL('../../apps/etcdutl/dist/main.js', import.meta.url));
+const RELEASE = '9daeec9';
+const released = releasePath('etcd', RELEASE);
 const directory = temporaryDirectory();
 const folder = join(directory.path, 'backup');
 const dataDir = join(directory.path, 'data');
@@ -24,12 +30,9 @@ afterEach(async () => {
   directory.remove();
 });
 
-function kvutl(...args: readonly string[]): Promise<{ failed: boolean; text: string }> {
-  return new Promise((resolve) => {
-    execFile(process.execPath, [main, 'snapshot', ...args], (error, stdout, stderr) => {
-      resolve({ failed: error !== null, text: stdout + stderr });
-    });
-  });
+async function kvutl(...args: readonly string[]): Promise<{ failed: boolean; text: string }> {
+  const { code, stdout, stderr } = await run(KVUTL, ['snapshot', ...args]);
+  return { failed: code !== 0, text: stdout + stderr };
 }
 
 function restore(...args: readonly string[]): ReturnType<typeof kvutl> {
@@ -45,7 +48,7 @@ function restore(...args: readonly string[]): ReturnType<typeof kvutl> {
 async function serve(writes: number, program?: string): Promise<string> {
   const flags = [`--backup-dir=${folder}`, '--backup-interval=1s', '--backup-keep=1'];
   const args = memberArgs(dataDir, ...flags, '--backup-verify-interval=0');
-  daemon = new DaemonProcess({ args, ...(program === undefined ? {} : { program }) });
+  daemon = new DaemonProcess({ args, program });
   const address = await daemon.ready();
   const client = new TestClient(address);
   const backedUp = (): Promise<string> =>
@@ -73,9 +76,9 @@ async function serve(writes: number, program?: string): Promise<string> {
   return history;
 }
 
-it.skipIf(released === undefined)(
+it(
   'one backup folder serves through an upgrade, a lost disk and a restore',
-  { timeout: 300_000 },
+  { ...needs(need.release(RELEASE)), timeout: 300_000 },
   async () => {
     await serve(2, released);
     const upgraded = await serve(2);

@@ -3,22 +3,16 @@
  * requested revision, even under load and when the member that writes it is killed. Method: compare the members' hashes
  * with those of the stores that kvutl restores after all members are gone.
  */
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { Cluster, KVUTL, succeed, temporaryDirectory, type Member } from '@kv/harness';
 import { afterEach, expect, it, vi } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
-import { temporaryDirectory } from '../old/daemon-process.js';
 
 const TEST_MS = 300_000;
 const WRITERS = 50;
 const PUTS = 1000;
 const POLLING = { timeout: 60_000, interval: 200 };
 
-const kvutl = fileURLToPath(new URL('../../apps/etcdutl/dist/main.js', import.meta.url));
-const run = async (...args: readonly string[]): Promise<string> =>
-  (await promisify(execFile)(process.execPath, [kvutl, ...args])).stdout;
+const kvutl = (...args: readonly string[]): Promise<string> => succeed(KVUTL, args);
 
 const directory = temporaryDirectory();
 let cluster: Cluster | undefined;
@@ -28,11 +22,7 @@ afterEach(async () => {
 });
 
 /** Writes many keys. The member `killed` is killed halfway, and its clients continue with another member. */
-async function putMany(
-  members: readonly ClusterMember[],
-  prefix: string,
-  killed?: ClusterMember,
-): Promise<void> {
+async function putMany(members: readonly Member[], prefix: string, killed?: Member): Promise<void> {
   let next = 0;
   let kill: Promise<void> | undefined;
   const write = async (): Promise<void> => {
@@ -60,7 +50,7 @@ interface BackupStatus {
   readonly error: string;
 }
 
-const statusOf = async (member: ClusterMember): Promise<BackupStatus> =>
+const statusOf = async (member: Member): Promise<BackupStatus> =>
   (await (await fetch(`${member.clientUrl}/backup`)).json()) as BackupStatus;
 
 /**
@@ -68,8 +58,8 @@ const statusOf = async (member: ClusterMember): Promise<BackupStatus> =>
  */
 async function hashRestored(folder: string, ...at: readonly string[]): Promise<unknown> {
   const restored = join(directory.path, `restored${at.join('')}`);
-  await run('snapshot', 'restore', folder, '--data-dir', restored, ...at);
-  return JSON.parse(await run('hashkv', join(restored, 'member', 'snap', 'db'), '-w', 'json'));
+  await kvutl('snapshot', 'restore', folder, '--data-dir', restored, ...at);
+  return JSON.parse(await kvutl('hashkv', join(restored, 'member', 'snap', 'db'), '-w', 'json'));
 }
 
 it(
@@ -78,7 +68,7 @@ it(
   async () => {
     const folder = join(directory.path, 'backup');
     const flags = [`--backup-dir=${folder}`, '--backup-interval=2s'];
-    cluster = await Cluster.open([], flags);
+    cluster = await Cluster.start({ args: flags });
     const { members } = cluster;
     const first = await cluster.leader();
     // A backup reaches back only to its first full backup, and a fast machine finishes all writes before the first round.
@@ -100,7 +90,7 @@ it(
       expect(trial).not.toBe(null);
     }, POLLING);
     await Promise.all(members.filter((member) => member !== leader).map((member) => member.kill()));
-    expect(await run('snapshot', 'verify', folder)).toContain(' is intact: ');
+    expect(await kvutl('snapshot', 'verify', folder)).toContain(' is intact: ');
     expect(await hashRestored(folder)).toMatchObject({ hash: after.hash });
     const at = ['--at', String(before.revision)];
     expect(await hashRestored(folder, ...at)).toMatchObject({ hash: before.hash });

@@ -3,24 +3,31 @@
  * of the `age` program. Method: one member writes a backup with a planted secret, and the tests then read, change and search its files.
  * Promise: secret
  */
-import { execFile, spawn, spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { newKeyPair } from '@kv/age';
+import {
+  DaemonProcess,
+  KVCTL,
+  KVUTL,
+  memberArgs,
+  need,
+  needs,
+  run,
+  succeed,
+  temporaryDirectory,
+  TestClient,
+  type Output,
+} from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 const POLLING = { timeout: 120_000, interval: 100 };
 const SECRET = 'planted-secret-7f3a';
-const hasAge = spawnSync('age', ['--version']).status === 0;
 
-const programOf = (name: string): string =>
-  fileURLToPath(new URL(`../../apps/${name}/dist/main.js`, import.meta.url));
 const directory = temporaryDirectory();
 const at = (...names: readonly string[]): string => join(directory.path, ...names);
 /** The commands run in this folder and have it as TMPDIR, so everything that they leave behind is below it. */
@@ -31,23 +38,12 @@ const options = { cwd: WORK, env: { PATH: process.env['PATH'], TMPDIR: WORK } };
 const [ann, bob, stranger] = [await newKeyPair(), await newKeyPair(), await newKeyPair()];
 const KEY = `--identity=${at('ann.txt')}`;
 
-interface Result {
-  readonly code: unknown;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-const run = (name: string, args: readonly string[], input?: Buffer): Promise<Result> =>
-  new Promise((resolve) => {
-    const settings = { ...options, maxBuffer: 2 ** 26 };
-    execFile(process.execPath, [programOf(name), ...args], settings, (error, stdout, stderr) => {
-      resolve({ code: error === null ? 0 : error.code, stdout, stderr });
-    }).stdin?.end(input);
-  });
-const kvutl = (...args: readonly string[]): Promise<Result> =>
-  run('etcdutl', ['snapshot', ...args]);
-const kvctl = (...args: readonly string[]): Promise<Result> =>
-  run('etcdctl', [
+const runInWork = (program: string, args: readonly string[], input?: Buffer): Promise<Output> =>
+  run(program, args, { ...options, input });
+const kvutl = (...args: readonly string[]): Promise<Output> =>
+  runInWork(KVUTL, ['snapshot', ...args]);
+const kvctl = (...args: readonly string[]): Promise<Output> =>
+  runInWork(KVCTL, [
     `--endpoints=${address}`,
     '--dial-timeout=60s',
     '--command-timeout=120s',
@@ -68,10 +64,10 @@ const DECRYPTED = { call: 'openSync', pattern: 'kvutl-\\w+/decrypted$' };
 const STAGED = { call: 'writeFileSync', pattern: 'member\\.staging/.*/member/[^/]+$' };
 
 /** Runs a command that gets a signal in the middle of its work, and checks that the signal has terminated it. */
-async function interrupt(name: string, args: readonly string[], when: SignalAt): Promise<void> {
+async function interrupt(program: string, args: readonly string[], when: SignalAt): Promise<void> {
   const preload = `--import=${new URL('signal-at-call.mjs', import.meta.url).href}`;
   const env = { ...options.env, NODE_OPTIONS: preload, SIGNAL_AT: JSON.stringify(when) };
-  const child = spawn(process.execPath, [programOf(name), ...args], {
+  const child = spawn(process.execPath, [program, ...args], {
     cwd: WORK,
     env,
     stdio: 'ignore',
@@ -177,10 +173,10 @@ describe('while the member runs', () => {
   it('leaves no part of a snapshot, and no copy of the backup, when a signal ends kvctl', async () => {
     const flags = [`--endpoints=${address}`, '--dial-timeout=60s', '--command-timeout=120s'];
     const opened = { call: 'openSync', pattern: '\\.part$', signal: 'SIGINT' } as const;
-    await interrupt('etcdctl', [...flags, 'snapshot', 'save', 'plain.db'], opened);
+    await interrupt(KVCTL, [...flags, 'snapshot', 'save', 'plain.db'], opened);
     expect(leftovers()).toEqual([]);
     const undo = ['undo', '--namespace=shop', `--backup=${SNAPSHOT}`, KEY, '--dry-run'];
-    await interrupt('etcdctl', [...flags, ...undo], {
+    await interrupt(KVCTL, [...flags, ...undo], {
       ...DECRYPTED,
       signal: 'SIGTERM',
       toParent: true,
@@ -200,11 +196,11 @@ describe('while the member runs', () => {
     expect(await kvctl('snapshot', 'save', file, `--recipient=${keys}`)).toMatchObject({ code: 0 });
     const key = Buffer.from(`\ufeff${bob.identity}\r\n`, 'utf16le');
     const verify = ['snapshot', 'verify', file, '--identity=/dev/stdin'];
-    expect(await run('etcdutl', verify, key)).toMatchObject({ code: 0 });
+    expect(await runInWork(KVUTL, verify, key)).toMatchObject({ code: 0 });
     // Without --to, kvctl runs kvutl twice.
     const undo = ['undo', '--namespace=shop', `--backup=${file}`, '--identity=-', '--dry-run'];
-    const { code, stderr } = await run(
-      'etcdctl',
+    const { code, stderr } = await runInWork(
+      KVCTL,
       [`--endpoints=${address}`, '--command-timeout=120s', ...undo],
       key,
     );
@@ -299,11 +295,7 @@ describe('after the member has stopped', () => {
     ['SIGKILL', SNAPSHOT],
     ['SIGTERM', BACKUP],
   ] as const)('leaves no decrypted file when %s ends a command (%#)', async (signal, source) => {
-    const child = spawn(
-      process.execPath,
-      [programOf('etcdutl'), 'snapshot', 'dump', source, KEY],
-      options,
-    );
+    const child = spawn(process.execPath, [KVUTL, 'snapshot', 'dump', source, KEY], options);
     const exit = once(child, 'exit');
     try {
       await once(child.stdout, 'readable');
@@ -323,16 +315,16 @@ describe('after the member has stopped', () => {
     'removes its own files at %s',
     async (signal) => {
       const restore = ['snapshot', 'restore', BACKUP, KEY, '--data-dir=restored'];
-      await interrupt('etcdutl', restore, { ...STAGED, signal, withoutJanitor: true });
+      await interrupt(KVUTL, restore, { ...STAGED, signal, withoutJanitor: true });
       const verify = ['snapshot', 'verify', SNAPSHOT, KEY];
-      await interrupt('etcdutl', verify, { ...DECRYPTED, signal, withoutJanitor: true });
+      await interrupt(KVUTL, verify, { ...DECRYPTED, signal, withoutJanitor: true });
       expect(leftovers()).toEqual([]);
     },
   );
 
   it('leaves no decrypted member when a restore is killed', async () => {
     const restore = ['snapshot', 'restore', BACKUP, KEY, `--data-dir=${at('killed')}`];
-    await interrupt('etcdutl', restore, { ...STAGED, signal: 'SIGKILL' });
+    await interrupt(KVUTL, restore, { ...STAGED, signal: 'SIGKILL' });
     await vi.waitFor(() => {
       expect(fs.readdirSync(at('killed', 'member.staging'))).toEqual(['lock']);
     }, POLLING);
@@ -345,7 +337,7 @@ describe('after the member has stopped', () => {
     'removes at the next %s what was left when the helper was killed too',
     async (command, when, flags) => {
       const args = [command, SNAPSHOT, KEY, ...flags];
-      await interrupt('etcdutl', ['snapshot', ...args], {
+      await interrupt(KVUTL, ['snapshot', ...args], {
         ...when,
         signal: 'SIGKILL',
         withoutJanitor: true,
@@ -360,8 +352,9 @@ describe('after the member has stopped', () => {
     },
   );
 
-  it.skipIf(!hasAge)(
+  it(
     'the age program decrypts every file with contents, into a plain backup',
+    needs(need.programs('age')),
     async () => {
       fs.cpSync(WORK, at('plain'), { recursive: true });
       // A member that is stopped in the middle of a write may leave its encrypted `.tmp` file.
@@ -386,8 +379,9 @@ describe('after the member has stopped', () => {
     },
   );
 
-  it.skipIf(!hasAge)(
+  it(
     'the age program encrypts a snapshot that kvutl decrypts, with a key of age-keygen',
+    needs(need.programs('age')),
     async () => {
       const script = `age-keygen -o new.txt && age -d -i ann.txt "$0" | gzip | age -r "$(age-keygen -y new.txt)" -o theirs`;
       expect(spawnSync('sh', ['-c', script, SNAPSHOT], { cwd: directory.path }).status).toBe(0);
@@ -416,10 +410,6 @@ it.each([
 
 it('times each kind of backup and restore in the short form of the benchmark', async () => {
   const program = fileURLToPath(new URL('encryption-speed/main.ts', import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    program,
-    '--mib=1',
-    '--rounds=1',
-  ]);
+  const stdout = await succeed(program, ['--mib=1', '--rounds=1']);
   expect(stdout.match(/^\| [a-z ]+ \| [\d.]+ s \| [\d.]+ s \| [\d.]+ \|$/gm)).toHaveLength(4);
 });

@@ -12,11 +12,15 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, relative } from 'node:path';
-import { execute } from '@kv/bench/command';
-import { freePorts } from '@kv/rpc/testing';
+import {
+  DaemonProcess,
+  freePort,
+  memberArgs,
+  run,
+  temporaryDirectory,
+  TestClient,
+} from '@kv/harness';
 import { expect, it, vi } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
 const SETTINGS = { timeout: 600_000 };
 const COPIES = 50;
@@ -26,9 +30,7 @@ const MAY_VANISH = /^wal\/([01]\.tmp|.*\.wal)$|^snap\/(.*\.snap(\.tmp)?|db\.imag
 
 it('keeps its file names under load, so that copies succeed', SETTINGS, async () => {
   await using stack = new AsyncDisposableStack();
-  const { path } = stack.adopt(temporaryDirectory(), (made) => {
-    made.remove();
-  });
+  const { path } = stack.use(temporaryDirectory());
   const [dataDir, backup, copy] = [join(path, 'data'), join(path, 'backup'), join(path, 'copy')];
   const memberDir = join(dataDir, 'member');
   const flags = [`--backup-dir=${backup}`, '--backup-interval=1s', '--backup-verify-interval=1s'];
@@ -66,7 +68,7 @@ it('keeps its file names under load, so that copies succeed', SETTINGS, async ()
     });
   }
   const changeMembers = async (): Promise<void> => {
-    const peerUrl = `http://127.0.0.1:${String((await freePorts(1))[0])}`;
+    const peerUrl = `http://127.0.0.1:${await freePort()}`;
     const id = await client.addMember(peerUrl, true);
     await vi.waitFor(() => {
       expect(clusterFile()).toContain(peerUrl);
@@ -82,12 +84,12 @@ it('keeps its file names under load, so that copies succeed', SETTINGS, async ()
       client.put(`${key}`, `${n}`, SETTINGS.timeout),
     );
     const change = n === COPIES / 2 ? changeMembers() : undefined;
-    const [{ ok, text }] = await Promise.all([
-      execute('cp', ['-r', dataDir, copy]),
+    const [{ code, stderr }] = await Promise.all([
+      run('cp', ['-r', dataDir, copy]),
       change,
       ...writes,
     ]);
-    expect(ok, text).toBe(true);
+    expect(code, stderr).toBe(0);
     rmSync(copy, { recursive: true });
   }
 

@@ -6,11 +6,10 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { KVUTL } from '@kv/harness';
 import { selfSigned } from '@kv/rpc/testing';
 import { expect, it, onTestFinished } from 'vitest';
 
-const main = fileURLToPath(new URL('../../apps/etcdutl/dist/main.js', import.meta.url));
 const CREDENTIALS = {
   AWS_ACCESS_KEY_ID: 'key',
   AWS_SECRET_ACCESS_KEY: 'secret',
@@ -41,7 +40,11 @@ it.each([
     await once(server, 'listening');
     const address = `s3://bucket/prod?endpoint=https://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const env = { ...CREDENTIALS, [variable]: join(folder, 'ca.pem') };
-    await once(execFile(process.execPath, [main, 'snapshot', 'verify', address], { env }), 'close');
+    // The command must inherit no variable, because the environment may name authorities or a proxy.
+    await once(
+      execFile(process.execPath, [KVUTL, 'snapshot', 'verify', address], { env }),
+      'close',
+    );
     expect(requests > 0).toBe(isTrusted);
   },
   120_000,

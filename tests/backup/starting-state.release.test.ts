@@ -4,31 +4,38 @@
  * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `$REF`) and release 0.2.0.
  * Promise: unforked
  */
-import { execFile } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { join } from 'node:path';
+import {
+  Cluster,
+  DAEMON,
+  etcdPath,
+  KVUTL,
+  Member,
+  need,
+  needs,
+  READY,
+  releasePath,
+  run,
+  succeed,
+  temporaryDirectory,
+} from '@kv/harness';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { Cluster, reference, type ClusterMember } from '../old/cluster-process.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import { releasedDaemon } from '../old/released-version.js';
+import { fallBehind } from '../replication/fall-behind.js';
 
 const TEST_MS = 300_000;
-const READY = 'ready to serve client requests';
 const SHORT_LOG = ['--snapshot-count=20', '--snapshot-catchup-entries=10'];
 /** Enough puts that a member which misses them needs a snapshot. */
 const MISSED_PUTS = 80;
 
-const released = await releasedDaemon('9daeec9');
+const RELEASE = '9daeec9';
+const released = releasePath('etcd', RELEASE);
 
-/** Runs a program, and returns its standard output and standard error together. */
-const run = async (program: string, ...args: readonly string[]): Promise<string> =>
-  Object.values(await promisify(execFile)(program, args)).join('');
-const mainOf = (app: string): string =>
-  fileURLToPath(new URL(`../../apps/${app}/dist/main.js`, import.meta.url));
-const kvutl = (...args: readonly string[]) => run(process.execPath, mainOf('etcdutl'), ...args);
-const kvctl = (...args: readonly string[]) => run(process.execPath, mainOf('etcdctl'), ...args);
+/** Returns the standard output and the standard error together. */
+async function kvutl(...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await run(KVUTL, args);
+  expect(code, stderr).toBe(0);
+  return stdout + stderr;
+}
 
 const directory = temporaryDirectory();
 /** Snapshots of one member, in the order in which they were taken. `leased` differs from `newer` by a lease alone. */
@@ -37,44 +44,38 @@ const newer = join(directory.path, 'newer.db');
 const leased = join(directory.path, 'leased.db');
 
 beforeAll(async () => {
-  const source = new DaemonProcess({ args: memberArgs(join(directory.path, 'source')) });
-  try {
-    const endpoint = `--endpoints=${await source.ready()}`;
-    await kvctl(endpoint, 'put', 'k', 'older');
-    await kvctl(endpoint, 'snapshot', 'save', older);
-    await kvctl(endpoint, 'put', 'k', 'newer');
-    await kvctl(endpoint, 'snapshot', 'save', newer);
-    await kvctl(endpoint, 'lease', 'grant', '3600');
-    await kvctl(endpoint, 'snapshot', 'save', leased);
-  } finally {
-    await source.end();
-  }
+  await using source = await Member.start();
+  await source.kvctl('put', 'k', 'older');
+  await source.kvctl('snapshot', 'save', older);
+  await source.kvctl('put', 'k', 'newer');
+  await source.kvctl('snapshot', 'save', newer);
+  await source.kvctl('lease', 'grant', '3600');
+  await source.kvctl('snapshot', 'save', leased);
 }, TEST_MS);
 afterAll(() => {
   directory.remove();
 });
 
 let cluster: Cluster;
-let a: ClusterMember;
-let b: ClusterMember;
-let c: ClusterMember;
+let a: Member;
+let b: Member;
+let c: Member;
 beforeEach(async () => {
-  cluster = await Cluster.unstarted(SHORT_LOG);
-  [a, b, c] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  cluster = await Cluster.create({ args: SHORT_LOG });
+  [a, b, c] = cluster.three;
 });
 afterEach(async () => {
   await cluster.close();
 });
 
-const restore = (member: ClusterMember, file: string, ...flags: readonly string[]) =>
+const restore = (member: Member, file: string, ...flags: readonly string[]) =>
   kvutl('snapshot', 'restore', file, ...member.identityArgs, ...flags);
 
-async function startAll(...members: readonly ClusterMember[]): Promise<void> {
-  for (const member of members) member.start();
-  await Promise.all(members.map(({ process }) => process.line(READY)));
+async function startAll(...members: readonly Member[]): Promise<void> {
+  await Promise.all(members.map((member) => member.start()));
 }
 
-const fingerprintOf = async ({ process }: ClusterMember): Promise<unknown> =>
+const fingerprintOf = async ({ process }: Member): Promise<unknown> =>
   (await process.line('opened the data directory'))['fingerprint'];
 
 /**
@@ -82,7 +83,7 @@ const fingerprintOf = async ({ process }: ClusterMember): Promise<unknown> =>
  * may succeed, because it would return data of another history.
  */
 async function expectRefusal(message: RegExp): Promise<void> {
-  c.start();
+  c.launch();
   const served: (string | undefined)[] = [];
   const { child, exit } = c.process;
   await vi.waitFor(
@@ -122,7 +123,7 @@ it(
     for (const [prepare, message] of cases) {
       await prepare();
       await expectRefusal(message);
-      rmSync(c.dataDir, { recursive: true });
+      c.deleteData();
     }
     await a.process.line('refused a peer that started from another state');
 
@@ -146,35 +147,34 @@ it(
     await Promise.all(
       engines.map(([m, engine]) => restore(m, leased, `--storage-engine=${engine}`)),
     );
-    for (const [member, engine] of engines) member.start(`--storage-engine=${engine}`);
-    await Promise.all(cluster.members.map(({ process }) => process.line(READY)));
+    for (const [member, engine] of engines) member.launch(`--storage-engine=${engine}`);
+    await Promise.all(cluster.members.map((member) => member.ready()));
     const fingerprint = await fingerprintOf(a);
     expect(fingerprint).toMatch(/^3-3-[0-9a-f]{32}$/);
     expect([await fingerprintOf(b), await fingerprintOf(c)]).toEqual([fingerprint, fingerprint]);
 
-    await cluster.miss(a, b, 'missed', MISSED_PUTS);
+    await fallBehind(cluster, a, b, 'missed', MISSED_PUTS);
     await a.process.line('applied snapshot');
     await a.client.compact();
-    await kvctl(`--endpoints=${a.clientUrl}`, 'defrag');
+    await a.kvctl('defrag');
     await a.kill();
     await kvutl('convert', `--data-dir=${a.dataDir}`, '--storage-engine=leveldb');
-    a.start('--storage-engine=leveldb');
+    a.launch('--storage-engine=leveldb');
     expect(await fingerprintOf(a)).toBe(fingerprint);
     await cluster.expectAgreement();
   },
 );
 
-it.skipIf(reference === undefined || released === undefined)(
+it(
   'etcd restored by etcdutl, release 0.2.0 and this one form a cluster, and exchange snapshots',
-  { timeout: TEST_MS },
+  { ...needs(need.etcd(), need.release(RELEASE)), timeout: TEST_MS },
   async () => {
-    const etcdutl = join(dirname(reference ?? ''), 'etcdutl');
     await Promise.all([
       restore(a, leased),
-      run(etcdutl, 'snapshot', 'restore', leased, ...b.identityArgs),
+      succeed(etcdPath('etcdutl'), ['snapshot', 'restore', leased, ...b.identityArgs]),
       restore(c, leased),
     ]);
-    b.program = reference;
+    b.program = etcdPath();
     // Release 0.2.0 does not know fingerprints, which identify the state from which a cluster started. It must
     // open a store that has one, and it sends none to its peers.
     c.program = released;
@@ -182,15 +182,15 @@ it.skipIf(reference === undefined || released === undefined)(
     const fingerprint = await fingerprintOf(a);
     for (const member of [a, b, c]) expect(await member.client.get('k')).toBe('newer');
 
-    await cluster.miss(b, a, 'from this release', MISSED_PUTS);
+    await fallBehind(cluster, b, a, 'from this release', MISSED_PUTS);
     await a.process.line('sent database snapshot');
     await cluster.expectAgreement();
-    await cluster.miss(a, b, 'from etcd', MISSED_PUTS);
+    await fallBehind(cluster, a, b, 'from etcd', MISSED_PUTS);
     await a.process.line('applied snapshot');
     await cluster.expectAgreement();
 
     await Promise.all([a.kill(), c.kill()]);
-    c.program = undefined;
+    c.program = DAEMON;
     await startAll(a, c);
     // A store that came in a snapshot from etcd has no fingerprint. Release 0.2.0 has preserved the fingerprint
     // in c's database, although it does not use it.

@@ -5,58 +5,66 @@
  */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@kv/rpc/testing';
-import { expect, it, onTestFinished } from 'vitest';
-import type { ClusterMember } from '../old/cluster-process.js';
-import { DaemonProcess } from '../old/daemon-process.js';
 import {
+  ctlArgs,
+  DaemonProcess,
   eventually,
-  examine,
-  expectCured,
-  expectFound,
-  folder,
+  freePorts,
+  KVCTL,
+  KVUTL,
+  READY,
   succeed,
-} from '../doctor/patient.js';
-import { open, stop } from './damaged-cluster.js';
+  temporaryDirectory,
+  type Member,
+} from '@kv/harness';
+import { expect, it } from 'vitest';
+import { examine, expectCured, expectFound } from '../doctor/report.js';
+import { open } from './damaged-cluster.js';
 
 const PROBLEM = 'holds committed writes that other members have lost';
 
-async function startAll(members: readonly ClusterMember[]): Promise<void> {
-  for (const member of members) member.start();
-  await Promise.all(members.map(({ process }) => process.line('ready to serve client requests')));
+async function startAll(members: readonly Member[]): Promise<void> {
+  await Promise.all(members.map((member) => member.start()));
 }
 
 /** Follows "Save writes that the cluster has lost", and returns the value of a key in the copy. */
 async function readFromCopy(saved: string, key: string): Promise<string> {
-  const dataDir = join(folder(), 'lost-writes');
-  await succeed(
-    `kvutl snapshot restore ${saved}/member/snap/db --skip-hash-check --data-dir=${dataDir}`,
-  );
-  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  using directory = temporaryDirectory();
+  const dataDir = join(directory.path, 'lost-writes');
+  await succeed(KVUTL, [
+    'snapshot',
+    'restore',
+    `${saved}/member/snap/db`,
+    '--skip-hash-check',
+    `--data-dir=${dataDir}`,
+  ]);
+  const [client = '', peer = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  // These are the flags of the manual, which gives the reader no name and no cluster.
   const urls = [
     `--listen-peer-urls=${peer}`,
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
   ];
-  const reader = new DaemonProcess({ args: [`--data-dir=${dataDir}`, ...urls] });
-  onTestFinished(() => reader.end());
-  await reader.line('ready to serve client requests');
-  return eventually(() => succeed(`kvctl --endpoints=${client} get ${key} --print-value-only`));
+  await using reader = new DaemonProcess({ args: [`--data-dir=${dataDir}`, ...urls] });
+  await reader.line(READY);
+  return await eventually(() =>
+    succeed(KVCTL, [...ctlArgs([client]), 'get', key, '--print-value-only']),
+  );
 }
 
 it(
   'names the member that holds lost writes, and keeps them readable',
   { timeout: 300_000 },
   async () => {
-    const { cluster, victim: holder, other, third } = await open([], '--autopilot');
+    const { cluster, victim: holder, other, third } = await open({ args: ['--autopilot'] });
     const majority = [other, third];
-    const copies = folder();
-    await Promise.all(majority.map(stop));
+    const copies = cluster.path('copies');
+    await Promise.all(majority.map((member) => member.stop()));
     for (const { name, dataDir } of majority)
       cpSync(dataDir, join(copies, name), { recursive: true });
     await startAll(majority);
     await eventually(() => holder.client.put('lost', 'acknowledged'));
-    await Promise.all(cluster.members.map(stop));
+    await Promise.all(cluster.members.map((member) => member.stop()));
     for (const { name, dataDir } of majority) {
       rmSync(dataDir, { recursive: true });
       cpSync(join(copies, name), dataDir, { recursive: true });
@@ -66,7 +74,7 @@ it(
     await startAll(majority);
     for (let n = 0; n < 20; n++) await eventually(() => other.client.put(`new-${n}`, 'x'));
 
-    holder.start();
+    holder.launch();
     await holder.process.line(`this member ${PROBLEM}`);
     for (const { process } of majority) await process.line(`a peer ${PROBLEM}`);
     const kvctl = `kvctl --endpoints=${other.clientUrl}`;
@@ -78,7 +86,7 @@ it(
     ]);
     expect(ids.filter((id) => id.startsWith('member-'))).toEqual([]);
 
-    await stop(holder);
+    await holder.stop();
     cpSync(holder.dataDir, join(copies, 'saved'), { recursive: true });
     expect(await readFromCopy(join(copies, 'saved'), 'lost')).toBe('acknowledged\n');
     await expectCured(kvctl, 'log-conflict');

@@ -5,10 +5,9 @@
  * Promise: detected
  */
 import { createServer, type Server } from 'node:net';
+import { Cluster, type LogLine, type Member } from '@kv/harness';
 import { afterEach, expect, it, vi } from 'vitest';
 import { alterValue } from './altered-store.js';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
-import type { LogLine } from '../old/daemon-process.js';
 
 const COMPARE_AT_START = '--feature-gates=InitialCorruptCheck=true';
 const COMPARE_OFTEN = '--corrupt-check-time=500ms';
@@ -33,28 +32,23 @@ async function listenSilently(url: string): Promise<void> {
 
 /** Starts a cluster, then stops one follower so that the test can alter its store. */
 async function openWithAltered(): Promise<{
-  readonly leader: ClusterMember;
-  readonly altered: ClusterMember;
-  readonly other: ClusterMember;
+  readonly leader: Member;
+  readonly altered: Member;
+  readonly other: Member;
 }> {
-  cluster = await Cluster.open();
+  cluster = await Cluster.start();
   const leader = await cluster.leader();
   const [altered, other] = cluster.members.filter((member) => member !== leader);
   if (altered === undefined || other === undefined) throw new Error('there are three');
   await leader.client.put('k', 'right');
   await cluster.expectAgreement();
-  await stop(altered);
+  await altered.stop();
   return { leader, altered, other };
 }
 
-async function stop({ process }: ClusterMember): Promise<void> {
-  process.kill('SIGTERM');
-  await process.exit;
-}
-
 /** Starts a member with the initial corruption check, expects it to exit, and returns its final log line. */
-async function refusal(member: ClusterMember): Promise<LogLine> {
-  member.start(COMPARE_AT_START);
+async function refusal(member: Member): Promise<LogLine> {
+  member.launch(COMPARE_AT_START);
   expect(await member.process.exit).toEqual({ code: 1, signal: null });
   return member.process.line('discovery failed');
 }
@@ -82,10 +76,9 @@ it(
     // leader.
     const members = cluster?.members ?? [];
     const others = members.filter((member) => member !== altered);
-    await Promise.all(others.map(stop));
-    for (const member of others) member.start(COMPARE_OFTEN);
-    await Promise.all(others.map(({ process }) => process.line('ready to serve client requests')));
-    altered.start(COMPARE_OFTEN);
+    await Promise.all(others.map((member) => member.stop()));
+    await Promise.all(others.map((member) => member.start(COMPARE_OFTEN)));
+    altered.launch(COMPARE_OFTEN);
     const alarms = await vi.waitFor(
       async () => {
         const found = await leader.client.alarms();
@@ -95,7 +88,7 @@ it(
       { timeout: 60_000, interval: 100 },
     );
     expect(alarms).toEqual([{ memberID: id, alarm: CORRUPT }]);
-    await altered.process.line('ready to serve client requests');
+    await altered.ready();
     for (const { client } of members) {
       const corrupt = { code: 15, details: 'etcdserver: corrupt cluster' };
       await expect(client.put('k', 'x')).rejects.toMatchObject(corrupt);
@@ -129,7 +122,6 @@ it(
     const connected = altered.process.lines.filter(({ msg }) => msg.startsWith('established'));
     expect(connected).toEqual([]);
     // Without the initial corruption check, the altered member does vote. This shows that the check alone kept it out.
-    altered.start();
-    await altered.process.line('ready to serve client requests');
+    await altered.start();
   },
 );

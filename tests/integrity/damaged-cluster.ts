@@ -1,31 +1,26 @@
 /** A cluster of three real processes, one of which has its data directory changed while it is down. It ends with the test. */
-import { cpSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Cluster, type ClusterOptions, type Member } from '@kv/harness';
 import { expect, onTestFinished } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
-import { folder } from '../doctor/patient.js';
 
 /** A value that occurs nowhere else in the files of a store. */
 export const VALUE = 'q7Zr2XkP9wLm4VtB8nYc3HsD6fGj';
 
-export async function open(programs: readonly (string | undefined)[], ...args: readonly string[]) {
-  const cluster = await Cluster.open(programs, ['--strict-reconfig-check=false', ...args]);
+export async function open({ args = [], ...options }: ClusterOptions = {}) {
+  const cluster = await Cluster.start({
+    ...options,
+    args: ['--strict-reconfig-check=false', ...args],
+  });
   onTestFinished(() => cluster.close());
-  const [victim, other, third] = cluster.members;
-  if (victim === undefined || other === undefined || third === undefined)
-    throw new Error('there are three');
+  const [victim, other, third] = cluster.three;
   await other.client.put('k', VALUE);
   await cluster.expectAgreement();
   return { cluster, victim, other, third };
 }
 
-export async function stop({ process }: ClusterMember): Promise<void> {
-  process.kill('SIGTERM');
-  await process.exit;
-}
-
 /** Flips a bit of `VALUE` in every file of the store that holds it. */
-export function flipBit({ dataDir }: ClusterMember): void {
+export function flipBit({ dataDir }: Member): void {
   const files = globSync(join(dataDir, 'member', 'snap', '**')).filter((path) =>
     statSync(path).isFile(),
   );
@@ -41,29 +36,24 @@ export function flipBit({ dataDir }: ClusterMember): void {
 }
 
 /** Copies the directory of a stopped member, lets it acknowledge a write, and puts the copy back. */
-export async function rollBack(
-  cluster: Cluster,
-  victim: ClusterMember,
-  leader: ClusterMember,
-): Promise<void> {
-  const copy = folder();
-  await stop(victim);
+export async function rollBack(cluster: Cluster, victim: Member, leader: Member): Promise<void> {
+  const copy = cluster.path('old-copy');
+  await victim.stop();
   cpSync(victim.dataDir, copy, { recursive: true });
-  victim.start();
-  await victim.process.line('ready to serve client requests');
+  await victim.start();
   await cluster.lead(leader);
   await victim.client.put('later', 'acknowledged');
-  await stop(victim);
-  rmSync(victim.dataDir, { recursive: true });
+  await victim.stop();
+  victim.deleteData();
   cpSync(copy, victim.dataDir, { recursive: true });
 }
 
-export async function expectExit(victim: ClusterMember, problem: string): Promise<void> {
+export async function expectExit(victim: Member, problem: string): Promise<void> {
   expect(await victim.process.exit).toEqual({ code: 1, signal: null });
   expect((await victim.process.line(`this member ${problem}`))['hint']).toContain(
     'kvctl member remove',
   );
-  victim.start();
+  victim.launch();
   expect(await victim.process.exit).toEqual({ code: 1, signal: null });
   expect(victim.process.lines.at(-1)?.['error']).toContain(
     `finding.json records that this member ${problem}`,

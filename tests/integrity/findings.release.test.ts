@@ -3,25 +3,17 @@
  * and `kvctl doctor` names the member and removes it. Method: three daemons, one of whose directories is changed while it is down.
  * Promise: checked
  */
+import { eventually, type Member } from '@kv/harness';
 import { expect, it } from 'vitest';
+import { commandOf, examine, expectFound, succeedLine } from '../doctor/report.js';
 import { alterValue } from './altered-store.js';
-import type { ClusterMember } from '../old/cluster-process.js';
-import { commandOf, eventually, examine, expectFound, succeed } from '../doctor/patient.js';
-import {
-  expectExit,
-  flipBit,
-  open,
-  rollBack,
-  ROLLED_BACK,
-  stop,
-  VALUE,
-} from './damaged-cluster.js';
+import { expectExit, flipBit, open, rollBack, ROLLED_BACK, VALUE } from './damaged-cluster.js';
 
 const SETTINGS = { timeout: 180_000 };
 /** In a store this small, the other engines notice a flipped bit when they open it. Their contract tests cover the scrub. */
 const ON_SQLITE = '--storage-engine=sqlite';
 
-async function expectRemovedByDoctor(other: ClusterMember, id: string): Promise<void> {
+async function expectRemovedByDoctor(other: Member, id: string): Promise<void> {
   await eventually(() => other.client.put('after', 'x'));
   expect([await other.client.get('k'), await other.client.alarms()]).toEqual([VALUE, []]);
   const report = await expectFound(`kvctl --endpoints=${other.clientUrl}`, id);
@@ -29,7 +21,7 @@ async function expectRemovedByDoctor(other: ClusterMember, id: string): Promise<
     7,
     expect.stringMatching(/^Member a /),
   ]);
-  await eventually(() => succeed(commandOf(report, id)));
+  await eventually(() => succeedLine(commandOf(report, id)));
   await eventually(async () => {
     const metrics = await (await fetch(`${other.clientUrl}/metrics`)).text();
     expect(metrics).not.toMatch(/^kv_integrity_finding\{.*\} 1$/m);
@@ -43,10 +35,10 @@ it(
   'a member with a flipped bit in a value that no client reads is found by its scrub',
   SETTINGS,
   async () => {
-    const { victim, other } = await open([], ON_SQLITE);
-    await stop(victim);
+    const { victim, other } = await open({ args: [ON_SQLITE] });
+    await victim.stop();
     flipBit(victim);
-    victim.start('--scrub-interval=1s');
+    victim.launch('--scrub-interval=1s');
     await expectExit(victim, 'has a damaged store');
     await expectRemovedByDoctor(other, 'store-damaged');
   },
@@ -56,10 +48,10 @@ it(
   'a member with another value and valid checksums is outvoted while clients write',
   SETTINGS,
   async () => {
-    const { victim, other } = await open([], ON_SQLITE);
-    await stop(victim);
+    const { victim, other } = await open({ args: [ON_SQLITE] });
+    await victim.stop();
     alterValue(victim.dataDir, VALUE, VALUE.toLowerCase(), 'renewed');
-    victim.start();
+    victim.launch();
     const load = { isOn: true };
     const writers = Array.from({ length: 4 }, async (_, n) => {
       // A write can fail while the altered member hands over its leadership.
@@ -79,12 +71,12 @@ it(
   'a member on an old copy of its directory is recognized, even after all others were restarted',
   SETTINGS,
   async () => {
-    const { cluster, victim, other, third } = await open([]);
+    const { cluster, victim, other, third } = await open();
     await rollBack(cluster, victim, other);
-    await Promise.all([other, third].map(stop));
-    for (const member of [other, third]) member.start();
-    await other.process.line('ready to serve client requests');
-    victim.start();
+    await Promise.all([other, third].map((member) => member.stop()));
+    for (const member of [other, third]) member.launch();
+    await other.ready();
+    victim.launch();
     await expectExit(victim, ROLLED_BACK);
     expect(await other.client.get('later')).toBe('acknowledged');
     await expectRemovedByDoctor(other, 'disk-rolled-back');

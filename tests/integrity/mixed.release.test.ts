@@ -3,29 +3,30 @@
  * different programs apply a workload, and are then replaced with this release on two storage engines.
  * Promise: checked
  */
+import { DAEMON, etcdPath, eventually, need, needs, releasePath, type Member } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
-import { reference, type ClusterMember } from '../old/cluster-process.js';
-import { eventually, succeed } from '../doctor/patient.js';
-import { releasedDaemon } from '../old/released-version.js';
-import { expectExit, open, rollBack, ROLLED_BACK, stop } from './damaged-cluster.js';
+import { expectExit, open, rollBack, ROLLED_BACK } from './damaged-cluster.js';
 
-const released = await releasedDaemon('9daeec9');
+const RELEASE = '9daeec9';
+const released = releasePath('etcd', RELEASE);
+const MIXED = { members: [{}, { program: etcdPath() }, { program: released }] };
 const SETTINGS = { timeout: 300_000 };
 
 /** Leaves a lease, a user, a role, an empty value, and a compaction at the revision of a deletion. */
-async function work({ clientUrl, client }: ClusterMember, name: string): Promise<void> {
-  const kvctl = `kvctl --endpoints=${clientUrl}`;
+async function work(member: Member, name: string): Promise<void> {
+  const { client } = member;
   for (const key of ['kept', 'kept', 'deleted']) await client.put(`${name}-${key}`, name);
   await client.put(`${name}-empty`, '');
-  const [, lease = ''] = (await succeed(`${kvctl} lease grant 3600`)).split(' ');
-  await succeed(`${kvctl} put ${name}-leased x --lease=${lease}`);
-  await succeed(`${kvctl} user add ${name} --no-password && ${kvctl} role add ${name}`);
-  await succeed(`${kvctl} del ${name}-deleted`);
+  const [, lease = ''] = (await member.kvctl('lease', 'grant', '3600')).split(' ');
+  await member.kvctl('put', `${name}-leased`, 'x', `--lease=${lease}`);
+  await member.kvctl('user', 'add', name, '--no-password');
+  await member.kvctl('role', 'add', name);
+  await member.kvctl('del', `${name}-deleted`);
   await client.compact();
   await client.put(`${name}-kept`, 'after the compaction');
 }
 
-async function expectAgreed(members: readonly ClusterMember[]): Promise<void> {
+async function expectAgreed(members: readonly Member[]): Promise<void> {
   for (const { clientUrl, process } of members) {
     await eventually(async () => {
       const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
@@ -39,45 +40,41 @@ async function expectAgreed(members: readonly ClusterMember[]): Promise<void> {
   }
 }
 
-describe.skipIf(reference === undefined || released === undefined)(
-  'with etcd and release 0.2.0',
-  () => {
-    it(
-      'neither notices the checks, and the leader among them exposes an old copy',
-      SETTINGS,
-      async () => {
-        const { cluster, victim, other, third } = await open([undefined, reference, released]);
-        await cluster.lead(victim);
-        await victim.client.put('led', 'by this release');
-        await cluster.expectAgreement();
-        await rollBack(cluster, victim, other);
-        victim.start();
-        await expectExit(victim, ROLLED_BACK);
-        await third.client.put('after', 'x');
-        for (const { process } of [other, third]) {
-          expect(JSON.stringify(process.lines)).not.toMatch(
-            /kv\/integrity|x-kv-seen|refused a message/,
-          );
-        }
-      },
-    );
-
-    it('their stores agree with ours once they run this release', SETTINGS, async () => {
-      const { cluster, victim: ours, other, third } = await open([undefined, reference, released]);
-      await work(ours, 'mixed');
+describe('with etcd and release 0.2.0', needs(need.etcd(), need.release(RELEASE)), () => {
+  it(
+    'neither notices the checks, and the leader among them exposes an old copy',
+    SETTINGS,
+    async () => {
+      const { cluster, victim, other, third } = await open(MIXED);
+      await cluster.lead(victim);
+      await victim.client.put('led', 'by this release');
       await cluster.expectAgreement();
-      for (const member of [other, third, ours]) {
-        await stop(member);
-        member.program = undefined;
-        member.start(
-          '--scrub-interval=1s',
-          ...(member === other ? ['--storage-engine=leveldb'] : []),
+      await rollBack(cluster, victim, other);
+      victim.launch();
+      await expectExit(victim, ROLLED_BACK);
+      await third.client.put('after', 'x');
+      for (const { process } of [other, third]) {
+        expect(JSON.stringify(process.lines)).not.toMatch(
+          /kv\/integrity|x-kv-seen|refused a message/,
         );
-        await member.process.line('ready to serve client requests');
       }
-      await expectAgreed(cluster.members);
-      await work(ours, 'upgraded');
-      await expectAgreed(cluster.members);
-    });
-  },
-);
+    },
+  );
+
+  it('their stores agree with ours once they run this release', SETTINGS, async () => {
+    const { cluster, victim: ours, other, third } = await open(MIXED);
+    await work(ours, 'mixed');
+    await cluster.expectAgreement();
+    for (const member of [other, third, ours]) {
+      await member.stop();
+      member.program = DAEMON;
+      await member.start(
+        '--scrub-interval=1s',
+        ...(member === other ? ['--storage-engine=leveldb'] : []),
+      );
+    }
+    await expectAgreed(cluster.members);
+    await work(ours, 'upgraded');
+    await expectAgreed(cluster.members);
+  });
+});

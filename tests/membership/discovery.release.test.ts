@@ -3,47 +3,35 @@
  * find each other, even if the discovery service requires TLS and authentication, and a rejected member exits with the
  * reason. Method: real daemons. The service with authentication is etcd (in `$REF`).
  */
-import { execFile } from 'node:child_process';
-import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { Cluster, etcdPath, freePort, initialClusterArgs, need, needs, succeed } from '@kv/harness';
 import { afterEach, describe, expect, it } from 'vitest';
-import { freePorts } from '@kv/rpc/testing';
-import { writeCertificates } from '../old/certificates.js';
-import { ChangingCluster } from '../old/changing-cluster.js';
-import { reference } from '../old/cluster-process.js';
-import { DaemonProcess, memberArgs } from '../old/daemon-process.js';
 
 const TEST_MS = 300_000;
-const execute = promisify(execFile);
 
-let cluster: ChangingCluster;
-let service: DaemonProcess | undefined;
+let cluster: Cluster;
 afterEach(async () => {
   await cluster.close();
-  await service?.end();
-  service = undefined;
 });
 
 describe('a cluster that finds itself by a token', () => {
   it(
     'of as many members as were asked for; who comes too late is told so',
-    { timeout: TEST_MS },
+    { ...needs(need.etcd()), timeout: TEST_MS },
     async () => {
-      cluster = await ChangingCluster.open('ours');
-      const [knowing] = cluster.members;
-      if (knowing === undefined) throw new Error('there is a member');
+      cluster = await Cluster.start({ members: 1 });
+      const knowing = cluster.member(0);
       await knowing.client.put('/_etcd/registry/t/_config/size', '2');
-      const flags = ['--discovery-token=t', `--discovery-endpoints=${knowing.client.address}`];
+      const flags = ['--discovery-token=t', `--discovery-endpoints=${knowing.endpoint}`];
       const [x, y, late] = [
-        await cluster.make('ours'),
-        await cluster.make(reference === undefined ? 'ours' : 'etcd'),
-        await cluster.make('ours'),
+        await cluster.prepare(),
+        await cluster.prepare({ program: etcdPath() }),
+        await cluster.prepare(),
       ];
-      await Promise.all([x.discover(...flags), y.discover(...flags)]);
+      await Promise.all([x.start(...flags), y.start(...flags)]);
       await x.client.put('k', 'v');
       expect(await y.client.get('k')).toBe('v');
       expect(await x.client.members()).toHaveLength(2);
-      const refused = late.beginDiscovering(...flags);
+      const refused = late.launch(...flags);
       expect((await refused.exit).code).toBe(1);
       const line = await refused.line('failed to bootstrap; discovery token was already used');
       expect(line['error']).toBe('failed to join discovery cluster (discovery: cluster is full)');
@@ -62,31 +50,16 @@ interface GuardedService {
  * Starts etcd as a discovery service that accepts only TLS and has the user `root` with password `secret`. The token
  * `t` is for two members.
  */
-async function guardedService(etcd: string): Promise<GuardedService> {
-  cluster = await ChangingCluster.open();
-  const directory = cluster.path('');
-  const { authorityFile, certFile, keyFile } = writeCertificates(directory);
-  const [port = 0, peerPort = 0, deadPort = 0] = await freePorts(3);
-  const endpoint = `https://127.0.0.1:${port.toString()}`;
-  const peerUrl = `http://127.0.0.1:${peerPort.toString()}`;
-  service = new DaemonProcess({
-    program: etcd,
-    args: [
-      ...memberArgs(join(directory, 'service'), `--listen-client-urls=${endpoint}`),
-      ...[
-        `--advertise-client-urls=${endpoint}`,
-        `--cert-file=${certFile}`,
-        `--key-file=${keyFile}`,
-      ],
-      ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
-      `--initial-cluster=m=${peerUrl}`,
-    ],
-  });
-  await service.line('ready to serve client requests');
-  const ctl = async (...words: readonly string[]): Promise<void> => {
-    const common = [`--endpoints=${endpoint}`, `--cacert=${authorityFile}`];
-    await execute(join(dirname(etcd), 'etcdctl'), [...common, ...words], { env: {} });
-  };
+async function guardedService(): Promise<GuardedService> {
+  cluster = await Cluster.create({ members: 0 });
+  const files = cluster.authority.issue('localhost', { usage: 'server' });
+  const service = await cluster.prepare({ program: etcdPath(), tls: { client: files } });
+  await service.start(...initialClusterArgs([service]));
+  const { authorityFile } = files;
+  const endpoint = service.clientUrl;
+  const deadPort = await freePort();
+  const ctl = (...words: readonly string[]): Promise<string> =>
+    succeed(etcdPath('etcdctl'), [...service.ctlArgs, ...words]);
   await ctl('put', '/_etcd/registry/t/_config/size', '2');
   await ctl('user', 'add', 'root:secret');
   await ctl('user', 'grant-role', 'root', 'root');
@@ -102,14 +75,14 @@ async function guardedService(etcd: string): Promise<GuardedService> {
   return { flags, endpoint, authorityFile };
 }
 
-describe.skipIf(reference === undefined)('a service with TLS that asks who calls', () => {
+describe('a service with TLS that asks who calls', needs(need.etcd()), () => {
   it('lets in ours and etcd, with the same flags', { timeout: TEST_MS }, async () => {
-    const { flags: found } = await guardedService(reference ?? '');
+    const { flags: found } = await guardedService();
     // etcd gives up if its first connection attempt exceeds the dial timeout, and on a busy machine the default may be
     // too short.
     const flags = [...found, '--discovery-dial-timeout=60s'];
-    const [x, y] = [await cluster.make('ours'), await cluster.make('etcd')];
-    await Promise.all([x.discover(...flags), y.discover(...flags)]);
+    const [x, y] = [await cluster.prepare(), await cluster.prepare({ program: etcdPath() })];
+    await Promise.all([x.start(...flags), y.start(...flags)]);
     await x.client.put('k', 'v');
     expect(await y.client.get('k')).toBe('v');
     // The password must not appear in the log.
@@ -120,10 +93,10 @@ describe.skipIf(reference === undefined)('a service with TLS that asks who calls
     'ends a member that it does not let in, and one whose settings are no use',
     { timeout: TEST_MS },
     async () => {
-      const { flags, endpoint, authorityFile } = await guardedService(reference ?? '');
+      const { flags, endpoint, authorityFile } = await guardedService();
       const refused = async (...more: readonly string[]) => {
-        const member = await cluster.make('ours');
-        const process = member.beginDiscovering(...flags, ...more);
+        const member = await cluster.prepare();
+        const process = member.launch(...flags, ...more);
         expect((await process.exit).code).toBe(1);
         return process.line('discovery failed');
       };
@@ -136,9 +109,9 @@ describe.skipIf(reference === undefined)('a service with TLS that asks who calls
       );
       // An unknown CA is not fatal, because the operator may still add it to the system's trust store. The member keeps
       // retrying.
-      const doubting = await cluster.make('ours');
+      const doubting = await cluster.prepare();
       const words = flags.filter((flag) => !flag.startsWith('--discovery-cacert'));
-      const process = doubting.beginDiscovering(...words, `--discovery-endpoints=${endpoint}`);
+      const process = doubting.launch(...words, `--discovery-endpoints=${endpoint}`);
       const line = await process.line('retry connecting to discovery service');
       expect(line['error']).toContain('unable to verify the first certificate');
     },

@@ -4,58 +4,57 @@
  * the mixed cluster needs etcd (below `$REF`) and the last release.
  * Promise: unforked
  */
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import {
+  Cluster,
+  ctlArgs,
+  DAEMON,
+  etcdPath,
+  KVCTL,
+  KVUTL,
+  need,
+  needs,
+  READY,
+  releasePath,
+  run,
+  type Member,
+  type Output,
+} from '@kv/harness';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Cluster, reference, type ClusterMember } from '../old/cluster-process.js';
-import { releasedDaemon } from '../old/released-version.js';
 
 const TEST_MS = 300_000;
 const WAITING = { timeout: 60_000, interval: 200 };
-const READY = 'ready to serve client requests';
 const REFUSAL = 'refused a peer of another founding of this cluster';
 
-const released = await releasedDaemon('63897ade');
+const RELEASE = '63897ade';
+const released = releasePath('etcd', RELEASE);
 
-/** Runs one of our tools, and returns its exit code and its output. */
-function run(app: string, ...args: readonly string[]): Promise<{ code: unknown; text: string }> {
-  const main = fileURLToPath(new URL(`../../apps/${app}/dist/main.js`, import.meta.url));
-  return new Promise((resolve) => {
-    execFile(process.execPath, [main, ...args], (error, stdout, stderr) => {
-      resolve({ code: error?.code ?? 0, text: stdout + stderr });
-    });
-  });
-}
-const kvctl = (members: readonly ClusterMember[], ...args: readonly string[]) => {
-  const endpoints = members.map(({ clientUrl }) => clientUrl).join();
-  return run('etcdctl', `--endpoints=${endpoints}`, '--command-timeout=20s', ...args);
-};
+const kvctl = (members: readonly Member[], ...args: readonly string[]): Promise<Output> =>
+  run(KVCTL, [...ctlArgs(members.map(({ clientUrl }) => clientUrl)), ...args]);
 
 let cluster: Cluster;
-let a: ClusterMember;
-let b: ClusterMember;
-let c: ClusterMember;
+let a: Member;
+let b: Member;
+let c: Member;
 beforeEach(async () => {
-  cluster = await Cluster.unstarted();
-  [a, b, c] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  cluster = await Cluster.create();
+  [a, b, c] = cluster.three;
 });
 afterEach(async () => {
   await cluster.close();
 });
 
-async function startAll(members: readonly ClusterMember[], ...flags: string[]): Promise<void> {
-  for (const member of members) member.start(...flags);
-  await Promise.all(members.map(({ process }) => process.line(READY)));
+async function startAll(members: readonly Member[], ...flags: string[]): Promise<void> {
+  await Promise.all(members.map((member) => member.start(...flags)));
 }
 
-async function wipe(...members: readonly ClusterMember[]): Promise<void> {
+async function wipe(...members: readonly Member[]): Promise<void> {
   await Promise.all(members.map((member) => member.kill()));
-  for (const { dataDir } of members) rmSync(dataDir, { recursive: true });
+  for (const member of members) member.deleteData();
 }
 
-async function identityOf({ clientUrl }: ClusterMember): Promise<string | undefined> {
+async function identityOf({ clientUrl }: Member): Promise<string | undefined> {
   const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
   return /^kv_cluster_identity\{identity="(\w+)"\} 1$/m.exec(metrics)?.[1];
 }
@@ -64,15 +63,15 @@ async function identityOf({ clientUrl }: ClusterMember): Promise<string | undefi
 async function expectRefusal(earlier: string | undefined, ...flags: string[]): Promise<void> {
   const current = await identityOf(a);
   expect([earlier, current]).toEqual([expect.any(String), expect.any(String)]);
-  c.start(...flags);
+  c.launch(...flags);
   expect(await c.process.line(REFUSAL)).toMatchObject({
     'local-cluster-identity': earlier,
     'remote-cluster-identity': current,
   });
   await a.process.line(REFUSAL);
-  const { code, text } = await kvctl([a, b], 'doctor', '-w', 'json');
-  expect([code, text]).toEqual([7, expect.stringContaining('"id":"cluster-forked"')]);
-  expect(text).toContain(`"identity":"${current ?? ''}"`);
+  const { code, stdout } = await kvctl([a, b], 'doctor', '-w', 'json');
+  expect([code, stdout]).toEqual([7, expect.stringContaining('"id":"cluster-forked"')]);
+  expect(stdout).toContain(`"identity":"${current ?? ''}"`);
   await a.client.put('current', 'yes');
   expect(c.process.stderr).not.toContain(READY);
   expect(c.process.child.exitCode).toBeNull();
@@ -95,7 +94,7 @@ it(
 
     await c.kill();
     rmSync(join(memberDir, 'wal'), { recursive: true });
-    c.start('--autopilot');
+    c.launch('--autopilot');
     expect((await c.process.exit).code).toBe(1);
     expect(c.process.stderr).toContain(`its cluster had the identity ${earlier ?? ''}`);
     expect(readdirSync(join(memberDir, 'snap'))).toContain('db');
@@ -103,10 +102,10 @@ it(
 );
 
 it('a member of an earlier restore of the same file is refused', { timeout: TEST_MS }, async () => {
-  const file = join(dirname(a.dataDir), 'snapshot.db');
-  const restore = async (...members: readonly ClusterMember[]): Promise<void> => {
+  const file = cluster.path('snapshot.db');
+  const restore = async (...members: readonly Member[]): Promise<void> => {
     const restoring = members.map((m) =>
-      run('etcdutl', 'snapshot', 'restore', file, ...m.identityArgs),
+      run(KVUTL, ['snapshot', 'restore', file, ...m.identityArgs]),
     );
     for (const result of await Promise.all(restoring)) expect(result).toMatchObject({ code: 0 });
   };
@@ -131,56 +130,55 @@ it(
   async () => {
     await startAll([a, b, c]);
     await Promise.all([a.kill(), b.kill(), c.kill()]);
-    await startAll([a], '--force-new-cluster');
-    await startAll([b], '--force-new-cluster');
-    const { code, text } = await kvctl([a, b], 'doctor');
-    expect([code, text]).toEqual([7, expect.stringContaining('CRITICAL cluster-forked')]);
-    expect(text).toContain('"Resolve a fork" in the manual');
-    for (const member of [a, b]) expect(text).toContain(await identityOf(member));
-    c.start();
+    await a.start('--force-new-cluster');
+    await b.start('--force-new-cluster');
+    const { code, stdout } = await kvctl([a, b], 'doctor');
+    expect([code, stdout]).toEqual([7, expect.stringContaining('CRITICAL cluster-forked')]);
+    expect(stdout).toContain('"Resolve a fork" in the manual');
+    for (const member of [a, b]) expect(stdout).toContain(await identityOf(member));
+    c.launch();
     await c.process.exit;
     expect(c.process.lines.at(-1)?.['hint']).toContain('"Add a member" in the manual');
     expect(c.process.stderr).toContain('data-dir used by this member must be removed');
   },
 );
 
-it.skipIf(reference === undefined || released === undefined)(
+it(
   'a cluster of the last release gets one when all are upgraded, and that release and etcd can still be members',
-  { timeout: TEST_MS },
+  { ...needs(need.etcd(), need.release(RELEASE)), timeout: TEST_MS },
   async () => {
-    const switchTo = async (program: string | undefined, member: ClusterMember): Promise<void> => {
+    const switchTo = async (program: string, member: Member): Promise<void> => {
       await member.kill();
       member.program = program;
-      await startAll([member]);
+      await member.start();
     };
     for (const member of cluster.members) member.program = released;
     await startAll([a, b, c]);
-    await switchTo(undefined, a);
-    await switchTo(undefined, b);
+    await switchTo(DAEMON, a);
+    await switchTo(DAEMON, b);
     await cluster.lead(a);
     await switchTo(released, c);
     expect([await identityOf(a), await identityOf(b)]).toEqual([undefined, undefined]);
-    await switchTo(undefined, c);
+    await switchTo(DAEMON, c);
     const identity = await vi.waitUntil(() => identityOf(c), WAITING);
 
     // Both start on a log that has the entry with the identity.
     await switchTo(released, b);
-    c.process.kill('SIGTERM');
-    await c.process.exit;
+    await c.stop();
     const aside = `${c.dataDir}.exported`;
     renameSync(c.dataDir, aside);
-    const exported = await run('etcdutl', 'export', `--data-dir=${aside}`, `--output=${c.dataDir}`);
+    const exported = await run(KVUTL, ['export', `--data-dir=${aside}`, `--output=${c.dataDir}`]);
     expect(exported).toMatchObject({ code: 0 });
-    c.program = reference;
-    await startAll([c]);
+    c.program = etcdPath();
+    await c.start();
     await a.kill();
     await vi.waitFor(() => c.client.put('without', 'this release'), WAITING);
-    await startAll([a]);
+    await a.start();
     await cluster.expectAgreement();
 
     // The takeover leaves the member without an identity, and the leader repeats it.
-    await switchTo(undefined, b);
-    await switchTo(undefined, c);
+    await switchTo(DAEMON, b);
+    await switchTo(DAEMON, c);
     await vi.waitFor(async () => {
       expect(await Promise.all([a, b, c].map(identityOf))).toEqual([identity, identity, identity]);
     }, WAITING);

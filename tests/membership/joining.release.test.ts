@@ -3,23 +3,23 @@
  * membership together in a snapshot, even if it is killed along the way. So does a member that was down while both
  * changed. Finally all members have the same hash and member list. Method: real processes.
  */
+import { Cluster, eventually, READY, type Member } from '@kv/harness';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ChangingCluster, eventually, type ChangingMember } from '../old/changing-cluster.js';
+import { PATIENCE, writeAndCompare } from './agreement.js';
 
 const TEST_MS = 300_000;
 /** These flags take snapshots often and retain few entries, so the log is compacted early. */
 const SHORT_LOG = ['--snapshot-count=500', '--snapshot-catchup-entries=100'];
 const PUTS = 4000;
 const WRITERS = 50;
-const EXISTING = '--initial-cluster-state=existing';
 const RECEIVED = 'received and saved database snapshot';
 
-let cluster: ChangingCluster;
+let cluster: Cluster;
 afterEach(async () => {
   await cluster.close();
 });
 
-async function putMany({ client }: ChangingMember, count = PUTS): Promise<void> {
+async function putMany({ client }: Member, count = PUTS): Promise<void> {
   let next = 0;
   const write = async (): Promise<void> => {
     while (next < count) await client.put(`k${next++ % 1000}`, 'v'.repeat(256));
@@ -30,10 +30,9 @@ async function putMany({ client }: ChangingMember, count = PUTS): Promise<void> 
 /** Starts three members, of which the first is the leader, and compacts both the key history and the Raft log. */
 async function openCompacted(
   ...more: readonly string[]
-): Promise<readonly [ChangingMember, ChangingMember, ChangingMember]> {
-  cluster = await ChangingCluster.openWith([...SHORT_LOG, ...more], 'ours', 'ours', 'ours');
-  const [a, b, c] = cluster.members;
-  if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
+): Promise<readonly [Member, Member, Member]> {
+  cluster = await Cluster.start({ args: [...SHORT_LOG, ...more] });
+  const [a, b, c] = cluster.three;
   await cluster.lead(a);
   await putMany(a);
   await a.client.compact();
@@ -50,10 +49,10 @@ async function expectSameMembers(): Promise<void> {
       expect(list.map(({ name }) => name).toSorted()).toEqual(expected);
       expect(list).toEqual(lists[0]);
     }
-  });
+  }, PATIENCE);
 }
 
-const gotSnapshot = ({ process }: ChangingMember): boolean =>
+const gotSnapshot = ({ process }: Member): boolean =>
   process.lines.some(({ msg }) => msg === RECEIVED);
 
 describe('a member that is added to a cluster whose log is cut', () => {
@@ -62,18 +61,18 @@ describe('a member that is added to a cluster whose log is cut', () => {
     { timeout: TEST_MS },
     async () => {
       const [a, b, c] = await openCompacted();
-      const d = await cluster.add('ours', a, false);
+      const d = await cluster.add({ through: a });
       expect(gotSnapshot(d)).toBe(true);
       await expectSameMembers();
-      await cluster.expectAgreement();
+      await writeAndCompare(cluster);
       await d.kill();
-      await d.start(cluster.members, EXISTING);
+      await d.start();
       await expectSameMembers();
       // With c down, a quorum of three out of four needs the new member's vote.
       await c.kill();
       await b.client.put('with the vote of', 'd');
-      await c.start(cluster.members);
-      await cluster.expectAgreement();
+      await c.start();
+      await writeAndCompare(cluster);
     },
   );
 
@@ -82,7 +81,7 @@ describe('a member that is added to a cluster whose log is cut', () => {
     { timeout: TEST_MS },
     async () => {
       const [a] = await openCompacted();
-      const d = await cluster.add('ours', a, true);
+      const d = await cluster.add({ through: a, isLearner: true });
       expect(gotSnapshot(d)).toBe(true);
       const self = (await a.client.members()).find(({ name }) => name === d.name);
       expect(self).toMatchObject({ ID: d.id, isLearner: true });
@@ -91,15 +90,15 @@ describe('a member that is added to a cluster whose log is cut', () => {
       });
       await cluster.promote(d, a);
       await expectSameMembers();
-      await cluster.expectAgreement();
+      await writeAndCompare(cluster);
       await cluster.lead(d);
-      await cluster.expectAgreement();
+      await writeAndCompare(cluster);
     },
   );
 
   it('with kill -9 on its way, again and again', { timeout: TEST_MS }, async () => {
     const [a] = await openCompacted();
-    const d = await cluster.admit('ours', a, false);
+    const d = await cluster.admit({ through: a });
     // Kill the member at a later stage each time: before it has a log, and while it listens, receives, installs and
     // serves.
     for (const line of [
@@ -109,15 +108,15 @@ describe('a member that is added to a cluster whose log is cut', () => {
       RECEIVED,
       'applied snapshot',
     ]) {
-      const process = d.begin(cluster.members, EXISTING);
+      const process = d.launch();
       // If the member completed a stage before an earlier kill, that stage's log line does not appear again.
-      await Promise.race([process.line(line), process.line('ready to serve client requests')]);
+      await Promise.race([process.line(line), process.line(READY)]);
       await d.kill();
       await putMany(a, 700);
     }
-    await d.start(cluster.members, EXISTING);
+    await d.start();
     await expectSameMembers();
-    await cluster.expectAgreement();
+    await writeAndCompare(cluster);
   });
 });
 
@@ -129,19 +128,19 @@ describe('a member that was away', () => {
       // The strict reconfiguration check would reject membership changes while a member is down.
       const [a, b, c] = await openCompacted('--strict-reconfig-check=false');
       await b.kill();
-      await cluster.add('ours', a, false);
+      await cluster.add({ through: a });
       await cluster.remove(c, a);
       await cluster.lead(a);
       await putMany(a);
       await a.client.compact();
       await putMany(a, 1000);
-      await b.start(cluster.members);
+      await b.start();
       expect(gotSnapshot(b)).toBe(true);
       await expectSameMembers();
-      await cluster.expectAgreement();
+      await writeAndCompare(cluster);
       // After a restart, b must still know that c was removed.
       await b.kill();
-      await b.start(cluster.members);
+      await b.start();
       await expectSameMembers();
     },
   );

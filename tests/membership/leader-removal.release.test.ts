@@ -4,9 +4,9 @@
  * Method: write to the two remaining members, ours and then etcd's. The pauses are only printed; `member.removal.test.ts` bounds ours on a
  * simulated clock.
  */
+import { Cluster, DAEMON, etcdPath, need, needs, type Member } from '@kv/harness';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ChangingCluster, type ChangingMember, type Kind } from '../old/changing-cluster.js';
-import { reference } from '../old/cluster-process.js';
+import { writeAndCompare } from './agreement.js';
 
 const TEST_MS = 300_000;
 const INTERVAL_MS = 10;
@@ -15,7 +15,7 @@ const DEADLINE_MS = 30_000;
 /** The gRPC status with which the client gives up. */
 const DEADLINE_EXCEEDED = 4;
 
-let cluster: ChangingCluster;
+let cluster: Cluster;
 afterEach(async () => {
   await cluster.close();
 });
@@ -29,9 +29,9 @@ interface Write {
 }
 
 /** Starts a write every few milliseconds, to the members in rotation, without waiting for earlier writes. */
-function startWriting(members: readonly ChangingMember[]): () => Promise<readonly Write[]> {
+function startWriting(members: readonly Member[]): () => Promise<readonly Write[]> {
   const writes: Promise<Write>[] = [];
-  const write = async ({ client }: ChangingMember, n: number): Promise<Write> => {
+  const write = async ({ client }: Member, n: number): Promise<Write> => {
     const startedMs = performance.now();
     const outcome = await client.put(`key-${n % 100}`, 'value', DEADLINE_MS).then(
       () => ({ done: true, isUnanswered: false }),
@@ -66,17 +66,17 @@ function longestOf(writes: readonly Write[]): {
 }
 
 async function removeLeader(
-  kind: Kind,
+  kind: 'ours' | 'etcd',
   through: 'leader' | 'follower',
 ): Promise<{ readonly unanswered: readonly Write[]; readonly messages: readonly string[] }> {
-  cluster = await ChangingCluster.open(kind, kind, kind);
+  cluster = await Cluster.start({ program: kind === 'etcd' ? etcdPath() : DAEMON });
   const leader = await cluster.leader();
   const staying = cluster.members.filter((member) => member !== leader);
   const stop = startWriting(staying);
   // The removal is rejected, and retried, until the members have been connected for a while.
   await cluster.remove(leader, through === 'leader' ? leader : (staying[0] ?? leader));
   await leader.process.exit;
-  await cluster.expectAgreement();
+  await writeAndCompare(cluster);
   const writes = await stop();
   console.log(`${kind}, by the ${through}: ${JSON.stringify(longestOf(writes))}`);
   return {
@@ -96,9 +96,9 @@ describe.each(['leader', 'follower'] as const)('the leader is removed by the %s'
     },
   );
 
-  it.skipIf(reference === undefined)(
+  it(
     'in etcd: every write is answered, after an ordinary election',
-    { timeout: TEST_MS },
+    { ...needs(need.etcd()), timeout: TEST_MS },
     async () => {
       const { unanswered, messages } = await removeLeader('etcd', through);
       expect(unanswered).toEqual([]);

@@ -4,56 +4,59 @@
  * have the same hash.
  * Promise: reconfigurable
  */
+import {
+  Cluster,
+  DAEMON,
+  etcdPath,
+  freePort,
+  initialClusterArgs,
+  need,
+  needs,
+  type Member,
+} from '@kv/harness';
 import { afterEach, describe, expect, it } from 'vitest';
-import { freePorts } from '@kv/rpc/testing';
-import { ChangingCluster, type ChangingMember, type Kind } from '../old/changing-cluster.js';
-import { reference } from '../old/cluster-process.js';
+import { writeAndCompare } from './agreement.js';
 
 const TEST_MS = 300_000;
 
-let cluster: ChangingCluster;
+let cluster: Cluster;
 afterEach(async () => {
   await cluster.close();
 });
 
-function first(): ChangingMember {
-  const [member] = cluster.members;
-  if (member === undefined) throw new Error('there is a member');
-  return member;
-}
+const first = (): Member => cluster.member(0);
 
 describe('a cluster of ours', () => {
   it(
     'a learner comes, is promoted, moves, is removed, and is replaced',
     { timeout: TEST_MS },
     async () => {
-      cluster = await ChangingCluster.open('ours', 'ours', 'ours');
+      cluster = await Cluster.start();
       await first().client.put('k', 'v');
-      const added = await cluster.add('ours', first(), true);
+      const added = await cluster.add({ through: first(), isLearner: true });
       const names = (await first().client.members()).map(({ name }) => name).toSorted();
       expect(names).toEqual(['a', 'b', 'c', 'd']);
       await cluster.promote(added, first());
       expect(await added.client.get('k')).toBe('v');
-      await cluster.expectAgreement();
+      await writeAndCompare(cluster);
 
       // Move the member: first update its peer URL, then restart it at the new address.
-      const [port = 0] = await freePorts(1);
-      const moved = `http://127.0.0.1:${port.toString()}`;
+      const moved = `http://127.0.0.1:${await freePort()}`;
       await first().client.updateMember(added.id, moved);
-      await added.end();
-      await added.start(cluster.members, `--listen-peer-urls=${moved}`);
-      await cluster.expectAgreement();
+      await added.kill();
+      await added.start(`--listen-peer-urls=${moved}`);
+      await writeAndCompare(cluster);
 
       await cluster.remove(added, first());
       expect(await added.process.exit).toEqual({ code: 0, signal: null });
       await added.process.line('data-dir used by this member must be removed');
-      const again = added.begin(cluster.members);
+      const again = added.launch(...initialClusterArgs(cluster.members, 'new'));
       expect(await again.exit).toEqual({ code: 0, signal: null });
       const line = await again.line('server error');
       expect(line['error']).toContain('the member has been permanently removed from the cluster');
 
-      await cluster.add('ours', first(), false);
-      await cluster.expectAgreement();
+      await cluster.add({ through: first() });
+      await writeAndCompare(cluster);
     },
   );
 
@@ -61,18 +64,17 @@ describe('a cluster of ours', () => {
     'a founder whose disk is gone is not let in again; replaced by remove and add, it is',
     { timeout: TEST_MS },
     async () => {
-      cluster = await ChangingCluster.open('ours', 'ours', 'ours');
-      const founders = cluster.members;
-      const lost = founders[2];
-      if (lost === undefined) throw new Error('there are three');
-      await lost.end();
-      const again = lost.begin(founders, `--data-dir=${cluster.path('new disk')}`);
+      cluster = await Cluster.start();
+      const lost = cluster.member(2);
+      await lost.kill();
+      lost.dataDir = cluster.path('new disk');
+      const again = lost.launch();
       expect((await again.exit).code).toBe(1);
       const line = await again.line('discovery failed');
       expect(line['error']).toBe(`member ${lost.id.toString(16)} has already been bootstrapped`);
       await cluster.remove(lost, first());
-      await cluster.add('ours', first(), false);
-      await cluster.expectAgreement();
+      await cluster.add({ through: first() });
+      await writeAndCompare(cluster);
     },
   );
 
@@ -80,32 +82,31 @@ describe('a cluster of ours', () => {
     '--force-new-cluster: one of three goes on alone, and takes new members',
     { timeout: TEST_MS },
     async () => {
-      cluster = await ChangingCluster.open('ours', 'ours', 'ours');
-      await cluster.expectAgreement();
+      cluster = await Cluster.start();
+      await writeAndCompare(cluster);
       const { revision } = await first().client.hash();
       const survivor = first();
-      for (const member of cluster.members) await member.end();
-      await survivor.start(cluster.members, '--force-new-cluster');
+      for (const member of cluster.members) await member.kill();
+      await survivor.start('--force-new-cluster');
       cluster.members = [survivor];
       expect((await survivor.client.members()).map(({ ID }) => ID)).toEqual([survivor.id]);
       expect((await survivor.client.hash()).revision).toBe(revision);
-      await survivor.end();
-      await survivor.start(cluster.members);
-      await cluster.add('ours', survivor, false);
-      await cluster.expectAgreement();
+      await survivor.kill();
+      await survivor.start();
+      await cluster.add({ through: survivor });
+      await writeAndCompare(cluster);
     },
   );
 
   it('one that nobody has added does not start, and says why', { timeout: TEST_MS }, async () => {
-    cluster = await ChangingCluster.open('ours');
-    const stranger = await cluster.make('ours');
-    const state = '--initial-cluster-state=existing';
-    const uninvited = stranger.begin([first(), stranger], state);
+    cluster = await Cluster.start({ members: 1 });
+    const stranger = await cluster.prepare();
+    const uninvited = stranger.launch(...initialClusterArgs([first(), stranger], 'existing'));
     expect((await uninvited.exit).code).toBe(1);
     expect((await uninvited.line('discovery failed'))['error']).toMatch(
       /^error validating peerURLs \{ClusterID:.*\}: member count is unequal$/,
     );
-    const lost = stranger.begin([stranger], state);
+    const lost = stranger.launch(...initialClusterArgs([stranger], 'existing'));
     expect((await lost.exit).code).toBe(1);
     expect((await lost.line('discovery failed'))['error']).toBe(
       'cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs',
@@ -113,24 +114,23 @@ describe('a cluster of ours', () => {
   });
 });
 
-describe.skipIf(reference === undefined)('a cluster with members of both kinds', () => {
-  it.each<[string, readonly [Kind, Kind], Kind]>([
-    ['two of etcd, one of ours joins', ['etcd', 'etcd'], 'ours'],
-    ['two of ours, one of etcd joins', ['ours', 'ours'], 'etcd'],
-  ])('%s', { timeout: TEST_MS }, async (_, founders, kind) => {
-    cluster = await ChangingCluster.open(...founders);
+describe('a cluster with members of both kinds', needs(need.etcd()), () => {
+  it.each([
+    ['two of etcd, one of ours joins', etcdPath(), DAEMON],
+    ['two of ours, one of etcd joins', DAEMON, etcdPath()],
+  ])('%s', { timeout: TEST_MS }, async (_, founding, joining) => {
+    cluster = await Cluster.start({ members: 2, program: founding });
     await first().client.put('k', 'v');
-    const joined = await cluster.add(kind, first(), true);
+    const joined = await cluster.add({ program: joining, through: first(), isLearner: true });
     await cluster.promote(joined, first());
     expect(await joined.client.get('k')).toBe('v');
-    await cluster.expectAgreement();
+    await writeAndCompare(cluster);
 
     // Change the membership under our leader, and again under etcd's.
     for (const leader of [joined, first()]) {
       await cluster.lead(leader);
-      const other: Kind = founders[0];
-      const fourth = await cluster.add(other, joined, false);
-      await cluster.expectAgreement();
+      const fourth = await cluster.add({ program: founding, through: joined });
+      await writeAndCompare(cluster);
       await cluster.remove(fourth, first());
       expect((await fourth.process.exit).code).toBe(0);
     }
@@ -138,6 +138,6 @@ describe.skipIf(reference === undefined)('a cluster with members of both kinds',
     await cluster.lead(joined);
     await cluster.remove(joined, first());
     expect((await joined.process.exit).code).toBe(0);
-    await cluster.expectAgreement();
+    await writeAndCompare(cluster);
   });
 });

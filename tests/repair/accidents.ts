@@ -1,16 +1,14 @@
 /** What can happen to the data directory of a member. */
 import { cpSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import type { ClusterMember } from '../old/cluster-process.js';
-import { eventually } from '../doctor/patient.js';
-import { stop } from '../integrity/damaged-cluster.js';
+import { eventually, type Member } from '@kv/harness';
 import { damageLog, damageStore } from './flipped-bits.js';
 
 export interface Accident {
   readonly name: string;
   /** Whether the member returns under its old ID. */
   readonly keepsId: boolean;
-  happen(victim: ClusterMember): Promise<void>;
+  happen(victim: Member): Promise<void>;
 }
 
 export const wipe: Accident = {
@@ -18,7 +16,7 @@ export const wipe: Accident = {
   keepsId: false,
   async happen(victim) {
     await victim.kill();
-    rmSync(victim.dataDir, { recursive: true });
+    victim.deleteData();
   },
 };
 
@@ -32,7 +30,7 @@ export const flipInStore: Accident = {
   name: 'flipped bits in the store',
   keepsId: true,
   async happen(victim) {
-    await stop(victim);
+    await victim.stop();
     damageStore(victim.dataDir, 50);
   },
 };
@@ -51,13 +49,12 @@ export const oldCopy: Accident = {
   keepsId: false,
   async happen(victim) {
     const copy = `${victim.dataDir}-copy`;
-    await stop(victim);
+    await victim.stop();
     cpSync(victim.dataDir, copy, { recursive: true });
-    victim.start();
-    await victim.process.line('ready to serve client requests');
+    await victim.start();
     await eventually(() => victim.client.put('later', 'acknowledged'));
-    await stop(victim);
-    rmSync(victim.dataDir, { recursive: true });
+    await victim.stop();
+    victim.deleteData();
     cpSync(copy, victim.dataDir, { recursive: true });
     rmSync(copy, { recursive: true });
   },

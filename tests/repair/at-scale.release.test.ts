@@ -14,7 +14,7 @@ it.each(['sqlite', 'rocksdb', 'leveldb'])(
     const cluster = await openRepairing(`--storage-engine=${engine}`);
     const load = await Load.start(cluster, 100_000);
     for (const [n, accident] of ACCIDENTS.entries()) {
-      const victim = cluster.members[n % 3] ?? (await cluster.leader());
+      const victim = cluster.member(n % 3);
       const seconds = await survive(cluster, victim, accident);
       stdout.write(
         `${engine}, ${accident.name}: ${seconds.toFixed(1)} s, ${load.acknowledged} keys\n`,

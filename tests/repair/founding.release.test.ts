@@ -4,20 +4,15 @@
  * Promises: founded, placed
  */
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { Cluster, initialClusterArgs, READY, type DaemonProcess, type Member } from '@kv/harness';
 import { expect, it, vi } from 'vitest';
-import type { DaemonProcess } from '../old/daemon-process.js';
-import { READY, refusalOf, Site, type Machine } from '../join/site.js';
+import { listMembers } from '../join/member-list.js';
+import { wipe } from './accidents.js';
 import { awaitRepairFeature } from './loaded-cluster.js';
 
 const SETTINGS = { timeout: 400_000 };
 /** Each attempt of a command is a process. */
 const RETRIED = { timeout: 120_000, interval: 1000 };
-
-async function wipe({ dataDir }: Machine, process?: DaemonProcess): Promise<void> {
-  await process?.end();
-  rmSync(dataDir, { recursive: true, force: true });
-}
 
 async function logs(process: DaemonProcess, text: string): Promise<void> {
   await vi.waitFor(() => {
@@ -25,26 +20,26 @@ async function logs(process: DaemonProcess, text: string): Promise<void> {
   }, SETTINGS);
 }
 
-async function idOf(site: Site, machine: Machine, name: string): Promise<string> {
-  return (await site.members(machine)).find((member) => member.name === name)?.id ?? '';
+async function idOf(through: Member, name: string): Promise<string> {
+  return (await listMembers(through)).find((member) => member.name === name)?.id ?? '';
 }
 
 it(
   'repairs only the founder itself at its address, and never lets it found again',
   SETTINGS,
   async () => {
-    await using site = new Site();
-    const [a, b, c] = [await site.machine('a'), await site.machine('b'), await site.machine('c')];
+    await using cluster = await Cluster.create({ members: 0 });
+    const [a, b, c] = [await cluster.prepare(), await cluster.prepare(), await cluster.prepare()];
     const founding = ['--autopilot', '--initial-cluster-token=production'];
     const joining = ['--autopilot', `--join=${a.clientUrl}`];
-    const founder = site.start(a, founding);
-    const others = [site.start(b, joining), site.start(c, joining)];
+    const founder = a.launch(...founding);
+    const others = [b.launch(...joining), c.launch(...joining)];
     await Promise.all([founder, ...others].map((process) => process.line(READY)));
-    await awaitRepairFeature(`--endpoints=${b.clientUrl}`);
-    await site.kvctl(a, 'put', 'owner', 'production');
-    const before = await site.members(b);
+    await awaitRepairFeature(b);
+    await a.kvctl('put', 'owner', 'production');
+    const before = await listMembers(b);
 
-    await wipe(a, founder);
+    await wipe.happen(a);
     // The address of --join belongs to no member. It fails at once, because it is a peer URL.
     const elsewhere = ['--autopilot', `--join=${b.peerUrl}`];
     for (const [flags, reason] of [
@@ -52,17 +47,17 @@ it(
       [['--autopilot', '--initial-cluster-token=staging'], 'another --initial-cluster-token'],
       [elsewhere, '--join names no client URL of that cluster'],
     ] as const) {
-      const stranger = site.start(a, flags);
-      await refusalOf(stranger);
+      const stranger = a.launch(...flags);
+      await stranger.refusal();
       expect(stranger.stderr.replaceAll('\\"', '"')).toContain(reason);
       expect(stranger.stderr).toMatch(/the flags describe .* of the running cluster [\da-f]+ \(/);
-      await wipe(a);
+      await wipe.happen(a);
     }
-    expect(await site.members(b)).toEqual(before);
+    expect(await listMembers(b)).toEqual(before);
 
-    const repaired = site.start(a, founding);
+    const repaired = a.launch(...founding);
     await repaired.line(READY);
-    expect(await site.kvctl(a, 'get', 'owner')).toContain('production');
+    expect(await a.kvctl('get', 'owner')).toContain('production');
 
     // A learner takes the only place, so that the next repair has to wait.
     const learner = [
@@ -70,18 +65,18 @@ it(
       'add',
       'd',
       '--learner',
-      `--peer-urls=${(await site.machine('d')).peerUrl}`,
+      `--peer-urls=${(await cluster.prepare()).peerUrl}`,
     ];
-    await vi.waitFor(() => site.kvctl(b, ...learner), RETRIED);
-    const id = await idOf(site, b, 'a');
-    await wipe(a, repaired);
-    const waiting = site.start(a, founding);
+    await vi.waitFor(() => b.kvctl(...learner), RETRIED);
+    const id = await idOf(b, 'a');
+    await wipe.happen(a);
+    const waiting = a.launch(...founding);
     await waiting.line('autopilot asks the cluster to repair this member');
-    await vi.waitFor(() => site.kvctl(b, 'member', 'remove', id), RETRIED);
-    expect(await refusalOf(waiting)).toContain('was removed from its cluster');
+    await vi.waitFor(() => b.kvctl('member', 'remove', id), RETRIED);
+    expect(await waiting.refusal()).toContain('was removed from its cluster');
 
     await Promise.all(others.map((process) => process.end()));
-    const again = site.start(a, founding);
+    const again = a.launch(...founding);
     await logs(again, 'no other member responds');
     expect(again.stderr).not.toContain('opened the data directory');
   },
@@ -91,56 +86,50 @@ it(
   'founds strictly only with all members, and the same flags are safe later',
   SETTINGS,
   async () => {
-    await using site = new Site();
-    const [a, b, c] = [await site.machine('a'), await site.machine('b'), await site.machine('c')];
-    const backup = join(site.path, 'backup');
-    const flags = [
-      '--strict-founding',
-      `--initial-cluster=a=${a.peerUrl},b=${b.peerUrl},c=${c.peerUrl}`,
-      `--backup-dir=${backup}`,
-    ];
-    const start = (machine: Machine): DaemonProcess => site.start(machine, flags);
-    const waitsFor = (...machines: readonly Machine[]): string =>
-      `respond that they are empty: ${machines.map(({ peerUrl }) => peerUrl).join(', ')}"`;
+    await using cluster = await Cluster.create({ members: 0 });
+    const [a, b, c] = [await cluster.prepare(), await cluster.prepare(), await cluster.prepare()];
+    const backup = cluster.path('backup');
+    const flags = ['--strict-founding', ...initialClusterArgs([a, b, c]), `--backup-dir=${backup}`];
+    const start = (member: Member): DaemonProcess => member.launch(...flags);
+    const waitsFor = (...members: readonly Member[]): string =>
+      `respond that they are empty: ${members.map(({ peerUrl }) => peerUrl).join(', ')}"`;
     const [early, second] = [start(a), start(b)];
     await logs(early, waitsFor(c));
     // A founder without the flag founds by itself. The others must neither follow it nor take it for their own past.
-    const hasty = site.start(c, flags.slice(1));
+    c.launch(...flags.slice(1));
     await logs(
       early,
       `the member at ${c.peerUrl} has founded or restored the cluster without this`,
     );
-    await Promise.all([early.end(), wipe(c, hasty)]);
+    await Promise.all([early.end(), wipe.happen(c)]);
     const [first, third] = [start(a), start(c)];
     await Promise.all([first, second, third].map((process) => process.line(READY)));
-    await site.kvctl(a, 'put', 'greeting', 'hello');
+    await a.kvctl('put', 'greeting', 'hello');
 
-    const id = await idOf(site, a, 'c');
-    await wipe(c, third);
-    expect(await refusalOf(start(c))).toContain('has already been bootstrapped');
-    await vi.waitFor(() => site.kvctl(a, 'member', 'remove', id), RETRIED);
-    await vi.waitFor(
-      () => site.kvctl(a, 'member', 'add', 'c', `--peer-urls=${c.peerUrl}`),
-      RETRIED,
-    );
+    const id = await idOf(a, 'c');
+    await wipe.happen(c);
+    expect(await start(c).refusal()).toContain('has already been bootstrapped');
+    await vi.waitFor(() => a.kvctl('member', 'remove', id), RETRIED);
+    await vi.waitFor(() => a.kvctl('member', 'add', 'c', `--peer-urls=${c.peerUrl}`), RETRIED);
     const added = start(c);
     await added.line(READY);
-    expect(await site.kvctl(c, 'get', 'greeting')).toContain('hello');
+    expect(await c.kvctl('get', 'greeting')).toContain('hello');
 
     // Two empty members of three would be a majority. Only the backup is left to show the cluster.
     // The first member must remember that the added one has started. After a kill, it might not have stored that yet.
-    await site.kvctl(a, 'get', 'greeting');
-    await Promise.all([wipe(b, second), wipe(c, added)]);
+    await a.kvctl('get', 'greeting');
+    await Promise.all([wipe.happen(b), wipe.happen(c)]);
     first.kill('SIGTERM');
     await first.exit;
     // After a restore, the flags would have another token than the cluster in the backup, as they do here.
-    const warned = site.start(b, [...flags, '--initial-cluster-token=before-the-restore']);
+    const warned = b.launch(...flags, '--initial-cluster-token=before-the-restore');
     await logs(warned, 'has a backup of an existing cluster');
-    await Promise.all([wipe(b, warned), wipe({ ...b, dataDir: backup })]);
+    await wipe.happen(b);
+    rmSync(backup, { recursive: true, force: true });
     const empty = [start(b), start(c)];
     await Promise.all(empty.map((process) => logs(process, waitsFor(a))));
     start(a);
     for (const process of empty)
-      expect(await refusalOf(process)).toContain('already been bootstrapped');
+      expect(await process.refusal()).toContain('already been bootstrapped');
   },
 );

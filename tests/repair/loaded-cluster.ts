@@ -1,8 +1,7 @@
 /** A cluster of three real members with `--autopilot`, whose clients keep writing and remember what was acknowledged. It ends with the test. */
 import { Client, KvError, put } from '@kv/client';
+import { Cluster, type Member } from '@kv/harness';
 import { expect, onTestFinished, vi } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
-import { succeed } from '../doctor/patient.js';
 import type { Accident } from './accidents.js';
 
 const WAIT = { timeout: 120_000, interval: 100 };
@@ -12,15 +11,15 @@ const WRITERS = 4;
 const valueOf = (key: string): string => key.padEnd(100, `/${key}`);
 
 export async function openRepairing(...args: readonly string[]): Promise<Cluster> {
-  const cluster = await Cluster.open([], ['--autopilot', ...args]);
+  const cluster = await Cluster.start({ args: ['--autopilot', ...args] });
   onTestFinished(() => cluster.close());
-  for (const { clientUrl } of cluster.members) await awaitRepairFeature(`--endpoints=${clientUrl}`);
+  for (const member of cluster.members) await awaitRepairFeature(member);
   return cluster;
 }
 
-export function awaitRepairFeature(flags: string): Promise<void> {
+export function awaitRepairFeature(member: Member): Promise<void> {
   return vi.waitFor(async () => {
-    expect(await succeed(`kvctl ${flags} feature list`)).toMatch(/^repair, enabled/m);
+    expect(await member.kvctl('feature', 'list')).toMatch(/^repair, enabled/m);
   }, WAIT);
 }
 
@@ -39,9 +38,7 @@ export class Load {
 
   /** Writes this many keys, and then goes on writing in the background. */
   static async start(cluster: Cluster, keys: number): Promise<Load> {
-    const client = await Client.open({
-      endpoints: cluster.members.map(({ clientUrl }) => clientUrl),
-    });
+    const client = await Client.open({ endpoints: cluster.clientUrls });
     const load = new Load(cluster, client);
     onTestFinished(async () => {
       const stopping = load.#stop();
@@ -118,20 +115,18 @@ const logsOf = ({ members }: Cluster): string =>
 /** Starts the member with its usual flags if the accident has stopped it. Returns the seconds until it is a voter that serves all keys again. */
 export async function survive(
   cluster: Cluster,
-  victim: ClusterMember,
+  victim: Member,
   accident: Accident,
 ): Promise<number> {
-  const before = await vi.waitFor(() => victim.client.self(), WAIT);
+  const formerId = await vi.waitFor(() => victim.client.memberId(), WAIT);
   await accident.happen(victim);
   const startedMs = performance.now();
   const since = new Date().toISOString();
-  const isDown = (): boolean =>
-    (victim.process.child.exitCode ?? victim.process.child.signalCode) !== null;
-  if (isDown()) victim.start();
+  if (!victim.isRunning) victim.launch();
   await vi
     .waitFor(async () => {
       // A service manager would restart a member that has to exit because RocksDB cannot close a store without files.
-      if (isDown() && victim.process.stderr.includes('rocksdb-js')) victim.start();
+      if (!victim.isRunning && victim.process.stderr.includes('rocksdb-js')) victim.launch();
       // A flipped bit in a value is found when a client reads it, long before the daily scrub would.
       await readAll(victim.clientUrl);
       expect(countLogged(cluster, 'autopilot finished a repair', since)).toBeGreaterThan(0);
@@ -144,7 +139,7 @@ export async function survive(
   expect(members.map(({ name, isLearner }) => [name, isLearner]).toSorted()).toEqual(
     cluster.members.map(({ name }) => [name, false]),
   );
-  const hasKeptId = members.some(({ ID }) => ID === before.id);
+  const hasKeptId = members.some(({ ID }) => ID === formerId);
   expect(hasKeptId, logsOf(cluster)).toBe(accident.keepsId);
   expect(await victim.client.alarms()).toEqual([]);
   return seconds;

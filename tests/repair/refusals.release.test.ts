@@ -2,14 +2,13 @@
  * Goal: `--autopilot` harms nothing where a repair would be wrong or impossible. Method: real processes that look like damaged members.
  * Promise: repaired
  */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@kv/rpc/testing';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { DaemonProcess } from '../old/daemon-process.js';
-import { flipBit, stop, VALUE } from '../integrity/damaged-cluster.js';
-import { eventually, expectFound, folder, succeed } from '../doctor/patient.js';
-import { READY, refusalOf, Site } from '../join/site.js';
+import { Cluster, eventually, freePort, READY } from '@kv/harness';
+import { expect, it, vi } from 'vitest';
+import { expectFound } from '../doctor/report.js';
+import { flipBit, VALUE } from '../integrity/damaged-cluster.js';
+import { listMembers } from '../join/member-list.js';
 import { wipe } from './accidents.js';
 import { awaitRepairFeature, countLogged, openRepairing, survive } from './loaded-cluster.js';
 
@@ -21,18 +20,10 @@ it('refuses a second process with the flags of a healthy member', SETTINGS, asyn
   const cluster = await openRepairing();
   const leader = await cluster.leader();
   const before = await leader.client.members();
-  for (const { identityArgs } of cluster.members) {
-    const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-    const own = [
-      `--listen-client-urls=${client}`,
-      `--advertise-client-urls=${client}`,
-      `--listen-peer-urls=${peer}`,
-    ];
-    const second = new DaemonProcess({
-      args: [...identityArgs, ...own, '--autopilot', `--data-dir=${folder()}`],
-    });
-    onTestFinished(() => second.end());
-    expect(await refusalOf(second)).toContain('another process is running at the peer URL');
+  for (const { name, peerUrl, clusterArgs } of cluster.members) {
+    const listenPeerUrl = `http://127.0.0.1:${await freePort()}`;
+    const second = await cluster.prepare({ name, peerUrl, listenPeerUrl, clusterArgs });
+    expect(await second.launch().refusal()).toContain('another process is running at the peer URL');
   }
   expect(await leader.client.members()).toEqual(before);
   expect(countLogged(cluster, 'autopilot began a repair')).toBe(0);
@@ -47,10 +38,10 @@ it(
     await survivor.client.put('k', 'kept');
     const wiped = cluster.members.filter((member) => member !== survivor);
     await Promise.all(wiped.map((member) => wipe.happen(member)));
-    for (const member of wiped) member.start();
+    for (const member of wiped) member.launch();
     await Promise.all(wiped.map(({ process }) => process.line(WAITING)));
     await Promise.all(cluster.members.map((member) => member.kill()));
-    for (const member of wiped) member.start();
+    for (const member of wiped) member.launch();
     for (const { process, dataDir } of wiped) {
       // The reason depends on whether the other wiped member has started yet.
       expect((await process.line(WAITING))['reason']).toMatch(
@@ -61,65 +52,63 @@ it(
       ).toEqual([]);
     }
     await Promise.all(wiped.map((member) => member.kill()));
-    survivor.start('--force-new-cluster');
-    await survivor.process.line(READY);
+    await survivor.start('--force-new-cluster');
     expect(await vi.waitFor(() => survivor.client.get('k'), SETTINGS)).toBe('kept');
   },
 );
 
 it('refuses a wiped member of a cluster of two, be it the founder or not', SETTINGS, async () => {
-  await using site = new Site();
-  const [a, b] = [await site.machine('a'), await site.machine('b')];
+  await using cluster = await Cluster.create({ members: 0 });
+  const [a, b] = [await cluster.prepare(), await cluster.prepare()];
   const joining = ['--autopilot', `--join=${a.clientUrl}`];
-  const [founder, joiner] = [site.start(a, ['--autopilot']), site.start(b, joining)];
+  const [founder, joiner] = [a.launch('--autopilot'), b.launch(...joining)];
   await joiner.line(READY);
-  await awaitRepairFeature(`--endpoints=${b.clientUrl}`);
-  const before = await site.members(a);
+  await awaitRepairFeature(b);
+  const before = await listMembers(a);
 
   await founder.end();
-  expect(await refusalOf(site.start(a, ['--autopilot', `--data-dir=${folder()}`]))).toContain(
-    'fewer than three voters',
-  );
-  await site.start(a, ['--autopilot']).line(READY);
+  expect(
+    await a.launch('--autopilot', `--data-dir=${cluster.path('empty-a')}`).refusal(),
+  ).toContain('fewer than three voters');
+  await a.start('--autopilot');
   await joiner.end();
   // Only a leader lists the members for a join. The founder may have stepped down by now, and the wiped member then waits instead.
-  const wiped = site.start(b, [...joining, `--data-dir=${folder()}`]);
+  const wiped = b.launch(...joining, `--data-dir=${cluster.path('empty-b')}`);
   await vi.waitFor(() => {
     expect(wiped.stderr).toMatch(/fewer than three voters|etcdserver: no leader/);
   }, SETTINGS);
   await wiped.end();
-  await site.start(b, joining).line(READY);
-  expect(await site.members(a)).toEqual(before);
+  await b.start(...joining);
+  expect(await listMembers(a)).toEqual(before);
 });
 
 it('does not found a cluster of one again while the backup has its history', SETTINGS, async () => {
-  await using site = new Site();
-  const a = await site.machine('a');
-  const backup = join(site.path, 'backup');
+  await using cluster = await Cluster.create({ members: 0 });
+  const a = await cluster.prepare();
+  const backup = cluster.path('backup');
   const flags = ['--autopilot', `--backup-dir=${backup}`];
-  const first = site.start(a, flags);
+  const first = a.launch(...flags);
   await first.line(READY);
-  await site.kvctl(a, 'put', 'k', 'v');
+  await a.kvctl('put', 'k', 'v');
   await vi.waitFor(() => {
     expect(readdirSync(backup, { recursive: true }).length).toBeGreaterThan(3);
   }, SETTINGS);
   first.kill('SIGTERM');
   await first.exit;
   const files = readdirSync(backup, { recursive: true });
-  rmSync(a.dataDir, { recursive: true });
-  expect(await refusalOf(site.start(a, flags))).toContain('kvutl snapshot restore');
+  a.deleteData();
+  expect(await a.launch(...flags).refusal()).toContain('kvutl snapshot restore');
   expect(readdirSync(backup, { recursive: true })).toEqual(files);
 });
 
 it('stops after three repairs of one member', SETTINGS, async () => {
   const cluster = await openRepairing(...QUICK);
-  const [victim, other] = cluster.members;
-  if (victim === undefined || other === undefined) throw new Error('there are three');
+  const [victim, other] = cluster.three;
   const kvctl = `kvctl --endpoints=${other.clientUrl}`;
   for (let n = 0; n < 3; n++) await survive(cluster, victim, wipe);
   await wipe.happen(victim);
-  victim.start();
-  expect(await refusalOf(victim.process)).toContain('it was repaired 3 times within a day');
+  victim.launch();
+  expect(await victim.process.refusal()).toContain('it was repaired 3 times within a day');
   await expectFound(kvctl, 'repair-refused');
 });
 
@@ -128,21 +117,20 @@ it(
   SETTINGS,
   async () => {
     const cluster = await openRepairing('--storage-engine=sqlite');
-    const [intact, ...damaged] = cluster.members;
-    if (intact === undefined) throw new Error('there are three');
+    const [intact, ...damaged] = cluster.three;
     await intact.client.put('k', VALUE);
     await cluster.expectAgreement();
-    const ids = await Promise.all(damaged.map(async ({ client }) => (await client.self()).id));
-    await Promise.all(cluster.members.map(stop));
+    const ids = await Promise.all(damaged.map(({ client }) => client.memberId()));
+    await Promise.all(cluster.members.map((member) => member.stop()));
     for (const member of damaged) {
       flipBit(member);
-      member.start('--scrub-interval=1s');
+      member.launch('--scrub-interval=1s');
     }
     await Promise.all(
       damaged.map(({ process }) => process.line('this member has a damaged store')),
     );
     await Promise.all(damaged.map(({ process }) => process.line('a peer has a damaged store')));
-    intact.start();
+    intact.launch();
     const expectAlarm = () =>
       eventually(async () => {
         expect(new Set((await intact.client.alarms()).map(({ memberID }) => memberID))).toEqual(
@@ -163,9 +151,8 @@ it(
 
     // The manual's remedy.
     await Promise.all(cluster.members.map((member) => member.kill()));
-    intact.start('--force-new-cluster');
-    await intact.process.line(READY);
-    await succeed(`kvctl --endpoints=${intact.clientUrl} alarm disarm`);
+    await intact.start('--force-new-cluster');
+    await intact.kvctl('alarm', 'disarm');
     await eventually(() => intact.client.put('after', 'x'));
   },
 );
@@ -175,7 +162,7 @@ it('lets a member that an operator has removed exit with its data', SETTINGS, as
   const leader = await cluster.leader();
   const victim = cluster.members.find((member) => member !== leader);
   if (victim === undefined) throw new Error('there are three');
-  await leader.client.removeMember((await victim.client.self()).id);
+  await leader.client.removeMember(await victim.client.memberId());
   await victim.process.exit;
   expect(victim.process.stderr).not.toContain('autopilot asks');
   expect(existsSync(join(victim.dataDir, 'member', 'set-aside'))).toBe(false);

@@ -6,7 +6,6 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { stop } from '../integrity/damaged-cluster.js';
 import { flipInStore, wipeWhileRunning } from './accidents.js';
 import { countLogged, Load, openRepairing, survive } from './loaded-cluster.js';
 
@@ -30,7 +29,7 @@ it(
       name: 'a damaged store and a lost cluster.json',
       keepsId: false,
       async happen(victim) {
-        await stop(victim);
+        await victim.stop();
         // A member that can still open its store would write the file again.
         writeFileSync(join(victim.dataDir, 'member', 'snap', 'db'), Buffer.alloc(8192, 'x'));
         rmSync(join(victim.dataDir, 'member', 'cluster.json'));

@@ -3,30 +3,26 @@
  * acknowledged write. Method: three daemons of a release under load, which are replaced one by one.
  * Promise: upgradable, repaired
  */
+import { Cluster, DAEMON, need, needs, releasePath, type Member } from '@kv/harness';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
-import { stop } from '../integrity/damaged-cluster.js';
-import { releasedDaemon } from '../old/released-version.js';
 import { wipe } from './accidents.js';
 import { awaitRepairFeature, Load, survive } from './loaded-cluster.js';
 
-const withoutRepairs = await releasedDaemon('9daeec9');
-const withRepairs = await releasedDaemon('63897ade');
+const WITHOUT_REPAIRS = '9daeec9';
+const WITH_REPAIRS = '63897ade';
 const SETTINGS = { timeout: 900_000 };
 
-async function open(release: string | undefined, ...args: readonly string[]) {
-  const cluster = await Cluster.open([release, release, release], args);
+async function open(release: string, ...args: readonly string[]) {
+  const cluster = await Cluster.start({ program: releasePath('etcd', release), args });
   onTestFinished(() => cluster.close());
-  const [a, b, c] = cluster.members;
-  if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
+  const [a, b, c] = cluster.three;
   return { cluster, a, b, c, load: await Load.start(cluster, 500) };
 }
 
-async function upgrade(member: ClusterMember, load: Load): Promise<void> {
-  await stop(member);
-  member.program = undefined;
-  member.start();
-  await member.process.line('ready to serve client requests');
+async function upgrade(member: Member, load: Load): Promise<void> {
+  await member.stop();
+  member.program = DAEMON;
+  await member.start();
   const before = load.acknowledged;
   await vi.waitFor(
     () => {
@@ -37,14 +33,14 @@ async function upgrade(member: ClusterMember, load: Load): Promise<void> {
 }
 
 async function awaitRepairs({ members }: Cluster): Promise<void> {
-  for (const { clientUrl } of members) await awaitRepairFeature(`--endpoints=${clientUrl}`);
+  for (const member of members) await awaitRepairFeature(member);
 }
 
-it.skipIf(withRepairs === undefined)(
+it(
   'from 0.3.0, either release repairs a member of the other',
-  SETTINGS,
+  { ...needs(need.release(WITH_REPAIRS)), ...SETTINGS },
   async () => {
-    const { cluster, a, b, c, load } = await open(withRepairs, '--autopilot');
+    const { cluster, a, b, c, load } = await open(WITH_REPAIRS, '--autopilot');
     await awaitRepairs(cluster);
     await upgrade(a, load);
     // Whichever of the others leads, it runs the old release.
@@ -63,11 +59,11 @@ it.skipIf(withRepairs === undefined)(
   },
 );
 
-it.skipIf(withoutRepairs === undefined)(
+it(
   'from 0.2.0, a member is repaired once the last one is upgraded',
-  SETTINGS,
+  { ...needs(need.release(WITHOUT_REPAIRS)), ...SETTINGS },
   async () => {
-    const { cluster, a, load } = await open(withoutRepairs);
+    const { cluster, a, load } = await open(WITHOUT_REPAIRS);
     for (const member of cluster.members) {
       // The old release lacks the flag, so it comes with the upgrade, as it does in the systemd unit.
       member.env = { ETCD_AUTOPILOT: 'true' };

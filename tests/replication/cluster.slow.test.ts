@@ -2,8 +2,8 @@
  * Goal: acknowledged writes survive kill -9 of any member, and all members end up with the same hash. Method: a cluster
  * of three real processes, and a mixed cluster with members of etcd if it is installed in `$REF`.
  */
+import { Cluster, etcdPath, need, needs, type Member } from '@kv/harness';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Cluster, reference, type ClusterMember } from '../old/cluster-process.js';
 
 const TEST_MS = 300_000;
 const WRITERS = 4;
@@ -15,7 +15,7 @@ afterEach(async () => {
 });
 
 /** Writes through the members in rotation until it is stopped, and records the acknowledged writes. */
-function writer(members: readonly ClusterMember[]): {
+function writer(members: readonly Member[]): {
   /** Resolves when this many more writes have been acknowledged. */
   acknowledges(more: number): Promise<void>;
   stop(): Promise<Map<string, string>>;
@@ -51,15 +51,14 @@ function writer(members: readonly ClusterMember[]): {
   };
 }
 
-async function survives(of: Cluster, victim: ClusterMember): Promise<void> {
+async function survives(of: Cluster, victim: Member): Promise<void> {
   const rest = of.members.filter((member) => member !== victim);
   const writing = writer(rest);
   await writing.acknowledges(200);
   await victim.kill();
   // The other members continue without the victim, and elect a new leader if necessary.
   await writing.acknowledges(200);
-  victim.start();
-  await victim.process.line('ready to serve client requests');
+  await victim.start();
   const acknowledged = await writing.stop();
   const held = new Map<string, string>();
   for (let n = 0; n < WRITERS; n += 1) {
@@ -74,7 +73,7 @@ describe('three processes', () => {
     'go on when the leader is killed under load, and lose nothing',
     { timeout: TEST_MS },
     async () => {
-      cluster = await Cluster.open();
+      cluster = await Cluster.start();
       await survives(cluster, await cluster.leader());
     },
   );
@@ -83,7 +82,7 @@ describe('three processes', () => {
     'a leader that is asked to stop hands leadership over first',
     { timeout: TEST_MS },
     async () => {
-      cluster = await Cluster.open();
+      cluster = await Cluster.start();
       const leader = await cluster.leader();
       leader.process.kill('SIGTERM');
       await leader.process.line('leadership transferred');
@@ -93,17 +92,16 @@ describe('three processes', () => {
   );
 });
 
-describe.skipIf(reference === undefined)('one of ours among members of etcd', () => {
+describe('one of ours among members of etcd', needs(need.etcd()), () => {
   it.each([
-    ['two of etcd', [undefined, reference, reference]],
-    ['one of etcd', [undefined, undefined, reference]],
+    ['two of etcd', [{}, { program: etcdPath() }, { program: etcdPath() }]],
+    ['one of etcd', [{}, {}, { program: etcdPath() }]],
   ])(
     '%s: all hold the same, also after kill -9 of ours',
     { timeout: TEST_MS },
-    async (_, programs) => {
-      cluster = await Cluster.open(programs);
-      const [ours] = cluster.members;
-      if (ours === undefined) throw new Error('there are three');
+    async (_, members) => {
+      cluster = await Cluster.start({ members });
+      const [ours] = cluster.three;
       await ours.client.put('k', 'v');
       for (const member of cluster.members) expect(await member.client.get('k')).toBe('v');
       await survives(cluster, ours);
@@ -113,13 +111,12 @@ describe.skipIf(reference === undefined)('one of ours among members of etcd', ()
 
 it(
   'the way to the others shows in the metrics that dashboards ask for',
-  { timeout: TEST_MS },
+  { ...needs(need.etcd()), timeout: TEST_MS },
   async () => {
-    cluster = await Cluster.open([undefined, undefined, reference]);
-    const [a, b, c] = cluster.members;
-    if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
+    cluster = await Cluster.start({ members: [{}, {}, { program: etcdPath() }] });
+    const [a, b, c] = cluster.three;
     const [self, ...others] = await Promise.all(
-      [a, b, c].map(async ({ client }) => (await client.self()).id.toString(16)),
+      [a, b, c].map(async ({ client }) => (await client.memberId()).toString(16)),
     );
     const value = async (line: string): Promise<number> => {
       const text = await (await fetch(`${a.clientUrl}/metrics`)).text();

@@ -4,8 +4,8 @@
  * The pause between two acknowledgements is only printed; `member.failover.test.ts` bounds it on a simulated clock.
  * Promise: available
  */
+import { Cluster, type Member } from '@kv/harness';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
 
 const TEST_MS = 300_000;
 const ELECTION_MS = 20_000;
@@ -16,12 +16,12 @@ const ACKNOWLEDGED_AFTER = 50;
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await Cluster.open([], [`--election-timeout=${ELECTION_MS}`]);
+  cluster = await Cluster.start({ args: [`--election-timeout=${ELECTION_MS}`] });
 }, TEST_MS);
 afterAll(() => cluster.close());
 
 /** Sends puts to these members in rotation until it is stopped, and records the time of each acknowledgement. */
-function knock(members: readonly ClusterMember[]): {
+function knock(members: readonly Member[]): {
   readonly acknowledgedAtMs: readonly number[];
   readonly acknowledges: (more: number) => Promise<void>;
   readonly stop: () => void;
@@ -66,8 +66,7 @@ async function failOver(
   const writes = knock(cluster.members.filter((member) => member !== leader));
   await writes.acknowledges(ACKNOWLEDGED_AFTER);
   const atMs = performance.now();
-  leader.process.kill(signal);
-  await leader.process.exit;
+  await leader.stop(signal);
   await cluster.leader();
   await writes.acknowledges(ACKNOWLEDGED_AFTER);
   writes.stop();
@@ -75,8 +74,7 @@ async function failOver(
     .flatMap(({ process }) => process.lines)
     .filter((line) => !earlier.has(line))
     .map(({ msg }) => msg);
-  leader.start();
-  await leader.process.line('ready to serve client requests');
+  await leader.start();
   const pauseMs = longestMs(writes.acknowledgedAtMs.filter((ms) => ms >= atMs - PUT_EVERY_MS));
   return { pauseMs, messages };
 }

@@ -2,8 +2,8 @@
  * Goal: a member that needs entries which the log no longer holds catches up from a snapshot while clients write, and
  * ends with the same data. Killing the sender or the receiver leaves nothing half done. Method: real processes.
  */
+import { Cluster, type Member } from '@kv/harness';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
 
 const TEST_MS = 300_000;
 /** These flags take snapshots often and retain few entries, so a stopped member soon falls behind the log. */
@@ -19,7 +19,7 @@ afterEach(async () => {
 });
 
 /** Writes this many keys, many at a time; returns how long each put took, ascending. */
-async function putMany(member: ClusterMember, count: number, prefix: string): Promise<number[]> {
+async function putMany(member: Member, count: number, prefix: string): Promise<number[]> {
   const took: number[] = [];
   let next = 0;
   const write = async (): Promise<void> => {
@@ -35,11 +35,11 @@ async function putMany(member: ClusterMember, count: number, prefix: string): Pr
 }
 
 async function openWithLaggard(): Promise<{
-  readonly leader: ClusterMember;
-  readonly away: ClusterMember;
-  readonly other: ClusterMember;
+  readonly leader: Member;
+  readonly away: Member;
+  readonly other: Member;
 }> {
-  cluster = await Cluster.open([], SHORT_LOG);
+  cluster = await Cluster.start({ args: SHORT_LOG });
   const leader = await cluster.leader();
   const [away, other] = cluster.members.filter((member) => member !== leader);
   if (away === undefined || other === undefined) throw new Error('there are three');
@@ -60,7 +60,7 @@ describe('a member that was stopped for longer than the log is kept', () => {
     { timeout: TEST_MS },
     async () => {
       const { leader, away } = await openWithLaggard();
-      away.start();
+      away.launch();
       const writing = putMany(leader, 5000, 'm');
       await away.process.line(RECEIVED);
       await away.process.line('applied snapshot');
@@ -82,10 +82,9 @@ describe('a member that was stopped for longer than the log is kept', () => {
     async () => {
       const { leader, away } = await openWithLaggard();
       for (let round = 0; round < 4; round++) {
-        away.start();
+        away.launch();
         // Kill the receiver at a later stage each time: while it listens, receives and installs.
-        if (round === 1)
-          await away.process.line('ready to serve client requests').catch(() => undefined);
+        if (round === 1) await away.ready().catch(() => undefined);
         await vi.waitFor(
           () => {
             expect(away.process.lines.length).toBeGreaterThan(8 + 4 * round);
@@ -95,8 +94,7 @@ describe('a member that was stopped for longer than the log is kept', () => {
         await away.kill();
       }
       await leader.client.put('last', 'one');
-      away.start();
-      await away.process.line('ready to serve client requests');
+      await away.start();
       await cluster?.expectAgreement();
       expect(await away.client.get('last')).toBe('one');
     },
@@ -104,15 +102,14 @@ describe('a member that was stopped for longer than the log is kept', () => {
 
   it('kill -9 of the sender: the next leader sends one', { timeout: TEST_MS }, async () => {
     const { leader, away, other } = await openWithLaggard();
-    away.start();
+    away.launch();
     await away.process.line('peer became active');
     await leader.kill();
     await away.process.line('applied snapshot');
     // Wait for a new leader, because a write forwarded to the dead one would be lost.
     await cluster?.leader();
     await other.client.put('last', 'one');
-    leader.start();
-    await leader.process.line('ready to serve client requests');
+    await leader.start();
     await cluster?.expectAgreement();
   });
 });

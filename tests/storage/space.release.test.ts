@@ -5,8 +5,8 @@
  */
 import { randomBytes } from 'node:crypto';
 import { Client, prefix } from '@kv/client';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { Cluster, reference, type ClusterMember } from '../old/cluster-process.js';
+import { Cluster, etcdPath, need, needs, type Member } from '@kv/harness';
+import { expect, it, vi } from 'vitest';
 
 const QUOTA_BYTES = 4 * 1024 * 1024;
 const VALUE_BYTES = 128 * 1024;
@@ -15,17 +15,12 @@ const AUTOPILOT = [
   '--autopilot-protected-history=1s',
   `--quota-backend-bytes=${QUOTA_BYTES}`,
 ];
+/** A busy machine must not cause an election, in which a write can fail. */
+const SLOW_ELECTIONS = ['--election-timeout=3000'];
 const PATIENT = { timeout: 60_000, interval: 100 };
 
-async function open(programs: (string | undefined)[], own: string[][]): Promise<Cluster> {
-  // A busy machine must not cause an election, in which a write can fail.
-  const cluster = await Cluster.open(programs, ['--election-timeout=3000'], own);
-  onTestFinished(() => cluster.close());
-  return cluster;
-}
-
-const connect = (member: ClusterMember | undefined): Promise<Client> =>
-  Client.open({ endpoints: [member?.clientUrl ?? ''], timeoutMs: 60_000 });
+const connect = (member: Member): Promise<Client> =>
+  Client.open({ endpoints: [member.clientUrl], timeoutMs: 60_000 });
 
 async function fill({ kv }: Client): Promise<void> {
   const putAll = async (): Promise<void> => {
@@ -38,11 +33,11 @@ async function fill({ kv }: Client): Promise<void> {
 
 it('ten times the quota is overwritten, and a full store recovers once keys are deleted', async () => {
   const engines = ['sqlite', 'rocksdb', 'leveldb'];
-  const cluster = await open(
-    [],
-    engines.map((engine) => [...AUTOPILOT, `--storage-engine=${engine}`]),
-  );
-  await using client = await connect(cluster.members[0]);
+  await using cluster = await Cluster.start({
+    args: [...SLOW_ELECTIONS, ...AUTOPILOT],
+    members: engines.map((engine) => ({ args: [`--storage-engine=${engine}`] })),
+  });
+  await using client = await connect(cluster.member(0));
   const { kv, maintenance } = client;
   const hasRoom = async (): Promise<void> => {
     expect((await maintenance.status()).dbBytesInUse).toBeLessThan(0.8 * QUOTA_BYTES);
@@ -51,8 +46,8 @@ it('ten times the quota is overwritten, and a full store recovers once keys are 
     await vi.waitFor(hasRoom, PATIENT);
     await kv.put(`app/${n % 4}`, randomBytes(VALUE_BYTES));
   }
-  const warning = await cluster.members[0]?.process.line('the store is approaching its quota');
-  expect(warning?.['growing-prefixes']).toEqual([expect.stringMatching(/^app\/ \+/)]);
+  const warning = await cluster.member(0).process.line('the store is approaching its quota');
+  expect(warning['growing-prefixes']).toEqual([expect.stringMatching(/^app\/ \+/)]);
 
   await fill(client);
   await kv.delete(prefix('fill/'));
@@ -64,12 +59,15 @@ it('ten times the quota is overwritten, and a full store recovers once keys are 
   await cluster.expectAgreement();
 }, 300_000);
 
-it.each(reference === undefined ? [] : [reference])(
+it(
   'etcd applies the alarm and the compaction, and the alarm waits for an operator',
-  async (etcd) => {
-    const cluster = await open([undefined, undefined, etcd], [AUTOPILOT, AUTOPILOT]);
-    const [first, , third] = cluster.members;
-    if (first === undefined) throw new Error('there are three');
+  { ...needs(need.etcd()), timeout: 300_000 },
+  async () => {
+    await using cluster = await Cluster.start({
+      args: SLOW_ELECTIONS,
+      members: [{ args: AUTOPILOT }, { args: AUTOPILOT }, { program: etcdPath() }],
+    });
+    const [first, , third] = cluster.three;
     await cluster.lead(first);
     await using ours = await connect(first);
     await using theirs = await connect(third);
@@ -90,5 +88,4 @@ it.each(reference === undefined ? [] : [reference])(
     await theirs.kv.put('k', 'v');
     await cluster.expectAgreement();
   },
-  300_000,
 );

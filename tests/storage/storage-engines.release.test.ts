@@ -3,19 +3,24 @@
  * another engine. A member that has reached its quota can free space, and its backup starts on the same engine. Method:
  * one real daemon per engine; each is killed and falls behind the log.
  */
-import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { allKeys, prefix } from '@kv/client';
+import {
+  Cluster,
+  identityArgs,
+  initialClusterArgs,
+  KVUTL,
+  run,
+  succeed,
+  temporaryDirectory,
+} from '@kv/harness';
 import { afterAll, expect, it } from 'vitest';
+import { fallBehind } from '../replication/fall-behind.js';
 import { askMember } from '../support/ask-member.js';
-import { Cluster } from '../old/cluster-process.js';
-import { temporaryDirectory } from '../old/daemon-process.js';
 
 const ENGINES = ['sqlite', 'rocksdb', 'leveldb'] as const;
 const SHORT_LOG = ['--snapshot-count=200', '--snapshot-catchup-entries=100'];
-const kvutl = fileURLToPath(new URL('../../apps/etcdutl/dist/main.js', import.meta.url));
 
 const directory = temporaryDirectory();
 let cluster: Cluster | undefined;
@@ -25,34 +30,31 @@ afterAll(async () => {
 });
 
 it('members on three engines exchange snapshots and agree; one changes its engine', async () => {
-  cluster = await Cluster.open(
-    [],
-    SHORT_LOG,
-    ENGINES.map((engine) => [`--storage-engine=${engine}`]),
-  );
-  const [first, second, third] = cluster.members;
-  if (first === undefined || second === undefined || third === undefined) throw new Error('three');
+  cluster = await Cluster.start({
+    args: SHORT_LOG,
+    members: ENGINES.map((engine) => ({ args: [`--storage-engine=${engine}`] })),
+  });
+  const [first, second, third] = cluster.three;
   // Use a different leader each time, because a leader keeps its log for a while after it has sent a snapshot.
   for (const [member, leader] of [
     [second, third],
     [third, first],
   ] as const) {
-    await cluster.miss(member, leader, `without ${member.name}`);
+    await fallBehind(cluster, member, leader, `without ${member.name}`);
     await member.process.line('received and saved database snapshot');
     await cluster.expectAgreement();
     expect(await member.client.get('k7')).toBe(`without ${member.name}`);
   }
 
   await first.kill();
-  first.start('--storage-engine=rocksdb');
+  first.launch('--storage-engine=rocksdb');
   const { error } = await first.process.line('discovery failed');
   expect(error).toContain(`kvutl convert --storage-engine=rocksdb --data-dir=${first.dataDir}`);
   await first.process.exit;
-  const args = [kvutl, 'convert', '--storage-engine=rocksdb', `--data-dir=${first.dataDir}`];
-  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  const args = ['convert', '--storage-engine=rocksdb', `--data-dir=${first.dataDir}`];
+  const { stdout, stderr } = await run(KVUTL, args);
   expect(stdout, stderr).toContain('is on rocksdb, and was on sqlite');
-  first.start('--storage-engine=rocksdb');
-  await first.process.line('ready to serve client requests');
+  await first.start('--storage-engine=rocksdb');
   await first.client.put('k1', 'converted');
   await cluster.expectAgreement();
 });
@@ -86,16 +88,9 @@ it.each(ENGINES)('a full member on %s has room again, and its backup restores', 
     return maintenance.hashKeys();
   });
   const restored = join(directory.path, `${engine}-restored`);
-  const own = ['--name=m', '--initial-cluster=m=http://127.0.0.1:2'];
-  const { status, stderr } = spawnSync(
-    process.execPath,
-    [
-      ...[kvutl, 'snapshot', 'restore', backup, `--data-dir=${restored}`, ...own],
-      ...['--initial-advertise-peer-urls=http://127.0.0.1:2', `--storage-engine=${engine}`],
-    ],
-    { encoding: 'utf8' },
-  );
-  expect(status, stderr).toBe(0);
+  const member = { name: 'm', dataDir: restored, peerUrl: 'http://127.0.0.1:2' };
+  const identity = [...identityArgs(member), ...initialClusterArgs([member])];
+  await succeed(KVUTL, ['snapshot', 'restore', backup, ...identity, `--storage-engine=${engine}`]);
   await askMember({ dataDir: restored, args }, async ({ kv, maintenance }) => {
     expect((await kv.get(allKeys)).kvs.map(({ bytes }) => Buffer.from(bytes).toString())).toEqual([
       'fits',

@@ -3,48 +3,41 @@
  * Method: real processes, driven by kvctl and kvutl as the manual shows.
  * Promise: upgradable
  */
-import { execFile } from 'node:child_process';
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import {
+  Cluster,
+  ctlArgs,
+  DAEMON,
+  DaemonProcess,
+  etcdPath,
+  KVCTL,
+  KVUTL,
+  memberArgs,
+  need,
+  needs,
+  releasePath,
+  run,
+  temporaryDirectory,
+  type Member,
+  type Output,
+  type TemporaryDirectory,
+} from '@kv/harness';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Cluster, reference, type ClusterMember } from '../old/cluster-process.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import { releasedDaemon } from '../old/released-version.js';
 
-const released = await releasedDaemon('9daeec9');
+const RELEASE = '9daeec9';
+const released = releasePath('etcd', RELEASE);
 const TEST = { timeout: 600_000 };
 const WAIT = { timeout: 120_000, interval: 200 };
 const FLAG = '--revision-times=100ms';
-const READY = 'ready to serve client requests';
 const ROOT = '--user=root:secret';
 const DISABLE = ['feature', 'disable', 'revision-times'];
 
-interface Result {
-  readonly code: unknown;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+const kvutl = (...args: readonly string[]): Promise<Output> => run(KVUTL, args);
+const kvctl = (endpoint: string, ...args: readonly string[]): Promise<Output> =>
+  run(KVCTL, [...ctlArgs([endpoint]), ...args]);
 
-function run(app: 'etcdctl' | 'etcdutl', args: readonly string[]): Promise<Result> {
-  const main = fileURLToPath(new URL(`../../apps/${app}/dist/main.js`, import.meta.url));
-  return new Promise((resolve) => {
-    execFile(process.execPath, [main, ...args], (error, stdout, stderr) => {
-      resolve({ code: error?.code ?? 0, stdout, stderr });
-    });
-  });
-}
-
-const kvutl = (...args: readonly string[]): Promise<Result> => run('etcdutl', args);
-const kvctl = (endpoint: string, ...args: readonly string[]): Promise<Result> =>
-  run('etcdctl', [
-    `--endpoints=${endpoint}`,
-    '--dial-timeout=20s',
-    '--command-timeout=20s',
-    ...args,
-  ]);
-
-async function outputOf(running: Promise<Result>): Promise<string> {
+async function outputOf(running: Promise<Output>): Promise<string> {
   const { code, stdout, stderr } = await running;
   expect(code, stderr).toBe(0);
   return stdout;
@@ -57,17 +50,11 @@ function waitForState(endpoint: string, state: string): Promise<void> {
   }, WAIT);
 }
 
-async function stop({ process }: ClusterMember): Promise<void> {
-  process.kill('SIGTERM');
-  await process.exit;
+async function start(member: Member): Promise<void> {
+  await member.start(...(member.program === DAEMON ? [FLAG] : []));
 }
 
-async function start(member: ClusterMember): Promise<void> {
-  member.start(...(member.program === undefined ? [FLAG] : []));
-  await member.process.line(READY);
-}
-
-let directory: ReturnType<typeof temporaryDirectory>;
+let directory: TemporaryDirectory;
 let ends: (() => Promise<void>)[] = [];
 beforeEach(() => {
   directory = temporaryDirectory();
@@ -78,18 +65,16 @@ afterEach(async () => {
   directory.remove();
 });
 
-it.runIf(reference !== undefined)(
+it(
   'goes back to etcd member by member once revision times are disabled',
-  TEST,
+  { ...needs(need.etcd()), ...TEST },
   async () => {
-    const cluster = await Cluster.open();
-    ends.push(() => cluster.close());
+    await using cluster = await Cluster.start();
     const { members } = cluster;
-    const [a, b, c] = members;
-    if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
+    const [a, b, c] = cluster.three;
     // Restart the members with `--revision-times`. It is passed per start and not to the whole cluster, because etcd,
     // which runs on these members later, would reject it.
-    await Promise.all(members.map(stop));
+    await Promise.all(members.map((member) => member.stop()));
     await Promise.all(members.map(start));
     await waitForState(a.clientUrl, 'enabled');
     await outputOf(kvctl(a.clientUrl, 'user', 'add', 'root:secret'));
@@ -97,7 +82,7 @@ it.runIf(reference !== undefined)(
 
     let writes = 0;
     /** Writes through this member, then compares the hashes of all. */
-    const writeAndCompare = async ({ clientUrl }: ClusterMember): Promise<void> => {
+    const writeAndCompare = async ({ clientUrl }: Member): Promise<void> => {
       writes += 1;
       await vi.waitFor(() => outputOf(kvctl(clientUrl, ROOT, 'put', `k${writes}`, 'v')), WAIT);
       await vi.waitFor(async () => {
@@ -111,11 +96,11 @@ it.runIf(reference !== undefined)(
       }, WAIT);
     };
     const output = join(directory.path, 'exported');
-    const exportMember = ({ dataDir }: ClusterMember): Promise<Result> =>
+    const exportMember = ({ dataDir }: Member): Promise<Output> =>
       kvutl('export', '--data-dir', dataDir, '--output', output);
 
     await writeAndCompare(a);
-    await stop(c);
+    await c.stop();
     const inUse = await exportMember(c);
     expect(inUse.code).toBe(1);
     expect(inUse.stderr).toContain('run `kvctl feature disable revision-times`');
@@ -126,7 +111,7 @@ it.runIf(reference !== undefined)(
       expect(code).toBe(1);
       expect(stderr).toMatch(/is not complete: .*member c \(\w+\) does not respond/);
     }, WAIT);
-    await stop(b);
+    await b.stop();
     expect((await exportMember(b)).stderr).toContain('disabling revision-times is not complete');
     await Promise.all([start(b), start(c)]);
     await vi.waitFor(() => outputOf(kvctl(a.clientUrl, ROOT, ...DISABLE)), WAIT);
@@ -135,9 +120,9 @@ it.runIf(reference !== undefined)(
     for (const member of members) {
       await member.kill();
       await outputOf(exportMember(member));
-      rmSync(member.dataDir, { recursive: true });
+      member.deleteData();
       renameSync(output, member.dataDir);
-      member.program = reference;
+      member.program = etcdPath();
       await start(member);
       await writeAndCompare(member);
       if (member === a) {
@@ -160,23 +145,23 @@ it.runIf(reference !== undefined)(
 
     // etcd has preserved the stored record of which features are disabled. So when our daemon takes the data directory
     // over again, `--revision-times` cannot re-enable the feature and lock out the etcd members.
-    await stop(c);
-    c.program = undefined;
+    await c.stop();
+    c.program = DAEMON;
     await start(c);
     await c.process.line('a flag is ignored because its feature is disabled');
     await writeAndCompare(c);
   },
 );
 
-it.runIf(released !== undefined)(
+it(
   'waits for release 0.2.0 to be replaced, and then keeps it out',
-  TEST,
+  { ...needs(need.release(RELEASE)), ...TEST },
   async () => {
-    const cluster = await Cluster.open([undefined, undefined, released], [FLAG]);
-    ends.push(() => cluster.close());
-    const { members } = cluster;
-    const [a, , c] = members;
-    if (a === undefined || c === undefined) throw new Error('there are three');
+    await using cluster = await Cluster.start({
+      members: [{}, {}, { program: released }],
+      args: [FLAG],
+    });
+    const [a, , c] = cluster.three;
     await waitForState(a.clientUrl, 'enabled');
     expect((await kvctl(c.clientUrl, ...DISABLE)).stderr).toContain(
       'this endpoint has no feature commands',
@@ -185,13 +170,13 @@ it.runIf(released !== undefined)(
       /release 0\.3\.0 or newer.*: c \(/,
     );
 
-    await stop(c);
-    c.program = undefined;
-    c.start();
+    await c.stop();
+    c.program = DAEMON;
+    c.launch();
     await vi.waitFor(() => outputOf(kvctl(a.clientUrl, ...DISABLE)), WAIT);
-    await stop(c);
+    await c.stop();
     c.program = released;
-    c.start();
+    c.launch();
     expect((await c.process.exit).code).toBe(1);
     expect(c.process.stderr).toContain('Start release 0.3.0 or newer');
   },

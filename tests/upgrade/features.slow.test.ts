@@ -7,20 +7,27 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import {
+  Cluster,
+  DAEMON,
+  need,
+  needs,
+  releasePath,
+  temporaryDirectory,
+  type Member,
+} from '@kv/harness';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
-import { temporaryDirectory } from '../old/daemon-process.js';
-import { releasedDaemon } from '../old/released-version.js';
 
 /** Release 0.1.0, which lacks the feature `revision-times` (looking up the revision for a given time). */
-const released = await releasedDaemon('64f8a8c');
+const RELEASE = '64f8a8c';
+const released = releasePath('etcd', RELEASE);
 const FEATURE = '--revision-times=100ms';
 const WAIT = { timeout: 120_000, interval: 100 };
 
 let cluster: Cluster;
 const empty = temporaryDirectory();
 beforeEach(async () => {
-  cluster = await Cluster.open([undefined, undefined, released]);
+  cluster = await Cluster.start({ members: [{}, {}, { program: released }] });
 }, 120_000);
 afterEach(async () => {
   await cluster.close();
@@ -29,24 +36,22 @@ afterEach(async () => {
 
 /** Shuts a member down gracefully, and starts this program on its data directory. */
 async function replace(
-  member: ClusterMember,
-  program: string | undefined,
+  member: Member,
+  program: string,
   ...flags: readonly string[]
 ): Promise<void> {
-  member.process.kill('SIGTERM');
-  await member.process.exit;
+  await member.stop();
   member.program = program;
-  member.start(...flags);
-  await member.process.line('ready to serve client requests');
+  await member.start(...flags);
 }
 
 /** Writes a key, retrying in case the leader has just been lost, and returns the revision. */
-const write = ({ client }: ClusterMember, key: string): Promise<bigint> =>
+const write = ({ client }: Member, key: string): Promise<bigint> =>
   vi.waitFor(() => client.put(key, 'v'), WAIT);
 
 /** Asks a member which revision the store had at a given time. */
 async function askRevision(
-  { clientUrl }: ClusterMember,
+  { clientUrl }: Member,
   time: string,
 ): Promise<readonly [number, string]> {
   const answer = await fetch(`${clientUrl}/kv/revision?time=${time}`);
@@ -72,21 +77,20 @@ function filesOf(directory: string): ReadonlyMap<string, string> {
   );
 }
 
-describe.skipIf(released === undefined)('beside a member of the released version', () => {
+describe('beside a member of the released version', needs(need.release(RELEASE)), () => {
   test('a feature waits, turns on when that member is replaced, and keeps the released version out', async () => {
-    const [a, b, c] = cluster.members;
-    if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
-    for (const member of [a, b]) await replace(member, undefined, FEATURE);
+    const [a, b, c] = cluster.three;
+    for (const member of [a, b]) await replace(member, DAEMON, FEATURE);
     const waits = await vi.waitFor(async () => {
       // A leader of the released version would not log that the feature is waiting for members to be upgraded, so move
       // leadership away from it.
-      if ((await cluster.leader()) === c) await c.client.moveLeader((await a.client.self()).id);
+      if ((await cluster.leader()) === c) await c.client.moveLeader(await a.client.memberId());
       const lines = [a, b].flatMap(({ process }) => process.lines);
       const found = lines.find(({ msg }) => msg.startsWith('a feature waits for members'));
       if (found === undefined) throw new Error('the feature does not wait');
       return found['waits-for'];
     }, WAIT);
-    expect(waits).toEqual([`c (${(await c.client.self()).id.toString(16)})`]);
+    expect(waits).toEqual([`c (${(await c.client.memberId()).toString(16)})`]);
     await vi.waitFor(async () => {
       const [status, text] = await askRevision(a, new Date().toISOString());
       expect([status, text]).toEqual([501, expect.stringContaining('are not recorded yet')]);
@@ -94,7 +98,7 @@ describe.skipIf(released === undefined)('beside a member of the released version
     await write(c, 'before');
     await cluster.expectAgreement();
 
-    await replace(c, undefined, FEATURE);
+    await replace(c, DAEMON, FEATURE);
     for (const { process } of cluster.members) {
       await process.line('raised the data format of the store');
     }
@@ -110,18 +114,17 @@ describe.skipIf(released === undefined)('beside a member of the released version
     }
 
     // The released version must refuse a data directory that uses the feature, and leave it unchanged.
-    c.process.kill('SIGTERM');
-    await c.process.exit;
+    await c.stop();
     const files = filesOf(c.dataDir);
     c.program = released;
-    c.start();
+    c.launch();
     expect((await c.process.exit).code).not.toBe(0);
     expect(c.process.stderr).toContain('written by a newer release');
     expect(filesOf(c.dataDir)).toEqual(files);
 
     // With an empty data directory, the released version is rejected by its peers, and both sides log which release to
     // run.
-    c.start(`--data-dir=${empty.path}`, '--initial-cluster-state=existing');
+    c.launch(`--data-dir=${empty.path}`, '--initial-cluster-state=existing');
     const refusal = await c.process.line('a peer refused a stream');
     expect(refusal['error']).toBe(
       'the cluster uses revision-times, which the release of this member does not know: start release 0.2.0 or newer',
@@ -135,9 +138,8 @@ describe.skipIf(released === undefined)('beside a member of the released version
     await write(a, 'meanwhile');
     await c.process.end();
 
-    c.program = undefined;
-    c.start(FEATURE);
-    await c.process.line('ready to serve client requests');
+    c.program = DAEMON;
+    await c.start(FEATURE);
     await cluster.expectAgreement();
   }, 600_000);
 });

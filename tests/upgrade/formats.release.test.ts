@@ -7,9 +7,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@kv/client';
+import {
+  DAEMON,
+  DaemonProcess,
+  memberArgs,
+  need,
+  needs,
+  READY,
+  releasePath,
+  temporaryDirectory,
+} from '@kv/harness';
 import { describe, expect, test } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import { releasedDaemon } from '../old/released-version.js';
 import { answersOf, fillStore } from '../support/store-contents.js';
 
 interface Row {
@@ -22,7 +30,7 @@ interface Row {
 }
 
 const rows: readonly Row[] = [
-  { format: 1, release: '64f8a8c', flags: [], message: 'ready to serve client requests' },
+  { format: 1, release: '64f8a8c', flags: [], message: READY },
   {
     format: 2,
     release: '9daeec9',
@@ -49,22 +57,15 @@ const rows: readonly Row[] = [
 ];
 const TEST_MS = 300_000;
 
-const writers = await Promise.all(
-  rows.map(async (row) => {
-    if (row.release === undefined) return { ...row, program: undefined, isAtHand: true };
-    const program = await releasedDaemon(row.release);
-    return { ...row, program, isAtHand: program !== undefined };
-  }),
-);
-
-describe.each(writers)('data format $format', ({ format, program, isAtHand, flags, message }) => {
-  test.skipIf(!isAtHand).each(['SIGTERM', 'SIGKILL'] as const)(
+describe.each(rows)('data format $format', ({ format, release, flags, message }) => {
+  const program = release === undefined ? DAEMON : releasePath('etcd', release);
+  test.each(['SIGTERM', 'SIGKILL'] as const)(
     'is read and written after %s',
-    { timeout: TEST_MS },
+    { ...needs(release && need.release(release)), timeout: TEST_MS },
     async (signal) => {
-      using directory = scratch();
+      using directory = temporaryDirectory();
       const dataDir = join(directory.path, 'data');
-      const writer = { dataDir, flags, ...(program === undefined ? {} : { program }) };
+      const writer = { dataDir, flags, program };
       const { from, to } = await whileRunning(writer, 'SIGTERM', async (client, daemon) => {
         await daemon.line(message);
         return { from: await fillStore(client), to: (await client.kv.get('/new')).revision };
@@ -90,16 +91,6 @@ describe.each(writers)('data format $format', ({ format, program, isAtHand, flag
   );
 });
 
-function scratch(): { readonly path: string } & Disposable {
-  const directory = temporaryDirectory();
-  return {
-    path: directory.path,
-    [Symbol.dispose]() {
-      directory.remove();
-    },
-  };
-}
-
 interface Start {
   readonly dataDir: string;
   /** The program to run. The default is the current daemon. */
@@ -109,11 +100,11 @@ interface Start {
 
 /** Runs a member on the data directory for the duration of `work`, and then stops it with the signal. */
 async function whileRunning<T>(
-  { dataDir, flags, ...program }: Start,
+  { dataDir, flags, program }: Start,
   signal: NodeJS.Signals,
   work: (client: Client, daemon: DaemonProcess) => Promise<T>,
 ): Promise<T> {
-  const daemon = new DaemonProcess({ args: memberArgs(dataDir, ...flags), ...program });
+  const daemon = new DaemonProcess({ args: memberArgs(dataDir, ...flags), program });
   try {
     await using client = await Client.open({ endpoints: [await daemon.ready()] });
     return await work(client, daemon);

@@ -1,11 +1,12 @@
 /**
  * Goal: a running cluster can be upgraded from each release and downgraded again, one member at a time, and clients
  * notice only reconnections. Method: run both versions on the same data directories under load, and check every
- * response and event afterwards. More rounds vary what happens to which member: `KV_UPGRADE_ROUNDS=10 npm test -- etcd
- * e2e/upgrade`.
+ * response and event afterwards. More rounds vary what happens to which member: `KV_UPGRADE_ROUNDS=10 npm test --
+ * tests/upgrade/upgrade`.
  * Promise: upgradable
  */
 import { Client, put, when } from '@kv/client';
+import { Cluster, DAEMON, need, needs, releasePath, RELEASES, type Member } from '@kv/harness';
 import { describe, expect, test, vi } from 'vitest';
 import { violationsOf } from '../chaos/check.js';
 import { pause } from '../chaos/clients.js';
@@ -14,13 +15,9 @@ import { leasesExpire, runUnderLoad } from '../chaos/load.js';
 import { Random } from '../chaos/random.js';
 import { Truth } from '../chaos/truth.js';
 import { startWatcher } from '../chaos/watchers.js';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
-import { releasedDaemon, RELEASES } from '../old/released-version.js';
 import { ResumingWatch } from '../support/resuming-watch.js';
 
-const releases = await Promise.all(
-  RELEASES.map(async (commit) => ({ commit, released: await releasedDaemon(commit) })),
-);
+const releases = RELEASES.map((commit) => ({ commit, released: releasePath('etcd', commit) }));
 const rounds = Number(process.env['KV_UPGRADE_ROUNDS'] ?? '1');
 
 /**
@@ -49,15 +46,16 @@ const ways: readonly Way[] = ['left behind', 'stopped', 'killed'];
 
 // The tests of all releases run concurrently, because each spends most of its time waiting until the members may
 // compact their Raft logs.
-describe.concurrent.each(releases)("from release $commit to today's and back", ({ released }) => {
-  test.skipIf(released === undefined)(
-    'three members are replaced one by one under load, and no promise is broken',
-    { timeout: rounds * ROUND_MS_MAX },
-    async () => {
-      const cluster = await Cluster.open([released, released, released], SHORT_LOG);
-      try {
+describe.concurrent.each(releases)(
+  "from release $commit to today's and back",
+  ({ commit, released }) => {
+    test(
+      'three members are replaced one by one under load, and no promise is broken',
+      { ...needs(need.release(commit)), timeout: rounds * ROUND_MS_MAX },
+      async () => {
+        await using cluster = await Cluster.start({ program: released, args: SHORT_LOG });
         const history = new History();
-        const endpoints = cluster.members.map(({ client }) => client.address);
+        const endpoints = cluster.members.map(({ endpoint }) => endpoint);
         await using watcher = await startWatcher('client library', endpoints, history);
         using resuming = new ResumingWatch('plain gRPC', endpoints, history);
         await using client = await Client.open({ endpoints });
@@ -65,7 +63,7 @@ describe.concurrent.each(releases)("from release $commit to today's and back", (
 
         await runUnderLoad(endpoints, history, new Random(rounds), async () => {
           for (let round = 0; round < rounds; round += 1) {
-            for (const program of [undefined, released]) {
+            for (const program of [DAEMON, released]) {
               for (const [n, member] of cluster.members.entries()) {
                 const way = ways[(n + round) % ways.length] ?? 'stopped';
                 await replace(cluster, member, program, way, history);
@@ -87,18 +85,16 @@ describe.concurrent.each(releases)("from release $commit to today's and back", (
         expect(violationsOf(history, truth)).toEqual([]);
         expect(resuming.streams).toBeGreaterThan(1);
         await expectLease(lease, endpoints);
-      } finally {
-        await cluster.close();
-      }
-    },
-  );
-});
+      },
+    );
+  },
+);
 
 /** Restarts a member with another version while the other two serve, and resolves when all three serve. */
 async function replace(
   cluster: Cluster,
-  member: ClusterMember,
-  program: string | undefined,
+  member: Member,
+  program: string,
   way: Way,
   history: History,
 ): Promise<void> {
@@ -106,14 +102,12 @@ async function replace(
   // A member keeps its whole log for a peer that it has never been connected to, because that peer might not support
   // snapshots.
   for (const { process } of others) await process.listenedToBy(2);
-  member.process.kill(way === 'killed' ? 'SIGKILL' : 'SIGTERM');
-  await member.process.exit;
+  await member.stop(way === 'killed' ? 'SIGKILL' : 'SIGTERM');
   await answers(history, others, FEW_WRITES);
   if (way === 'left behind') await outgrowLog(others);
 
   member.program = program;
-  member.start();
-  await member.process.line('ready to serve client requests');
+  await member.start();
   if (way === 'left behind') await member.process.line('applied snapshot');
   await Promise.all(cluster.members.map((each) => answers(history, [each], FEW_WRITES)));
 }
@@ -122,13 +116,13 @@ async function replace(
  * Adds more log entries than the members retain for a stopped peer. The entries change no key, so the history need not
  * record them.
  */
-async function outgrowLog(members: readonly ClusterMember[]): Promise<void> {
+async function outgrowLog(members: readonly Member[]): Promise<void> {
   for (const { process } of members) {
     const sent = process.lines.findLast(({ msg }) => msg === 'sent database snapshot');
     const sinceMs = sent === undefined ? Infinity : Date.now() - Date.parse(String(sent['ts']));
     await pause(Math.max(0, KEPT_AFTER_SNAPSHOT_MS - sinceMs));
   }
-  await using client = await Client.open({ endpoints: members.map((it) => it.client.address) });
+  await using client = await Client.open({ endpoints: members.map((it) => it.endpoint) });
   const nothing = { if: [when.exists('nothing')], then: [put('nothing', '')] };
   let added = 0;
   const add = async (): Promise<void> => {
@@ -143,12 +137,8 @@ async function outgrowLog(members: readonly ClusterMember[]): Promise<void> {
 }
 
 /** Resolves when these members have acknowledged `count` more writes. */
-async function answers(
-  history: History,
-  members: readonly ClusterMember[],
-  count: number,
-): Promise<void> {
-  const endpoints = new Set(members.map(({ client }) => client.address));
+async function answers(history: History, members: readonly Member[], count: number): Promise<void> {
+  const endpoints = new Set(members.map(({ endpoint }) => endpoint));
   const start = history.operations.length;
   await vi.waitFor(
     () => {

@@ -3,49 +3,27 @@
  * Method: delete or move the directories of real daemons, save snapshots with `kvctl`, and restore them.
  * Promise: kept
  */
-import { renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { renameSync } from 'node:fs';
+import { eventually, KVUTL, Member, succeed } from '@kv/harness';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import { commandOf, eventually, expectFound, shell, succeed } from '../doctor/patient.js';
+import { commandOf, expectFound, succeedLine } from '../doctor/report.js';
 import { openRepairing } from '../repair/loaded-cluster.js';
 import { expectWaiting } from './probes.js';
 
 const SLOW = { timeout: 300_000 };
 
-function newDirectory(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => {
-    directory.remove();
-  });
-  return directory.path;
-}
-
-function start(dataDir: string, ...args: readonly string[]): Promise<string> {
-  const daemon = new DaemonProcess({ args: memberArgs(dataDir, ...args) });
-  onTestFinished(() => daemon.end());
-  return daemon.ready();
-}
-
-function clientOf(address: string): TestClient {
-  const client = new TestClient(address);
-  onTestFinished(() => {
-    client.close();
-  });
-  return client;
-}
-
-/** Returns the address of a new member that has the snapshot's data. */
-async function restore(snapshot: string, dataDir = join(newDirectory(), 'data')): Promise<string> {
-  const identity = memberArgs(dataDir).filter((arg) => /^--(data-dir|name|initial-)/.test(arg));
-  await succeed(`kvutl snapshot restore ${snapshot} ${identity.join(' ')}`);
-  return start(dataDir);
+/** Starts a new member that has the snapshot's data. */
+async function restore(snapshot: string): Promise<Member> {
+  const member = await Member.create();
+  onTestFinished(() => member.close());
+  await succeed(KVUTL, ['snapshot', 'restore', snapshot, ...member.identityArgs]);
+  await member.start();
+  return member;
 }
 
 it('keeps the last copy when all data directories are deleted under load', SLOW, async () => {
-  const folder = newDirectory();
-  const { members } = await openRepairing();
+  const cluster = await openRepairing();
+  const { members } = cluster;
   const acknowledged: string[] = [];
   const late: string[] = [];
   let state: 'intact' | 'deleted' | 'ended' = 'intact';
@@ -60,7 +38,7 @@ it('keeps the last copy when all data directories are deleted under load', SLOW,
     }
   });
   await expect.poll(() => acknowledged.length, { timeout: 60_000 }).toBeGreaterThan(500);
-  for (const { dataDir } of members) rmSync(dataDir, { recursive: true, maxRetries: 3 });
+  for (const member of members) member.deleteData();
   state = 'deleted';
   for (const { clientUrl } of members) await expectWaiting(clientUrl, 'withdrawn', /was deleted/);
   state = 'ended';
@@ -76,41 +54,37 @@ it('keeps the last copy when all data directories are deleted under load', SLOW,
   await expect.poll(hints).not.toEqual([]);
   for (const hint of hints()) expect(hint).toMatch(/^do not stop this member/);
 
-  for (const { name, clientUrl } of members) {
-    await succeed(`kvctl --endpoints=${clientUrl} snapshot save ${folder}/${name}.db`);
-  }
-  const kvctl = `kvctl --endpoints=${members[0]?.clientUrl ?? ''}`;
-  expect(await succeed(`${kvctl} get --consistency=s key/0`)).toBe('key/0\nkey/0\n');
-  const report = await expectFound(kvctl, 'wal-deleted');
+  for (const member of members)
+    await member.kvctl('snapshot', 'save', cluster.path(`${member.name}.db`));
+  const first = cluster.member(0);
+  expect(await first.kvctl('get', '--consistency=s', 'key/0')).toBe('key/0\nkey/0\n');
+  const report = await expectFound(`kvctl --endpoints=${first.clientUrl}`, 'wal-deleted');
   expect(JSON.stringify(report)).not.toContain('member remove');
-  await succeed(`cd ${folder} && ${commandOf(report, 'wal-deleted')}`);
-  const stored = await clientOf(await restore(join(folder, 'rescued.db'))).getAll('key/');
+  await succeedLine(`cd ${cluster.path()} && ${commandOf(report, 'wal-deleted')}`);
+  const rescued = await restore(cluster.path('rescued.db'));
+  const stored = await rescued.client.getAll('key/');
   expect(acknowledged.filter((key) => stored.get(key) !== key)).toEqual([]);
 });
 
 it('refuses the very next write after a move, and lets root log in to save', SLOW, async () => {
-  const folder = newDirectory();
-  const dataDir = join(folder, 'data');
-  const address = await start(dataDir);
-  const kvctl = `kvctl --endpoints=${address}`;
-  const client = clientOf(address);
+  await using first = await Member.start();
+  const { client, dataDir } = first;
   await client.put('before', 'kept');
   renameSync(dataDir, `${dataDir}-moved`);
   await expect(client.put('after', 'lost')).rejects.toThrow();
-  await expectWaiting(`http://${address}`, 'withdrawn', /was deleted or moved/);
-  await succeed(`${kvctl} snapshot save ${folder}/first.db`);
+  await expectWaiting(first.clientUrl, 'withdrawn', /was deleted or moved/);
+  await first.kvctl('snapshot', 'save', first.path('first.db'));
 
-  const restoredDir = join(folder, 'restored');
-  const second = await restore(`${folder}/first.db`, restoredDir);
-  const guarded = `kvctl --endpoints=${second}`;
-  await succeed(`${guarded} user add root:secret && ${guarded} auth enable`);
-  rmSync(restoredDir, { recursive: true, maxRetries: 3 });
-  await expectWaiting(`http://${second}`, 'withdrawn', /was deleted or moved/);
-  for (const user of ['', '--user=root:wrong']) {
-    expect((await shell(`${guarded} ${user} snapshot save ${folder}/no.db`)).code).not.toBe(0);
+  const second = await restore(first.path('first.db'));
+  await second.kvctl('user', 'add', 'root:secret');
+  await second.kvctl('auth', 'enable');
+  second.deleteData();
+  await expectWaiting(second.clientUrl, 'withdrawn', /was deleted or moved/);
+  for (const user of [[], ['--user=root:wrong']]) {
+    await expect(second.kvctl(...user, 'snapshot', 'save', second.path('no.db'))).rejects.toThrow();
   }
-  await succeed(`${guarded} --user=root:secret snapshot save ${folder}/second.db`);
-  const third = await restore(`${folder}/second.db`);
-  const all = `kvctl --endpoints=${third} --user=root:secret get --prefix ''`;
-  expect(await eventually(() => succeed(all))).toBe('before\nkept\n');
+  await second.kvctl('--user=root:secret', 'snapshot', 'save', second.path('second.db'));
+  const third = await restore(second.path('second.db'));
+  const all = await eventually(() => third.kvctl('--user=root:secret', 'get', '--prefix', ''));
+  expect(all).toBe('before\nkept\n');
 });

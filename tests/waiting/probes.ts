@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure, type RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
+import { eventually } from '@kv/harness';
 import { expect } from 'vitest';
-import { eventually } from '../doctor/patient.js';
 
 export async function probe(
   url: string,

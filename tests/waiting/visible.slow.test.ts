@@ -3,45 +3,25 @@
  * Method: real daemons whose peers are missing, examined with probes and with `kvctl doctor`.
  * Promise: visible
  */
-import { readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
-import { freePorts } from '@kv/rpc/testing';
+import { Cluster, eventually, freePort, freePorts, Member } from '@kv/harness';
 import { expect, it, onTestFinished } from 'vitest';
-import { writeCertificatesOf } from '../old/certificates.js';
-import { Cluster } from '../old/cluster-process.js';
-import { DaemonProcess, temporaryDirectory } from '../old/daemon-process.js';
-import { eventually, examine } from '../doctor/patient.js';
+import { examine } from '../doctor/report.js';
 import { openRepairing } from '../repair/loaded-cluster.js';
 import { expectWaiting, probe } from './probes.js';
 
 const SLOW = { timeout: 200_000 };
 
-function newDirectory(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => {
-    directory.remove();
-  });
-  return directory.path;
-}
-
-function start(...args: readonly string[]): DaemonProcess {
-  const daemon = new DaemonProcess({ args });
-  onTestFinished(() => daemon.end());
-  return daemon;
-}
-
 it.each([0, 2])(
   'a founder shows itself through TLS, with %i I/O threads',
   SLOW,
   async (threads) => {
-    const folder = newDirectory();
-    const cluster = await Cluster.unstarted();
+    const cluster = await Cluster.create();
     onTestFinished(() => cluster.close());
-    const [first, second] = cluster.members;
-    if (first === undefined || second === undefined) throw new Error('a cluster has three members');
-    const { server, clients } = writeCertificatesOf(folder, ['probe']);
-    const { certFile = '', keyFile = '' } = clients.get('probe') ?? {};
+    const [first, second] = cluster.three;
+    const server = cluster.authority.issue('localhost', { usage: 'server' });
+    const { certFile, keyFile } = cluster.authority.issue('probe', { usage: 'client' });
     const ca = readFileSync(server.authorityFile);
     const tls = { ca, cert: readFileSync(certFile), key: readFileSync(keyFile) };
     const [port = 0, metricsPort = 0] = await freePorts(2);
@@ -49,15 +29,9 @@ it.each([0, 2])(
       `https://127.0.0.1:${port}`,
       `http://127.0.0.1:${metricsPort}`,
     ];
-    first.start(
-      `--listen-client-urls=${first.clientUrl},${secureUrl}`,
-      `--listen-metrics-urls=${metricsUrl}`,
-      `--cert-file=${server.certFile}`,
-      `--key-file=${server.keyFile}`,
-      `--trusted-ca-file=${server.authorityFile}`,
-      '--client-cert-auth',
-      `--io-threads=${threads}`,
-    );
+    first.listenClientUrl = `${first.clientUrl},${secureUrl}`;
+    first.tls = { client: server, isMutual: true };
+    first.launch(`--listen-metrics-urls=${metricsUrl}`, `--io-threads=${threads}`);
     const missing = /no connection to [bc] \(http:.* and [bc] \(http:/;
     await expectWaiting(metricsUrl, 'founding', missing);
 
@@ -84,7 +58,7 @@ it.each([0, 2])(
     ]);
     expect(served).toEqual([]);
 
-    second.start();
+    second.launch();
     await Promise.all([put, version]);
     await expect.poll(() => served.toSorted()).toEqual(['handshake for h2', 'put', 'version 200']);
     expect((await probe(`${secureUrl}/readyz`, tls)).status).toBe(200);
@@ -93,25 +67,18 @@ it.each([0, 2])(
 );
 
 it('a member with --join says which address does not respond', SLOW, async () => {
-  const [client, peer, nobody] = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
-  start(
-    `--data-dir=${join(newDirectory(), 'data')}`,
-    `--listen-client-urls=${client}`,
-    `--advertise-client-urls=${client}`,
-    `--listen-peer-urls=${peer}`,
-    `--initial-advertise-peer-urls=${peer}`,
-    `--join=${nobody}`,
-  );
-  await expectWaiting(`${client}`, 'joining', new RegExp(`${nobody}`));
+  const nobody = `http://127.0.0.1:${await freePort()}`;
+  await using member = await Member.create({ clusterArgs: [`--join=${nobody}`] });
+  member.launch();
+  await expectWaiting(member.clientUrl, 'joining', new RegExp(nobody));
 });
 
 it('doctor neither starts nor removes a member that waits for its repair', SLOW, async () => {
-  const { members } = await openRepairing();
-  const [first, second, third] = members;
-  if (!first || !second || !third) throw new Error('a cluster has three members');
+  const cluster = await openRepairing();
+  const [first, second, third] = cluster.three;
   await Promise.all([second.kill(), third.kill()]);
-  rmSync(third.dataDir, { recursive: true });
-  third.start();
+  third.deleteData();
+  third.launch();
   await expectWaiting(third.clientUrl, 'repairing', /leader/);
 
   const { findings } = await examine(`kvctl --endpoints=${first.clientUrl}`);
@@ -121,7 +88,7 @@ it('doctor neither starts nor removes a member that waits for its repair', SLOW,
     advice: expect.stringMatching(/^Start member b \(\w+\) on /) as string,
   });
 
-  second.start();
+  second.launch();
   await eventually(async () => {
     expect((await probe(`${third.clientUrl}/readyz`)).status).toBe(200);
   });

@@ -5,14 +5,12 @@
  *
  * It needs about five times the size of the store in TMPDIR.
  */
-import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { parseArgs, promisify } from 'node:util';
+import { parseArgs } from 'node:util';
 import { newKeyPair } from '@kv/age';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../../old/daemon-process.ts';
+import { DaemonProcess, KVCTL, KVUTL, memberArgs, succeed, temporaryDirectory } from '@kv/harness';
 
 const WRITERS = 16;
 const { values } = parseArgs({
@@ -35,11 +33,6 @@ const directory = temporaryDirectory();
 const at = (name: string): string => join(directory.path, name);
 const { identity, recipient } = await newKeyPair();
 const times = new Map<string, { readonly plain: number[]; readonly encrypted: number[] }>();
-
-async function run(name: string, ...args: readonly string[]): Promise<void> {
-  const program = fileURLToPath(new URL(`../../../apps/${name}/dist/main.js`, import.meta.url));
-  await promisify(execFile)(process.execPath, [program, ...args]);
-}
 
 async function withMember(
   flags: readonly string[],
@@ -93,14 +86,14 @@ async function measure(kind: 'plain' | 'encrypted'): Promise<void> {
         '--dial-timeout=60s',
       ];
       await timed('snapshot save', () =>
-        run('etcdctl', ...save, ...only(`--recipient=${recipient}`)),
+        succeed(KVCTL, [...save, ...only(`--recipient=${recipient}`)]),
       );
     },
   );
   for (const source of ['backup', 'snapshot']) {
     const restore = ['snapshot', 'restore', at(source), `--data-dir=${at('restored')}`];
     await timed(`restore of the ${source}`, () =>
-      run('etcdutl', ...restore, ...only(`--identity=${at('key')}`)),
+      succeed(KVUTL, [...restore, ...only(`--identity=${at('key')}`)]),
     );
     for (const name of [source, 'restored']) rmSync(at(name), { recursive: true });
   }
