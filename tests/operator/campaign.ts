@@ -88,11 +88,22 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Out
         ([sentence, source]) => `  remedies.ts has no row for "${sentence}" in ${source}`,
       ),
       ...site.journal.map((line) => `# ${line}`),
-      ...(logFolder === undefined ? [] : [`# The members' logs are in ${logFolder}`]),
+      ...(logFolder === undefined
+        ? site.machines.flatMap(lastLinesOf)
+        : [`# The members' logs are in ${logFolder}`]),
       `npm run operator -- ${shortest}${defect === undefined ? '' : ` --defect ${defect}`}`,
     ];
     return { failure, report: report.join('\n'), counts: site.counts };
   }
+}
+
+/** Returns the last log line of each kind, so that a repeated warning does not hide what a member waits for. */
+function lastLinesOf({ label, lines }: Machine): readonly string[] {
+  const last = new Set(new Map(lines.map((line) => [line.msg, line])).values());
+  return lines
+    .filter((line) => last.has(line))
+    .slice(-12)
+    .map((line) => `# ${label}: ${JSON.stringify(line).slice(0, 400)}`);
 }
 
 async function found(site: Site): Promise<void> {
