@@ -4,23 +4,20 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { etcdPath, KVCTL } from '@kv/harness';
 
 const endpoint = process.argv[2] ?? '127.0.0.1:2379';
-const main = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
+const etcdctl = etcdPath('etcdctl');
 const put = [`--endpoints=${endpoint}`, 'put', 'startup', 'x'];
 
 const programs = [
   ['an empty program', process.execPath, ['-e', '']],
-  ['kvctl version', process.execPath, [main, 'version']],
-  ['kvctl put', process.execPath, [main, ...put]],
+  ['kvctl version', process.execPath, [KVCTL, 'version']],
+  ['kvctl put', process.execPath, [KVCTL, ...put]],
   [
     'kvctl get -w json',
     process.execPath,
-    [main, `--endpoints=${endpoint}`, 'get', 'startup', '-w', 'json'],
+    [KVCTL, `--endpoints=${endpoint}`, 'get', 'startup', '-w', 'json'],
   ],
   ...(existsSync(etcdctl) ? [['etcdctl put', etcdctl, put]] : []),
 ];

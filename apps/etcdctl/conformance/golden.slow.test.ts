@@ -2,12 +2,13 @@
  * kvctl must answer like etcdctl 3.7.1, to the byte. What etcdctl answers is recorded in `golden/`, so that no etcd is needed. With
  * `KV_LONG=1`, the records are also checked against etcd itself. `pnpm record` writes them anew from the reference.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { DAEMON, etcdPath, need, needs } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
 import { meantDifferences } from './differences.js';
 import { formatGolden, parseGolden, type Entry } from './golden.js';
-import { answers, etcd, etcdctl, hasReference, kvctl, ourServer } from './programs.js';
+import { answers, etcdctl, kvctl } from './programs.js';
 import { scenes, type Scene } from './scenes.js';
 
 const isRecording = process.env['UPDATE_TESTDATA'] === '1';
@@ -16,9 +17,7 @@ const shownMax = 5;
 /** kvctl adds this line to a downgrade only on our server, so the records lack it. */
 const STORE_WARNING = /\n! Warning: etcd cannot open the store .*"kvutl export".*/;
 
-const usesReference = isRecording || process.env['KV_LONG'] === '1';
-if (usesReference && !hasReference)
-  console.warn(`not held against the reference: there is no ${etcd}`);
+const needsReference = needs(isRecording ? undefined : need.variable('KV_LONG'), need.etcd());
 
 const fileOf = ({ name }: Scene): string =>
   fileURLToPath(new URL(`golden/${name}.txt`, import.meta.url));
@@ -34,26 +33,23 @@ function expectGolden(scene: Scene, entries: readonly Entry[]): void {
 }
 
 describe.each(scenes)('$name', { timeout: 600_000 }, (scene) => {
-  test.runIf(usesReference && hasReference)(
-    'kvctl on etcd, and etcdctl, answer as recorded',
-    async () => {
-      const [theirs, ours] = await Promise.all([
-        answers(etcdctl, etcd, scene),
-        answers(kvctl, etcd, scene),
-      ]);
-      const meant = ours.filter(({ title }) => meantDifferences.has(title));
-      const expected = theirs.map(
-        (entry) => meant.find(({ title }) => title === entry.title) ?? entry,
-      );
-      if (isRecording) writeFileSync(fileOf(scene), formatGolden(expected));
-      expectGolden(scene, expected);
-      expectGolden(scene, ours);
-      expect(theirs.filter((entry) => meant.some(({ text }) => text === entry.text))).toEqual([]);
-    },
-  );
+  test('kvctl on etcd, and etcdctl, answer as recorded', needsReference, async () => {
+    const [theirs, ours] = await Promise.all([
+      answers(etcdctl, etcdPath(), scene),
+      answers(kvctl, etcdPath(), scene),
+    ]);
+    const meant = ours.filter(({ title }) => meantDifferences.has(title));
+    const expected = theirs.map(
+      (entry) => meant.find(({ title }) => title === entry.title) ?? entry,
+    );
+    if (isRecording) writeFileSync(fileOf(scene), formatGolden(expected));
+    expectGolden(scene, expected);
+    expectGolden(scene, ours);
+    expect(theirs.filter((entry) => meant.some(({ text }) => text === entry.text))).toEqual([]);
+  });
 
-  test.runIf(existsSync(ourServer))('kvctl on our server answers as recorded', async () => {
-    const entries = await answers(kvctl, ourServer, scene);
+  test('kvctl on our server answers as recorded', async () => {
+    const entries = await answers(kvctl, DAEMON, scene);
     const downgrades = entries.filter(({ text }) =>
       /^\| Downgrade (enable|validate) success/m.test(text),
     );

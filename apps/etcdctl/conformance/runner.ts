@@ -1,7 +1,8 @@
 /** Runs a list of invocations with one program against one fresh server, and notes what a caller can see of each. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import type { AlarmType } from '@kv/proto/maintenance';
-import type { Server } from './server.js';
+import type { Member } from '@kv/harness';
+import { AlarmRequest_AlarmAction, type AlarmType } from '@kv/proto/maintenance';
+import { whenClusterVersion, whenLeaderless, whenWatchers } from './server.js';
 
 export interface Invocation {
   readonly args: readonly string[];
@@ -52,7 +53,7 @@ const RUN_MS_MAX = 60_000;
 
 /** A server for one program, and what arguments name in braces: `{dir}` for a folder, `{dead}` for an address that refuses. */
 export interface Place {
-  readonly server: Server;
+  readonly server: Member;
   readonly names: Readonly<Record<string, string>>;
 }
 
@@ -110,11 +111,14 @@ async function observe(
   names: Names,
 ): Promise<Observation> {
   const { alarm, clusterVersion, meanwhile, stopWhen } = invocation;
-  if (clusterVersion !== undefined) await server.whenClusterVersion(clusterVersion);
-  if (invocation.leaderless === true) await server.whenLeaderless();
-  if (alarm !== undefined) await server.raise(alarm);
+  if (clusterVersion !== undefined) await whenClusterVersion(server, clusterVersion);
+  if (invocation.leaderless === true) await whenLeaderless(server);
+  if (alarm !== undefined) {
+    const action = AlarmRequest_AlarmAction.ACTIVATE;
+    await server.client.call('Maintenance/Alarm', { action, memberID: 1n, alarm });
+  }
   // Watches of an earlier program must be gone: this one's will be counted.
-  if (meanwhile !== undefined || stopWhen === 'watching') await server.whenWatchers(0);
+  if (meanwhile !== undefined || stopWhen === 'watching') await whenWatchers(server, 0);
   const args = invocation.args.map((arg) => names.fill(arg));
   const env = Object.fromEntries(
     Object.entries(invocation.env ?? {}).map(([name, value]) => [name, names.fill(value)]),
@@ -155,7 +159,7 @@ async function runOnce(
   program: Program,
   words: readonly string[],
   invocation: Invocation,
-  server: Server,
+  server: Member,
 ): Promise<Result> {
   const child = spawn(program.command, [...program.prefix, ...words], {
     env: { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '', ...invocation.env },
@@ -199,11 +203,11 @@ async function runOnce(
 async function interfere(
   program: Program,
   { meanwhile = [], stopWhen }: Invocation,
-  server: Server,
+  server: Member,
   child: ChildProcess,
   isOver: AbortSignal,
 ): Promise<void> {
-  if (meanwhile.length > 0 || stopWhen === 'watching') await server.whenWatchers(1, isOver);
+  if (meanwhile.length > 0 || stopWhen === 'watching') await whenWatchers(server, 1, isOver);
   for (const args of meanwhile) {
     if (isOver.aborted) return;
     const words = [`--endpoints=${server.endpoint}`, ...args];
@@ -217,7 +221,7 @@ async function interfere(
 async function keyIsThere(
   program: Program,
   key: string,
-  server: Server,
+  server: Member,
   isOver: AbortSignal,
 ): Promise<void> {
   const args = [`--endpoints=${server.endpoint}`, 'get', key, '--keys-only'];

@@ -1,52 +1,28 @@
 /** kvctl as a process against the real etcd: files, terminals, shells and a cluster of three, which the comparison does not reach. */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { freePorts } from '@kv/rpc/testing';
+import { Cluster, etcdPath, KVCTL, Member, need, needs, type Output, run } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Server } from '../conformance/server.js';
+import { whenVersionsAreSet } from '../conformance/server.js';
 
-const main = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-const etcd = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd');
-const isMissing = !existsSync(etcd);
-if (isMissing) console.warn(`skipped: no ${etcd}`);
+const LIMIT = { timeoutMs: 60_000 };
 
-interface Outcome {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-function run(program: string, args: readonly string[], stdin = ''): Promise<Outcome> {
-  return new Promise((resolve) => {
-    const child = execFile(
-      program,
-      [...args],
-      { timeout: 60_000, encoding: 'latin1' },
-      (error, stdout, stderr) => {
-        const code = error === null ? 0 : typeof error.code === 'number' ? error.code : -1;
-        resolve({ code, stdout, stderr });
-      },
-    );
-    child.stdin?.end(stdin);
-  });
-}
-
-describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
-  let server: Server;
+describe('one member', { ...needs(need.etcd()), timeout: 120_000 }, () => {
+  let server: Member;
   let folder: string;
-  const kvctl = (words: string, stdin = ''): Promise<Outcome> =>
-    run(process.execPath, [main, `--endpoints=${server.endpoint}`, ...words.split(' ')], stdin);
+  const kvctl = (words: string, stdin = ''): Promise<Output> =>
+    run(KVCTL, [`--endpoints=${server.endpoint}`, ...words.split(' ')], { ...LIMIT, input: stdin });
 
   beforeAll(async () => {
-    server = await Server.start(etcd);
+    server = await Member.start({ program: etcdPath() });
+    await whenVersionsAreSet(server);
     folder = mkdtempSync(join(tmpdir(), 'kvctl-e2e-'));
   }, 120_000);
   afterAll(async () => {
-    await server[Symbol.asyncDispose]();
+    await server.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -71,12 +47,14 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
     const note = 'Dry run: nothing was changed.\n';
     expect(await kvctl('del dry/ --prefix --dry-run')).toEqual({
       code: 0,
+      signal: null,
       stdout: '2\n',
       stderr: note,
     });
     // No warning and no pause either.
     expect(await kvctl('del dry/a dry/b --prev-kv --dry-run')).toEqual({
       code: 0,
+      signal: null,
       stdout: '1\ndry/a\n1\n',
       stderr: note,
     });
@@ -84,6 +62,7 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
       'val("dry/a") = "1"\n\nput dry/a 3 --prev-kv\nput new x\ndel dry/ --prefix\nget dry/b\n\n\n';
     expect(await kvctl('txn --dry-run', lines)).toEqual({
       code: 0,
+      signal: null,
       stdout: 'SUCCESS\n\nOK\ndry/a\n1\n\nOK\n\n2\n\ndry/b\n2\n',
       stderr: note,
     });
@@ -98,7 +77,7 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
   });
 
   test('a lock whose lease is gone is not held any more, and says so', async () => {
-    const args = [main, `--endpoints=${server.endpoint}`, 'lock', 'held', '--ttl=2'];
+    const args = [KVCTL, `--endpoints=${server.endpoint}`, 'lock', 'held', '--ttl=2'];
     const child = spawn(process.execPath, args);
     let output = '';
     let errors = '';
@@ -115,10 +94,11 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
     expect({ code: await ended, errors }).toEqual({ code: 1, errors: 'Error: session expired\n' });
   });
 
-  test.skipIf(!existsSync('/usr/bin/script'))(
+  test(
     'passwords are asked for on a terminal without echo, which comes back',
+    needs(need.programs('/usr/bin/script')),
     async () => {
-      const command = `"${process.execPath}" "${main}" --endpoints=${server.endpoint} user add tty; stty -a | grep -o -- "-\\?echo "`;
+      const command = `"${process.execPath}" "${KVCTL}" --endpoints=${server.endpoint} user add tty; stty -a | grep -o -- "-\\?echo "`;
       // `script` runs it on a terminal of its own; its input is typed there once the question is asked.
       const child = spawn('/usr/bin/script', ['-qec', command, '/dev/null']);
       let screen = '';
@@ -135,10 +115,11 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
     },
   );
 
-  test.skipIf(!existsSync('/usr/bin/script'))(
+  test(
     'a password prompt that is interrupted leaves the terminal with its echo',
+    needs(need.programs('/usr/bin/script')),
     async () => {
-      const command = `"${process.execPath}" "${main}" --endpoints=${server.endpoint} user add gone; stty -a | grep -o -- "-\\?echo "`;
+      const command = `"${process.execPath}" "${KVCTL}" --endpoints=${server.endpoint} user add gone; stty -a | grep -o -- "-\\?echo "`;
       const child = spawn('/usr/bin/script', ['-qec', `trap : INT; ${command}`, '/dev/null']);
       let screen = '';
       child.stdout.on('data', (chunk: Buffer) => {
@@ -152,16 +133,16 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
     },
   );
 
-  test.skipIf(!existsSync('/usr/bin/bash'))('bash completes with the script', async () => {
+  test('bash completes with the script', needs(need.programs('/usr/bin/bash')), async () => {
     const complete = async (line: string): Promise<string> => {
       const words = line.split(' ').map((word) => `'${word}'`);
       const script = `
-        kvctl() { "${process.execPath}" "${main}" "$@"; }
+        kvctl() { "${process.execPath}" "${KVCTL}" "$@"; }
         source <(kvctl completion bash)
         COMP_WORDS=(kvctl ${words.join(' ')}); COMP_CWORD=$((\${#COMP_WORDS[@]} - 1))
         _kvctl_complete
         printf '%s,' "\${COMPREPLY[@]}"`;
-      return (await run('/usr/bin/bash', ['-c', script])).stdout;
+      return (await run('/usr/bin/bash', ['-c', script], LIMIT)).stdout;
     };
     expect(await complete('mem')).toBe('member,');
     expect(await complete('member ')).toBe('add,list,promote,prune,remove,update,');
@@ -171,13 +152,13 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
     expect(await complete('nonsense x')).toBe(',');
   });
 
-  test.skipIf(!existsSync('/usr/bin/fish'))('fish completes with the script', async () => {
+  test('fish completes with the script', needs(need.programs('/usr/bin/fish')), async () => {
     const complete = async (line: string): Promise<readonly string[]> => {
       const script = `
-        function kvctl; "${process.execPath}" "${main}" $argv; end
+        function kvctl; "${process.execPath}" "${KVCTL}" $argv; end
         kvctl completion fish | source
         complete -C "kvctl ${line}"`;
-      const { stdout } = await run('/usr/bin/fish', ['--no-config', '-c', script]);
+      const { stdout } = await run('/usr/bin/fish', ['--no-config', '-c', script], LIMIT);
       return stdout.split('\n').flatMap((proposal) => proposal.split('\t')[0] ?? []);
     };
     expect(await complete('mem')).toEqual(['member', '']);
@@ -187,51 +168,37 @@ describe.skipIf(isMissing)('one member', { timeout: 120_000 }, () => {
   });
 });
 
-test.skipIf(isMissing)(
+test(
   'move-leader finds the leader among the endpoints',
-  { timeout: 120_000 },
+  { ...needs(need.etcd()), timeout: 120_000 },
   async () => {
-    const ports = await freePorts(6);
-    const [clientPorts, peerPorts] = [ports.slice(0, 3), ports.slice(3)];
-    const initialCluster = peerPorts.map((port, i) => `n${i}=http://127.0.0.1:${port}`).join(',');
-    const servers = await Promise.all(
-      peerPorts.map((peerPort, i) =>
-        Server.start(etcd, {
-          name: `n${i}`,
-          initialCluster,
-          clientPort: clientPorts[i] ?? 0,
-          peerPort,
-        }),
-      ),
-    );
-    const endpoints = servers.map(({ endpoint }) => endpoint);
-    const kvctl = (...words: string[]): Promise<Outcome> =>
-      run(process.execPath, [main, `--endpoints=${endpoints.join(',')}`, ...words]);
-    try {
-      const rows = (await kvctl('endpoint', 'status')).stdout.trim().split('\n');
-      const cells = rows.map((row) => row.split(', '));
-      const leader = cells.find((row) => row[8] === 'true')?.[1] ?? '';
-      const other = cells.find((row) => row[8] === 'false')?.[1] ?? '';
-      const followers = cells.filter((row) => row[8] === 'false').map((row) => row[0] ?? '');
-      expect(await kvctl('move-leader', other)).toEqual({
-        code: 0,
-        stdout: `Leadership transferred from ${leader} to ${other}\n`,
-        stderr: '',
-      });
-      const back = await kvctl('move-leader', leader, '-w', 'json');
-      expect(back.code).toBe(0);
-      // etcd answers without a header here.
-      expect(back.stdout).toBe('{}\n');
-      // Without the leader among them there is nobody to ask.
-      const alone = followers.find((endpoint) => endpoint !== '') ?? '';
-      const lonely = [main, `--endpoints=${alone}`, 'move-leader', other];
-      expect(await run(process.execPath, lonely)).toEqual({
-        code: 128,
-        stdout: '',
-        stderr: `Error: no leader endpoint given at [${alone}]\n`,
-      });
-    } finally {
-      await Promise.all(servers.map((server) => server[Symbol.asyncDispose]()));
-    }
+    await using cluster = await Cluster.start({ program: etcdPath() });
+    const endpoints = cluster.members.map(({ endpoint }) => endpoint);
+    const kvctl = (...words: string[]): Promise<Output> =>
+      run(KVCTL, [`--endpoints=${endpoints.join(',')}`, ...words], LIMIT);
+    const rows = (await kvctl('endpoint', 'status')).stdout.trim().split('\n');
+    const cells = rows.map((row) => row.split(', '));
+    const leader = cells.find((row) => row[8] === 'true')?.[1] ?? '';
+    const other = cells.find((row) => row[8] === 'false')?.[1] ?? '';
+    const followers = cells.filter((row) => row[8] === 'false').map((row) => row[0] ?? '');
+    expect(await kvctl('move-leader', other)).toEqual({
+      code: 0,
+      signal: null,
+      stdout: `Leadership transferred from ${leader} to ${other}\n`,
+      stderr: '',
+    });
+    const back = await kvctl('move-leader', leader, '-w', 'json');
+    expect(back.code).toBe(0);
+    // etcd answers without a header here.
+    expect(back.stdout).toBe('{}\n');
+    // Without the leader among them there is nobody to ask.
+    const alone = followers.find((endpoint) => endpoint !== '') ?? '';
+    const lonely = [`--endpoints=${alone}`, 'move-leader', other];
+    expect(await run(KVCTL, lonely, LIMIT)).toEqual({
+      code: 128,
+      signal: null,
+      stdout: '',
+      stderr: `Error: no leader endpoint given at [${alone}]\n`,
+    });
   },
 );

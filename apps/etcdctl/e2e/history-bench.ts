@@ -5,11 +5,11 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run as runKvctl, type Io } from '@kv/ctl';
+import { Member } from '@kv/harness';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { kvctl } from '../conformance/programs.js';
 import { runHere } from '../conformance/run-here.js';
 import type { Result } from '../conformance/runner.js';
-import { Server } from '../conformance/server.js';
 
 /** Exists while a server of `useServer` runs. Several test files share this module, so it cannot belong to the first of them. */
 export const dir: string = join(tmpdir(), `kvctl-history-${randomUUID()}`);
@@ -34,13 +34,13 @@ export const body = (text: string): string => text.slice(text.indexOf('\n'));
 
 /** Starts a server for the tests of the enclosing block. */
 export function useServer(binary: string, flags: readonly string[]) {
-  let server: Server;
+  let server: Member;
   beforeAll(async () => {
     mkdirSync(dir, { recursive: true, mode: 0o700 });
-    server = await Server.start(binary, undefined, flags);
+    server = await Member.start({ program: binary, args: flags });
   });
   afterAll(async () => {
-    await server[Symbol.asyncDispose]();
+    await server.close();
     rmSync(dir, { recursive: true, force: true });
   });
   const argsOf = (words: string): string[] => [

@@ -1,26 +1,24 @@
 /** `history`, `diff`, `undo`, `export`, `import` and `kvutl snapshot dump` against real servers. `KV_LONG=1` recovers 100,000 keys. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { DAEMON, etcdPath, KVUTL, needs } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
-import { etcd, ourServer } from '../conformance/programs.js';
+import { SERVERS } from '../conformance/server.js';
 import { body, dir, fileWith, linesOf, newPath, useServer } from './history-bench.js';
 
 const MANY_KEYS = process.env['KV_LONG'] === '1' ? 100_000 : 1000;
-const kvutlMain = fileURLToPath(new URL('../../etcdutl/dist/main.js', import.meta.url));
 
 async function dump(words: string): Promise<string> {
-  const args = [kvutlMain, 'snapshot', 'dump', ...words.split(' ')];
+  const args = [KVUTL, 'snapshot', 'dump', ...words.split(' ')];
   const options = { encoding: 'latin1', maxBuffer: Infinity } as const;
   return (await promisify(execFile)(process.execPath, args, options)).stdout;
 }
 
-describe.each([ourServer, etcd].filter(existsSync))(
-  'with 8 operations per request on %s',
-  (binary) => {
+for (const { binary, skipReason } of SERVERS) {
+  describe(`with 8 operations per request on ${binary}`, needs(skipReason), () => {
     const { run, ok, fails, ask, meanwhile, revision, fill, keys } = useServer(binary, [
       '--max-txn-ops=8',
       '--max-request-bytes=20000',
@@ -44,8 +42,10 @@ describe.each([ourServer, etcd].filter(existsSync))(
       for (const words of ['put h 1', 'del h', 'put h 2', 'put h 3']) await ok(words);
       const { stdout, exit } = await run('history h');
       const versions = ['version 2 "3"', 'version 1 "2"', 'deleted', 'version 1 "1"'];
-      expect(stdout.match(/(?<=: ).*/g)).toEqual(binary === etcd ? versions.slice(0, 2) : versions);
-      expect(exit).toBe(binary === etcd ? 1 : 0);
+      expect(stdout.match(/(?<=: ).*/g)).toEqual(
+        binary === etcdPath() ? versions.slice(0, 2) : versions,
+      );
+      expect(exit).toBe(binary === etcdPath() ? 1 : 0);
       expect(await ok('history h --limit 1')).toMatch(/^revision \d+: version 2 "3"\n$/);
       await fails('get h --at 1h-ago', '--revision-times');
     });
@@ -206,13 +206,13 @@ describe.each([ourServer, etcd].filter(existsSync))(
       expect(dry.stderr).toContain('You may not write "u/read/0"');
       const undone = await ok(`undo ${deletion} --prefix u/mine/ --yes --user alice:pw`);
       expect(undone).toContain('Done: 2 keys');
-      if (binary === etcd) return;
+      if (binary === etcdPath()) return;
       // The RPC must check the key itself, whatever kvctl reads before it.
       const status = await fetchChanges(await ok('endpoint status -w json --user root:pw'));
       expect(status).toEqual({ 'u/mine/0': 200, h: 403 });
     });
-  },
-);
+  });
+}
 
 /** Returns the HTTP status with which alice gets the changes of two keys. */
 async function fetchChanges(endpointStatus: string): Promise<Record<string, number>> {
@@ -239,7 +239,7 @@ async function fetchChanges(endpointStatus: string): Promise<Record<string, numb
 
 describe('with revision times and a continuous backup', () => {
   const backup = newPath();
-  const { run, ok, fails, revision, fill, keys } = useServer(ourServer, [
+  const { run, ok, fails, revision, fill, keys } = useServer(DAEMON, [
     '--revision-times=1s',
     `--backup-dir=${backup}`,
     '--backup-interval=1s',
@@ -301,7 +301,7 @@ describe('with revision times and a continuous backup', () => {
     await ok(`import ${fileWith(`{"key":"big","value":"${'v'.repeat(1_000_000)}"}`)} --yes`);
     await ok(`snapshot save ${snapshot}`);
     const env = { ...process.env, TMPDIR: temporary };
-    const child = spawn(process.execPath, [kvutlMain, 'snapshot', 'dump', snapshot], { env });
+    const child = spawn(process.execPath, [KVUTL, 'snapshot', 'dump', snapshot], { env });
     await once(child.stdout, 'readable');
     expect(readdirSync(temporary).filter((name) => name.startsWith('kvutl-'))).toEqual([]);
     child.kill('SIGTERM');

@@ -1,35 +1,25 @@
-/** Goal: what people type and pipe means what they mean. Method: kvctl as a process, against a server that is there. */
-import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+/** Goal: what people type and pipe means what they mean. Method: kvctl as a process, against our server. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { KVCTL, Member, run } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { etcd, ourServer } from '../conformance/programs.js';
-import { Server } from '../conformance/server.js';
 
-const main = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-const binary = [ourServer, etcd].find(existsSync) ?? '';
-let server: Server;
+let server: Member;
 let endpoint: string;
 
 beforeAll(async () => {
-  server = await Server.start(binary);
-  endpoint = server.endpoint.replace(/^http:\/\//, '');
+  server = await Member.start();
+  endpoint = server.endpoint;
   await kvctl([`--endpoints=${endpoint}`, 'put', 'a', '1']);
 }, 120_000);
 
-afterAll(() => server[Symbol.asyncDispose]());
+afterAll(() => server.close());
 
 /** Output and complaints without log lines. */
-function kvctl(words: readonly string[], stdin: string | Buffer = ''): Promise<string> {
-  return new Promise((resolve) => {
-    const options = { timeout: 60_000 };
-    const child = execFile(process.execPath, [main, ...words], options, (_, stdout, stderr) => {
-      resolve(stdout + stderr.replaceAll(/^\{.*\n/gm, ''));
-    });
-    child.stdin?.end(stdin);
-  });
+async function kvctl(words: readonly string[], input: string | Buffer = ''): Promise<string> {
+  const { stdout, stderr } = await run(KVCTL, words, { input, timeoutMs: 60_000 });
+  return stdout + stderr.replaceAll(/^\{.*\n/gm, '');
 }
 
 describe('endpoints', { timeout: 120_000 }, () => {

@@ -1,11 +1,8 @@
 /** Goal: a lease is kept alive through a proxy that resets streams. Method: a server that answers once on each stream, and then does that. */
-import { execFile } from 'node:child_process';
 import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { KVCTL, run } from '@kv/harness';
 import { expect, test } from 'vitest';
-
-const main = fileURLToPath(new URL('../dist/main.js', import.meta.url));
 
 /** LeaseKeepAliveResponse of lease 5, in a frame of gRPC. */
 const answer = (ttlSeconds: number): Buffer =>
@@ -26,14 +23,10 @@ async function keptAlive(resetCode: number): Promise<string> {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
-  const words = [main, `--endpoints=127.0.0.1:${port}`, 'lease', 'keep-alive', '5'];
-  const output = await new Promise<string>((resolve) => {
-    execFile(process.execPath, words, { timeout: 60_000 }, (_, stdout, stderr) => {
-      resolve(stdout + stderr);
-    });
-  });
+  const words = [`--endpoints=127.0.0.1:${port}`, 'lease', 'keep-alive', '5'];
+  const { stdout, stderr } = await run(KVCTL, words, { timeoutMs: 60_000 });
   server.close();
-  return output;
+  return stdout + stderr;
 }
 
 test('renewals go on after a reset, whatever its code', { timeout: 120_000 }, async () => {

@@ -1,19 +1,19 @@
-/** Goal: kvctl reports neither a success nor a problem that is none. Method: commands in this process, against real servers. */
+/** Goal: kvctl reports neither a success nor a problem that is none. Method: commands in this process, against our server. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DAEMON, Member } from '@kv/harness';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { etcd, ourServer } from '../conformance/programs.js';
 import { runHere } from '../conformance/run-here.js';
-import { Server } from '../conformance/server.js';
+import { whenVersionsAreSet } from '../conformance/server.js';
 
 vi.setConfig({ testTimeout: 180_000 });
 
-const kvctl = ({ endpoint }: Server, ...args: readonly string[]) =>
+const kvctl = ({ endpoint }: Member, ...args: readonly string[]) =>
   runHere([`--endpoints=${endpoint}`, '--command-timeout=60s', ...args], {}, '');
 
 test('a snapshot is private, and snapshot status fails once it is truncated', async () => {
-  await using server = await Server.start(ourServer);
+  await using server = await Member.start();
   const folder = fs.mkdtempSync(join(tmpdir(), 'kvctl-'));
   onTestFinished(() => {
     fs.rmSync(folder, { recursive: true });
@@ -34,19 +34,17 @@ test('a snapshot is private, and snapshot status fails once it is truncated', as
 });
 
 test('doctor reports --autopilot without the feature repair, until that is enabled', async () => {
-  await using server = await Server.start(ourServer, undefined, ['--autopilot']);
+  await using server = await Member.start({ args: ['--autopilot'] });
   expect(await kvctl(server, 'feature', 'disable', 'repair')).toMatchObject({ exit: 0 });
   expect((await kvctl(server, 'doctor')).stdout).toMatch(/repair-disabled.*feature enable repair/s);
   await kvctl(server, 'feature', 'enable', 'repair');
   expect((await kvctl(server, 'doctor')).stdout).not.toContain('repair-disabled');
 });
 
-test.each([etcd, ourServer].filter(fs.existsSync))(
-  'downgrade logs no failed request: %s',
-  async (binary) => {
-    await using server = await Server.start(binary);
-    const { exit, stderr } = await kvctl(server, 'downgrade', 'validate', '3.6');
-    expect(exit).toBe(0);
-    expect(stderr).not.toContain('Features');
-  },
-);
+test(`downgrade logs no failed request: ${DAEMON}`, async () => {
+  await using server = await Member.start();
+  await whenVersionsAreSet(server);
+  const { exit, stderr } = await kvctl(server, 'downgrade', 'validate', '3.6');
+  expect(exit).toBe(0);
+  expect(stderr).not.toContain('Features');
+});

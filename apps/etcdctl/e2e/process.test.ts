@@ -1,15 +1,12 @@
 /** kvctl as a process, without a server: streams, exit codes, bytes that are not UTF-8, a reader that goes away. */
 import { execFile, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { KVCTL, need, needs } from '@kv/harness';
 import { refusingAddresses } from '@kv/rpc/testing';
 import { expect, test } from 'vitest';
 
 /** Connections to it are refused. */
 const [dead = ''] = await refusingAddresses(1);
-
-const main = fileURLToPath(new URL('../dist/main.js', import.meta.url));
 
 interface Outcome {
   readonly code: number;
@@ -27,7 +24,7 @@ function kvctl(
       encoding: 'latin1',
       timeout: 60_000,
     } as const;
-    execFile(process.execPath, [main, ...args], options, (error, stdout, stderr) => {
+    execFile(process.execPath, [KVCTL, ...args], options, (error, stdout, stderr) => {
       const code = error === null ? 0 : typeof error.code === 'number' ? error.code : -1;
       resolve({ code, stdout, stderr });
     });
@@ -94,7 +91,7 @@ test('endpoints that are none are named', async () => {
 });
 
 test('a reader that goes away ends the process quietly', async () => {
-  const child = spawn('sh', ['-c', `"${process.execPath}" "${main}" --help; echo "exit $?" >&2`], {
+  const child = spawn('sh', ['-c', `"${process.execPath}" "${KVCTL}" --help; echo "exit $?" >&2`], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   child.stdout.destroy();
@@ -104,17 +101,14 @@ test('a reader that goes away ends the process quietly', async () => {
   expect(stderr).toBe('exit 141\n');
 });
 
-test.skipIf(!existsSync('/proc/self/cmdline'))(
-  'arguments that are not UTF-8 keep their bytes',
-  async () => {
-    const script = `"${process.execPath}" "${main}" get "$(printf 'a\\377')" --order "$(printf 'b\\376')"`;
-    const child = spawn('sh', ['-c', script], { stdio: ['ignore', 'ignore', 'pipe'] });
-    let stderr = '';
-    child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString('latin1')));
-    await new Promise((resolve) => child.on('close', resolve));
-    expect(stderr).toBe('Error: bad sort order b\xfe\n');
-  },
-);
+test('arguments that are not UTF-8 keep their bytes', needs(need.linux()), async () => {
+  const script = `"${process.execPath}" "${KVCTL}" get "$(printf 'a\\377')" --order "$(printf 'b\\376')"`;
+  const child = spawn('sh', ['-c', script], { stdio: ['ignore', 'ignore', 'pipe'] });
+  let stderr = '';
+  child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString('latin1')));
+  await new Promise((resolve) => child.on('close', resolve));
+  expect(stderr).toBe('Error: bad sort order b\xfe\n');
+});
 
 test.each(['/proc', '/proc/nowhere', '/dev/null', ''])(
   'a cache in %j does no harm',

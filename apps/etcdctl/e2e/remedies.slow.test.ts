@@ -2,35 +2,28 @@
  * What kvctl says to do when a call fails: a line of its own, after the one that programs look for. As processes, against what really
  * fails in that way.
  */
-import { execFile, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server as TcpServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { freePorts, refusingAddresses } from '@kv/rpc/testing';
+import { KVCTL, Member, needs, type Output, run } from '@kv/harness';
+import { refusingAddresses } from '@kv/rpc/testing';
 import { describe, expect, test } from 'vitest';
-import { etcd, ourServer } from '../conformance/programs.js';
-import { Server } from '../conformance/server.js';
+import { SERVERS } from '../conformance/server.js';
 import { CERTIFICATE, KEY_OF_CERTIFICATE } from '../conformance/tls-files.js';
 
 /** Connections to it are refused. */
 const [dead = ''] = await refusingAddresses(1);
 
-const main = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-const servers = [etcd, ourServer].filter(existsSync);
-
 /** The lines on stderr of a command that fails, without log lines. */
-function complaint(...words: readonly string[]): Promise<readonly string[]> {
-  const args = [main, '--command-timeout=2s', ...words];
-  return new Promise((resolve, reject) => {
-    execFile(process.execPath, args, { timeout: 60_000 }, (error, _stdout, stderr) => {
-      if (error === null) reject(new Error(`${words.join(' ')} did not fail`));
-      resolve(stderr.split('\n').filter((line) => line !== '' && !line.startsWith('{')));
-    });
+async function complaint(...words: readonly string[]): Promise<readonly string[]> {
+  const { code, stderr } = await run(KVCTL, ['--command-timeout=2s', ...words], {
+    timeoutMs: 60_000,
   });
+  if (code === 0) throw new Error(`${words.join(' ')} did not fail`);
+  return stderr.split('\n').filter((line) => line !== '' && !line.startsWith('{'));
 }
 
 async function listening(server: TcpServer): Promise<string> {
@@ -77,7 +70,7 @@ describe('no connection', { timeout: 120_000 }, () => {
   });
 
   test('nobody listens, and the command has no time limit', async () => {
-    const watch = spawn(process.execPath, [main, `--endpoints=${dead}`, 'watch', 'a']);
+    const watch = spawn(process.execPath, [KVCTL, `--endpoints=${dead}`, 'watch', 'a']);
     let said = '';
     for await (const text of watch.stderr.setEncoding('utf8')) {
       said += String(text);
@@ -140,106 +133,94 @@ describe('no connection', { timeout: 120_000 }, () => {
   });
 });
 
-describe.each(servers)('with users, on %s', { timeout: 120_000 }, (binary) => {
-  test('no user, a wrong password, an expired token, a key that the user may not read', async () => {
-    await using server = await Server.start(binary);
-    const endpoints = `--endpoints=${server.endpoint}`;
-    const set = (...words: string[]): Promise<void> =>
-      new Promise((resolve, reject) => {
-        execFile(process.execPath, [main, endpoints, ...words], (error) => {
-          if (error === null) resolve();
-          else reject(new Error(words.join(' '), { cause: error }));
-        });
-      });
-    expect(await complaint(endpoints, 'user', 'add', '', '--no-password')).toEqual([
-      'Error: etcdserver: user name is empty',
-    ]);
-    await set('user', 'add', 'root:pw');
-    await set('user', 'grant-role', 'root', 'root');
-    await set('user', 'add', 'guest:pw');
-    await set('auth', 'enable');
+for (const { binary, skipReason } of SERVERS) {
+  describe(`with users, on ${binary}`, { ...needs(skipReason), timeout: 120_000 }, () => {
+    test('no user, a wrong password, an expired token, a key that the user may not read', async () => {
+      await using server = await Member.start({ program: binary });
+      const endpoints = `--endpoints=${server.endpoint}`;
+      expect(await complaint(endpoints, 'user', 'add', '', '--no-password')).toEqual([
+        'Error: etcdserver: user name is empty',
+      ]);
+      await server.kvctl('user', 'add', 'root:pw');
+      await server.kvctl('user', 'grant-role', 'root', 'root');
+      await server.kvctl('user', 'add', 'guest:pw');
+      await server.kvctl('auth', 'enable');
 
-    // Each answer takes a password's hash, which a busy machine makes slowly.
-    const refusal = (...words: readonly string[]): Promise<readonly string[]> =>
-      complaint(endpoints, '--command-timeout=60s', '--dial-timeout=60s', ...words);
-    const get = ['get', 'a'] as const;
-    expect(await refusal(...get)).toEqual([
-      'Error: etcdserver: user name is empty',
-      expect.stringMatching(/^Hint: .*--user name:password/),
-    ]);
-    expect(await refusal('endpoint', 'health')).toEqual([
-      expect.stringMatching(/is unhealthy: .*user name is empty$/),
-      'Error: unhealthy cluster',
-      expect.stringMatching(/^Hint: .*--user name:password/),
-    ]);
-    expect(await refusal(...get, '--user=root:wrong')).toEqual([
-      'Error: etcdserver: authentication failed, invalid user ID or password',
-      expect.stringMatching(/^Hint: .*--user/),
-    ]);
-    expect(await refusal(...get, '--auth-jwt-token=gone.1')).toEqual([
-      'Error: etcdserver: invalid auth token',
-      expect.stringMatching(/^Hint: The token has expired/),
-    ]);
-    expect(await refusal(...get, '--user=guest:pw')).toEqual([
-      'Error: etcdserver: permission denied',
-      'Hint: User guest needs permission to read a; root can grant it to a role of the user: `kvctl role grant-permission ROLE read a`.',
-    ]);
-    expect(await refusal('watch', 'a', '--prefix', '--user=guest:pw')).toEqual([
-      expect.stringMatching(/^watch was canceled/),
-      'Error: watch is canceled by the server',
-      expect.stringContaining('`kvctl role grant-permission ROLE read --prefix a`'),
-    ]);
-    expect(await refusal('watch', 'a')).toEqual([
-      expect.stringMatching(/^watch was canceled/),
-      'Error: watch is canceled by the server',
-      expect.stringMatching(/^Hint: .*--user name:password/),
-    ]);
-    expect(await refusal('del', "it's", '--prev-kv', '--user=guest:pw')).toEqual([
-      'Error: etcdserver: permission denied',
-      expect.stringContaining("`kvctl role grant-permission ROLE readwrite 'it'\\''s'`"),
-    ]);
-    const directory = mkdtempSync(join(tmpdir(), 'kvctl-'));
-    const backup = join(directory, 'backup.db');
-    expect(await refusal('snapshot', 'save', backup, '--user=guest:pw')).toEqual([
-      expect.stringContaining('permission denied'),
-      'Hint: This needs a user with the role root.',
-    ]);
-    rmSync(directory, { recursive: true });
-    expect(await refusal('user', 'list', '--user=guest:pw')).toEqual([
-      'Error: etcdserver: permission denied',
-      'Hint: User guest needs the role root for this: pass a user that has it with --user.',
-    ]);
+      // Each answer takes a password's hash, which a busy machine makes slowly.
+      const refusal = (...words: readonly string[]): Promise<readonly string[]> =>
+        complaint(endpoints, '--command-timeout=60s', '--dial-timeout=60s', ...words);
+      const get = ['get', 'a'] as const;
+      expect(await refusal(...get)).toEqual([
+        'Error: etcdserver: user name is empty',
+        expect.stringMatching(/^Hint: .*--user name:password/),
+      ]);
+      expect(await refusal('endpoint', 'health')).toEqual([
+        expect.stringMatching(/is unhealthy: .*user name is empty$/),
+        'Error: unhealthy cluster',
+        expect.stringMatching(/^Hint: .*--user name:password/),
+      ]);
+      expect(await refusal(...get, '--user=root:wrong')).toEqual([
+        'Error: etcdserver: authentication failed, invalid user ID or password',
+        expect.stringMatching(/^Hint: .*--user/),
+      ]);
+      expect(await refusal(...get, '--auth-jwt-token=gone.1')).toEqual([
+        'Error: etcdserver: invalid auth token',
+        expect.stringMatching(/^Hint: The token has expired/),
+      ]);
+      expect(await refusal(...get, '--user=guest:pw')).toEqual([
+        'Error: etcdserver: permission denied',
+        'Hint: User guest needs permission to read a; root can grant it to a role of the user: `kvctl role grant-permission ROLE read a`.',
+      ]);
+      expect(await refusal('watch', 'a', '--prefix', '--user=guest:pw')).toEqual([
+        expect.stringMatching(/^watch was canceled/),
+        'Error: watch is canceled by the server',
+        expect.stringContaining('`kvctl role grant-permission ROLE read --prefix a`'),
+      ]);
+      expect(await refusal('watch', 'a')).toEqual([
+        expect.stringMatching(/^watch was canceled/),
+        'Error: watch is canceled by the server',
+        expect.stringMatching(/^Hint: .*--user name:password/),
+      ]);
+      expect(await refusal('del', "it's", '--prev-kv', '--user=guest:pw')).toEqual([
+        'Error: etcdserver: permission denied',
+        expect.stringContaining("`kvctl role grant-permission ROLE readwrite 'it'\\''s'`"),
+      ]);
+      const directory = mkdtempSync(join(tmpdir(), 'kvctl-'));
+      const backup = join(directory, 'backup.db');
+      expect(await refusal('snapshot', 'save', backup, '--user=guest:pw')).toEqual([
+        expect.stringContaining('permission denied'),
+        'Hint: This needs a user with the role root.',
+      ]);
+      rmSync(directory, { recursive: true });
+      expect(await refusal('user', 'list', '--user=guest:pw')).toEqual([
+        'Error: etcdserver: permission denied',
+        'Hint: User guest needs the role root for this: pass a user that has it with --user.',
+      ]);
+    });
   });
-});
+}
 
 test(
   'endpoints of different clusters cause a warning, but no failure',
   { timeout: 120_000 },
   async () => {
-    const [clientPort = 0, peerPort = 0] = await freePorts(2);
-    const initialCluster = `other=http://127.0.0.1:${peerPort}`;
-    await using other = await Server.start(ourServer, {
-      name: 'other',
-      initialCluster,
-      clientPort,
-      peerPort,
-    });
-    await using server = await Server.start(ourServer);
+    await using other = await Member.start({ name: 'other' });
+    await using server = await Member.start();
     for (const command of ['health', 'status']) {
-      const check = (second: Server): Promise<{ stdout: string; stderr: string }> =>
-        promisify(execFile)(process.execPath, [
-          main,
+      const check = (second: Member): Promise<Output> =>
+        run(KVCTL, [
           'endpoint',
           command,
           '--command-timeout=60s',
           '--dial-timeout=60s',
           `--endpoints=${server.endpoint},${second.endpoint}`,
         ]);
-      const { stdout, stderr } = await check(other);
+      const { code, stdout, stderr } = await check(other);
+      expect(code, stderr).toBe(0);
       expect(stdout.trimEnd().split('\n')).toHaveLength(2);
       expect(stderr).toMatch(/^Warning: the endpoints belong to different clusters: /);
       for (const { endpoint } of [server, other]) expect(stderr).toContain(` (${endpoint})`);
-      expect((await check(server)).stderr).toBe('');
+      expect(await check(server)).toMatchObject({ code: 0, stderr: '' });
     }
   },
 );

@@ -1,12 +1,10 @@
 /** `top` against real servers: every protocol is counted, members add up, and a missing member or service is named. */
-import { existsSync } from 'node:fs';
 import { run as runKvctl, type Io } from '@kv/ctl';
-import { freePorts, refusingAddresses } from '@kv/rpc/testing';
+import { Cluster, etcdPath, Member, need, needs } from '@kv/harness';
+import { refusingAddresses } from '@kv/rpc/testing';
 import { expect, test } from 'vitest';
-import { etcd, ourServer } from '../conformance/programs.js';
 import { runHere } from '../conformance/run-here.js';
 import type { Result } from '../conformance/runner.js';
-import { Server } from '../conformance/server.js';
 
 interface View {
   readonly members: number;
@@ -48,13 +46,13 @@ async function viewWith(
   }
 }
 
-async function putAndGet({ endpoint }: Server, key: string): Promise<void> {
+async function putAndGet({ endpoint }: Member, key: string): Promise<void> {
   await run(endpoint, `put ${key} v`);
   await run(endpoint, `get ${key}`);
 }
 
 test.each([0, 2])('with %i I/O threads, gRPC, the gateway and /kv/ are counted', async (n) => {
-  await using server = await Server.start(ourServer, undefined, [`--io-threads=${n}`]);
+  await using server = await Member.start({ args: [`--io-threads=${n}`] });
   const send = async (path: string, init: RequestInit): Promise<string> => {
     const response = await fetch(`http://${server.endpoint}${path}`, init);
     expect(response.status, path).toBeLessThan(300);
@@ -77,18 +75,8 @@ test.each([0, 2])('with %i I/O threads, gRPC, the gateway and /kv/ are counted',
 });
 
 test('members add up, each once, and one that is missing is named', async () => {
-  const ports = await freePorts(4);
-  const initialCluster = [0, 1].map((n) => `m${n}=http://127.0.0.1:${ports[n]}`).join();
-  const start = (n: number): Promise<Server> =>
-    Server.start(ourServer, {
-      name: `m${n}`,
-      initialCluster,
-      peerPort: ports[n] ?? 0,
-      clientPort: ports[n + 2] ?? 0,
-    });
-  const servers = await Promise.all([start(0), start(1)]);
-  await using a = servers[0];
-  await using b = servers[1];
+  await using cluster = await Cluster.start({ members: 2 });
+  const [a, b] = [cluster.member(0), cluster.member(1)];
   const load = (): Promise<unknown> => Promise.all([putAndGet(a, 'a/k'), putAndGet(b, 'b/k')]);
   await load();
   expect((await viewWith(a.endpoint, '--cluster', ['a/', 'b/'], load)).members).toBe(2);
@@ -107,7 +95,7 @@ test('members add up, each once, and one that is missing is named', async () => 
 });
 
 test('on a terminal, views are drawn until an interruption, and keys stay text', async () => {
-  await using server = await Server.start(ourServer);
+  await using server = await Member.start();
   await run(server.endpoint, 'put \x1b[2J/k v');
   const frames: string[] = [];
   let interrupt = (): void => undefined;
@@ -127,7 +115,7 @@ test('on a terminal, views are drawn until an interruption, and keys stay text',
 });
 
 test('into a pipe, no signal listener is set, because it could not run while a write blocks', async () => {
-  await using server = await Server.start(ourServer);
+  await using server = await Member.start();
   const signals: unknown[] = [];
   const io: Partial<Io> = {
     onStop: (names) => signals.push(names),
@@ -155,8 +143,8 @@ test.each([
   expect(exit).toBe(128);
 });
 
-test.each([etcd].filter(existsSync))('against etcd, top says what it needs', async (binary) => {
-  await using server = await Server.start(binary);
+test('against etcd, top says what it needs', needs(need.etcd()), async () => {
+  await using server = await Member.start({ program: etcdPath() });
   for (const words of ['top', 'top --follow']) {
     const { exit, stdout, stderr } = await run(server.endpoint, words);
     expect(stderr).toContain('top needs a member of this release');

@@ -2,11 +2,11 @@
  * Faults of `undo` and `import` in release 0.3.0. Each test starts with commands and flags that this release had too, and uses a newer one
  * only if kvctl advises it. So a copy of this file in that release fails at the fault itself.
  */
+import { DAEMON } from '@kv/harness';
 import { expect, test } from 'vitest';
-import { ourServer } from '../conformance/programs.js';
 import { fileWith, linesOf, newPath, useServer } from './history-bench.js';
 
-const { run, ok, ask, meanwhile, revision } = useServer(ourServer, []);
+const { run, ok, ask, meanwhile, revision } = useServer(DAEMON, []);
 const valueOf = async (key: string): Promise<string> =>
   (await ok(`get ${key} --print-value-only`)).trimEnd();
 

@@ -1,14 +1,12 @@
-/** What kvctl has for users beside etcdctl's commands: `auth can-i`, and passwords from files. On each server that is here. */
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+/** What kvctl has for users beside etcdctl's commands: `auth can-i`, and passwords from files. On our server and on etcd. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DAEMON, Member, needs } from '@kv/harness';
 import { expect, test } from 'vitest';
-import { etcd, ourServer } from '../conformance/programs.js';
 import { runHere } from '../conformance/run-here.js';
 import type { Result } from '../conformance/runner.js';
-import { Server } from '../conformance/server.js';
-
-const servers = [etcd, ourServer].filter(existsSync);
+import { SERVERS } from '../conformance/server.js';
 
 type Run = (
   words: string,
@@ -21,7 +19,7 @@ async function withUsers(
   binary: string,
   check: (run: Run, dir: string) => Promise<void>,
 ): Promise<void> {
-  await using server = await Server.start(binary);
+  await using server = await Member.start({ program: binary });
   const run: Run = (words, stdin = '', env = {}) =>
     runHere([`--endpoints=${server.endpoint}`, ...words.split(' ')], env, stdin);
   for (const words of [
@@ -51,48 +49,56 @@ const no = (missing: string): object => ({
   exit: 1,
 });
 
-test.each(servers)(
-  'auth can-i names the role that grants it, or what is missing: %s',
-  async (binary) => {
-    await withUsers(binary, async (run) => {
-      const ask = (words: string): Promise<Result> => run(`auth can-i ${words} --user alice`);
-      expect(await ask('put /app/x')).toMatchObject(yes('app'));
-      expect(await ask('delete /app/ --prefix')).toMatchObject(yes('app'));
-      expect(await ask('watch m')).toMatchObject(yes('extra'));
-      expect(await ask('get /app/x /b')).toMatchObject(no('read /app0 /b'));
-      expect(await ask('get m --from-key')).toMatchObject(no("read --from-key $'m\\x00'"));
-      expect(await ask('put m')).toEqual({
-        ...no('write m'),
-        stderr:
-          'Hint: root can grant it to a role of the user: `kvctl role grant-permission ROLE write m`.\n',
-      });
-      expect(await ask('put m -w json')).toMatchObject({
-        stdout: '{"allowed":false,"missing":[{"permType":1,"key":"bQ=="}]}\n',
-        exit: 1,
-      });
-      expect(await run('auth can-i put m --as root')).toMatchObject(yes('root'));
-      expect(await run('auth can-i put m --as nobody')).toMatchObject({ stdout: '', exit: 1 });
-      expect(await run('auth can-i put m')).toMatchObject({ stdout: '', exit: 128 });
-      expect(await run('auth can-i move m --user alice')).toMatchObject({ stdout: '', exit: 128 });
+for (const { binary, skipReason } of SERVERS) {
+  test(
+    `auth can-i names the role that grants it, or what is missing: ${binary}`,
+    needs(skipReason),
+    async () => {
+      await withUsers(binary, async (run) => {
+        const ask = (words: string): Promise<Result> => run(`auth can-i ${words} --user alice`);
+        expect(await ask('put /app/x')).toMatchObject(yes('app'));
+        expect(await ask('delete /app/ --prefix')).toMatchObject(yes('app'));
+        expect(await ask('watch m')).toMatchObject(yes('extra'));
+        expect(await ask('get /app/x /b')).toMatchObject(no('read /app0 /b'));
+        expect(await ask('get m --from-key')).toMatchObject(no("read --from-key $'m\\x00'"));
+        expect(await ask('put m')).toEqual({
+          ...no('write m'),
+          stderr:
+            'Hint: root can grant it to a role of the user: `kvctl role grant-permission ROLE write m`.\n',
+        });
+        expect(await ask('put m -w json')).toMatchObject({
+          stdout: '{"allowed":false,"missing":[{"permType":1,"key":"bQ=="}]}\n',
+          exit: 1,
+        });
+        expect(await run('auth can-i put m --as root')).toMatchObject(yes('root'));
+        expect(await run('auth can-i put m --as nobody')).toMatchObject({ stdout: '', exit: 1 });
+        expect(await run('auth can-i put m')).toMatchObject({ stdout: '', exit: 128 });
+        expect(await run('auth can-i move m --user alice')).toMatchObject({
+          stdout: '',
+          exit: 128,
+        });
 
-      // From here on a password is needed: that of the user in question, or of root.
-      expect(await run('auth enable')).toMatchObject({ exit: 0 });
-      expect(await run('auth can-i put /app/x --user alice', 'secret\n')).toMatchObject({
-        stdout: 'Password: \nyes: granted by role app\n',
-        exit: 0,
+        // From here on a password is needed: that of the user in question, or of root.
+        expect(await run('auth enable')).toMatchObject({ exit: 0 });
+        expect(await run('auth can-i put /app/x --user alice', 'secret\n')).toMatchObject({
+          stdout: 'Password: \nyes: granted by role app\n',
+          exit: 0,
+        });
+        expect(await run('auth can-i put m --as alice --user root:pw')).toMatchObject(
+          no('write m'),
+        );
+        expect(await run('auth can-i put m --as root --user alice:secret')).toMatchObject({
+          stdout: '',
+          stderr: expect.stringContaining('Error: etcdserver: permission denied') as string,
+          exit: 1,
+        });
       });
-      expect(await run('auth can-i put m --as alice --user root:pw')).toMatchObject(no('write m'));
-      expect(await run('auth can-i put m --as root --user alice:secret')).toMatchObject({
-        stdout: '',
-        stderr: expect.stringContaining('Error: etcdserver: permission denied') as string,
-        exit: 1,
-      });
-    });
-  },
-);
+    },
+  );
+}
 
 test('a password that an older release took from a whole file still logs in', async () => {
-  await withUsers(ourServer, async (run, dir) => {
+  await withUsers(DAEMON, async (run, dir) => {
     const file = join(dir, 'password');
     await run('user add old:first\nsecond');
     await run('auth enable');
@@ -105,34 +111,40 @@ test('a password that an older release took from a whole file still logs in', as
   });
 });
 
-test.each(servers)('a password comes from a file, and no output shows it: %s', async (binary) => {
-  await withUsers(binary, async (run, dir) => {
-    const file = join(dir, 'password');
-    writeFileSync(file, 'secret\nand a remark\n');
-    expect(await run('auth enable')).toMatchObject({ exit: 0 });
-    const put = 'put /app/x 1 --user alice';
-    expect(await run(`${put} --password-file ${file}`)).toMatchObject({
-      stdout: 'OK\n',
-      exit: 0,
-    });
-    const env = { ETCDCTL_PASSWORD_FILE: file };
-    expect(await run(put, '', env)).toMatchObject({ stdout: 'OK\n', exit: 0 });
-    const both = await run(`${put} --password other --password-file ${file}`);
-    expect(both).toMatchObject({ stdout: '', exit: 128 });
-    expect(await run(`${put} --password-file ${dir}/none`)).toEqual({
-      stdout: '',
-      stderr: `Error: open ${dir}/none: no such file or directory\n`,
-      exit: 128,
-    });
-    writeFileSync(file, '\n\n');
-    expect(await run(`${put} --password-file ${file}`)).toMatchObject({ exit: 128 });
+for (const { binary, skipReason } of SERVERS) {
+  test(
+    `a password comes from a file, and no output shows it: ${binary}`,
+    needs(skipReason),
+    async () => {
+      await withUsers(binary, async (run, dir) => {
+        const file = join(dir, 'password');
+        writeFileSync(file, 'secret\nand a remark\n');
+        expect(await run('auth enable')).toMatchObject({ exit: 0 });
+        const put = 'put /app/x 1 --user alice';
+        expect(await run(`${put} --password-file ${file}`)).toMatchObject({
+          stdout: 'OK\n',
+          exit: 0,
+        });
+        const env = { ETCDCTL_PASSWORD_FILE: file };
+        expect(await run(put, '', env)).toMatchObject({ stdout: 'OK\n', exit: 0 });
+        const both = await run(`${put} --password other --password-file ${file}`);
+        expect(both).toMatchObject({ stdout: '', exit: 128 });
+        expect(await run(`${put} --password-file ${dir}/none`)).toEqual({
+          stdout: '',
+          stderr: `Error: open ${dir}/none: no such file or directory\n`,
+          exit: 128,
+        });
+        writeFileSync(file, '\n\n');
+        expect(await run(`${put} --password-file ${file}`)).toMatchObject({ exit: 128 });
 
-    const misspelt = { ETCDCTL_PASWORD: 'hidden-value' };
-    for (const words of ['--user alice:secret', '--user alice --password secret']) {
-      const { stdout, stderr, exit } = await run(`get m --debug ${words}`, '', misspelt);
-      expect(exit).toBe(0);
-      expect(stdout + stderr).toContain('ETCDCTL_USER=alice');
-      expect(stdout + stderr).not.toMatch(/secret|hidden-value/);
-    }
-  });
-});
+        const misspelt = { ETCDCTL_PASWORD: 'hidden-value' };
+        for (const words of ['--user alice:secret', '--user alice --password secret']) {
+          const { stdout, stderr, exit } = await run(`get m --debug ${words}`, '', misspelt);
+          expect(exit).toBe(0);
+          expect(stdout + stderr).toContain('ETCDCTL_USER=alice');
+          expect(stdout + stderr).not.toMatch(/secret|hidden-value/);
+        }
+      });
+    },
+  );
+}

@@ -1,18 +1,17 @@
 /** Goal: `get`, `history` and `diff` print YAML, and neither they nor a plan show a Secret unasked. Method: the commands on a real server. */
 import { Client } from '@kv/client';
+import { Member } from '@kv/harness';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { KUBERNETES_OBJECTS } from '../../../packages/kubernetes/test/stored-objects.js';
-import { ourServer } from '../conformance/programs.js';
 import { runHere } from '../conformance/run-here.js';
 import type { Result } from '../conformance/runner.js';
-import { Server } from '../conformance/server.js';
 
-let server: Server;
+let server: Member;
 beforeAll(async () => {
-  server = await Server.start(ourServer);
+  server = await Member.start();
 });
-afterAll(() => server[Symbol.asyncDispose]());
+afterAll(() => server.close());
 
 const run = (args: string): Promise<Result> =>
   runHere(

@@ -1,18 +1,12 @@
 // The same changes of users and roles in the real etcd and here are refused with the same words, leave the same users, roles, permissions
 // and revision, and then allow the same reads and deletions. Skipped where the real etcd is absent.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { etcdPath, Member, need, needs } from '@kv/harness';
 import { wireErrorOf } from '@kv/proto/errors';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MemoryRows } from '../test/memory-rows.js';
 import { AuthState } from '../src/auth-state.js';
 import type { Key, KeyRange } from '../src/model.js';
 import type { AuthOperation } from '../src/operation.js';
-import { ReferenceEtcd, referenceIsHere } from './reference-etcd.js';
-
-if (!referenceIsHere)
-  console.log('skipped: the real etcd is not here (reference/build.sh builds it)');
 
 const CHANGES = 300;
 /** Go keeps the order of equal keys up to 12 elements, and then it does not. */
@@ -83,24 +77,34 @@ const rangeOf = (key: Key, end: Key): KeyRange => {
   return end === '\0' ? { type: 'from', start: key } : { type: 'range', start: key, end };
 };
 
-describe.skipIf(!referenceIsHere)(`etcd and this store of users (SEED=${seed})`, () => {
-  const directory = mkdtempSync(join(tmpdir(), 'kv-auth-'));
+describe(`etcd and this store of users (SEED=${seed})`, needs(need.etcd()), () => {
   const state = new AuthState();
   const rows = new MemoryRows();
-  let etcd: ReferenceEtcd;
+  let etcd: Member;
   beforeAll(async () => {
-    etcd = await ReferenceEtcd.start(directory);
+    etcd = await Member.start({ program: etcdPath(), args: ['--bcrypt-cost=4'] });
   }, 60_000);
-  afterAll(async () => {
-    await etcd.stop();
-    rmSync(directory, { recursive: true });
-  });
+  afterAll(() => etcd.close());
+
+  /** Calls etcd's JSON gateway, with a path such as `auth/user/add`. The response to a refused request has a `message`. */
+  async function call(
+    path: string,
+    request: object,
+    token?: string,
+  ): Promise<Readonly<Record<string, unknown>>> {
+    const response = await fetch(`${etcd.clientUrl}/v3/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(request),
+      ...(token === undefined ? {} : { headers: { authorization: token } }),
+    });
+    return (await response.json()) as Record<string, unknown>;
+  }
 
   async function change([operation, path, request]: Change, token?: string): Promise<void> {
     const { type } = operation;
     if (type === 'roleGrantPermission' && isFull(operation.name)) return;
     const problem = state.execute(operation, rows.bucket);
-    const { message } = await etcd.call(path, request, token);
+    const { message } = await call(path, request, token);
     expect(message, JSON.stringify(operation)).toBe(problem && wireErrorOf(problem).message);
   }
 
@@ -108,16 +112,16 @@ describe.skipIf(!referenceIsHere)(`etcd and this store of users (SEED=${seed})`,
     (state.findRole(role)?.permissions.length ?? 0) >= SORTED_IN_ORDER_MAX;
 
   async function compareAll(token?: string): Promise<void> {
-    const status = await etcd.call('auth/status', {}, token);
+    const status = await call('auth/status', {}, token);
     expect(status['authRevision']).toBe(String(state.revision));
-    const { users: names = [] } = await etcd.call('auth/user/list', {}, token);
+    const { users: names = [] } = await call('auth/user/list', {}, token);
     expect(names).toEqual(state.userNames());
     for (const name of state.userNames()) {
-      const { roles: granted = [] } = await etcd.call('auth/user/get', { name }, token);
+      const { roles: granted = [] } = await call('auth/user/get', { name }, token);
       expect(granted).toEqual(state.findUser(name)?.roles);
     }
     for (const role of state.roleNames().filter((name) => name !== 'root')) {
-      const { perm = [] } = await etcd.call('auth/role/get', { role }, token);
+      const { perm = [] } = await call('auth/role/get', { role }, token);
       const expected = state.findRole(role)?.permissions.map(({ type, key, rangeEnd }) => ({
         ...(type === 0 ? {} : { permType: type === 1 ? 'WRITE' : 'READWRITE' }),
         key: base64(key),
@@ -141,7 +145,7 @@ describe.skipIf(!referenceIsHere)(`etcd and this store of users (SEED=${seed})`,
     await change([{ type: 'enable' }, 'auth/enable', {}]);
 
     const logIn = async (name: string): Promise<string> =>
-      String((await etcd.call('auth/authenticate', { name, password: 'x' }))['token']);
+      String((await call('auth/authenticate', { name, password: 'x' }))['token']);
     const root = await logIn('root');
     for (let n = 0; n < QUESTIONS; n++) {
       if (n % 10 === 0) await change(grant(), root);
@@ -150,7 +154,7 @@ describe.skipIf(!referenceIsHere)(`etcd and this store of users (SEED=${seed})`,
       if (end !== '' && end !== '\0' && end <= key) continue;
       const path = access === 'read' ? 'kv/range' : 'kv/deleterange';
       const request = { key: base64(key), range_end: base64(end) };
-      const { message } = await etcd.call(path, request, await logIn('u'));
+      const { message } = await call(path, request, await logIn('u'));
       const isAllowed = state.may('u', access, rangeOf(key, end));
       expect(message, JSON.stringify([access, key, end])).toBe(
         isAllowed ? undefined : 'etcdserver: permission denied',

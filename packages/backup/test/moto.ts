@@ -3,14 +3,14 @@
  * server.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
+import { freePort, need, type SkipReason } from '@kv/harness';
 import { vi } from 'vitest';
 
 const program = process.env['MOTO_SERVER'] ?? 'moto_server';
 
-export const isMotoInstalled = spawnSync(program, ['--help']).status === 0;
+export const needMoto = (): SkipReason =>
+  need.available('moto', spawnSync(program, ['--help']).status === 0);
 
 /**
  * Environment variables to set before an S3 client is created. Without them the client would look for real credentials.
@@ -24,16 +24,6 @@ export const AWS_VARIABLES = {
   AWS_CONFIG_FILE: '/dev/null',
   AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
 } as const;
-
-const freePort = (): Promise<number> =>
-  new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => {
-        resolve(port);
-      });
-    });
-  });
 
 export class Moto {
   readonly endpoint: string;

@@ -4,8 +4,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { etcdPath } from '@kv/harness';
 import { afterAll, expect, test } from 'vitest';
 import type { BoltBucket } from './bucket-reader.js';
 import { checkDatabase } from './check.js';
@@ -14,7 +15,7 @@ import { MemoryFile } from './memory-file.js';
 import { BoltReader } from './reader.js';
 import { BoltWriter } from './writer.js';
 
-const bbolt = join(process.env['REF'] ?? join(homedir(), 'ref'), 'bbolt');
+const bbolt = etcdPath('bbolt');
 const folder = mkdtempSync(join(tmpdir(), 'bolt-'));
 afterAll(() => {
   rmSync(folder, { recursive: true });
@@ -94,9 +95,8 @@ function databaseOf(contents: Contents, pageBytes: number): Uint8Array {
 
 const pageSizes = [1024, 4096, 16_384];
 
-test('what was written is read back, and bbolt finds nothing wrong with it', () => {
+test('what was written is read back, and bbolt finds nothing wrong with it', (context) => {
   const path = join(folder, 'db');
-  if (!existsSync(bbolt)) console.log('skipped: no bbolt in $REF or ~/ref to check the files');
   for (let seed = 1; seed <= 40; seed++) {
     const contents = bucketFrom(randomFrom(seed), 0);
     const bytes = databaseOf(contents, pageSizes[seed % 3] ?? 0);
@@ -108,6 +108,8 @@ test('what was written is read back, and bbolt finds nothing wrong with it', () 
     const { stdout, stderr } = spawnSync(bbolt, ['check', path], { encoding: 'utf8' });
     expect(stdout + stderr, `seed ${seed}`).toBe('OK\n');
   }
+  // The skip comes last, so that our own reader is checked without bbolt too.
+  context.skip(!existsSync(bbolt), 'bbolt is not available');
 });
 
 test('damage leads to an error that names the file, never to any other', () => {

@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { afterAll, expect, it } from 'vitest';
 import { FileSink } from './file.js';
 
@@ -18,16 +19,20 @@ const isOnExt4 = process.platform === 'linux' && statfsSync(folder).type === ext
 const cancelledBytes = (): number =>
   Number(/^cancelled_write_bytes: (\d+)$/m.exec(readFileSync('/proc/self/io', 'latin1'))?.[1]);
 
-it.skipIf(!isOnExt4)('a file that is removed soon is never written to the disk', () => {
-  const path = join(folder, 'copy');
-  writeFileSync(path, '');
-  const before = cancelledBytes();
-  const sink = new FileSink(path);
-  for (let at = 0; at < 8 * MIB; at += MIB) sink.write(new Uint8Array(MIB), at);
-  sink.close();
-  rmSync(path);
-  expect(cancelledBytes() - before).toBeGreaterThan(6 * MIB);
-});
+it(
+  'a file that is removed soon is never written to the disk',
+  needs(need.that(isOnExt4, 'the temporary directory is not on ext4')),
+  () => {
+    const path = join(folder, 'copy');
+    writeFileSync(path, '');
+    const before = cancelledBytes();
+    const sink = new FileSink(path);
+    for (let at = 0; at < 8 * MIB; at += MIB) sink.write(new Uint8Array(MIB), at);
+    sink.close();
+    rmSync(path);
+    expect(cancelledBytes() - before).toBeGreaterThan(6 * MIB);
+  },
+);
 
 it('a file that is there is emptied', () => {
   const path = join(folder, 'old');

@@ -1,18 +1,16 @@
 /**
  * Regenerates the golden files if UPDATE_TESTDATA=1 and the real etcdctl is available (REF, or ref/ in the home
- * folder). It runs etcdctl in every format against a server with fixed responses. Otherwise it does nothing.
+ * folder). It runs etcdctl in every format against a server with fixed responses. Otherwise it is skipped.
  */
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { etcdPath, need, needs } from '@kv/harness';
 import { test } from 'vitest';
 import { goldenAnswers, GOLDEN_ENDPOINT, type GoldenAnswer } from './answers.js';
 import { FORMATS, optionsOf, writeGolden } from './golden-file.js';
 
-const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
-const isWanted = process.env['UPDATE_TESTDATA'] === '1' && existsSync(etcdctl);
+const etcdctl = etcdPath('etcdctl');
+const needsRecording = needs(need.variable('UPDATE_TESTDATA'), need.etcd());
 
 /** The parts of grpc-js that this test uses. */
 interface GrpcServer {
@@ -36,7 +34,7 @@ interface StreamCall {
 // A dependency of the client, not of this package; only this maker of files needs it.
 const require = createRequire(new URL('../../client/package.json', import.meta.url));
 
-test.runIf(isWanted)('golden files are made', { timeout: 120_000 }, async () => {
+test('golden files are made', { ...needsRecording, timeout: 120_000 }, async () => {
   for (const golden of goldenAnswers) {
     const { server, endpoint } = await serve(golden);
     const outputs = new Map<string, string>();

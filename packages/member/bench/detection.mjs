@@ -1,13 +1,10 @@
 // Measures which share of a put's CPU time goes into the detection of damage. Build first.
-//   node packages/member/bench/detection.mjs [--seconds 20] [--callers 100] [--port 23800]
+//   node packages/member/bench/detection.mjs [--seconds 20] [--callers 100]
 // Detection cannot be switched off, so three members are profiled while they take puts. A sample counts if its stack passes through the
 // digest, the comparison, the scrub or the rollback guard. The share is one of the main thread's busy time, so other threads only lower it.
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { Cluster, freePorts } from '@kv/harness';
 import { Client } from '../../client/dist/index.js';
 
 const DETECTION = /\/(content-digest\.js|scrub\.js|services\/integrity\/|replication\/rollback\/)/;
@@ -21,34 +18,13 @@ const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '20' },
     callers: { type: 'string', default: '100' },
-    port: { type: 'string', default: '23800' },
   },
 });
-const folder = mkdtempSync(join(tmpdir(), 'kv-bench-'));
-const members = ['a', 'b', 'c'].map((name, n) => {
-  const [client, peer, inspector] = [0, 1, 2].map(
-    (k) => `127.0.0.1:${Number(values.port) + 3 * n + k}`,
-  );
-  return { name, clientUrl: `http://${client}`, peerUrl: `http://${peer}`, inspector };
+const inspectors = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+await using cluster = await Cluster.start({
+  members: inspectors.map((address) => ({ nodeArgs: [`--inspect=${address}`] })),
+  warmsUp: true,
 });
-const processes = members.map(({ name, clientUrl, peerUrl, inspector }) =>
-  spawn(
-    process.execPath,
-    [
-      `--inspect=${inspector}`,
-      join(import.meta.dirname, '../../../apps/etcd/dist/main.js'),
-      `--name=${name}`,
-      `--data-dir=${join(folder, name)}`,
-      `--listen-client-urls=${clientUrl}`,
-      `--advertise-client-urls=${clientUrl}`,
-      `--listen-peer-urls=${peerUrl}`,
-      `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=${members.map((each) => `${each.name}=${each.peerUrl}`).join(',')}`,
-    ],
-    { stdio: 'ignore' },
-  ),
-);
-const exited = Promise.all(processes.map((child) => once(child, 'exit')));
 
 let written = 0;
 
@@ -61,7 +37,7 @@ async function write(client, seconds) {
 }
 
 /** Starts the profiler of a member. Returns a function that stops it and resolves with the profile. */
-async function profile({ inspector }) {
+async function profile(inspector) {
   const [{ webSocketDebuggerUrl }] = await (await fetch(`http://${inspector}/json`)).json();
   const socket = new globalThis.WebSocket(webSocketDebuggerUrl);
   await once(socket, 'open');
@@ -93,25 +69,22 @@ function countSamples({ nodes }) {
 }
 
 const client = await Client.open({
-  endpoints: members.map(({ clientUrl }) => clientUrl),
+  endpoints: cluster.clientUrls,
   timeoutMs: 60_000,
 });
 try {
   await client.kv.put('ready', '');
   await write(client, WARM_UP_SECONDS);
-  const stops = await Promise.all(members.map(profile));
+  const stops = await Promise.all(inspectors.map(profile));
   const before = written;
   await write(client, Number(values.seconds));
   console.log(`${written - before} puts from ${values.callers} callers`);
   for (const [n, stop] of stops.entries()) {
     const { busy, detection } = countSamples(await stop());
     console.log(
-      `${members[n].name}: ${((100 * detection) / busy).toFixed(2)} % of ${busy} samples`,
+      `${cluster.member(n).name}: ${((100 * detection) / busy).toFixed(2)} % of ${busy} samples`,
     );
   }
 } finally {
   await client.close();
-  for (const child of processes) child.kill('SIGKILL');
-  await exited;
-  rmSync(folder, { recursive: true });
 }

@@ -1,51 +1,51 @@
 // Tests that the same history gives the same HashKV in the real etcd and in this store, bit for bit: at every revision,
 // before, during and after compaction, with deletions, transactions, leases and keys of any bytes. Skipped if the real
 // etcd is not installed.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { etcdPath, Member, need, needs } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bytes, finish, key, rev } from '../test/scratch.js';
 import type { Key, KeyRange, LeaseId } from '../src/model.js';
 import { MemoryBackend } from '../src/testing/memory-backend.js';
 import { MvccStore } from '../src/store.js';
-import { base64, ReferenceEtcd, referenceIsHere } from './reference-etcd.js';
 
-if (!referenceIsHere)
-  console.log('skipped: the real etcd is not here (reference/build.sh builds it)');
-
-const port = 21_100;
+const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 const leases = [7n, 2n ** 53n + 1n, 2n ** 63n - 1n];
 
 type Operation =
   | { readonly type: 'put'; readonly key: string; readonly value: string; readonly lease: bigint }
   | { readonly type: 'delete'; readonly key: string; readonly end?: string };
 
+interface HashResponse {
+  readonly hash: number;
+  readonly compactRevision: bigint;
+  readonly hashRevision: bigint;
+}
+
 /** Applies each request both to the real etcd and to our store. */
 class Pair {
-  readonly etcd: ReferenceEtcd;
+  readonly etcd: Member;
   readonly store: MvccStore;
 
-  constructor(etcd: ReferenceEtcd, store: MvccStore) {
+  constructor(etcd: Member, store: MvccStore) {
     this.etcd = etcd;
     this.store = store;
   }
 
   async request(operations: readonly Operation[]): Promise<void> {
-    await this.etcd.call('kv/txn', {
+    await this.etcd.client.call('KV/Txn', {
       success: operations.map((operation) =>
         operation.type === 'put'
           ? {
-              request_put: {
-                key: base64(operation.key),
-                value: base64(operation.value),
-                lease: operation.lease.toString(),
+              requestPut: {
+                key: latin1(operation.key),
+                value: latin1(operation.value),
+                lease: operation.lease,
               },
             }
           : {
-              request_delete_range: {
-                key: base64(operation.key),
-                range_end: operation.end === undefined ? '' : base64(operation.end),
+              requestDeleteRange: {
+                key: latin1(operation.key),
+                rangeEnd: latin1(operation.end ?? ''),
               },
             },
       ),
@@ -62,23 +62,26 @@ class Pair {
   }
 
   async compact(revision: number): Promise<void> {
-    await this.etcd.call('kv/compaction', { revision: String(revision), physical: true });
+    await this.etcd.client.call('KV/Compact', { revision, physical: true });
     const txn = this.store.begin();
     expect(txn.compact(rev(revision)).type).toBe('scheduled');
     txn.end();
   }
 
   /** Compares the hashes of etcd and our store at every readable revision. */
-  expectSame(): void {
+  async expectSame(): Promise<void> {
     // Skip the compact revision itself while our store is still removing records. Only etcd, which has finished its
     // compaction, has the hash for that revision.
     const { compactRevision, finishedCompactRevision } = this.store;
     const removed = compactRevision === finishedCompactRevision;
     const first = Math.max(1, removed ? compactRevision : compactRevision + 1);
     for (let revision = first; revision <= this.store.revision; revision++) {
-      expect(finish(this.store.hashKv(revision)), `revision ${revision}`).toEqual(
-        this.etcd.hashKv(revision),
-      );
+      const theirs = await this.etcd.client.call<HashResponse>('Maintenance/HashKV', { revision });
+      expect(finish(this.store.hashKv(revision)), `revision ${revision}`).toEqual({
+        hash: theirs.hash,
+        compactRevision: Number(theirs.compactRevision),
+        hashRevision: Number(theirs.hashRevision),
+      });
     }
   }
 
@@ -105,25 +108,21 @@ const remove = (name: string, end?: string): Operation => ({
   ...(end === undefined ? {} : { end }),
 });
 
-describe.skipIf(!referenceIsHere)('HashKV equals that of etcd 3.7.1', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'kv-mvcc-hash-'));
+describe('HashKV equals that of etcd 3.7.1', needs(need.etcd()), () => {
   let pair: Pair;
 
   beforeAll(async () => {
-    const etcd = await ReferenceEtcd.start(folder, port);
+    const etcd = await Member.start({ program: etcdPath() });
     pair = new Pair(etcd, await MvccStore.open(new MemoryBackend(), { verify: true }));
     for (const lease of leases) {
-      await etcd.call('lease/grant', { ID: lease.toString(), TTL: '3600' });
+      await etcd.client.call('Lease/LeaseGrant', { ID: lease, TTL: 3600 });
     }
   }, 120_000);
 
-  afterAll(async () => {
-    await pair.etcd.stop();
-    rmSync(folder, { recursive: true, force: true });
-  });
+  afterAll(() => pair.etcd.close());
 
-  it('of an empty store', () => {
-    pair.expectSame();
+  it('of an empty store', async () => {
+    await pair.expectSame();
   });
 
   it('over puts, deletions, transactions and leases, with keys and values of any bytes', async () => {
@@ -135,14 +134,14 @@ describe.skipIf(!referenceIsHere)('HashKV equals that of etcd 3.7.1', () => {
     await pair.request([put('a', '2'), remove('b', 'd')]);
     await pair.request([put('b', 'again'), remove('\0')]);
     await pair.request([remove('a'), put('d', '1', leases[0])]);
-    pair.expectSame();
+    await pair.expectSame();
   }, 120_000);
 
   it('after a compaction, whether or not its removal is finished', async () => {
     await pair.compact(5);
-    pair.expectSame();
+    await pair.expectSame();
     pair.removeAll();
-    pair.expectSame();
+    await pair.expectSame();
     expect(pair.store.compactionHashes).toHaveLength(1);
   }, 120_000);
 
@@ -153,23 +152,23 @@ describe.skipIf(!referenceIsHere)('HashKV equals that of etcd 3.7.1', () => {
     await pair.request([put('f', '1')]);
     await pair.compact(deletion);
     pair.removeAll();
-    pair.expectSame();
+    await pair.expectSame();
     await pair.request([put('g', '1')]);
     await pair.compact(deletion + 1);
     pair.removeAll();
-    pair.expectSame();
+    await pair.expectSame();
   }, 120_000);
 
   it('when nothing is left alive', async () => {
     await pair.request([remove('\0', '\xff\xff')]);
     await pair.request([remove('\xff')]);
-    pair.expectSame();
+    await pair.expectSame();
     await pair.compact(pair.store.revision);
     pair.removeAll();
-    pair.expectSame();
+    await pair.expectSame();
     await pair.request([put('h', '1')]);
     await pair.compact(pair.store.revision);
     pair.removeAll();
-    pair.expectSame();
+    await pair.expectSame();
   }, 120_000);
 });

@@ -27,14 +27,17 @@ describe('our own scenarios', () => {
   }
 });
 
-describe.skipIf(!existsSync(oracle))('scenarios of etcd-io/raft', () => {
-  if (!existsSync(oracle)) {
-    console.log(`skipped: ORACLE names no folder with the scenarios of etcd-io/raft (${oracle})`);
-    return;
-  }
+describe('scenarios of etcd-io/raft', () => {
   for (const folder of ['quorum', 'confchange', 'interaction']) {
-    describe(folder, () => {
-      replayFolder(join(oracle, folder));
-    });
+    if (existsSync(oracle)) {
+      describe(folder, () => {
+        replayFolder(join(oracle, folder));
+      });
+    } else {
+      // The tests are named after the files, so one skipped test stands for the whole folder.
+      it(folder, (context) => {
+        context.skip("the scenario folder of etcd's Raft (ORACLE) is not available");
+      });
+    }
   }
 });

@@ -4,10 +4,11 @@
  * `REF`).
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BoltWriter, FileSink, MemoryFile } from '@kv/bolt';
+import { etcdPath, need } from '@kv/harness';
 import { keyFromBytes, MvccStore, SqliteBackend, type BucketName, type LeaseId } from '@kv/mvcc';
 import type { Revision } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
@@ -16,7 +17,7 @@ import { databaseImage } from './to-etcd/database-image.js';
 import { importDatabase } from './from-etcd/import-database.js';
 import { readDatabase } from './from-etcd/read-database.js';
 
-const etcdutl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdutl');
+const etcdutl = etcdPath('etcdutl');
 const folder = mkdtempSync(join(tmpdir(), 'snapshot-'));
 const path = join(folder, 'snapshot.db');
 const compacted = 120 as Revision;
@@ -79,7 +80,7 @@ async function expectSame(copy: MvccStore): Promise<void> {
   await copy.close();
 }
 
-test('a store on disk comes back from its snapshot, made and read by other threads', async () => {
+test('a store on disk comes back from its snapshot, made and read by other threads', async (context) => {
   const image = await store.exportImage(undefined, databaseImage);
   const parts: Uint8Array[] = [];
   for await (const part of image.chunks) parts.push(part);
@@ -94,10 +95,9 @@ test('a store on disk comes back from its snapshot, made and read by other threa
   expect(copy.format).toBe(3);
   await expectSame(copy);
 
-  if (!existsSync(etcdutl)) {
-    console.log('skipped: no etcdutl in $REF or ~/ref to read the snapshot');
-    return;
-  }
+  // The skip comes only here, so that the round trip is checked without etcd too.
+  const skipReason = need.etcd();
+  context.skip(skipReason !== undefined, skipReason);
   const ask = (...args: string[]): unknown =>
     JSON.parse(spawnSync(etcdutl, [...args, path, '-w', 'json'], { encoding: 'utf8' }).stdout);
   expect(ask('snapshot', 'status')).toMatchObject({ revision: store.revision, version: '3.7.0' });

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Io } from '@kv/ctl';
 import { engineNames, openStore, type EngineName } from '@kv/engine';
+import { need, needs } from '@kv/harness';
 import { seededRandom } from '@kv/member/testing';
 import { MvccStore, SqliteBackend, type Backend, type BackendImage } from '@kv/mvcc';
 import { damageKinds, damageStore, fillStore, MemoryBackend } from '@kv/mvcc/testing';
@@ -205,8 +206,14 @@ describe.each(engineNames)('a store on %s', { timeout: 3_600_000 }, (engine) => 
     expect([code, stderr]).toEqual([1, expect.stringMatching(/Hint: .*--skip-hash-check/)]);
   });
 
-  it.skipIf(engine === 'sqlite')(
+  it(
     'says what to copy when only a part of its folder is given',
+    needs(
+      need.that(
+        engine !== 'sqlite',
+        'the case does not apply to SQLite, whose store is a single file',
+      ),
+    ),
     async () => {
       const { code, stderr } = await restore(copyOf(join(storeIn(intactDir), 'data')), newPath());
       expect([code, stderr]).toEqual([

@@ -13,9 +13,10 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Io } from '@kv/ctl';
+import { etcdPath } from '@kv/harness';
 import { afterAll, expect, test } from 'vitest';
 import { run } from './run.js';
 
@@ -159,7 +160,7 @@ const plain = (text: string): string =>
     .replace(/\n*(panic: |goroutine )[^]*/, '');
 
 function askEtcdutl(line: string): Answer {
-  const program = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdutl');
+  const program = etcdPath('etcdutl');
   const { status, stdout, stderr } = spawnSync(program, words(line), { encoding: 'utf8' });
   return { code: status ?? -1, stdout: plain(stdout), stderr: plain(stderr) };
 }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { fromText } from '@kv/ctl/grammar';
 import { findEngine, openStore } from '@kv/engine';
+import { need, needs } from '@kv/harness';
 import { MvccStore } from '@kv/mvcc';
 import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -198,7 +199,7 @@ it('results are private whatever the umask is', async () => {
   expect(namesBelow(root).filter(isOpen)).toEqual([]);
 });
 
-it.runIf(process.getuid?.() === 0)('what root rewrites keeps its owner', async () => {
+it('what root rewrites keeps its owner', needs(need.root()), async () => {
   await makeMember(data);
   await makeEtcdMember(output);
   const database = join(output, 'member/snap/db');

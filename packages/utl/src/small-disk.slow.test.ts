@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   adopt,
@@ -33,7 +34,6 @@ const mount = (options: string): boolean =>
 const unmount = (): boolean => spawnSync('umount', ['--lazy', disk]).status === 0;
 
 fs.mkdirSync(disk);
-const canMount = process.platform === 'linux' && mount('size=1m') && unmount();
 afterAll(() => {
   fs.rmSync(root, { recursive: true });
 });
@@ -67,7 +67,7 @@ function unchanged(): () => Promise<void> {
   };
 }
 
-describe.runIf(canMount)('on a disk that is too small', { timeout: 300_000 }, () => {
+describe('on a disk that is too small', { ...needs(need.smallDisk()), timeout: 300_000 }, () => {
   beforeEach(() => {
     expect(mount('size=512m')).toBe(true);
   });

@@ -8,6 +8,7 @@ import { fork, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { Answer } from './testing/directories.js';
 import {
@@ -117,7 +118,7 @@ async function listCalls(scenario: Scenario): Promise<readonly Call[]> {
   return [...calls.values()];
 }
 
-describe.runIf(process.env['KV_OFFLINE_STRACE'] === '1').each(scenarios)('$name', (scenario) => {
+describe.each(scenarios)('$name', needs(need.variable('KV_OFFLINE_STRACE')), (scenario) => {
   it(
     'survives a failure of each system call, and a kill at each',
     { timeout: 3_600_000 },

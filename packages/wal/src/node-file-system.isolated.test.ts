@@ -1,9 +1,10 @@
 // Goal: directories that were made are still there after power loss. Method: record which directories node:fs is asked to
 // flush, for it is the only place where that shows.
 import type * as fs from 'node:fs';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { nodeFileSystem } from './node-file-system.js';
 
@@ -47,7 +48,7 @@ it('a relative path is the same', () => {
   expect(flushed.map((path) => relative(root, path))).toEqual(['data', '']);
 });
 
-it.skipIf(!existsSync('/proc'))('where no directory can be made it says so at once', () => {
+it('where no directory can be made it says so at once', needs(need.linux()), () => {
   expect(() => {
     nodeFileSystem.makeDirectory('/proc/none/below');
   }).toThrow(expect.objectContaining({ code: 'ENOENT' }));

@@ -4,17 +4,23 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { etcdPath, type EtcdProgram, Member, need, needs, succeed } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Entry } from '@kv/raft';
 import { encodeEntry } from '@kv/raft/codec';
 import { loadSnapshots, readLog, readSnapshotFile, Wal } from '../src/index.js';
 import { segmentsOf } from '../src/segment-name.js';
-import { reference, ReferenceEtcd } from './reference.js';
 
-const SKIPPED = reference === undefined;
-if (SKIPPED) console.log('skipped: no real etcd 3.7.1 in $REF or ~/ref');
+const runTool = (
+  name: EtcdProgram,
+  { endpoint }: Member,
+  ...args: readonly string[]
+): Promise<string> =>
+  succeed(etcdPath(name), [`--endpoints=${endpoint}`, ...args], { timeoutMs: 60_000 });
 
-describe.skipIf(SKIPPED)('beside etcd 3.7.1', { timeout: 120_000 }, () => {
+const needsEtcd = needs(need.etcd(), need.programs(etcdPath('benchmark')));
+
+describe('beside etcd 3.7.1', { ...needsEtcd, timeout: 120_000 }, () => {
   const root = mkdtempSync(join(tmpdir(), 'kv-wal-'));
   const theirs = join(root, 'theirs');
   const theirWal = join(theirs, 'member/wal');
@@ -22,37 +28,35 @@ describe.skipIf(SKIPPED)('beside etcd 3.7.1', { timeout: 120_000 }, () => {
   let all = '';
 
   beforeAll(async () => {
-    const etcd = await ReferenceEtcd.start(theirs, [
-      '--snapshot-count',
-      '100',
-      '--max-wals',
-      '0',
-      '--max-snapshots',
-      '0',
-    ]);
-    try {
-      await etcd.benchmark(
-        'put',
-        '--total=130',
-        '--val-size=1000000',
-        '--key-space-size=3',
-        '--clients=4',
-        '--conns=2',
-      );
-      await etcd.benchmark(
-        'put',
-        '--total=400',
-        '--val-size=100',
-        '--key-size=20',
-        '--key-space-size=300',
-        '--clients=20',
-        '--conns=2',
-      );
-      await etcd.ctl('put', 'last', 'one');
-      all = await etcd.ctl('get', '', '--prefix', '--write-out=json');
-    } finally {
-      await etcd.stop('SIGKILL');
-    }
+    await using etcd = await Member.start({
+      program: etcdPath(),
+      dataDir: theirs,
+      args: ['--snapshot-count=100', '--max-wals=0', '--max-snapshots=0'],
+    });
+    await runTool(
+      'benchmark',
+      etcd,
+      'put',
+      '--total=130',
+      '--val-size=1000000',
+      '--key-space-size=3',
+      '--clients=4',
+      '--conns=2',
+    );
+    await runTool(
+      'benchmark',
+      etcd,
+      'put',
+      '--total=400',
+      '--val-size=100',
+      '--key-size=20',
+      '--key-space-size=300',
+      '--clients=20',
+      '--conns=2',
+    );
+    await runTool('etcdctl', etcd, 'put', 'last', 'one');
+    all = await runTool('etcdctl', etcd, 'get', '', '--prefix', '--write-out=json');
+    await etcd.kill();
   }, 120_000);
 
   afterAll(() => {
@@ -125,15 +129,14 @@ describe.skipIf(SKIPPED)('beside etcd 3.7.1', { timeout: 120_000 }, () => {
 
   /** Starts etcd on `dataDirectory` and expects every key with its revisions, then writes one more. */
   async function expectServed(dataDirectory: string): Promise<void> {
-    const etcd = await ReferenceEtcd.start(dataDirectory);
-    try {
-      const found: unknown = JSON.parse(await etcd.ctl('get', '', '--prefix', '--write-out=json'));
-      const expected: unknown = JSON.parse(all);
-      expect(withoutTerm(found)).toEqual(withoutTerm(expected));
-      await etcd.ctl('put', 'one', 'more');
-    } finally {
-      await etcd.stop('SIGTERM');
-    }
+    await using etcd = await Member.start({ program: etcdPath(), dataDir: dataDirectory });
+    const found: unknown = JSON.parse(
+      await runTool('etcdctl', etcd, 'get', '', '--prefix', '--write-out=json'),
+    );
+    const expected: unknown = JSON.parse(all);
+    expect(withoutTerm(found)).toEqual(withoutTerm(expected));
+    await runTool('etcdctl', etcd, 'put', 'one', 'more');
+    await etcd.stop();
   }
 
   /** The response without the term, which a restart raises. */

@@ -8,17 +8,14 @@ import {
   PutObjectLockConfigurationCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
+import { needs } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isMotoInstalled, Moto } from '../../test/moto.js';
+import { Moto, needMoto } from '../../test/moto.js';
 import { targetContract } from '../testing/target-contract.js';
 import { openTarget } from './open-target.js';
 import { parseBucket } from './s3.js';
 
-if (!isMotoInstalled) {
-  console.log('skipped: a bucket as a target needs moto: pip install "moto[server]"');
-}
-
-describe.skipIf(!isMotoInstalled)('a bucket', () => {
+describe('a bucket', needs(needMoto()), () => {
   let moto: Moto;
   beforeAll(async () => {
     moto = await Moto.start('backups');

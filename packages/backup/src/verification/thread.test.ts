@@ -3,6 +3,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { RequestThread } from '@kv/threads';
 import { expect, it } from 'vitest';
 import type { ThreadTask } from './thread.js';
@@ -16,7 +17,7 @@ const niceness = (): number =>
     }),
   );
 
-it.skipIf(process.platform !== 'linux')('a verification runs at a lower priority', async () => {
+it('a verification runs at a lower priority', needs(need.linux()), async () => {
   const own = niceness();
   const nowhere = join(tmpdir(), 'kv-no-such-backup');
   const task: ThreadTask = {

@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { RawClient } from '@kv/client/raw';
+import { freePort } from '@kv/harness';
 import {
   KeyValue,
   electionService,
@@ -16,7 +17,6 @@ import {
 import { WatchCreateRequest, WatchResponse, watchService } from '@kv/proto';
 import { Http2Transport, replyInParts, RpcCode, RpcError } from '@kv/rpc';
 import type { Method, StreamCall, UnaryCall } from '@kv/rpc';
-import { freePorts } from '@kv/rpc/testing';
 import { afterEach, expect, it, vi } from 'vitest';
 import { runProxy } from '../index.js';
 import { rawMethod } from '../upstream.js';
@@ -114,7 +114,7 @@ class ScriptedMember {
 
 async function bench(flags: readonly string[] = [], budgetBytes: number = 64 * MIB) {
   const member = new ScriptedMember();
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const address = `127.0.0.1:${port}`;
   const words = [
     `--listen-addr=${address}`,

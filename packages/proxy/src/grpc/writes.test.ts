@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { RawClient } from '@kv/client/raw';
+import { freePort } from '@kv/harness';
 import { KeyValue, kvService, PutRequest, PutResponse } from '@kv/proto';
 import { Http2Transport, type UnaryCall } from '@kv/rpc';
-import { freePorts } from '@kv/rpc/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { runProxy } from '../index.js';
 
@@ -31,7 +31,7 @@ async function clientOf(
     transport.accept(socket);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const address = `127.0.0.1:${port}`;
   const member = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const args = [

@@ -7,7 +7,8 @@ import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { systemRandom } from '@kv/base';
-import { freePorts, refusingAddresses } from '@kv/rpc/testing';
+import { freePort } from '@kv/harness';
+import { refusingAddresses } from '@kv/rpc/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { SrvRecord } from '../discovery.js';
 import { Remotes } from './remotes.js';
@@ -42,7 +43,7 @@ const record = (port: number, more: Partial<SrvRecord> = {}): SrvRecord => ({
 });
 
 async function open(ports: readonly number[], retryMs = 60_000): Promise<number> {
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const proxy = await TcpProxy.open({
     listen: `${host}:${port.toString()}`,
     endpoints: ports.map((each) => record(each)),
@@ -64,7 +65,7 @@ describe('a TCP proxy', () => {
   it('serves connections by endpoints in turn, leaves out one that refuses, and takes it again when it is back', async () => {
     const a = await serve(0, named('a'));
     const b = await serve(0, named('b'));
-    const [down = 0] = await freePorts(1);
+    const down = await freePort();
     const port = await open([a, down, b], 50);
     const answers: string[] = [];
     for (let i = 0; i < 6; i++) answers.push(await ask(port));

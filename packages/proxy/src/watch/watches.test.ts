@@ -3,8 +3,8 @@
  * clients of a proxy in front of a test cluster, all in this process. The members report how many watches they have.
  */
 import { Client, prefix, type WatchBatch } from '@kv/client';
+import { freePort } from '@kv/harness';
 import { WatchCreateRequest, watchService, type WatchResponse } from '@kv/proto';
-import { freePorts } from '@kv/rpc/testing';
 import { createTestCluster, type TestCluster } from '@kv/testing';
 import { afterEach, expect, it } from 'vitest';
 import { runProxy, type RunningProxy } from '../index.js';
@@ -30,7 +30,7 @@ async function bench(
 ): Promise<Bench> {
   const cluster = await createTestCluster({ members });
   closers.push(() => cluster.close());
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const address = `127.0.0.1:${port.toString()}`;
   const endpoints = (await cluster.listen()).slice(0, reached).join();
   const words = ['grpc-proxy', 'start', `--listen-addr=${address}`, `--endpoints=${endpoints}`];

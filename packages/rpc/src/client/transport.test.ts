@@ -2,11 +2,12 @@
 import { constants, createServer } from 'node:http2';
 import type { ServerHttp2Session, ServerHttp2Stream, Settings } from 'node:http2';
 import { createServer as createSocketServer, type AddressInfo, type Socket } from 'node:net';
+import { need, needs } from '@kv/harness';
 import { afterEach, expect, test, vi } from 'vitest';
 import { RpcCode } from '../errors.js';
 import { FrameType } from '../http2/frame.js';
 import { frame } from '../testing/frame-socket.js';
-import { hasKeepAlive, showsKeepAlive } from '../testing/keep-alive-probes.js';
+import { hasKeepAlive } from '../testing/keep-alive-probes.js';
 import type { CallOptions, Channel } from './port.js';
 import { wireTransport } from './transport.js';
 
@@ -112,7 +113,7 @@ test.each([
   },
 );
 
-test.skipIf(!showsKeepAlive)('the system probes a connection that is idle', async () => {
+test('the system probes a connection that is idle', needs(need.linux()), async () => {
   let ports: readonly [number, number] | undefined;
   const onSocket = ({ remotePort = 0, localPort = 0 }: Socket): boolean => {
     ports = [remotePort, localPort];

@@ -1,16 +1,21 @@
 /** Goal: a connection waits for late IPv6 addresses only if it needs them. Method: real sockets, and a resolver whose quick result is partial. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
+import { need, needs } from '@kv/harness';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { withLookup } from './lookup.js';
 import { resolveName } from './name-resolver.js';
 
 vi.mock('./name-resolver.js');
 
-it.runIf(process.platform === 'linux').each([
+const needsOwnResolver = needs(
+  need.that(process.platform === 'linux', 'names are looked up by the C library on this system'),
+);
+
+it.each([
   { listensOn: '127.0.0.1', lookups: 1 },
   { listensOn: '127.0.0.2', lookups: 2 },
-])('reaches $listensOn with $lookups lookups', async ({ listensOn, lookups }) => {
+])('reaches $listensOn with $lookups lookups', needsOwnResolver, async ({ listensOn, lookups }) => {
   // The second address stands for the IPv6 one, which not every machine has.
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
   vi.mocked(resolveName)

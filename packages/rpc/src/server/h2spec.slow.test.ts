@@ -3,11 +3,11 @@
  * connections that answer any request with a body and trailers, as HTTP servers do: gRPC would refuse h2spec's requests before it
  * has sent all of them. Skipped when there is no h2spec.
  */
-import { execFile, execFileSync } from 'node:child_process';
 import { createServer as createPlainServer } from 'node:net';
 import type { AddressInfo, Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
+import { need, needs, run } from '@kv/harness';
 import { afterEach, expect, it } from 'vitest';
 import { checkFields } from './grpc/request-head.js';
 import type { DecodedBlock } from '../hpack/decoder.js';
@@ -20,16 +20,6 @@ import { ErrorCode } from '../http2/frame.js';
 import { Http2Stream } from './stream.js';
 
 const program = process.env['H2SPEC'] ?? 'h2spec';
-
-function found(): boolean {
-  try {
-    execFileSync(program, ['--version'], { stdio: 'ignore' });
-    return true;
-  } catch {
-    process.stdout.write('h2spec was not found: its checks are skipped\n');
-    return false;
-  }
-}
 
 /** Responds in a later event-loop iteration, so that calls stay open for a while. */
 class Request extends Http2Stream {
@@ -82,16 +72,12 @@ afterEach(() => {
   server?.close();
 });
 
-async function run(listening: Server, ...args: readonly string[]): Promise<string> {
+async function runH2spec(listening: Server, ...args: readonly string[]): Promise<string> {
   server = listening;
   await new Promise<void>((resolve) => listening.listen(0, '127.0.0.1', resolve));
   const { port } = listening.address() as AddressInfo;
   const words = ['-h', '127.0.0.1', '-p', String(port), '-o', '3', '-S', ...args];
-  return new Promise((resolve) => {
-    execFile(program, words, { timeout: 100_000, maxBuffer: 1 << 24 }, (_error, stdout) => {
-      resolve(stdout);
-    });
-  });
+  return (await run(program, words, { timeoutMs: 100_000 })).stdout;
 }
 
 function serve(socket: Duplex): void {
@@ -109,17 +95,17 @@ function serve(socket: Duplex): void {
   );
 }
 
-const available = found();
+const needsH2spec = needs(need.available('h2spec', (await run(program, ['--version'])).code === 0));
 
-it.skipIf(!available)('passes h2spec', { timeout: 120_000 }, async () => {
-  expect(await run(createPlainServer({ noDelay: true }, serve))).toMatch(
+it('passes h2spec', { ...needsH2spec, timeout: 120_000 }, async () => {
+  expect(await runH2spec(createPlainServer({ noDelay: true }, serve))).toMatch(
     /, 0 skipped, 0 failed\s*$/,
   );
 });
 
-it.skipIf(!available)('passes h2spec over TLS', { timeout: 120_000 }, async () => {
+it('passes h2spec over TLS', { ...needsH2spec, timeout: 120_000 }, async () => {
   const options = { ...selfSigned('server'), ALPNProtocols: ['h2'] };
-  expect(await run(createTlsServer(options, serve), '-t', '-k')).toMatch(
+  expect(await runH2spec(createTlsServer(options, serve), '-t', '-k')).toMatch(
     /, 0 skipped, 0 failed\s*$/,
   );
 });

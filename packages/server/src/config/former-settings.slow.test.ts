@@ -1,8 +1,6 @@
 /** The flags, variables and file keys of etcd 3.5 and 3.6. Goal: a member starts with the configuration that its etcd had. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { etcdPath, need, needs, otherEtcdVersions } from '@kv/harness';
 import { bootstrapProblem } from '@kv/member';
 import { describe, expect, it } from 'vitest';
 import type { ParsedConfig } from './daemon-config.js';
@@ -110,13 +108,12 @@ it('does not let a v2 proxy or a member that waits for v2 discovery found a clus
   expect(bootstrapProblem(member, undefined)).toContain("couldn't find local name");
 });
 
-const folder = process.env['REF'] ?? join(homedir(), 'ref');
-const older = (existsSync(folder) ? readdirSync(folder) : [])
-  .filter((name) => /^v3\.[56]\./.test(name))
-  .map((name) => join(folder, name, 'etcd'))
-  .filter((program) => existsSync(program));
+const older = otherEtcdVersions()
+  .filter((version) => /^3\.[56]\./.test(version))
+  .map((version) => etcdPath('etcd', version));
+const needsOlder = needs(need.available('etcd 3.5 or 3.6', older.length > 0));
 
-it.skipIf(older.length === 0)('knows every flag in the help of the real programs', () => {
+it('knows every flag in the help of the real programs', needsOlder, () => {
   for (const program of older) {
     const { stdout, stderr } = spawnSync(program, ['--help'], { encoding: 'utf8' });
     const names = [...`${stdout}${stderr}`.matchAll(/^ {2}--([a-z\d-]+)/gm)].map(([, it]) => it);

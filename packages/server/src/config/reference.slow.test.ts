@@ -3,16 +3,17 @@
  * argument or an invalid value, so that etcd never starts. The tests are skipped if etcd is not installed.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
+import { etcdPath, need, needs } from '@kv/harness';
 import { afterAll, describe, expect, it } from 'vitest';
 import { fileKeyOf, type FlagSpec } from './flags/flag-spec.js';
 import { ALL_FLAGS, COMMAND_FLAGS } from './flags/table.js';
 import { parseConfig } from './parse-config.js';
 
-const etcd = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd');
+const etcd = etcdPath();
 const directory = mkdtempSync(join(tmpdir(), 'kv-config-'));
 const file = join(directory, 'config.yaml');
 
@@ -86,7 +87,7 @@ const harmless = (name: string): boolean => !['config-file', 'help', 'h'].includ
 const isOriginWithoutPort = (name: string, value: string): boolean =>
   name === 'cors' && value === 'http://a';
 
-describe.skipIf(!existsSync(etcd))('beside etcd 3.7.1', { timeout: 120_000 }, () => {
+describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () => {
   it('random flags with random values are refused with the same text', () => {
     fc.assert(
       fc.property(

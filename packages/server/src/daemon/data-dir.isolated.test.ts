@@ -4,6 +4,7 @@ import type * as fs from 'node:fs';
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { inspectDataDir, prepareDataDir } from './data-dir.js';
 import { PERMISSION_HINT } from './start-error.js';
@@ -51,7 +52,7 @@ it('data directory and log folder are private, and the names of both are flushed
   expect(statSync(join(root, 'log')).mode & 0o777).toBe(0o700);
 });
 
-it.skipIf(process.platform !== 'linux')('a log folder that takes no file is named', () => {
+it('a log folder that takes no file is named', needs(need.linux()), () => {
   expect(() => {
     prepareDataDir(join(root, 'data'), '/proc', silent);
   }).toThrow('cannot write to WAL directory: open /proc/.touch: ');

@@ -17,10 +17,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLogger, utf8 } from '@kv/base';
+import { addressArgs, freePorts, initialClusterArgs } from '@kv/harness';
 import { initialStateFolder, type Member } from '@kv/member';
 import { seededRandom } from '@kv/member/testing';
 import { kvService, maintenanceService, PutRequest, RangeRequest } from '@kv/proto';
-import { freePorts } from '@kv/rpc/testing';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { parseConfig } from '../config/parse-config.js';
 import type { GrpcClient } from '../grpc-client.js';
@@ -71,7 +71,7 @@ const FLAGS: Record<Mode, readonly string[]> = {
   plain: [],
   root: [
     '--strict-founding',
-    `--initial-cluster=own=${peer}`,
+    ...initialClusterArgs([{ name: OWN.name, peerUrl: peer }]),
     `--initial-root-password-file=${passwordFile}`,
   ],
   join: [`--join=${OTHER.client}`],
@@ -84,9 +84,9 @@ const newDirectory = (): string => mkdtempSync(join(folder, 'data-'));
 
 async function start(mode: Mode, dataDir: string, at = OWN, ...more: string[]): Promise<Daemon> {
   const flags = [
-    ...[`--name=${at.name}`, `--data-dir=${dataDir}`, '--bcrypt-cost=4', '--io-threads=0'],
-    ...[`--listen-client-urls=${at.client}`, `--advertise-client-urls=${at.client}`],
-    ...[`--listen-peer-urls=${at.peer}`, `--initial-advertise-peer-urls=${at.peer}`],
+    ...addressArgs({ name: at.name, dataDir, clientUrl: at.client, peerUrl: at.peer }),
+    '--bcrypt-cost=4',
+    '--io-threads=0',
     ...FLAGS[mode],
     ...more,
   ];

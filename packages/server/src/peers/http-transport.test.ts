@@ -5,7 +5,8 @@
  */
 import { request } from 'node:http';
 import { Readable } from 'node:stream';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { eventually } from '@kv/harness';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { noMetrics, silentLogger, systemClock } from '@kv/base';
 import { EMPTY_CONF_STATE, toIndex, toTerm } from '@kv/raft';
 import type { Message, MsgSnap } from '@kv/raft';
@@ -16,9 +17,6 @@ import { Listener } from '../transport/listener.js';
 import { HttpTransport } from './http-transport.js';
 
 const CLUSTER = 0xcdf818194e3a8c32n as ClusterId;
-
-/** Waits for a condition. The timeout is generous, because real sockets can be slow on a busy machine. */
-const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000 });
 
 class Site implements PeerReceiver {
   readonly id: MemberId;

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { need, needs } from '@kv/harness';
 import { afterEach, expect, it, vi } from 'vitest';
 import { silentLogger } from '@kv/base';
 import { bindingsOf, listenOn } from './bindings.js';
@@ -11,6 +12,7 @@ import { Listener } from './listener.js';
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
 );
+const needsIpv6 = needs(need.that(hasIpv6, 'the machine has no IPv6 loopback address'));
 const opened: Listener[] = [];
 
 afterEach(async () => {
@@ -42,7 +44,7 @@ it('localhost is 127.0.0.1, whichever comes first in the hosts file', async () =
   expect(await reaches('127.0.0.1', listener)).toBe(true);
 });
 
-it.runIf(hasIpv6)('every address means both families', async () => {
+it('every address means both families', needsIpv6, async () => {
   for (const host of ['0.0.0.0', '::']) {
     const listener = await open(host);
     expect(await reaches('127.0.0.1', listener), host).toBe(true);
@@ -50,15 +52,12 @@ it.runIf(hasIpv6)('every address means both families', async () => {
   }
 });
 
-it.runIf(hasIpv6)(
-  'every address of one family leaves the other to a listener of its own',
-  async () => {
-    const all = await open('0.0.0.0', 0, true);
-    expect(await reaches('::1', all)).toBe(false);
-    const other = await open('::', all.port, true);
-    expect(await reaches('::1', other)).toBe(true);
-  },
-);
+it('every address of one family leaves the other to a listener of its own', needsIpv6, async () => {
+  const all = await open('0.0.0.0', 0, true);
+  expect(await reaches('::1', all)).toBe(false);
+  const other = await open('::', all.port, true);
+  expect(await reaches('::1', other)).toBe(true);
+});
 
 it('without IPv6 the addresses of IPv4 are taken', async () => {
   const listen = vi.fn(({ host }: Binding) =>

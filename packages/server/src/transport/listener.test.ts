@@ -11,10 +11,11 @@ import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { need, needs } from '@kv/harness';
 import { afterEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/base';
 import type { Transport } from '@kv/rpc';
-import { hasKeepAlive, showsKeepAlive } from '@kv/rpc/testing';
+import { hasKeepAlive } from '@kv/rpc/testing';
 import { Listener } from './listener.js';
 import type { ListenerOptions } from './listener.js';
 
@@ -113,7 +114,7 @@ describe('a listener', () => {
   it('keeps a thousand clients that come together waiting, instead of turning them away', async (context) => {
     const setting = '/proc/sys/net/core/somaxconn';
     const most = existsSync(setting) ? Number(readFileSync(setting, 'latin1')) : 0;
-    context.skip(most < 1000, 'the system lets fewer connections wait');
+    context.skip(most < 1000, 'the listen backlog is limited to fewer than 1,000 connections');
     const { port } = await open();
     // This process accepts no connections while the child runs. A client that does not fit into the accept queue would
     // retry a second later.
@@ -195,8 +196,9 @@ describe('a listener', () => {
     agent.destroy();
   });
 
-  it.skipIf(!showsKeepAlive)(
+  it(
     'has the system probe connections, so that balancers do not forget idle ones',
+    needs(need.linux()),
     async () => {
       const listener = await open();
       const transport = recordingTransport();

@@ -3,7 +3,6 @@
 import { Buffer } from 'node:buffer';
 import {
   copyFileSync,
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -12,6 +11,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Database from 'better-sqlite3';
+import { need, needs } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { bytes, copyDatabase, key, NO_LEASE, request, scratch } from '../../../test/scratch.js';
 import { DATA_FORMATS, newestFormat } from '../../formats/formats.js';
@@ -196,7 +196,7 @@ describe('a store of a newer data format', () => {
 describe('a store that is open', () => {
   // Closing any descriptor of a file releases the locks that the process has on it. The test reads the locks from
   // Linux's `/proc/locks`.
-  it.skipIf(!existsSync('/proc/locks'))('keeps its locks when it is opened again', async () => {
+  it('keeps its locks when it is opened again', needs(need.linux()), async () => {
     const database = await store();
     const first = await SqliteBackend.open(database);
     const inode = `:${statSync(database).ino} `;

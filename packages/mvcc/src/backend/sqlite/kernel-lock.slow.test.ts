@@ -3,10 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { expect, it, onTestFinished } from 'vitest';
 import { tryLockFile, tryLockWithoutAddon } from './kernel-lock.js';
 
-it.runIf(process.platform === 'linux')('locks with the program flock and with SQLite', () => {
+it('locks with the program flock and with SQLite', needs(need.linux()), () => {
   const folder = mkdtempSync(join(tmpdir(), 'kv-lock-'));
   onTestFinished(() => {
     rmSync(folder, { recursive: true });

@@ -1,8 +1,8 @@
 // A full disk or an exhausted quota is reported as `disk-full`, whichever call of SQLite runs into it.
-import { spawnSync } from 'node:child_process';
-import { appendFileSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
-import { constants, tmpdir } from 'node:os';
+import { appendFileSync, rmSync, statfsSync } from 'node:fs';
+import { constants } from 'node:os';
 import { join } from 'node:path';
+import { mountSmallDisk, need, needs } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { engineError } from './sqlite-errors.js';
 import { SqliteBackend } from './sqlite-backend.js';
@@ -45,29 +45,21 @@ describe('an error of the engine', () => {
 });
 
 describe('a real disk without space', () => {
-  it('is a full disk at every step of opening', async ({ skip }) => {
-    const folder = mkdtempSync(join(tmpdir(), 'kv-mvcc-full-'));
-    const mounted =
-      process.platform === 'linux' &&
-      spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'kv-mvcc-full', folder]).status === 0;
-    try {
-      const isSmall = mounted && statfsSync(folder).bsize === 4096;
-      skip(!isSmall, 'a file system of little size and small pages cannot be mounted here');
-      const pages = (): number => statfsSync(folder).bavail;
-      // Depending on the free pages, opening fails at the lock file, the database, the `-shm` file or the WAL.
-      for (let left = 0; left < 15; left += 3) {
-        const ballast = join(folder, 'ballast');
-        appendFileSync(ballast, Buffer.alloc((pages() - left) * 4096));
-        await expect(SqliteBackend.open(join(folder, 'db')), `${left} pages`).rejects.toMatchObject(
-          { code: 'disk-full' },
-        );
-        for (const name of ['ballast', 'db', 'db-wal', 'db-shm', 'db.lock', 'db.lock-journal']) {
-          rmSync(join(folder, name), { force: true });
-        }
+  it('is a full disk at every step of opening', needs(need.smallDisk()), async ({ skip }) => {
+    using disk = mountSmallDisk(1);
+    const folder = disk?.path ?? expect.unreachable('the small disk was not mounted');
+    skip(statfsSync(folder).bsize !== 4096, 'the pages of a tmpfs are larger than 4 KiB');
+    const pages = (): number => statfsSync(folder).bavail;
+    // Depending on the free pages, opening fails at the lock file, the database, the `-shm` file or the WAL.
+    for (let left = 0; left < 15; left += 3) {
+      const ballast = join(folder, 'ballast');
+      appendFileSync(ballast, Buffer.alloc((pages() - left) * 4096));
+      await expect(SqliteBackend.open(join(folder, 'db')), `${left} pages`).rejects.toMatchObject({
+        code: 'disk-full',
+      });
+      for (const name of ['ballast', 'db', 'db-wal', 'db-shm', 'db.lock', 'db.lock-journal']) {
+        rmSync(join(folder, name), { force: true });
       }
-    } finally {
-      if (mounted) spawnSync('umount', [folder]);
-      rmSync(folder, { recursive: true });
     }
   });
 });

@@ -1,6 +1,7 @@
 // The file of a replaced database is freed, but not by the main thread. The test reads this process's open files from
 // Linux's /proc.
 import { readdirSync, readlinkSync } from 'node:fs';
+import { need, needs } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { scratch } from '../../../test/scratch.js';
 import { SqliteBackend } from './sqlite-backend.js';
@@ -18,7 +19,7 @@ function descriptorsOf(file: string): number {
   }).length;
 }
 
-it.runIf(process.platform === 'linux')('a close in between leaves nothing open', async () => {
+it('a close in between leaves nothing open', needs(need.linux()), async () => {
   const [file, other] = [path(), path()];
   await (await SqliteBackend.open(other)).close();
   const backend = await SqliteBackend.open(file);
@@ -26,8 +27,9 @@ it.runIf(process.platform === 'linux')('a close in between leaves nothing open',
   expect(descriptorsOf(file)).toBe(0);
 });
 
-it.runIf(process.platform === 'linux').each(['replaced', 'closed'])(
+it.each(['replaced', 'closed'])(
   'a database that is about to be replaced is held beside SQLite, until it is %s',
+  needs(need.linux()),
   async (end) => {
     const [file, other] = [path(), path()];
     await (await SqliteBackend.open(other)).close();

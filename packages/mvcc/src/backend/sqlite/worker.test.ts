@@ -3,6 +3,7 @@
  * thread.
  */
 import { readFileSync, readdirSync } from 'node:fs';
+import { need, needs } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { scratch } from '../../../test/scratch.js';
 import { SqliteBackend } from './sqlite-backend.js';
@@ -16,7 +17,7 @@ const niceness = (): number[] =>
     return Number(line.slice(line.lastIndexOf(')') + 2).split(' ')[16]);
   });
 
-it.skipIf(process.platform !== 'linux')('a copy is made at a lower priority', async () => {
+it('a copy is made at a lower priority', needs(need.linux()), async () => {
   const seen: number[] = [];
   const backend = await SqliteBackend.open(path(), {
     // The backend calls this after each part of a copy, while the worker is waiting.
