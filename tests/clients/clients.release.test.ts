@@ -1,16 +1,16 @@
 /**
  * Goal: third-party clients work with our daemon, with and without TLS, with 10 MB messages and 1,000 streams on one
- * connection. Method: build each program in `clients/` (etcd's Go client on grpc-go, python-etcd3 on grpcio, jetcd,
+ * connection. Method: build each program in this folder (etcd's Go client on grpc-go, python-etcd3 on grpcio, jetcd,
  * grpc-java, tonic) and run it against its own daemon. A client that this machine cannot build is skipped. Building is
  * slow, so the tests need `KV_CLIENTS=1`, which `npm run test:slow` sets. `node-clients.slow.test.ts` covers grpc-js and
  * node:http2.
  */
-import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Member, need, needs, run, type SkipReason } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
-import { LargeMessageDaemon } from './large-message-daemon.js';
+import { serveLargeMessages } from './large-message-daemon.js';
 
 const clients = fileURLToPath(new URL('.', import.meta.url));
 const PREPARE_MS_MAX = 300_000;
@@ -23,6 +23,7 @@ interface Command {
 
 interface ForeignClient {
   readonly language: string;
+  readonly skipReason?: SkipReason;
   /** The client's folder below `clients`. The default is the name of the language. */
   readonly folder?: string;
   /** The build commands, which run in order in the client's folder. If one fails, the test is skipped. */
@@ -63,6 +64,8 @@ const list: readonly ForeignClient[] = [
   },
   {
     language: 'rust',
+    // Compiling it takes both cores of the CI machine for two minutes.
+    skipReason: need.variable('KV_LONG'),
     prepare: [{ program: 'cargo', args: ['build', '--quiet', '--locked'] }],
     run: (args) => ({ program: join('target', 'debug', 'client'), args }),
   },
@@ -79,53 +82,39 @@ async function execute(
   timeoutMs: number,
 ): Promise<Result> {
   const inFolder = join(folder, program);
-  const child = spawn(existsSync(inFolder) ? inFolder : program, args, {
+  const { code, stdout, stderr } = await run(existsSync(inFolder) ? inFolder : program, args, {
     cwd: folder,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: timeoutMs,
-    killSignal: 'SIGKILL',
+    timeoutMs,
     // Use protobuf's pure Python runtime, because the generated stubs of python-etcd3 are too old for its C++ runtime.
-    env: { ...process.env, PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION: 'python' },
+    env: { PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION: 'python' },
   });
-  let output = '';
-  const keep = (chunk: string): void => {
-    output += chunk;
-  };
-  child.stdout.setEncoding('utf8').on('data', keep);
-  child.stderr.setEncoding('utf8').on('data', keep);
-  return new Promise((resolve) => {
-    child.once('error', (error) => {
-      resolve({ ok: false, output: `${output}${error.message}` });
-    });
-    child.once('close', (code) => {
-      resolve({ ok: code === 0, output });
-    });
-  });
+  return { ok: code === 0, output: stdout + stderr };
 }
 
-/**
- * The Rust client runs only with `KV_LONG=1`, because compiling it takes both cores of the CI machine for two minutes.
- */
-const wanted = list.filter(({ language }) => language !== 'rust' || process.env['KV_LONG'] === '1');
-
-describe.skipIf(process.env['KV_CLIENTS'] !== '1')('clients in other languages', () => {
-  test.for(wanted)(
-    'calls, 10 MB and 1,000 streams without TLS and with in $language',
-    { timeout: PREPARE_MS_MAX + RUN_MS_MAX },
-    async ({ language, folder = language, prepare, run }, { skip }) => {
-      const path = join(clients, folder);
-      for (const command of prepare) {
-        const { ok, output } = await execute(path, command, PREPARE_MS_MAX);
-        if (!ok) {
-          const why = output.trim().split('\n').at(-1) ?? '';
-          skip(`${command.program} failed: ${why}`);
+describe('clients in other languages', needs(need.variable('KV_CLIENTS')), () => {
+  for (const client of list) {
+    test.for([client])(
+      'calls, 10 MB and 1,000 streams without TLS and with in $language',
+      { ...needs(client.skipReason), timeout: PREPARE_MS_MAX + RUN_MS_MAX },
+      async ({ language, folder = language, prepare }, { skip }) => {
+        const path = join(clients, folder);
+        for (const command of prepare) {
+          const { ok, output } = await execute(path, command, PREPARE_MS_MAX);
+          if (!ok) {
+            const why = output.trim().split('\n').at(-1) ?? '';
+            skip(`${command.program} failed: ${why}`);
+          }
         }
-      }
-      await using daemon = await LargeMessageDaemon.start();
-      const { plain, secure, authorityFile } = daemon;
-      const { ok, output } = await execute(path, run([plain, secure, authorityFile]), RUN_MS_MAX);
-      expect(output).toContain(`${language}: ok`);
-      expect(ok).toBe(true);
-    },
-  );
+        await using member = await Member.create();
+        const { plain, secure, authorityFile } = await serveLargeMessages(member);
+        const { ok, output } = await execute(
+          path,
+          client.run([plain, secure, authorityFile]),
+          RUN_MS_MAX,
+        );
+        expect(output).toContain(`${language}: ok`);
+        expect(ok).toBe(true);
+      },
+    );
+  }
 });

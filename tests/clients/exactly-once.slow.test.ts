@@ -5,8 +5,8 @@
  * Promise: honest
  */
 import { Client, put, when } from '@kv/client';
+import { Cluster } from '@kv/harness';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { Cluster } from '../old/cluster-process.js';
 
 const KILLS = Number(process.env['KV_LEADER_KILLS'] ?? 2);
 const TEST_MS = 300_000 + KILLS * 20_000;
@@ -22,7 +22,10 @@ const WAIT = { timeout: 120_000, interval: 20 };
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await Cluster.open([], ['--idempotency-keys=5m'], [['--io-threads=1']]);
+  cluster = await Cluster.start({
+    args: ['--idempotency-keys=5m'],
+    members: [{ args: ['--io-threads=1'] }, {}, {}],
+  });
   for (const { clientUrl } of cluster.members) {
     await vi.waitFor(async () => {
       expect(await since(clientUrl)).toBeDefined();
@@ -58,7 +61,7 @@ it(
   async () => {
     const key = (text: string): Record<string, string> => ({ 'Idempotency-Key': text });
     const sinceNow = {
-      'Idempotency-Since': (await since(cluster.members[0]?.clientUrl ?? '')) ?? '',
+      'Idempotency-Since': (await since(cluster.member(0).clientUrl)) ?? '',
     };
     const cases = [
       [/^200 .*"revision"/, 'POST', '/v3/kv/put', key('"a"'), '{"key":"YQ==","value":"YQ=="}'],
@@ -142,8 +145,7 @@ it(
         await vi.waitUntil(() => progress.writes >= goal, WAIT);
         const leader = await cluster.leader();
         await leader.kill();
-        leader.start();
-        await leader.process.line('ready to serve client requests');
+        await leader.start();
       }
       progress.isOver = true;
       allowWrites(0);

@@ -1,8 +1,9 @@
 /**
  * Goal: grpc-js and node:http2 work with the daemon, with and without TLS, with 10 MB messages and 1,000 streams on one
- * connection. Method: both send the same requests as the programs in `clients/`.
+ * connection. Method: both send the same requests as the programs in this folder.
  */
 import { readFileSync } from 'node:fs';
+import { Member } from '@kv/harness';
 import {
   PutRequest,
   RangeRequest,
@@ -12,18 +13,20 @@ import {
   watchService,
 } from '@kv/proto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { LargeMessageDaemon } from './large-message-daemon.js';
+import { serveLargeMessages, type Listeners } from './large-message-daemon.js';
 import { grpcJsClient, http2Client } from './node-clients.js';
 import type { NodeClient } from './node-clients.js';
 
 const largeBytes = 10_000_000;
 const streams = 1000;
 
-let daemon: LargeMessageDaemon;
+let member: Member;
+let listeners: Listeners;
 beforeAll(async () => {
-  daemon = await LargeMessageDaemon.start();
+  member = await Member.create();
+  listeners = await serveLargeMessages(member);
 });
-afterAll(() => daemon[Symbol.asyncDispose]());
+afterAll(() => member.close());
 
 async function put(client: NodeClient, key: string, value: Uint8Array): Promise<bigint> {
   const { path, request, response } = kvService.put;
@@ -70,8 +73,8 @@ describe.each(kinds)('$name', ({ name, connect }) => {
   describe.each(['plain', 'secure'] as const)('on the %s address', (address) => {
     let client: NodeClient;
     beforeAll(() => {
-      const authority = address === 'secure' ? readFileSync(daemon.authorityFile) : undefined;
-      client = connect(daemon[address], authority);
+      const authority = address === 'secure' ? readFileSync(listeners.authorityFile) : undefined;
+      client = connect(listeners[address], authority);
     });
     afterAll(() => {
       client.close();

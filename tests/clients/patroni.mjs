@@ -20,12 +20,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { BIN, Cluster, freePorts } from '@kv/harness';
 
-const etcd = process.env.ETCD ?? fileURLToPath(new URL('../../bin/etcd', import.meta.url));
+const etcd = process.env.ETCD ?? join(BIN, 'etcd');
 const patroni = process.env.PATRONI ?? inPath('patroni');
 const pgBin = process.env.PG_BIN ?? newestPostgres();
 
@@ -69,22 +68,18 @@ function makeFolder(name) {
 function start(name, command, args, options = {}) {
   const log = openSync(join(folder, `${name}.log`), 'a');
   const child = spawn(command, args, { stdio: ['ignore', log, log], ...options });
+  reportFailure(name, child);
+  processes.push(child);
+  return child;
+}
+
+function reportFailure(name, child) {
   child.on('error', ({ message }) => {
     problems.push(`${name}: ${message}`);
   });
   child.on('exit', (code) => {
     if (code !== null && code !== 0) problems.push(`${name} ended with exit code ${code}`);
   });
-  processes.push(child);
-  return child;
-}
-
-async function freePorts(count) {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => new Promise((done) => server.once('listening', done))));
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
-  return ports;
 }
 
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -103,30 +98,6 @@ async function until(what, look) {
     }
   }
   throw new Error(`not within ${patienceMs / 1000} s: ${what}`);
-}
-
-async function startStore() {
-  const ports = await freePorts(6);
-  const members = [0, 1, 2].map((n) => ({
-    name: `m${n}`,
-    client: `http://127.0.0.1:${ports[n]}`,
-    peer: `http://127.0.0.1:${ports[n + 3]}`,
-  }));
-  const cluster = members.map(({ name, peer }) => `${name}=${peer}`).join();
-  return members.map(({ name, client, peer }) => {
-    const urls = [
-      `--listen-client-urls=${client}`,
-      `--advertise-client-urls=${client}`,
-      `--listen-peer-urls=${peer}`,
-    ];
-    const own = [
-      `--name=${name}`,
-      `--data-dir=${join(folder, name)}`,
-      `--initial-advertise-peer-urls=${peer}`,
-    ];
-    const child = start(name, etcd, [...own, ...urls, `--initial-cluster=${cluster}`]);
-    return { client, child };
-  });
 }
 
 /** One node: Patroni with its PostgreSQL. */
@@ -194,10 +165,12 @@ class Node {
 const isLeader = async (node) => ['primary', 'master'].includes(await node.role());
 
 const nodes = [];
+const store = await Cluster.create({ program: etcd, warmsUp: true });
 try {
   chownSync(folder, owner.uid ?? process.getuid(), owner.gid ?? process.getgid());
-  const store = await startStore();
-  const hosts = store.map(({ client }) => client.slice('http://'.length));
+  await store.start();
+  for (const member of store.members) reportFailure(member.name, member.process.child);
+  const hosts = store.members.map(({ endpoint }) => endpoint);
   const ports = await freePorts(4);
   const first = new Node('a', hosts, ports.slice(0, 2));
   nodes.push(first);
@@ -217,7 +190,7 @@ try {
     second.sql('insert into t select 2 where not exists (select from t where n = 2)');
     return second.sql('select count(*) from t') === '2';
   });
-  store[0].child.kill('SIGKILL');
+  await store.member(0).kill();
   // Longer than the leader could stay without the store.
   for (const endMs = performance.now() + 1.5 * ttlSeconds * 1000; performance.now() < endMs;) {
     if (!(await isLeader(second)))
@@ -238,5 +211,8 @@ try {
     }
   }
   for (const child of processes) child.kill('SIGKILL');
+  await store.close();
+  for (const member of store.members)
+    writeFileSync(join(folder, `member-${member.name}.log`), member.processes[0]?.stderr ?? '');
   if (process.exitCode !== 1) rmSync(folder, { recursive: true, force: true });
 }

@@ -4,45 +4,26 @@
  */
 import { once } from 'node:events';
 import { get } from 'node:https';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import type { IncomingMessage } from 'node:http';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { expect, it, onTestFinished } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-
-function folder(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => {
-    directory.remove();
-  });
-  return directory.path;
-}
-
-function start(cwd: string, args: readonly string[]): DaemonProcess {
-  const daemon = new DaemonProcess({ args, cwd });
-  onTestFinished(() => daemon.end());
-  return daemon;
-}
+import { Cluster, Member } from '@kv/harness';
+import { expect, it } from 'vitest';
+import { testFolder } from '../support/per-test.js';
 
 it.each(['unix', 'unixs'])(
   "members on %s:// form a cluster, and log elections and lost streams in etcd's words",
   async (scheme) => {
-    const cwd = folder();
-    const urls = { a: `${scheme}://localhost:1`, b: `${scheme}://localhost:2/ignored` };
-    const member = (name: keyof typeof urls): DaemonProcess =>
-      start(cwd, [
-        ...memberArgs(name),
-        `--name=${name}`,
-        `--listen-peer-urls=${urls[name]}`,
-        `--initial-advertise-peer-urls=${urls[name]}`,
-        `--initial-cluster=a=${urls.a},b=${urls.b}`,
-        '--peer-auto-tls',
-      ]);
-    const [a, b] = [member('a'), member('b')];
     // A member is ready once the cluster has committed its client URLs.
-    await Promise.all([a.ready(), b.ready(), a.listenedToBy(1), b.listenedToBy(1)]);
+    await using cluster = await Cluster.start({
+      cwd: testFolder(),
+      args: ['--peer-auto-tls'],
+      members: [
+        { dataDir: 'a', peerUrl: `${scheme}://localhost:1` },
+        { dataDir: 'b', peerUrl: `${scheme}://localhost:2/ignored` },
+      ],
+    });
+    const [a, b] = [cluster.member(0).process, cluster.member(1).process];
+    await Promise.all([a.listenedToBy(1), b.listenedToBy(1)]);
     const messages = [...a.lines, ...b.lines].map(({ msg }) => msg).join('\n');
     expect(messages).toMatch(/^[\da-f]+ became leader at term \d+$/m);
     expect(messages).toMatch(/^raft\.node: [\da-f]+ elected leader [\da-f]+ at term \d+$/m);
@@ -55,26 +36,13 @@ it.each(['unix', 'unixs'])(
   120_000,
 );
 
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
-}
-
 it.each([0, 1])(
   'one port serves clients with and without TLS (--io-threads=%i)',
   async (threads) => {
-    const cwd = folder();
-    // No other test uses this loopback address, so the port stays free until the daemon takes it.
-    const host = process.platform === 'linux' ? '127.0.0.77' : '127.0.0.1';
-    const address = `${host}:${await freePort()}`;
-    const daemon = start(cwd, [
-      ...memberArgs(join(cwd, 'data'), '--auto-tls', `--io-threads=${threads}`),
-      `--listen-client-urls=http://${address},https://${address}`,
-    ]);
-    await daemon.ready();
+    await using member = await Member.create();
+    const address = member.endpoint;
+    member.listenClientUrl = `http://${address},https://${address}`;
+    await member.start('--auto-tls', `--io-threads=${threads}`);
     expect((await fetch(`http://${address}/kv/k`, { method: 'PUT', body: 'v' })).ok).toBe(true);
     const request = get(`https://${address}/kv/k`, { rejectUnauthorized: false, agent: false });
     const [response] = (await once(request, 'response')) as [IncomingMessage];

@@ -3,9 +3,8 @@
  * Promise: durable
  */
 import { join } from 'node:path';
+import { DaemonProcess, memberArgs, temporaryDirectory, TestClient } from '@kv/harness';
 import { expect, it } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
 const rounds = Number(process.env['KV_CRASH_ROUNDS'] ?? 5);
 const WRITERS = 20;

@@ -4,32 +4,23 @@
  */
 import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { DaemonProcess, memberArgs, TestClient } from '@kv/harness';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { closeAfterTest, testFolder } from '../support/per-test.js';
 
 /** Each test starts up to five daemons, one after the other. */
 const limit = { timeout: 180_000 };
 
-let directory: ReturnType<typeof temporaryDirectory>;
-let running: DaemonProcess[];
+let folder: string;
 
 beforeEach(() => {
-  directory = temporaryDirectory();
-  running = [];
+  folder = testFolder();
 });
 
-afterEach(async () => {
-  for (const daemon of running) await daemon.end();
-  directory.remove();
-});
-
-const path = (...names: readonly string[]): string => join(directory.path, ...names);
+const path = (...names: readonly string[]): string => join(folder, ...names);
 
 function start(dataDir: string, ...more: readonly string[]): DaemonProcess {
-  const daemon = new DaemonProcess({ args: memberArgs(path(dataDir), ...more) });
-  running.push(daemon);
-  return daemon;
+  return closeAfterTest(new DaemonProcess({ args: memberArgs(path(dataDir), ...more) }));
 }
 
 /** Starts a daemon that must refuse to run, and returns its fatal error. */

@@ -1,35 +1,31 @@
 /** Tests how the daemon exits: signals, exit codes, and what it prints on which stream. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { refusingAddresses } from '@kv/rpc/testing';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TestClient } from '../old/client.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import type { DaemonOptions } from '../old/daemon-process.js';
+import {
+  Cluster,
+  DaemonProcess,
+  memberArgs,
+  need,
+  needs,
+  TestClient,
+  type DaemonOptions,
+} from '@kv/harness';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { closeAfterTest, testFolder } from '../support/per-test.js';
 
-let directory: ReturnType<typeof temporaryDirectory>;
+let folder: string;
 let dataDir: string;
-let running: DaemonProcess[];
 
 beforeEach(() => {
-  directory = temporaryDirectory();
-  dataDir = join(directory.path, 'data');
-  running = [];
-});
-
-afterEach(async () => {
-  for (const daemon of running) await daemon.end();
-  directory.remove();
+  folder = testFolder();
+  dataDir = join(folder, 'data');
 });
 
 function start(options: DaemonOptions): DaemonProcess {
-  const daemon = new DaemonProcess({ warmsUp: true, ...options });
-  running.push(daemon);
-  return daemon;
+  return closeAfterTest(new DaemonProcess({ warmsUp: true, ...options }));
 }
 
 const startMember = (...more: readonly string[]): DaemonProcess =>
@@ -48,16 +44,14 @@ const fatal = (daemon: DaemonProcess): string =>
   String(daemon.lines.find((line) => line.level === 'fatal')?.['error']);
 
 /**
- * Returns shell arguments that start the daemon with a file size limit in KiB. To the daemon, this looks like a full
+ * Returns a wrapper that starts the daemon with a file size limit in KiB. To the daemon, this looks like a full
  * disk.
  */
-const limited = (kib: string, args: readonly string[]): readonly string[] => [
+const limited = (kib: string): readonly string[] => [
+  '/bin/sh',
   '-c',
   // With SIGXFSZ ignored, a write beyond the limit fails instead of killing the process.
   `trap '' XFSZ; ulimit -f ${kib}; exec "$0" "$@"`,
-  process.execPath,
-  fileURLToPath(new URL('../../apps/etcd/dist/main.js', import.meta.url)),
-  ...args,
 ];
 
 describe('signals', () => {
@@ -154,7 +148,7 @@ describe('exit codes', () => {
       '--heartbeat-interval must be >0 (set to 0ms)',
       'unknown auto-compaction-mode "x"',
     ]);
-    expect(readdirSync(directory.path)).toEqual([]);
+    expect(readdirSync(folder)).toEqual([]);
   });
 
   it('1 for a configuration file that is missing', async () => {
@@ -202,7 +196,7 @@ describe('a start that fails', () => {
     );
     const line = await daemon.line('discovery failed');
     expect(line['hint']).toContain('listens on this port');
-    expect(readdirSync(directory.path)).toEqual([]);
+    expect(readdirSync(folder)).toEqual([]);
   });
 
   it('a member that is not in its own cluster', async () => {
@@ -222,7 +216,7 @@ describe('a start that fails', () => {
     );
   });
 
-  it.skipIf(!existsSync('/proc'))('where no directory can be made', async () => {
+  it('where no directory can be made', needs(need.linux()), async () => {
     const daemon = await ended({ args: memberArgs('/proc/none/data') });
     expect(daemon.code).toBe(1);
     expect(fatal(daemon)).toBe(
@@ -232,9 +226,9 @@ describe('a start that fails', () => {
   });
 
   it('a member without a quorum names who is not reached, and why nothing goes on', async () => {
-    const [dead = ''] = await refusingAddresses(1);
-    const cluster = `m=http://127.0.0.1:21401,x=http://${dead}`;
-    const daemon = startMember(`--initial-cluster=${cluster}`);
+    await using cluster = await Cluster.create({ members: 2, warmsUp: true });
+    const daemon = cluster.member(0).launch();
+    const dead = new URL(cluster.member(1).peerUrl).host;
     const away = await daemon.line('prober detected unhealthy status');
     expect(away['error']).toContain(`ECONNREFUSED ${dead}`);
     expect(away['hint']).toContain('start that member');
@@ -294,10 +288,7 @@ describe('a start that fails', () => {
   });
 
   it('a disk without room for the log is named, with what to do', async () => {
-    const daemon = await ended({
-      program: '/bin/sh',
-      args: limited('1000', memberArgs(dataDir)),
-    });
+    const daemon = await ended({ wrapper: limited('1000'), args: memberArgs(dataDir) });
     expect(daemon.code).toBe(1);
     expect(fatal(daemon)).toContain(join(dataDir, 'member', 'wal'));
     expect((await daemon.line('discovery failed'))['hint']).toContain('the log, then start again');
@@ -313,14 +304,9 @@ describe('a start that fails', () => {
   });
 });
 
-const canLimit = spawnSync('prlimit', ['--version']).status === 0;
-
-describe.skipIf(!canLimit)('a disk that fails while the daemon runs', () => {
+describe('a disk that fails while the daemon runs', needs(need.programs('prlimit')), () => {
   it('F-disk: ends it, says where and what to do, and loses nothing that was acknowledged', async () => {
-    const daemon = start({
-      program: '/bin/sh',
-      args: limited('unlimited', memberArgs(dataDir)),
-    });
+    const daemon = start({ wrapper: limited('unlimited'), args: memberArgs(dataDir) });
     const kv = new TestClient(await daemon.ready());
     await kv.put('before', '1');
     spawnSync('prlimit', ['--pid', daemon.pid.toString(), '--fsize=1024:1024']);

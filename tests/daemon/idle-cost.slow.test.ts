@@ -2,9 +2,9 @@
  * Goal: new features do not make an idle member, a lone write or the start more expensive unnoticed. Method: count wake-ups and system calls
  * for each Raft tick and for each write, and the modules that a start loads. Unlike times, these counts do not grow on a slow machine.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { Cluster, need, needs, type Member } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
 
 const TEST_MS = 300_000;
 const HEARTBEAT_MS = 250;
@@ -29,9 +29,9 @@ const PROBE = `
   });`;
 
 let cluster: Cluster;
-const reports = new Map<ClusterMember, number>();
+const reports = new Map<Member, number>();
 
-async function countsOf(member: ClusterMember) {
+async function countsOf(member: Member) {
   const number = (reports.get(member) ?? 0) + 1;
   reports.set(member, number);
   member.process.kill('SIGUSR2');
@@ -60,24 +60,20 @@ async function during(work: () => Promise<void>) {
   };
 }
 
-async function ticksOf({ clientUrl }: ClusterMember): Promise<number> {
+async function ticksOf({ clientUrl }: Member): Promise<number> {
   const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
   return Number(/^kv_server_loop_delay_seconds_count (\d+)/m.exec(metrics)?.[1]);
 }
 
-describe.skipIf(!existsSync('/proc/self/io'))('three members with --autopilot', () => {
+describe('three members with --autopilot', needs(need.linux()), () => {
   let idle: Awaited<ReturnType<typeof during>>;
 
   beforeAll(async () => {
     const timing = [`--heartbeat-interval=${HEARTBEAT_MS}`, '--election-timeout=5000'];
-    cluster = await Cluster.unstarted(['--autopilot', ...timing]);
-    for (const member of cluster.members) {
-      member.env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(PROBE)}` };
-      member.start();
-    }
-    await Promise.all(
-      cluster.members.map(({ process }) => process.line('ready to serve client requests')),
-    );
+    cluster = await Cluster.start({
+      args: ['--autopilot', ...timing],
+      env: { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(PROBE)}` },
+    });
     const leader = await cluster.leader();
     const passTicks = async (count: number): Promise<void> => {
       const end = (await ticksOf(leader)) + count;

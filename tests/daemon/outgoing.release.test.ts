@@ -7,30 +7,25 @@ import { writeFileSync } from 'node:fs';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
-import { freePorts, selfSigned, startHttpProxy } from '@kv/rpc/testing';
+import { Cluster, DaemonProcess, freePort, freePorts, need, needs } from '@kv/harness';
+import { selfSigned, startHttpProxy } from '@kv/rpc/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { memberArgs } from '../old/daemon-process.js';
-import {
-  daemonPath,
-  launch,
-  preload,
-  put,
-  startMember,
-  testFolder,
-} from '../fixed-faults/programs.js';
+import { daemonPath, preload, put, startMember } from '../fixed-faults/programs.js';
+import { testFolder } from '../support/per-test.js';
 
 const WAIT_MS = 60_000;
 vi.setConfig({ testTimeout: 3 * WAIT_MS });
 
+/** Runs `kvctl` without the environment of this process, which may have proxy settings of its own. */
 async function kvctl(env: Record<string, string>, ...args: readonly string[]): Promise<string> {
   const program = join(dirname(daemonPath), 'kvctl');
-  const run = launch({
+  await using command = new DaemonProcess({
     program,
     env,
     args: ['--dial-timeout=30s', '--command-timeout=30s', ...args],
   });
-  await run.exit;
-  return run.stdout + run.stderr;
+  await command.exit;
+  return command.stdout + command.stderr;
 }
 
 it('members, discovery, the gRPC proxy and kvctl connect through the proxy of the environment', async () => {
@@ -43,28 +38,28 @@ it('members, discovery, the gRPC proxy and kvctl connect through the proxy of th
   const service = await startMember(testFolder());
   await put(service, '/_etcd/registry/token/_config/size', '2');
   const [a = 0, b = 0, front = 0] = await freePorts(3);
-  const members = Object.entries({ a, b }).map(([name, port]) =>
-    launch({
-      env,
-      args: [
-        ...memberArgs(testFolder()).filter((flag) => !flag.startsWith('--initial-cluster=')),
-        `--name=${name}`,
-        `--listen-peer-urls=http://127.0.0.1:${port}`,
-        `--initial-advertise-peer-urls=http://${name}.test:${port}`,
+  await using cluster = await Cluster.start({
+    program: daemonPath,
+    env,
+    members: Object.entries({ a, b }).map(([name, port]) => ({
+      name,
+      peerUrl: `http://${name}.test:${port}`,
+      listenPeerUrl: `http://127.0.0.1:${port}`,
+      clusterArgs: [
         '--discovery-token=token',
-        `--discovery-endpoints=${service.url.replace('127.0.0.1', 'discovery.test')}`,
+        `--discovery-endpoints=${service.clientUrl.replace('127.0.0.1', 'discovery.test')}`,
       ],
-    }),
-  );
-  const [address = ''] = await Promise.all(members.map((member) => member.ready()));
-  const upstream = address.replace('127.0.0.1', 'member.test');
+    })),
+  });
+  const upstream = cluster.member(0).endpoint.replace('127.0.0.1', 'member.test');
   const args = [
     'grpc-proxy',
     'start',
     `--listen-addr=127.0.0.1:${front}`,
     `--endpoints=${upstream}`,
   ];
-  await launch({ env, args }).line('started gRPC proxy');
+  await using grpcProxy = new DaemonProcess({ program: daemonPath, env, args });
+  await grpcProxy.line('started gRPC proxy');
   expect(await kvctl(env, `--endpoints=front.test:${front}`, 'put', 'k', 'v')).toBe('OK\n');
   const seen = proxy.requests.map((request) => request.replace(/:\d+.*/, ''));
   expect(seen).toEqual(
@@ -76,10 +71,16 @@ it('members, discovery, the gRPC proxy and kvctl connect through the proxy of th
 });
 
 it('the gRPC proxy checks its health at the address where it listens', async () => {
-  const { url } = await startMember(testFolder());
-  const [port = 0] = await freePorts(1);
-  const args = ['grpc-proxy', 'start', `--listen-addr=127.0.0.1:${port}`, `--endpoints=${url}`];
-  await launch({ args }).line('started gRPC proxy');
+  const { clientUrl } = await startMember(testFolder());
+  const port = await freePort();
+  const args = [
+    'grpc-proxy',
+    'start',
+    `--listen-addr=127.0.0.1:${port}`,
+    `--endpoints=${clientUrl}`,
+  ];
+  await using grpcProxy = new DaemonProcess({ program: daemonPath, args });
+  await grpcProxy.line('started gRPC proxy');
   const health = async (): Promise<string> =>
     (await fetch(`http://127.0.0.1:${port}/proxy/health`)).text();
   await expect.poll(health, { timeout: WAIT_MS / 2 }).toContain('"health":"true"');
@@ -121,18 +122,20 @@ it('traces go to a collector that requires TLS and a client certificate', async 
   expect(received).toContain('/opentelemetry.proto.collector.trace.v1.TraceService/Export blue');
 });
 
-it.runIf(process.platform === 'linux')(
+it(
   'the gateway and kvctl find a name without the lookup that blocks a thread',
+  needs(need.linux()),
   async () => {
     const env = preload(`
       import dns from 'node:dns';
       const { lookup } = dns;
       dns.lookup = (host, ...rest) => (host === 'localhost' ? process.exit(70) : lookup(host, ...rest));`);
-    const { url } = await startMember(testFolder());
-    const [port = 0] = await freePorts(1);
-    const endpoints = `--endpoints=localhost:${new URL(url).port}`;
+    const { clientUrl } = await startMember(testFolder());
+    const port = await freePort();
+    const endpoints = `--endpoints=localhost:${new URL(clientUrl).port}`;
     const args = ['gateway', 'start', `--listen-addr=127.0.0.1:${port}`, endpoints];
-    await launch({ env, args }).line('ready to proxy client requests');
+    await using gateway = new DaemonProcess({ program: daemonPath, env, args });
+    await gateway.line('ready to proxy client requests');
     expect(await kvctl(env, `--endpoints=localhost:${port}`, 'put', 'k', 'v')).toBe('OK\n');
   },
 );

@@ -2,37 +2,24 @@
 import { request as httpRequest } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { TestClient } from '../old/client.js';
+import { DaemonProcess, memberArgs, TestClient } from '@kv/harness';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { differences, familiesOf } from '../monitoring/metric-families.js';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { closeAfterTest, testFolder } from '../support/per-test.js';
 
-let directory: ReturnType<typeof temporaryDirectory>;
-let closers: (() => Promise<void> | void)[];
+let folder: string;
 
 beforeEach(() => {
-  directory = temporaryDirectory();
-  closers = [];
-});
-
-afterEach(async () => {
-  for (const close of closers.reverse()) await close();
-  directory.remove();
+  folder = testFolder();
 });
 
 function start(...more: readonly string[]): DaemonProcess {
-  const args = memberArgs(join(directory.path, 'data'), ...more);
-  const daemon = new DaemonProcess({ args, warmsUp: true });
-  closers.push(() => daemon.end());
-  return daemon;
+  const args = memberArgs(join(folder, 'data'), ...more);
+  return closeAfterTest(new DaemonProcess({ args, warmsUp: true }));
 }
 
 function client(address: string): TestClient {
-  const made = new TestClient(address);
-  closers.push(() => {
-    made.close();
-  });
-  return made;
+  return closeAfterTest(new TestClient(address));
 }
 
 interface Answer {
@@ -88,11 +75,10 @@ describe('a daemon', () => {
   ])(
     'serves gRPC and HTTP on one port through %s, with %s threads for connections',
     async (transport, threads) => {
-      const daemon = new DaemonProcess({
-        args: memberArgs(join(directory.path, 'data'), `--io-threads=${threads}`),
+      await using daemon = new DaemonProcess({
+        args: memberArgs(join(folder, 'data'), `--io-threads=${threads}`),
         env: { KV_TRANSPORT: transport },
       });
-      closers.push(() => daemon.end());
       const address = await daemon.ready();
       const kv = client(address);
       expect(await kv.put('a', '1')).toBe(2n);
@@ -151,7 +137,7 @@ describe('a daemon', () => {
   });
 
   it('shows metrics and health, and nothing else, on metrics listeners', async () => {
-    const path = join(directory.path, 'metrics.sock');
+    const path = join(folder, 'metrics.sock');
     const daemon = start(`--listen-metrics-urls=unix://${path}`);
     await daemon.ready();
     expect((await http(path, '/metrics')).status).toBe(200);
@@ -221,18 +207,17 @@ describe('a daemon', () => {
   });
 
   it('prints some lines for a person who asked for them, when it serves', async () => {
-    const daemon = new DaemonProcess({
-      args: memberArgs(join(directory.path, 'data')),
+    await using daemon = new DaemonProcess({
+      args: memberArgs(join(folder, 'data')),
       env: { KV_START_BANNER: '1' },
     });
-    closers.push(() => daemon.end());
     await daemon.ready();
     await vi.waitFor(() => {
       expect(daemon.stdout).toMatch(/get hello\n$/);
     }, 60_000);
     const lines = daemon.stdout.trim().split('\n');
     expect(lines).toHaveLength(3);
-    expect(lines[1]).toContain(join(directory.path, 'data'));
+    expect(lines[1]).toContain(join(folder, 'data'));
     expect(lines[2]).toContain('kvctl --endpoints http://127.0.0.1:21400 put hello world');
   });
 });
@@ -249,9 +234,8 @@ describe('the warm-up', () => {
   });
 
   it('is left out with KV_WARM_UP=off', async () => {
-    const args = memberArgs(join(directory.path, 'data'), '--log-level=debug');
-    const daemon = new DaemonProcess({ args, warmsUp: true, env: { KV_WARM_UP: 'off' } });
-    closers.push(() => daemon.end());
+    const args = memberArgs(join(folder, 'data'), '--log-level=debug');
+    await using daemon = new DaemonProcess({ args, warmsUp: true, env: { KV_WARM_UP: 'off' } });
     await daemon.ready();
     expect(daemon.lines.map(({ msg }) => msg)).not.toContain('warmed up');
   });

@@ -6,12 +6,20 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { freePorts } from '@kv/rpc/testing';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
-import type { DaemonOptions } from '../old/daemon-process.js';
+import {
+  BIN,
+  DaemonProcess,
+  freePorts,
+  KVCTL,
+  memberArgs,
+  need,
+  needs,
+  ROOT,
+  type DaemonOptions,
+} from '@kv/harness';
+import { expect, it, vi } from 'vitest';
 import { daemonPath } from '../fixed-faults/programs.js';
+import { closeAfterTest, testFolder } from '../support/per-test.js';
 
 const SURVIVED: readonly NodeJS.Signals[] = [
   'SIGUSR1',
@@ -30,29 +38,18 @@ const SURVIVED: readonly NodeJS.Signals[] = [
   'SIGPWR',
 ];
 const TIMEOUT_MS = 120_000;
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const kvctl = join(root, 'apps/etcdctl/dist/main.js');
 /** The option only moves the debugger to a free port. It does not open it. */
 const env = { NODE_OPTIONS: '--inspect-port=127.0.0.1:0' };
 
 function launch(options: DaemonOptions): DaemonProcess {
-  const started = new DaemonProcess({ env, ...options });
-  onTestFinished(() => started.end());
-  return started;
+  return closeAfterTest(new DaemonProcess({ env, ...options }));
 }
 
-function folder(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => {
-    directory.remove();
-  });
-  return directory.path;
-}
-
-it.runIf(process.platform === 'linux')(
+it(
   'a member, both proxies and kvctl go on working after every signal that etcd ignores',
+  { ...needs(need.linux()), timeout: TIMEOUT_MS },
   async () => {
-    const member = launch({ args: memberArgs(folder()) });
+    const member = launch({ args: memberArgs(testFolder()) });
     const address = await member.ready();
     const [viaGateway = '', viaBoth = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const gateway = launch({
@@ -64,8 +61,8 @@ it.runIf(process.platform === 'linux')(
     });
     await proxy.line('started gRPC proxy');
     const watch = launch({
-      program: process.execPath,
-      args: [kvctl, `--endpoints=${viaBoth}`, 'watch', '--rev=1', 'k'],
+      program: KVCTL,
+      args: [`--endpoints=${viaBoth}`, 'watch', '--rev=1', 'k'],
     });
     const isDelivered = async (value: string): Promise<void> => {
       await fetch(`http://${address}/kv/k`, { method: 'PUT', body: value });
@@ -80,7 +77,6 @@ it.runIf(process.platform === 'linux')(
       expect(stderr).not.toContain('Debugger listening');
     }
   },
-  TIMEOUT_MS,
 );
 
 /** Counts the TCP sockets on which a process listens. */
@@ -98,12 +94,13 @@ function listeningSockets(pid: number): number {
     .filter((fields) => fields[3] === '0A' && links.includes(`socket:[${fields[9] ?? ''}]`)).length;
 }
 
-it.runIf(process.platform === 'linux')(
+it(
   'under nohup, a member and the long-running commands also survive SIGHUP and the real-time signals, and open no port',
+  { ...needs(need.linux()), timeout: 2 * TIMEOUT_MS },
   async () => {
     const underNohup = (name: string, ...args: readonly string[]): DaemonProcess =>
-      launch({ program: 'nohup', args: [join(dirname(daemonPath), name), ...args] });
-    const member = underNohup('etcd', ...memberArgs(folder()));
+      launch({ wrapper: ['nohup'], program: join(dirname(daemonPath), name), args });
+    const member = underNohup('etcd', ...memberArgs(testFolder()));
     const address = await member.ready();
     const command = (...args: readonly string[]): DaemonProcess =>
       underNohup('kvctl', `--endpoints=${address}`, '--dial-timeout=60s', ...args);
@@ -139,7 +136,6 @@ it.runIf(process.platform === 'linux')(
       { code: null, signal: 'SIGTERM' },
     ]);
   },
-  2 * TIMEOUT_MS,
 );
 
 it.each(['etcd', 'kvctl', 'kvutl'])(
@@ -147,7 +143,7 @@ it.each(['etcd', 'kvctl', 'kvutl'])(
   (name) => {
     const early = encodeURIComponent("process.kill(process.pid, 'SIGUSR1')");
     const NODE_OPTIONS = `${env.NODE_OPTIONS} --import="data:text/javascript,${early}"`;
-    const { status, stderr } = spawnSync(join(root, 'bin', name), ['--help'], {
+    const { status, stderr } = spawnSync(join(BIN, name), ['--help'], {
       env: { PATH: process.env['PATH'], NODE_OPTIONS },
       encoding: 'utf8',
     });
@@ -167,7 +163,7 @@ it(
     ignoreStraySignals();
     const timer = setInterval(() => url() === undefined && clearInterval(timer), 20);`;
     const { status } = spawnSync(process.execPath, ['--input-type=module'], {
-      cwd: join(root, 'apps/etcd'),
+      cwd: join(ROOT, 'apps/etcd'),
       env: {},
       input: program,
       timeout: TIMEOUT_MS / 4,
@@ -180,7 +176,7 @@ it(
 it.each(['launcher.sh', 'image.mjs'])(
   'the artifacts made from %s disable the debugger too',
   (file) => {
-    expect(readFileSync(join(root, 'scripts/package', file), 'utf8')).toMatch(
+    expect(readFileSync(join(ROOT, 'scripts/package', file), 'utf8')).toMatch(
       /node"? --disable-sigusr1/,
     );
   },

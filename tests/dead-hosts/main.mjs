@@ -1,23 +1,15 @@
 // Measures a cluster in which two of five members have dead names, and whose backup folder hangs. It needs Linux, root, FUSE and etcdctl.
 // Usage: node tests/dead-hosts/main.mjs [FOLDER_WITH_ETCD_AND_KVCTL]. It exits with 1 if a limit is missed.
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-} from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { BIN, Cluster, DaemonProcess, etcdPath, freePort } from '@kv/harness';
 import { hangFolder, replaceNameService } from './faults.mjs';
 
-const bin = resolve(process.argv[2] ?? join(import.meta.dirname, '../../bin'));
-const etcdctl = join(process.env.REF ?? join(homedir(), 'ref'), 'etcdctl');
+const bin = resolve(process.argv[2] ?? BIN);
+const etcdctl = etcdPath('etcdctl');
 if (!existsSync(etcdctl)) throw new Error(`${etcdctl} is missing. Set REF to etcd's folder.`);
 
 if (process.argv[3] !== 'inside') {
@@ -35,41 +27,29 @@ const LIVE = NAMES.slice(0, 3);
 
 const folder = mkdtempSync(join(tmpdir(), 'kv-dead-hosts-'));
 const backupDir = join(folder, 'backup');
-const children = [];
+const commands = [];
+let cluster;
 const hostOf = (name) => `${name}.cluster.test`;
-const portOf = (name) => 2400 + 2 * NAMES.indexOf(name);
-const clientUrl = (name) => `http://${hostOf(name)}:${portOf(name)}`;
-const peerUrl = (name) => `http://${hostOf(name)}:${portOf(name) + 1}`;
+const memberOf = (name) => cluster.member(NAMES.indexOf(name));
+const clientUrl = (name) => memberOf(name).clientUrl;
 const quantile = (values, q) => values.toSorted((x, y) => x - y)[Math.floor(q * values.length)];
 
-function launch(program, args, log = 'commands') {
-  const output = openSync(join(folder, `${log}.log`), 'a');
-  const env = { PATH: process.env.PATH, HOME: process.env.HOME };
-  const child = spawn(program, args, { env, stdio: ['ignore', output, output] });
-  children.push(child);
-  return Object.assign(child, { exited: once(child, 'exit') });
+function launch(program, args) {
+  commands.push(new DaemonProcess({ program, args, warmsUp: true }));
+  return commands.at(-1);
 }
 
-function startMember(name) {
-  const flags = [
-    `--name=${name}`,
-    `--data-dir=${join(folder, name)}`,
-    `--listen-client-urls=http://127.0.0.1:${portOf(name)}`,
-    `--advertise-client-urls=${clientUrl(name)}`,
-    `--listen-peer-urls=http://127.0.0.1:${portOf(name) + 1}`,
-    `--initial-advertise-peer-urls=${peerUrl(name)}`,
-    `--initial-cluster=${NAMES.map((each) => `${each}=${peerUrl(each)}`).join()}`,
-    '--strict-reconfig-check=false',
-    `--backup-dir=${backupDir}`,
-    '--backup-interval=1s',
-  ];
-  return launch(join(bin, 'etcd'), flags, name);
+function saveLog(name, processes) {
+  writeFileSync(
+    join(folder, `${name}.log`),
+    processes.map(({ stdout, stderr }) => stdout + stderr).join(''),
+  );
 }
 
 /** Resolves with the response, or with undefined if the request fails. */
 async function call(name, path, body, timeoutMs = 5000) {
   const request = { method: 'POST', body: JSON.stringify(body) };
-  const url = `http://127.0.0.1:${portOf(name)}/v3/${path}`;
+  const url = `${memberOf(name).listenClientUrl}/v3/${path}`;
   try {
     const response = await fetch(url, {
       ...request,
@@ -94,7 +74,8 @@ async function timeUntil(holds) {
   return performance.now() - start;
 }
 
-const timeToExit = (child) => timeUntil(() => (child.exitCode ?? child.signalCode) !== null);
+/** This does not wait for the output to close, because a child process that hangs in the folder may keep it open. */
+const timeToExit = (started) => timeUntil(() => !started.isRunning);
 
 function report(what, ms, limitMs) {
   if (!(ms <= limitMs)) process.exitCode = 1;
@@ -117,9 +98,9 @@ async function timeWrites(latencies) {
 async function timeCommand(args, isSuccess) {
   const times = [[], []];
   for (let run = 0; run < 6; run++) {
-    const child = launch(run % 2 === 0 ? join(bin, 'kvctl') : etcdctl, args);
-    const ms = await timeToExit(child);
-    times[run % 2].push((child.exitCode === 0) === isSuccess ? ms : Infinity);
+    const command = launch(run % 2 === 0 ? join(bin, 'kvctl') : etcdctl, args);
+    const ms = await timeToExit(command);
+    times[run % 2].push((command.child.exitCode === 0) === isSuccess ? ms : Infinity);
   }
   return times.map((each) => quantile(each, 0.5));
 }
@@ -130,15 +111,16 @@ async function compareCommands() {
   console.log(
     `     put, live name: ${ownStart.toFixed(0)} ms, etcdctl ${theirStart.toFixed(0)} ms`,
   );
+  const proxyAddress = `127.0.0.1:${await freePort()}`;
   const proxyFlags = [
     'grpc-proxy',
     'start',
-    '--listen-addr=127.0.0.1:2500',
+    `--listen-addr=${proxyAddress}`,
     endpoints('d', 'e', 'a'),
   ];
-  const proxy = launch(join(bin, 'etcd'), proxyFlags, 'proxy');
-  const isHealthy = async () => (await fetch('http://127.0.0.1:2500/health').catch(() => {}))?.ok;
-  await timeUntil(() => readFileSync(join(folder, 'proxy.log'), 'utf8') !== '');
+  const proxy = launch(join(bin, 'etcd'), proxyFlags);
+  const isHealthy = async () => (await fetch(`http://${proxyAddress}/health`).catch(() => {}))?.ok;
+  await timeUntil(() => proxy.stderr !== '');
   report('grpc-proxy is healthy after its first log line', await timeUntil(isHealthy), 2000);
   proxy.kill('SIGTERM');
   report('grpc-proxy exits on SIGTERM', await timeToExit(proxy), 1000);
@@ -163,19 +145,28 @@ try {
     mendFolder = isOn ? hangFolder(backupDir) : undefined;
   };
   setFaults(false);
-  const members = new Map(LIVE.map((name) => [name, startMember(name)]));
+  cluster = await Cluster.create({
+    program: join(bin, 'etcd'),
+    warmsUp: true,
+    args: ['--strict-reconfig-check=false', `--backup-dir=${backupDir}`, '--backup-interval=1s'],
+    members: NAMES.map((name) => ({ name, host: hostOf(name) })),
+  });
+  for (const member of LIVE.map(memberOf)) {
+    member.listenClientUrl = member.clientUrl.replace(hostOf(member.name), '127.0.0.1');
+    member.listenPeerUrl = member.peerUrl.replace(hostOf(member.name), '127.0.0.1');
+    member.launch();
+  }
   const isServing = async () => (await Promise.all(LIVE.map((name) => put(name)))).every(Boolean);
   const startMs = await timeUntil(async () => (await isServing()) && readdirSync(backupDir).length);
   if (startMs === Infinity) throw new Error('the cluster did not start');
   const restart = async (name) => {
-    members.get(name).kill('SIGKILL');
-    await members.get(name).exited;
+    memberOf(name).process.kill('SIGKILL');
+    await timeToExit(memberOf(name));
     const beganAt = Date.now();
-    members.set(name, startMember(name));
+    const daemon = memberOf(name).launch();
     const ms = await timeUntil(() => put(name, 500));
     // On a busy machine, most of the time goes into loading the program, before any name or folder is touched.
-    const log = readFileSync(join(folder, `${name}.log`), 'utf8');
-    const [, loadedAt] = [...log.matchAll(/"ts":"([^"]+)".*"msg":"Running: "/g)].at(-1);
+    const { ts: loadedAt } = await daemon.line('Running: ');
     return { ms, loading: `${Date.parse(loadedAt) - beganAt} ms until its first log line` };
   };
   const plain = await restart('b');
@@ -196,13 +187,14 @@ try {
   }
   const { header } = (await call('c', 'maintenance/status', {})) ?? {};
   await call('a', 'cluster/member/remove', { ID: header?.member_id });
-  report('a removed member exits', await timeToExit(members.get('c')), 5000);
-  members.get('a').kill('SIGTERM');
-  report('a member exits on SIGTERM', await timeToExit(members.get('a')), 5000);
+  report('a removed member exits', await timeToExit(memberOf('c')), 5000);
+  memberOf('a').process.kill('SIGTERM');
+  report('a member exits on SIGTERM', await timeToExit(memberOf('a')), 5000);
 } finally {
-  for (const child of children) child.kill('SIGKILL');
   mendFolder?.();
-  await Promise.all(children.map(({ exited }) => exited));
+  await Promise.all([cluster?.close(), ...commands.map((command) => command.end())]);
+  saveLog('commands', commands);
+  for (const { name, processes } of cluster?.members ?? []) saveLog(name, processes);
   if (process.exitCode === 1) console.log(`The logs are in ${folder}.`);
   else rmSync(folder, { recursive: true });
 }

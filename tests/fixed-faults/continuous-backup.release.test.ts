@@ -1,21 +1,18 @@
 /** Goal: a continuous backup keeps every history, restores exactly what was asked for or refuses, and reports when it falls behind. */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { freePorts } from '@kv/rpc/testing';
+import { Cluster, etcdPath, need, needs, type Member } from '@kv/harness';
 import { expect, it } from 'vitest';
-import { reference } from '../old/cluster-process.js';
+import { testFolder } from '../support/per-test.js';
 import {
+  daemonPath,
   expectSuccess,
-  launch,
   preload,
   put,
   restore,
   startMember,
-  stop,
   stores,
-  testFolder,
 } from './programs.js';
-import type { Member } from './programs.js';
 
 const YEAR_MS = 365 * 24 * 3600 * 1000;
 
@@ -55,13 +52,14 @@ async function passTime(timeMs: number): Promise<void> {
 it("two clusters with equal flags that share a folder keep each other's backups", async () => {
   const root = testFolder();
   const folder = join(root, 'backup');
-  const first = await startWithBackup(join(root, 'a'), folder, '--backup-keep=1');
+  const flags = ['--backup-keep=1', '--advertise-client-urls=http://127.0.0.1:21400'];
+  const first = await startWithBackup(join(root, 'a'), folder, ...flags);
   await backUp(first, folder, 'of the first cluster');
   // While the first cluster is paused, it cannot replace files that the second one deletes.
-  first.daemon.kill('SIGSTOP');
-  const second = await startWithBackup(join(root, 'b'), folder, '--backup-keep=1');
+  first.pause();
+  const second = await startWithBackup(join(root, 'b'), folder, ...flags);
   await backUp(second, folder, 'of the second cluster');
-  await stop(second);
+  await second.stop();
   expect(holds(folder, 'of the first cluster'), "the first cluster's backup exists").toBe(true);
 });
 
@@ -70,17 +68,17 @@ it('a restore by time includes the writes after a start with a clock that was a 
   const [folder, dataDir] = [join(root, 'backup'), join(root, 'data')];
   const before = await startWithBackup(dataDir, folder);
   await backUp(before, folder, 'before the wrong clock');
-  await stop(before);
+  await before.stop();
   const wrongClock = preload(`const { now } = Date; Date.now = () => now() + ${YEAR_MS};`);
   const ahead = await startMember(dataDir, backupFlags(folder), wrongClock);
   await backUp(ahead, folder, 'with the wrong clock');
-  await stop(ahead);
+  await ahead.stop();
   const after = await startMember(dataDir, backupFlags(folder));
   await backUp(after, folder, 'after the wrong clock');
   const timeMs = Date.now() + 2000;
   await passTime(timeMs + 2000);
   await backUp(after, folder, 'after the restore point');
-  await stop(after);
+  await after.stop();
 
   const restored = join(root, 'restored');
   expectSuccess(await restore(folder, restored, [`--at=${new Date(timeMs).toISOString()}`]));
@@ -95,7 +93,7 @@ it('a restore uses an older full backup and the log if the newest full backup is
   const member = await startWithBackup(join(root, 'data'), folder, ...flags);
   await backUp(member, folder, 'the newest value');
   await expect.poll(() => filesOf(folder, 'db').length).toBeGreaterThan(1);
-  await stop(member);
+  await member.stop();
   const newest = filesOf(folder, 'db').at(-1) ?? '';
   writeFileSync(newest, readFileSync(newest).fill(0xff, 8192, 8256));
 
@@ -112,44 +110,31 @@ it('a revision that exists twice after a restore is reported as ambiguous', asyn
   const original = await startWithBackup(join(root, 'original'), folder);
   await backUp(original, folder, 'the common revision 2');
   await backUp(original, folder, 'the original revision 3');
-  await stop(original);
+  await original.stop();
   expectSuccess(await restore(folder, join(root, 'fork'), ['--at=2']));
   const fork = await startWithBackup(join(root, 'fork'), folder);
   await backUp(fork, folder, 'another revision 3');
-  await stop(fork);
+  await fork.stop();
 
   const { failed, text } = await restore(folder, join(root, 'restored'), ['--at=3']);
   expect(failed, 'the restore is refused').toBe(true);
   expect(text).toContain('--history');
 });
 
-it.skipIf(reference === undefined)(
-  'a follower warns that nothing is backed up while etcd leads',
-  async () => {
-    const root = testFolder();
-    const urls = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
-    const [etcdUrl = '', etcdPeer = '', ourUrl = '', ourPeer = ''] = urls;
-    const flagsOf = (name: string, url: string, peer: string): readonly string[] => [
-      `--name=${name}`,
-      `--data-dir=${join(root, name)}`,
-      `--listen-client-urls=${url}`,
-      `--advertise-client-urls=${url}`,
-      `--listen-peer-urls=${peer}`,
-      `--initial-advertise-peer-urls=${peer}`,
-      `--initial-cluster=etcd=${etcdPeer},ours=${ourPeer}`,
-    ];
-    launch({ program: reference ?? '', args: flagsOf('etcd', etcdUrl, etcdPeer) });
-    // With this election timeout, etcd campaigns first.
-    const patient = ['--election-timeout=50000', '--initial-election-tick-advance=false'];
-    const folder = join(root, 'backup');
-    const daemon = launch({
-      args: [...flagsOf('ours', ourUrl, ourPeer), ...patient, ...backupFlags(folder)],
-    });
-    await daemon.ready();
-    await put({ daemon, url: ourUrl }, 'k', 'v');
-    const warnings = (): string =>
-      daemon.lines.flatMap(({ level, msg }) => (level === 'info' ? [] : [msg])).join('; ');
-    await expect.poll(warnings).toMatch(/backup/);
-    expect(filesOf(folder, 'db')).toEqual([]);
-  },
-);
+it('a follower warns that nothing is backed up while etcd leads', needs(need.etcd()), async () => {
+  // With this election timeout, etcd campaigns first.
+  const patient = ['--election-timeout=50000', '--initial-election-tick-advance=false'];
+  const folder = join(testFolder(), 'backup');
+  await using cluster = await Cluster.start({
+    members: [
+      { name: 'etcd', program: etcdPath() },
+      { name: 'ours', program: daemonPath, args: [...patient, ...backupFlags(folder)] },
+    ],
+  });
+  const ours = cluster.member(1);
+  await put(ours, 'k', 'v');
+  const warnings = (): string =>
+    ours.process.lines.flatMap(({ level, msg }) => (level === 'info' ? [] : [msg])).join('; ');
+  await expect.poll(warnings).toMatch(/backup/);
+  expect(filesOf(folder, 'db')).toEqual([]);
+});

@@ -1,23 +1,18 @@
 /** Goal: a member limits what a client can make it hold or write, and its log has the lines that operators look for. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, it } from 'vitest';
-import {
-  base64,
-  post,
-  preload,
-  put,
-  startMember,
-  startSharedMember,
-  testFolder,
-} from './programs.js';
+import { Member } from '@kv/harness';
+import { afterAll, expect, it } from 'vitest';
+import { testFolder } from '../support/per-test.js';
+import { base64, daemonPath, post, preload, put, startMember } from './programs.js';
 
 const MIB = 1024 * 1024;
-const member = await startSharedMember((folder) => [`--audit-log=${join(folder, 'audit.log')}`]);
+const member = await Member.create({ program: daemonPath });
+afterAll(() => member.close());
+await member.start(`--audit-log=${member.path('audit.log')}`);
 
 /** Returns the first audit record of a method, or an empty string. */
 function auditRecord(method: string): string {
-  const records = readFileSync(join(member.folder, 'audit.log'), 'utf8').split('\n');
+  const records = readFileSync(member.path('audit.log'), 'utf8').split('\n');
   return records.find((record) => record.includes(method)) ?? '';
 }
 
@@ -30,7 +25,7 @@ it('watchers with large keys do not exhaust the heap', async () => {
     // The member may refuse the watch, or close its connection.
     watches.push(await post(small, 'watch', request).catch(String));
   }
-  expect(/.*out of memory.*/.exec(small.daemon.stderr)?.[0]).toBeUndefined();
+  expect(/.*out of memory.*/.exec(small.process.stderr)?.[0]).toBeUndefined();
   await put(small, 'k', 'v');
   expect(watches).toHaveLength(200);
 }, 600_000);
@@ -70,13 +65,15 @@ it('a member warns at the start if its memory limit is below the minimum', async
     fs.readFileSync = (path, options) => files[path] ?? read(path, options);
     process.getBuiltinModule('node:module').syncBuiltinESMExports();
     process.constrainedMemory = () => ${128 * MIB};`);
-  const { daemon } = await startMember(testFolder(), [], smallCgroup);
-  const warnings = daemon.lines.filter(({ level }) => level === 'warn').map(({ msg }) => msg);
+  const small = await startMember(testFolder(), [], smallCgroup);
+  const warnings = small.process.lines
+    .filter(({ level }) => level === 'warn')
+    .map(({ msg }) => msg);
   expect(warnings.join('; ')).toMatch(/memory.*256 MiB/);
 });
 
 it("an election is logged with etcd's messages", () => {
-  const messages = member.daemon.lines.map(({ msg }) => msg).join('; ');
+  const messages = member.process.lines.map(({ msg }) => msg).join('; ');
   expect(messages).toMatch(/became leader at term \d+/);
   expect(messages).toMatch(/elected leader \w+ at term \d+/);
 });

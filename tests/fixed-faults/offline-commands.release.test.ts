@@ -3,21 +3,18 @@ import { spawnSync } from 'node:child_process';
 import { globSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, it } from 'vitest';
-import { reference } from '../old/cluster-process.js';
-import { memberArgs } from '../old/daemon-process.js';
+import { DaemonProcess, etcdPath, Member, memberArgs, need, needs } from '@kv/harness';
+import { afterAll, expect, it } from 'vitest';
+import { testFolder } from '../support/per-test.js';
 import {
   daemonPath,
   expectSuccess,
   kvutl,
-  launch,
   post,
   put,
   restore,
   startMember,
-  startSharedMember,
   stores,
-  testFolder,
 } from './programs.js';
 
 /** The arguments of `unshare` that hide other processes and their locks, as a container does. */
@@ -25,7 +22,8 @@ const CONTAINER = ['--pid', '--fork', '--mount-proc', '--kill-child'];
 const hasContainers = spawnSync('unshare', [...CONTAINER, 'true']).status === 0;
 
 const VALUE = 'the saved value';
-const source = await startSharedMember();
+const source = await Member.start({ program: daemonPath });
+afterAll(() => source.close());
 await put(source, 'k', VALUE);
 const lines = (await (await post(source, 'maintenance/snapshot', {})).text()).trim().split('\n');
 const blobs = lines.map((line) => (JSON.parse(line) as { result: { blob: string } }).result.blob);
@@ -81,14 +79,18 @@ it('kvutl accepts the command that its completion script calls', async () => {
   expect((await kvutl([command, 'snapshot', 'res'])).text).toMatch(/^restore\b/);
 });
 
-it.skipIf(reference === undefined || !hasContainers)(
+it(
   'a member in a container does not take over the directory of an etcd that runs outside',
+  needs(need.etcd(), need.that(hasContainers, 'a PID namespace cannot be created')),
   async () => {
     const dataDir = join(testFolder(), 'data');
-    await launch({ program: reference ?? '', args: memberArgs(dataDir) }).ready();
-    const ours = launch({
-      program: 'unshare',
-      args: [...CONTAINER, daemonPath, ...memberArgs(dataDir)],
+    const args = memberArgs(dataDir);
+    await using etcd = new DaemonProcess({ program: etcdPath(), args });
+    await etcd.ready();
+    await using ours = new DaemonProcess({
+      wrapper: ['unshare', ...CONTAINER],
+      program: daemonPath,
+      args,
     });
     const outcome = await ours.ready().then(() => 'the member serves clients', String);
     expect(outcome).toMatch(/is open: stop the etcd/);

@@ -1,10 +1,12 @@
 /** Goal: a caller without credentials can neither exhaust a member's heap, nor keep other users from logging in. */
 import { connect } from 'node:net';
+import type { Member } from '@kv/harness';
 import { AuthenticateRequest } from '@kv/proto';
 import { expect, it, onTestFinished } from 'vitest';
 import { Channel } from '../misbehaving/polite-client.js';
 import { headerBlock, RawConnection } from '../misbehaving/raw-connection.js';
-import { post, startMember, testFolder, type Member } from './programs.js';
+import { testFolder } from '../support/per-test.js';
+import { post, startMember } from './programs.js';
 
 const ROOT = { name: 'root', password: 'secret' };
 
@@ -19,8 +21,8 @@ async function startWithUsers(bcryptCost: number): Promise<Member> {
 }
 
 /** Opens one connection, and returns a function that sends a wrong login over it and resolves with the error's text. */
-function wrongLogins({ url }: Member): (name: string) => Promise<string> {
-  const channel = new Channel(new URL(url).host);
+function wrongLogins({ endpoint }: Member): (name: string) => Promise<string> {
+  const channel = new Channel(endpoint);
   onTestFinished(() => {
     channel.close();
   });
@@ -31,8 +33,8 @@ function wrongLogins({ url }: Member): (name: string) => Promise<string> {
 }
 
 /** Opens empty streams on a new connection, and resolves when the member has read them all or has closed the connection. */
-async function openEmptyStreams({ url }: Member, count: number): Promise<void> {
-  const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => undefined);
+async function openEmptyStreams({ clientUrl }: Member, count: number): Promise<void> {
+  const socket = connect(Number(new URL(clientUrl).port), '127.0.0.1').on('error', () => undefined);
   onTestFinished(() => {
     socket.destroy();
   });
@@ -55,7 +57,7 @@ async function openEmptyStreams({ url }: Member, count: number): Promise<void> {
 it('empty streams on many connections do not exhaust the heap', async () => {
   const member = await startWithUsers(4);
   for (let n = 0; n < 40; n++) await openEmptyStreams(member, 5000);
-  expect(/.*out of memory.*/.exec(member.daemon.stderr)?.[0]).toBeUndefined();
+  expect(/.*out of memory.*/.exec(member.process.stderr)?.[0]).toBeUndefined();
   expect((await post(member, 'auth/authenticate', ROOT)).status).toBe(200);
 });
 

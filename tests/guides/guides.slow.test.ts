@@ -7,9 +7,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'nod
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { needs, ROOT } from '@kv/harness';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { parseGuide, type Guide } from './page.js';
-import { canProvideArchive, linkSystemTools, provide, provideArchive, ROOT } from './programs.js';
+import { archiveSkipReason, linkSystemTools, provideArchive, PROVIDERS } from './programs.js';
 import { findNamespaceCommand, runBlocks } from './shell.js';
 
 /** A guide takes less than 25 s on a quiet machine. This limit only stops one that hangs. */
@@ -47,7 +48,7 @@ async function requireFreePorts(): Promise<void> {
   }
 }
 
-describe.skipIf(!canProvideArchive())('the guide', () => {
+describe('the guide', needs(archiveSkipReason()), () => {
   let folder: string;
   let archive: string;
 
@@ -71,10 +72,11 @@ describe.skipIf(!canProvideArchive())('the guide', () => {
       });
       continue;
     }
-    // scripts/test/skips.mjs recognizes by this suffix which guides a missing program may skip.
     const suffix = guide.needs.length === 0 ? '' : ` (needs ${guide.needs.join(', ')})`;
+    const providers = guide.needs.map((name) => PROVIDERS[name]);
+    const skipReasons = providers.map(({ skipReason }) => skipReason());
 
-    it.concurrent(page + suffix, { timeout: TEST_MS_MAX }, async ({ skip }) => {
+    it.concurrent(page + suffix, { ...needs(...skipReasons), timeout: TEST_MS_MAX }, async () => {
       const extras = mkdtempSync(join(folder, 'extras-'));
       const env: Record<string, string> = {
         PATH: [join(archive, 'bin'), extras, join(folder, 'tools')].join(':'),
@@ -84,8 +86,8 @@ describe.skipIf(!canProvideArchive())('the guide', () => {
         // A guide that forgets its S3 credentials must not ask the machine's cloud provider for some.
         AWS_EC2_METADATA_DISABLED: 'true',
       };
-      for (const need of guide.needs) {
-        const provision = (await provide(need, folder)) ?? skip(`${need} is not available`);
+      for (const { provide } of providers) {
+        const provision = await provide(folder);
         Object.assign(env, provision.env);
         for (const path of provision.programs ?? [])
           symlinkSync(path, join(extras, basename(path)));

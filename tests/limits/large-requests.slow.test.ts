@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { setTimeout } from 'node:timers/promises';
+import { DaemonProcess, memberArgs, need, needs } from '@kv/harness';
 import {
   Compare,
   DeleteRangeRequest,
@@ -22,8 +23,8 @@ import {
   WatchRequest,
 } from '@kv/proto';
 import { WireReader } from '@kv/wire';
-import { afterEach, expect, it } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { expect, it } from 'vitest';
+import { closeAfterTest, testFolder } from '../support/per-test.js';
 
 const MIB = 1024 * 1024;
 const rangeMib = Number(process.env['KV_RANGE_MIB'] ?? 128);
@@ -87,22 +88,9 @@ class Connection {
     return { bytes: bytes - 5, message: Buffer.concat(chunks).subarray(5) };
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#session.destroy();
   }
-}
-
-const cleanups: (() => Promise<void> | void)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-
-function newDirectory(): string {
-  const directory = temporaryDirectory();
-  cleanups.push(() => {
-    directory.remove();
-  });
-  return directory.path;
 }
 
 async function start(dataDir: string, heapMib = 256) {
@@ -118,15 +106,9 @@ async function start(dataDir: string, heapMib = 256) {
     ),
     env: { NODE_OPTIONS: `--max-old-space-size=${heapMib}` },
   });
-  cleanups.push(() => daemon.end());
+  closeAfterTest(daemon);
   const address = await daemon.ready();
-  const open = (): Connection => {
-    const connection = new Connection(address);
-    cleanups.push(() => {
-      connection.close();
-    });
-    return connection;
-  };
+  const open = (): Connection => closeAfterTest(new Connection(address));
   return { daemon, open, client: open(), other: open() };
 }
 
@@ -211,10 +193,11 @@ async function watchAll(connection: Connection): Promise<() => Promise<number>> 
   };
 }
 
-it.skipIf(!existsSync('/proc/self/status'))(
+it(
   `one Range of ${rangeMib} MiB adds at most 100 MiB to the member's resident memory`,
+  { ...needs(need.linux()), timeout: TIMEOUT_MS },
   async () => {
-    const dataDir = newDirectory();
+    const dataDir = testFolder();
     const writer = await start(dataDir);
     await fill(
       writer.client,
@@ -241,7 +224,6 @@ it.skipIf(!existsSync('/proc/self/status'))(
     expect(bytes).toBeGreaterThan(rangeMib * MIB);
     expect(addedMib).toBeLessThanOrEqual(100);
   },
-  TIMEOUT_MS,
 );
 
 it(
@@ -249,7 +231,7 @@ it(
   async () => {
     // Unlike other keys, those with a lease are held in the heap.
     const heapMib = 256 + Math.floor((250 * massKeys) / MIB);
-    const { daemon, open, client, other } = await start(newDirectory(), heapMib);
+    const { daemon, open, client, other } = await start(testFolder(), heapMib);
     const remove = async (what: string, method: string, request: Encoded): Promise<void> => {
       const countEvents = await watchAll(open());
       const [, events] = await beside(what, other, true, () =>

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { freePorts, Member, need, needs, type DaemonProcess } from '@kv/harness';
 import {
   AuthUserAddRequest,
   AuthUserGrantRoleRequest,
@@ -26,9 +26,7 @@ import {
   WatchRequest,
   WatchResponse,
 } from '@kv/proto';
-import { freePorts } from '@kv/rpc/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 import { Channel } from '../misbehaving/polite-client.js';
 import { grpcMessage } from '../misbehaving/raw-connection.js';
 import { encode, prefixRange } from '../misbehaving/requests.js';
@@ -42,29 +40,23 @@ const times = <T>(count: number, make: (n: number) => T): T[] =>
   Array.from({ length: count }, (_, n) => make(n));
 const op = ($case: string, value: object): object => ({ request: { $case, value } });
 
-class Member {
+/** The limits are documented for this heap and for the default engine. */
+const env = { NODE_OPTIONS: '--max-old-space-size=256', ETCD_STORAGE_ENGINE: undefined };
+
+/** A member with the connections that a test has opened to it. */
+class ConnectedMember {
   readonly process: DaemonProcess;
-  readonly #directory = temporaryDirectory();
+  readonly address: string;
+  readonly #member: Member;
   readonly #channels: Channel[] = [];
   readonly #sessions: ClientHttp2Session[] = [];
-  address = '';
   token: string | undefined;
   #channel: Channel | undefined;
 
-  constructor(flags: readonly string[] = [], openFiles = '"$(ulimit -n)"') {
-    const main = fileURLToPath(new URL('../../apps/etcd/dist/main.js', import.meta.url));
-    this.process = new DaemonProcess({
-      program: 'sh',
-      args: [
-        '-c',
-        `ulimit -n ${openFiles}; exec "$@"`,
-        'sh',
-        process.execPath,
-        main,
-        ...memberArgs(this.#directory.path, ...flags),
-      ],
-      env: { NODE_OPTIONS: '--max-old-space-size=256' },
-    });
+  constructor(member: Member) {
+    this.#member = member;
+    this.process = member.process;
+    this.address = member.endpoint;
   }
 
   call(path: string, request: Uint8Array): Promise<Buffer> {
@@ -141,14 +133,18 @@ class Member {
 
   async end(): Promise<void> {
     this.disconnect();
-    await this.process.end();
-    this.#directory.remove();
+    await this.#member.close();
   }
 }
 
 /** Starts a separate member, for a limit whose test needs special flags or changes the member's state. */
-async function ownMember(flags: readonly string[] = [], openFiles?: string): Promise<Member> {
-  const own = new Member(flags, openFiles);
+async function ownMember(
+  args: readonly string[] = [],
+  openFiles?: number,
+): Promise<ConnectedMember> {
+  const wrapper =
+    openFiles === undefined ? [] : ['sh', '-c', `ulimit -n ${openFiles}; exec "$@"`, 'sh'];
+  const own = new ConnectedMember(await Member.start({ args, env, wrapper }));
   onTestFinished(async () => {
     try {
       await own.expectServing();
@@ -156,7 +152,6 @@ async function ownMember(flags: readonly string[] = [], openFiles?: string): Pro
       await own.end();
     }
   });
-  own.address = await own.process.ready();
   return own;
 }
 
@@ -188,12 +183,12 @@ function statusOf(stream: ClientHttp2Stream): Promise<number> {
   });
 }
 
-const member = new Member();
+let member: ConnectedMember;
 const large = prefixRange('large/');
 const largeList = encode(RangeRequest, large);
 
 beforeAll(async () => {
-  member.address = await member.process.ready();
+  member = new ConnectedMember(await Member.start({ env }));
   await member.fill('large/', 17);
   for (let batch = 0; batch < 200; batch++) {
     const success = times(100, (n) => op('requestPut', { key: Buffer.from(`many/${batch}/${n}`) }));
@@ -330,7 +325,7 @@ const rows: Readonly<Record<string, () => Promise<void>>> = {
     expect(await third).toBe(0);
   },
   'connections, on all listeners': async () => {
-    const own = await ownMember([], '250');
+    const own = await ownMember([], 250);
     let closed = 0;
     const sockets = times(120, () =>
       connectSocket(Number(own.address.split(':')[1]), '127.0.0.1')
@@ -476,11 +471,11 @@ it('has a test for each row of the table', () => {
   );
 });
 
-it.each(Object.entries({ ...rows, ...(process.env['KV_LIMITS'] === 'all' && slowRows) }))(
-  '%s',
-  async (_, goPast) => {
+const onRequest = needs(need.that(process.env['KV_LIMITS'] === 'all', 'KV_LIMITS is not "all"'));
+
+for (const [name, goPast] of Object.entries({ ...rows, ...slowRows })) {
+  it(name, { ...(name in slowRows && onRequest), timeout: 420_000 }, async () => {
     await goPast();
     await member.expectServing();
-  },
-  420_000,
-);
+  });
+}

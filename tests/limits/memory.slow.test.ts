@@ -4,8 +4,8 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import { Client, KvError } from '@kv/client';
+import { DaemonProcess, memberArgs, temporaryDirectory } from '@kv/harness';
 import { expect, it } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 
 /** The number of concurrent requests. */
 const CALLERS = 50;

@@ -5,10 +5,11 @@
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { etcdFolder, need, needs, ROOT } from '@kv/harness';
 import { issueCertificate } from '@kv/rpc';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { generate, type Case } from './cases.js';
@@ -16,8 +17,6 @@ import { AGREEMENTS, DIFFERENCES } from './fixed-cases.js';
 import type { Job, Result } from './main.js';
 
 const { env } = process;
-const ROOT = join(import.meta.dirname, '../..');
-const REFERENCE = env['REF'] ?? join(homedir(), 'ref');
 const COUNT = Number(env['KV_LOOKUP_CASES'] ?? (env['KV_LONG'] === '1' ? 300 : 30));
 const SEED = Number(env['KV_LOOKUP_SEED'] ?? 1);
 
@@ -28,9 +27,10 @@ const PROBE =
 const SETUP = `ip link set lo up
   for file in hosts resolv.conf nsswitch.conf; do touch "$2/$file"; mount --bind "$2/$file" "/etc/$file"; done
   exec "$0" "$@"`;
-const canRun =
-  ['etcd', 'etcdctl'].every((name) => existsSync(join(REFERENCE, name))) &&
-  spawnSync('unshare', [...UNSHARE, PROBE]).status === 0;
+const needsNamespaces = need.that(
+  spawnSync('unshare', [...UNSHARE, PROBE]).status === 0,
+  'namespaces with IPv6 and their own name service cannot be created',
+);
 
 function peerIdentity(): Job['peer'] {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -59,7 +59,7 @@ async function compare(cases: readonly Case[], acceptsEverything = false): Promi
   const checkout = env['KV_RELEASE'] ?? ROOT;
   const job: Job = {
     cases,
-    reference: REFERENCE,
+    reference: etcdFolder(),
     checkout,
     peer: peerIdentity(),
     acceptsEverything,
@@ -80,39 +80,43 @@ const wrongOf = (results: readonly Result[]): string[] =>
 const generated = (first: number, length: number): Case[] =>
   Array.from({ length }, (_, n) => generate(first + n));
 
-describe.runIf(canRun)('name lookups beside etcd', { timeout: 300_000 + COUNT * 3000 }, () => {
-  it('give the known verdicts, and each difference is documented', async () => {
-    expect(wrongOf(await compareAll([AGREEMENTS, DIFFERENCES]))).toEqual([]);
-    const page = readFileSync(join(ROOT, 'docs/differences.md'), 'utf8');
-    expect(DIFFERENCES.filter(({ title }) => !page.includes(`| ${title}`))).toEqual([]);
-  });
+describe(
+  'name lookups beside etcd',
+  { ...needs(need.etcd(), needsNamespaces), timeout: 300_000 + COUNT * 3000 },
+  () => {
+    it('give the known verdicts, and each difference is documented', async () => {
+      expect(wrongOf(await compareAll([AGREEMENTS, DIFFERENCES]))).toEqual([]);
+      const page = readFileSync(join(ROOT, 'docs/differences.md'), 'utf8');
+      expect(DIFFERENCES.filter(({ title }) => !page.includes(`| ${title}`))).toEqual([]);
+    });
 
-  it(`agree in ${COUNT} generated cases`, async () => {
-    const cases = generated(SEED, COUNT);
-    const kinds = ['forward', 'srv', 'reverse'];
-    const results = await compareAll(
-      kinds.map((each) => cases.filter(({ kind }) => kind === each)),
-    );
-    const refused = results.filter(({ etcd }) => etcd === 'refused');
-    const repeated = results.filter(({ runs }) => runs > 1);
-    const count = (some: Result[]): string =>
-      kinds
-        .map((kind) => `${some.filter(({ lookup }) => lookup.kind === kind).length} ${kind}`)
-        .join(', ');
-    console.log(
-      `Cases: ${count(results)}. Refused: ${count(refused)}. Repeated: ${repeated.length}.`,
-    );
-    expect(wrongOf(results)).toEqual([]);
-    expect(results).toHaveLength(COUNT);
-    // A few cases, as when one seed is replayed, need not be balanced.
-    if (COUNT < 20) return;
-    expect(Math.min(refused.length, COUNT - refused.length)).toBeGreaterThanOrEqual(COUNT / 3);
-  });
+    it(`agree in ${COUNT} generated cases`, async () => {
+      const cases = generated(SEED, COUNT);
+      const kinds = ['forward', 'srv', 'reverse'];
+      const results = await compareAll(
+        kinds.map((each) => cases.filter(({ kind }) => kind === each)),
+      );
+      const refused = results.filter(({ etcd }) => etcd === 'refused');
+      const repeated = results.filter(({ runs }) => runs > 1);
+      const count = (some: Result[]): string =>
+        kinds
+          .map((kind) => `${some.filter(({ lookup }) => lookup.kind === kind).length} ${kind}`)
+          .join(', ');
+      console.log(
+        `Cases: ${count(results)}. Refused: ${count(refused)}. Repeated: ${repeated.length}.`,
+      );
+      expect(wrongOf(results)).toEqual([]);
+      expect(results).toHaveLength(COUNT);
+      // A few cases, as when one seed is replayed, need not be balanced.
+      if (COUNT < 20) return;
+      expect(Math.min(refused.length, COUNT - refused.length)).toBeGreaterThanOrEqual(COUNT / 3);
+    });
 
-  it('differ if our resolver accepts every name', async () => {
-    const cases = generated(1, 10).filter(({ kind }) => kind === 'forward');
-    expect(wrongOf(await compare(cases, true))).toContainEqual(
-      expect.stringContaining('etcd: refused, ours: 127.0.0.1'),
-    );
-  });
-});
+    it('differ if our resolver accepts every name', async () => {
+      const cases = generated(1, 10).filter(({ kind }) => kind === 'forward');
+      expect(wrongOf(await compare(cases, true))).toContainEqual(
+        expect.stringContaining('etcd: refused, ours: 127.0.0.1'),
+      );
+    });
+  },
+);

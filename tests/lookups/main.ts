@@ -5,13 +5,14 @@
  * Go caches those files, so each case gets a new process of etcd's. Our forward and reverse lookups stay in the same processes, which must
  * notice that the files and the name servers have changed.
  */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, statSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { DaemonProcess, Member } from '@kv/harness';
 import type * as Network from '@kv/rpc/network';
 import '../support/run-sources.ts';
 import type { Case } from './cases.js';
@@ -39,8 +40,6 @@ export interface Result {
 
 /** A stall of the machine looks like a slow name server, so an unexpected verdict counts only if it is repeated. */
 const RUNS_MAX = 3;
-const OUR_PEER_PORT = 21800;
-const ETCD_PEER_PORT = 21802;
 
 const folder = process.argv[2] ?? '';
 if (statSync('/etc/hosts').ino !== statSync(join(folder, 'hosts')).ino) {
@@ -56,50 +55,38 @@ const KEY = join(folder, 'peer.key');
 writeFileSync(CERT, job.peer.cert);
 writeFileSync(KEY, job.peer.key);
 
-/** Starts a program, and resolves once it logs `pattern`. Rejects if it exits without that. */
-function logs(
-  program: string,
-  args: string[],
-  pattern: RegExp,
-  stack: AsyncDisposableStack,
-): Promise<void> {
-  // The releases of etcd are built without cgo, and this setting makes any other build behave as they do.
-  const env = { PATH: process.env['PATH'], GODEBUG: 'netdns=go', KV_WARM_UP: 'off' };
-  const child = spawn(program, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
-  const closed = once(child, 'close');
-  stack.defer(async () => {
-    child.kill('SIGKILL');
-    await closed;
-  });
+/** The releases of etcd are built without cgo, and this setting makes any other build behave as they do. */
+const env = { GODEBUG: 'netdns=go' };
+
+/** Resolves once a command logs `pattern`, also in a line that is not JSON. Rejects if it exits without that. */
+function logs(command: DaemonProcess, pattern: RegExp): Promise<void> {
   return new Promise((resolve, reject) => {
     let log = '';
-    child.stderr.on('data', (chunk: Buffer) => {
+    command.child.stderr?.on('data', (chunk: Buffer) => {
       if (pattern.test((log += chunk.toString()))) resolve();
     });
-    child.on('close', () => {
-      reject(new Error(`${program} ${args.join(' ')} has exited:\n${log}`));
+    command.child.on('close', () => {
+      reject(new Error(`${command.child.spawnargs.join(' ')} has exited:\n${log}`));
     });
   });
 }
 
-function startMember(program: string, port: number, stack: AsyncDisposableStack): Promise<void> {
-  const args = [
-    `--data-dir=${mkdtempSync(join(folder, 'data-'))}`,
-    `--listen-peer-urls=https://127.0.0.1:${port},https://[::1]:${port}`,
-    `--initial-advertise-peer-urls=https://127.0.0.1:${port}`,
-    `--initial-cluster=default=https://127.0.0.1:${port}`,
-    ...['listen', 'advertise'].map((each) => `--${each}-client-urls=http://127.0.0.1:${port + 1}`),
-    `--peer-cert-file=${CERT}`,
-    `--peer-key-file=${KEY}`,
-    `--peer-trusted-ca-file=${CERT}`,
-    '--peer-client-cert-auth',
-    '--unsafe-no-fsync',
-  ];
-  return logs(program, args, /serving peer traffic|ready to serve client requests/, stack);
+/** Starts a member that serves peers with TLS on both loopback addresses, and returns its peer port. */
+async function servePeers(program: string, stack: AsyncDisposableStack): Promise<number> {
+  const dataDir = mkdtempSync(join(folder, 'data-'));
+  const tls = { peer: { certFile: CERT, keyFile: KEY, authorityFile: CERT } };
+  const member = stack.use(await Member.create({ program, dataDir, tls, env }));
+  const { port } = new URL(member.peerUrl);
+  member.listenPeerUrl = `${member.peerUrl},https://[::1]:${port}`;
+  await logs(
+    member.launch('--unsafe-no-fsync'),
+    /serving peer traffic|ready to serve client requests/,
+  );
+  return Number(port);
 }
 
 const ourProcesses = new AsyncDisposableStack();
-let ourMember: Promise<void> | undefined;
+let ourPeerPort: Promise<number> | undefined;
 
 /** etcdctl makes no reverse lookups. A member does, to check the address of a peer against its certificate. */
 async function asPeer(
@@ -107,9 +94,9 @@ async function asPeer(
   isOurs: boolean,
   stack: AsyncDisposableStack,
 ): Promise<string> {
-  const port = isOurs ? OUR_PEER_PORT : ETCD_PEER_PORT;
-  if (isOurs) await (ourMember ??= startMember(join(job.checkout, 'bin/etcd'), port, ourProcesses));
-  else await startMember(join(job.reference, 'etcd'), port, stack);
+  const port = isOurs
+    ? await (ourPeerPort ??= servePeers(join(job.checkout, 'bin/etcd'), ourProcesses))
+    : await servePeers(join(job.reference, 'etcd'), stack);
   const route = { host: address === '::1' ? address : '127.0.0.1', port, localAddress: address };
   const tls = { ...job.peer, ca: job.peer.cert, servername: 'a.peers.test' };
   return new Promise((resolve, reject) => {
@@ -159,7 +146,8 @@ async function verdictOf(
   const program = isOurs ? join(job.checkout, 'bin/kvctl') : join(job.reference, 'etcdctl');
   const target = kind === 'srv' ? `--discovery-srv=${name}` : `--endpoints=${name}:${port}`;
   const args = [target, '--debug', '--dial-timeout=1m', '--command-timeout=1m', 'get', 'key'];
-  const failed = logs(program, args, /Error while dialing|dns lookup errors|getaddrinfo/, stack);
+  const command = stack.use(new DaemonProcess({ program, args, env, stdout: 'ignore' }));
+  const failed = logs(command, /Error while dialing|dns lookup errors|getaddrinfo/);
   return await Promise.race([firstConnection(endpoint), failed.then(() => 'refused')]);
 }
 

@@ -5,6 +5,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { Cluster, type Member } from '@kv/harness';
 import {
   AuthRoleAddRequest,
   AuthRoleGrantPermissionRequest,
@@ -20,7 +21,6 @@ import {
 } from '@kv/proto';
 import { vi } from 'vitest';
 import type { Random } from '../chaos/random.js';
-import { Cluster, type ClusterMember } from '../old/cluster-process.js';
 import { Channel, POLITE_PREFIX, PoliteClient } from './polite-client.js';
 import {
   LARGE_PREFIX,
@@ -51,9 +51,7 @@ export interface Round {
   readonly residentMiB: number;
 }
 
-const addressOf = ({ client }: ClusterMember): string => client.address;
-
-const lastWarnings = ({ name, process }: ClusterMember): string[] =>
+const lastWarnings = ({ name, process }: Member): string[] =>
   process.lines
     .filter(({ level }) => level !== 'info')
     .slice(-5)
@@ -62,7 +60,7 @@ const lastWarnings = ({ name, process }: ClusterMember): string[] =>
 export class Campaign {
   readonly cluster: Cluster;
   readonly #rude: ChildProcess;
-  #leader: ClusterMember;
+  #leader: Member;
   #operator: Channel;
   #polite: PoliteClient[] = [];
   #rudeToken: string | undefined;
@@ -70,29 +68,25 @@ export class Campaign {
   #term: bigint | undefined;
   #compactAt = 0n;
 
-  private constructor(cluster: Cluster, leader: ClusterMember, rude: ChildProcess) {
+  private constructor(cluster: Cluster, leader: Member, rude: ChildProcess) {
     this.cluster = cluster;
     this.#leader = leader;
     this.#rude = rude;
-    this.#operator = new Channel(addressOf(leader));
+    this.#operator = new Channel(leader.endpoint);
   }
 
   /** Starts the cluster and its clients. The leader handles its connections in an I/O thread, which is the case that needs most memory. */
   static async open({ keys, largeValues, args }: CampaignOptions): Promise<Campaign> {
     const flags = ['--quota-backend-bytes=8000000000', '--auth-token-ttl=100000', ...args];
-    const cluster = await Cluster.unstarted(flags);
+    const cluster = await Cluster.create({
+      args: flags,
+      env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` },
+      members: [0, 0, 1].map((threads) => ({ args: [`--io-threads=${threads}`] })),
+    });
     const rude = fork(new URL('rude-process.ts', import.meta.url), { execArgv: [] });
     try {
-      const env = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` };
-      const leader = cluster.members[2] as ClusterMember;
-      for (const member of cluster.members) {
-        member.env = env;
-        member.start(`--io-threads=${member === leader ? 1 : 0}`);
-      }
-      await Promise.all([
-        once(rude, 'message'),
-        ...cluster.members.map(({ process }) => process.ready()),
-      ]);
+      const leader = cluster.member(2);
+      await Promise.all([once(rude, 'message'), cluster.start()]);
       await cluster.lead(leader);
       const campaign = new Campaign(cluster, leader, rude);
       await campaign.#fill(keys, largeValues);
@@ -146,13 +140,13 @@ export class Campaign {
     this.#politeToken = await login('polite');
     const rootToken = await login('root');
     this.#operator.close();
-    this.#operator = new Channel(addressOf(this.#leader), rootToken);
+    this.#operator = new Channel(this.#leader.endpoint, rootToken);
   }
 
   async startPoliteClients(): Promise<void> {
     const phase = this.#politeToken === undefined ? 'open' : 'auth';
     this.#polite = this.cluster.members.map(
-      (member) => new PoliteClient(addressOf(member), `${phase}/${member.name}`, this.#politeToken),
+      (member) => new PoliteClient(member.endpoint, `${phase}/${member.name}`, this.#politeToken),
     );
     await Promise.all(this.#polite.map((client) => client.start()));
     this.#term ??= (await this.#status()).raftTerm;
@@ -208,8 +202,8 @@ export class Campaign {
    * has exited.
    */
   memoryMiB(field: 'VmRSS' | 'VmHWM'): number {
-    const sizes = this.cluster.members.map(({ name, process: { child, pid, stderr } }) => {
-      if (child.exitCode !== null || child.signalCode !== null) {
+    const sizes = this.cluster.members.map(({ name, process: { isRunning, pid, stderr } }) => {
+      if (!isRunning) {
         throw new Error(`member ${name} has exited:\n${stderr.slice(-4000)}`);
       }
       const status = readFileSync(`/proc/${pid}/status`, 'utf8');

@@ -6,6 +6,7 @@
  * `KV_MISBEHAVE_SECONDS=1800` runs the long form and prints each round; `KV_MISBEHAVE_SEED` is the number of the first round.
  * Promise: bounded
  */
+import { need, needs } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { Random } from '../chaos/random.js';
 import { Campaign } from './campaign.js';
@@ -20,8 +21,9 @@ const { roundMs, rounds, ...options } =
     ? { roundMs: 6000, rounds: longSeconds / 6, keys: 100_000, largeValues: 40, args: [] }
     : { roundMs: 2000, rounds: 8, keys: 5000, largeValues: 10, args: ['--election-timeout=5000'] };
 
-it.skipIf(process.platform !== 'linux')(
+it(
   'misbehaving clients harm neither the members nor other clients',
+  { ...needs(need.linux()), timeout: 300_000 + 3000 * longSeconds },
   async () => {
     await using campaign = await Campaign.open(options);
     const problems: string[] = [];
@@ -45,5 +47,4 @@ it.skipIf(process.platform !== 'linux')(
     expect(problems).toEqual([]);
     expect(peakMiB).toBeLessThan(RESIDENT_MIB_MAX);
   },
-  300_000 + 3000 * longSeconds,
 );

@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect } from 'node:http2';
+import { DaemonProcess, memberArgs, need, needs, temporaryDirectory } from '@kv/harness';
 import {
   CampaignRequest,
   LeaderRequest,
@@ -14,7 +15,6 @@ import {
   PutRequest,
 } from '@kv/proto';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
 import { Channel } from './polite-client.js';
 import { grpcMessage } from './raw-connection.js';
 import { encode } from './requests.js';
@@ -159,8 +159,9 @@ const preparations: Record<string, () => Promise<void>> = {
   },
 };
 
-it.skipIf(process.platform === 'win32').each(Object.entries(cases))(
+it.each(Object.entries(cases))(
   '%s keep nothing outside the budget',
+  { ...needs(need.that(process.platform !== 'win32', 'Windows has no SIGURG')), timeout: 120_000 },
   async (name, open) => {
     await watchers(0);
     await preparations[name]?.();
@@ -170,5 +171,4 @@ it.skipIf(process.platform === 'win32').each(Object.entries(cases))(
     // The store's caches keep a few copies of a large value, and the first call of a kind loads code.
     await expect.poll(grownBytes, WAIT).toBeLessThan((CALLS / 2) * MEGABYTE.length);
   },
-  120_000,
 );

@@ -4,15 +4,13 @@
  */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { newKeyPair } from '@kv/age';
-import { expect, it, onTestFinished } from 'vitest';
+import { DaemonProcess, freePort, Member, ROOT } from '@kv/harness';
+import { expect, it } from 'vitest';
 import { checkPart, code, prose, section, table } from '../../scripts/test/reference-page.mjs';
-import { DaemonProcess, memberArgs, temporaryDirectory } from '../old/daemon-process.js';
+import { testFolder } from '../support/per-test.js';
 import { familiesOf, familiesOfEtcd } from './metric-families.js';
-import { freePorts } from '@kv/rpc/testing';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const env = {
   NODE_OPTIONS: `--import=${new URL('show-all-metrics.mjs', import.meta.url).href}`,
   KV_BUNDLE: 'off',
@@ -47,58 +45,46 @@ async function scrape(url: string): Promise<ReadonlyMap<string, readonly string[
 
 /** Returns the metric names that the source spells out, to find those that only an option which this test lacks would register. */
 function namesInSource(): readonly string[] {
-  return globSync('{packages,apps}/*/src/**/*.ts', { cwd: root })
+  return globSync('{packages,apps}/*/src/**/*.ts', { cwd: ROOT })
     .filter((path) => !/\.test\.ts$|\/testing\//.test(path))
     .flatMap(
       (path) =>
-        readFileSync(join(root, path), 'utf8').match(
+        readFileSync(join(ROOT, path), 'utf8').match(
           /(?<=')(etcd|kv|grpc_server)_[a-z]+_\w+(?=')/g,
         ) ?? [],
     );
 }
 
-function start(args: readonly string[]): DaemonProcess {
-  const daemon = new DaemonProcess({ args, env });
-  onTestFinished(() => daemon.end());
-  return daemon;
-}
-
 it('lists the metrics of a member and of a proxy', { timeout: 200_000 }, async () => {
-  const folder = temporaryDirectory();
-  onTestFinished(() => {
-    folder.remove();
-  });
   const options = [
     '--metrics=extensive',
     '--revision-times=10s',
-    `--backup-dir=${folder.path}/backup`,
+    `--backup-dir=${testFolder()}/backup`,
     `--backup-recipient=${(await newKeyPair()).recipient}`,
   ];
-  const member = start(memberArgs(join(folder.path, 'data'), ...options));
-  const address = await member.ready();
+  await using member = await Member.start({ args: options, env });
+  const address = member.endpoint;
   // The metrics of a quota exist once it has been counted.
   const quota = { prefix: btoa('/a/'), max_bytes: 1, max_keys: 1, max_bytes_per_second: 1 };
   await fetch(`http://${address}/v3/_kv/quota/set`, {
     method: 'POST',
     body: JSON.stringify(quota),
   });
-  await member.line('counted the keys of a quota');
-  const [port = 0] = await freePorts(1);
+  await member.process.line('counted the keys of a quota');
+  const port = await freePort();
   const flags = [
     `--listen-addr=127.0.0.1:${port}`,
     `--endpoints=${address}`,
     '--advertise-client-url=',
   ];
-  await start(['grpc-proxy', 'start', ...flags]).line('started gRPC proxy');
-  const asFollower = memberArgs(
-    join(folder.path, 'follower'),
-    `--follow=http://${address}`,
-    '--storage-engine=sqlite',
-  );
-  const follower = await start(
-    asFollower.filter((flag) => !flag.startsWith('--initial-cluster=')),
-  ).ready();
-  const ofFollower = [...(await scrape(`http://${follower}/metrics`))];
+  await using proxy = new DaemonProcess({ args: ['grpc-proxy', 'start', ...flags], env });
+  await proxy.line('started gRPC proxy');
+  await using follower = await Member.start({
+    clusterArgs: [],
+    args: [`--follow=${member.clientUrl}`, '--storage-engine=sqlite'],
+    env,
+  });
+  const ofFollower = [...(await scrape(`${follower.clientUrl}/metrics`))];
   const ofMember = new Map([
     ...(await scrape(`http://${address}/metrics`)),
     ...ofFollower.filter(([name]) => name.startsWith('kv_follow_')),

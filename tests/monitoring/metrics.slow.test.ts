@@ -4,8 +4,8 @@
  * `$REF`.
  */
 import { Client } from '@kv/client';
+import { Cluster, etcdPath, need, needs } from '@kv/harness';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Cluster, reference } from '../old/cluster-process.js';
 import { differences, familiesOf, familiesOfEtcd, record } from './metric-families.js';
 import type { Family } from './metric-families.js';
 
@@ -42,9 +42,9 @@ const metricsOf = async ({ clientUrl }: { readonly clientUrl: string }): Promise
 
 /** Sends a variety of requests to a new cluster, and returns the families that its members then export. */
 async function showAfterWork(program?: string): Promise<ReadonlyMap<string, Family>> {
-  cluster = await Cluster.open([program, program, program], ['--metrics=extensive']);
+  cluster = await Cluster.start({ program, args: ['--metrics=extensive'] });
   const { members } = cluster;
-  await using client = await Client.open({ endpoints: members.map(({ client: c }) => c.address) });
+  await using client = await Client.open({ endpoints: members.map(({ endpoint }) => endpoint) });
   await using watch = client.watch('a');
   await watch.created();
   await client.kv.put('a', '1');
@@ -66,11 +66,11 @@ async function showAfterWork(program?: string): Promise<ReadonlyMap<string, Fami
   );
 }
 
-it.skipIf(reference === undefined)(
+it(
   'etcd shows the families that are written down for it, and three members here the same',
-  { timeout: TEST_MS },
+  { ...needs(need.etcd()), timeout: TEST_MS },
   async () => {
-    const theirs = await showAfterWork(reference);
+    const theirs = await showAfterWork(etcdPath());
     if (process.env['UPDATE_TESTDATA'] === '1') record(theirs);
     for (const [name, family] of theirs) {
       const { absent: _, ...recorded } = familiesOfEtcd[name] ?? {};
@@ -87,13 +87,13 @@ it.skipIf(reference === undefined)(
 
 describe.each([
   ['here', undefined],
-  ['in etcd', reference],
+  ['in etcd', etcdPath()],
 ])('a leader that stood still for four heartbeats, %s', (where, program) => {
-  it.skipIf(where !== 'here' && program === undefined)(
+  it(
     'says so, and counts it, as others count what goes between them',
-    { timeout: TEST_MS },
+    { ...needs(where === 'here' ? undefined : need.etcd()), timeout: TEST_MS },
     async () => {
-      cluster = await Cluster.open([program, program, program]);
+      cluster = await Cluster.start({ program });
       const { members } = cluster;
       // Repeat until the warning appears. A newly elected leader has not sent a heartbeat that could be late, and it
       // may have been replaced already.

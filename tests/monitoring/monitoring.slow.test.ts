@@ -5,31 +5,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { newKeyPair } from '@kv/age';
-import { fileURLToPath } from 'node:url';
-import { execute, has } from '@kv/bench/command';
-import { expect, it, onTestFinished } from 'vitest';
-import { Cluster } from '../old/cluster-process.js';
-import { temporaryDirectory } from '../old/daemon-process.js';
-import { Node } from '../promotion/pair.js';
+import { Cluster, Member, need, needs, ROOT, run } from '@kv/harness';
+import { expect, it } from 'vitest';
+import { closeAfterTest, testFolder } from '../support/per-test.js';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const alerts = read('deploy/monitoring/alerts.yaml');
 const { panels } = JSON.parse(read('deploy/monitoring/dashboard.json')) as {
   panels: { targets: { expr: string }[] }[];
 };
 const queries = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
-
-const hasPromtool = has('promtool');
-if (!hasPromtool) process.stdout.write('deploy/monitoring is not run: there is no promtool\n');
-
-function newDirectory(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => {
-    directory.remove();
-  });
-  return directory.path;
-}
 
 it('each alert has a section in the manual, a link to it, and tests', () => {
   const names = Array.from(alerts.matchAll(/alert: (\w+)/g), ([, name = '']) => name);
@@ -42,38 +27,51 @@ it('each alert has a section in the manual, a link to it, and tests', () => {
   );
 });
 
-it.skipIf(!hasPromtool)('the alerts fire when they should, and only then', async () => {
-  const tests = join(root, 'deploy/monitoring/alerts.test.yaml');
-  const { ok, text } = await execute('promtool', ['test', 'rules', tests]);
-  expect(ok, text).toBe(true);
-});
+it(
+  'the alerts fire when they should, and only then',
+  needs(need.programs('promtool')),
+  async () => {
+    const tests = join(ROOT, 'deploy/monitoring/alerts.test.yaml');
+    const { code, stdout, stderr } = await run('promtool', ['test', 'rules', tests]);
+    expect(code, stdout + stderr).toBe(0);
+  },
+);
 
-it.skipIf(!hasPromtool)("Prometheus takes the manual's configuration and the queries", async () => {
-  const folder = newDirectory();
-  const [, config = ''] = /<<'END'\n(.*?)END/s.exec(read('docs/guides/monitor.md')) ?? [];
-  const rules = queries.map((query, n) => ({
-    record: `query${n}`,
-    expr: query.replaceAll('$__rate_interval', '1m'),
-  }));
-  writeFileSync(join(folder, 'prometheus.yml'), config);
-  writeFileSync(join(folder, 'alerts.yaml'), JSON.stringify({ groups: [{ name: 'all', rules }] }));
-  const { ok, text } = await execute('promtool', ['check', 'config', `${folder}/prometheus.yml`]);
-  expect(ok, text).toBe(true);
-  expect(text).toContain(`${rules.length} rules found`);
-});
+it(
+  "Prometheus takes the manual's configuration and the queries",
+  needs(need.programs('promtool')),
+  async () => {
+    const folder = testFolder();
+    const [, config = ''] = /<<'END'\n(.*?)END/s.exec(read('docs/guides/monitor.md')) ?? [];
+    const rules = queries.map((query, n) => ({
+      record: `query${n}`,
+      expr: query.replaceAll('$__rate_interval', '1m'),
+    }));
+    writeFileSync(join(folder, 'prometheus.yml'), config);
+    writeFileSync(
+      join(folder, 'alerts.yaml'),
+      JSON.stringify({ groups: [{ name: 'all', rules }] }),
+    );
+    const { code, stdout, stderr } = await run('promtool', [
+      'check',
+      'config',
+      `${folder}/prometheus.yml`,
+    ]);
+    expect(code, stdout + stderr).toBe(0);
+    expect(stdout + stderr).toContain(`${rules.length} rules found`);
+  },
+);
 
 it('a cluster and its follower have every series that they use', async () => {
-  const cluster = await Cluster.open(
-    [],
-    ['--quota-backend-bytes=1000000', `--backup-dir=${newDirectory()}`],
-  );
-  onTestFinished(() => cluster.close());
-  const urls = cluster.members.map(({ clientUrl }) => clientUrl);
+  const args = ['--quota-backend-bytes=1000000', `--backup-dir=${testFolder()}`];
+  const { clientUrls } = closeAfterTest(await Cluster.start({ args }));
   const encrypted = [
-    `--backup-dir=${newDirectory()}`,
+    `--backup-dir=${testFolder()}`,
     `--backup-recipient=${(await newKeyPair()).recipient}`,
   ];
-  urls.push((await Node.start('follower', `--follow=${urls.join()}`, ...encrypted)).url);
+  const follower = closeAfterTest(await Member.create({ name: 'follower', clusterArgs: [] }));
+  await follower.start(`--follow=${clientUrls.join()}`, ...encrypted);
+  const urls = [...clientUrls, follower.clientUrl];
   const fill = async (): Promise<string> =>
     (await fetch(`${urls[0] ?? ''}/kv/key`, { method: 'PUT', body: 'x'.repeat(500_000) })).text();
   await expect.poll(fill).toContain('database space exceeded');

@@ -3,8 +3,7 @@
  * flags.
  */
 import { Client, type ClientOptions } from '@kv/client';
-import { freePorts } from '@kv/rpc/testing';
-import { DaemonProcess } from '../old/daemon-process.js';
+import { freePort, Member } from '@kv/harness';
 
 export interface Asked {
   readonly dataDir: string;
@@ -17,30 +16,25 @@ export interface Asked {
 
 /** Starts a member on the data directory, runs `question` with a client, and shuts the member down gracefully. */
 export async function askMember<T>(
-  { dataDir, program, auth, args: more = [] }: Asked,
+  { dataDir, program, auth, args }: Asked,
   question: (client: Client) => Promise<T>,
 ): Promise<T> {
-  const [clientPort = 0] = await freePorts(1);
-  const url = `http://127.0.0.1:${clientPort}`;
-  const args = [
-    ...['--name=m', `--data-dir=${dataDir}`, `--listen-client-urls=${url}`],
-    ...['--advertise-client-urls=http://127.0.0.1:1', '--listen-peer-urls=http://127.0.0.1:0'],
-    '--initial-advertise-peer-urls=http://127.0.0.1:2',
-    '--initial-cluster=m=http://127.0.0.1:2',
-    ...more,
-  ];
-  const daemon = new DaemonProcess({ args, ...(program === undefined ? {} : { program }) });
-  try {
-    await daemon.line('ready to serve client requests');
-    await using client = await Client.open({
-      endpoints: [url],
-      ...(auth === undefined ? {} : { auth }),
-    });
-    const answer = await question(client);
-    daemon.kill('SIGTERM');
-    await daemon.exit;
-    return answer;
-  } finally {
-    await daemon.end();
-  }
+  const url = `http://127.0.0.1:${await freePort()}`;
+  // The advertised URLs are fixed, so that the member has the same ID and the same entry in the member list at every start.
+  await using member = await Member.start({
+    dataDir,
+    program,
+    args,
+    clientUrl: 'http://127.0.0.1:1',
+    listenClientUrl: url,
+    peerUrl: 'http://127.0.0.1:2',
+    listenPeerUrl: 'http://127.0.0.1:0',
+  });
+  await using client = await Client.open({
+    endpoints: [url],
+    ...(auth === undefined ? {} : { auth }),
+  });
+  const answer = await question(client);
+  await member.stop();
+  return answer;
 }

@@ -1,11 +1,19 @@
 // Goal: freed buffers do not stay resident in a member with little memory, and a member that stays small pays nothing.
 import { execFileSync } from 'node:child_process';
+import { need, needs } from '@kv/harness';
 import { afterEach, expect, it, vi } from 'vitest';
 import { findAllocator, limitFreedMemory, returnFreedMemory } from './allocator.js';
 
 const MIB = 1024 * 1024;
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
-const ffi = await import('node:ffi').catch(() => undefined);
+const needsFfi = need.that(
+  Number.parseInt(process.versions.node, 10) >= 26,
+  'Node is older than version 26',
+);
+const needsGlibc = need.that(
+  header.glibcVersionRuntime !== undefined,
+  'the C library is not glibc',
+);
 
 afterEach(() => {
   vi.useRealTimers();
@@ -52,8 +60,9 @@ it('trims once a second while resident memory stays above the threshold', () => 
   expect(trim).toHaveBeenCalledTimes(4);
 });
 
-it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
+it(
   'returns the memory of freed buffers that lie between live ones',
+  needs(needsFfi, needsGlibc),
   async () => {
     const allocator = await findAllocator();
     const buffers = Array.from({ length: 1024 }, () => Buffer.alloc(64 * 1024, 1));
@@ -65,8 +74,9 @@ it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
   },
 );
 
-it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
+it(
   'lets large responses reuse the memory of those before them, unless the operator has set a threshold',
+  needs(needsFfi, needsGlibc),
   () => {
     // The setting lasts as long as the process, so each case starts one.
     const faults = (env: NodeJS.ProcessEnv, isBusy = true): number => {

@@ -1,9 +1,17 @@
 // Goal: the advice to use huge pages covers Node's machine code, and no memory that would become larger by it.
 import { existsSync, readFileSync } from 'node:fs';
+import { need, needs } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { adviseHugePages, codeRangesOf } from './huge-pages.js';
 
-const ffi = await import('node:ffi').catch(() => undefined);
+const needsFfi = need.that(
+  Number.parseInt(process.versions.node, 10) >= 26,
+  'Node is older than version 26',
+);
+const needsHugePages = need.that(
+  existsSync('/sys/kernel/mm/transparent_hugepage'),
+  'the kernel has no transparent huge pages',
+);
 
 it('finds only the executable mappings of the file, also if its path has a space', () => {
   const maps = [
@@ -15,14 +23,11 @@ it('finds only the executable mappings of the file, also if its path has a space
   expect(codeRangesOf(maps, '/opt/my kv/node')).toEqual([{ start: 0x82e000n, bytes: 0x2c5b000n }]);
 });
 
-it.skipIf(ffi === undefined || !existsSync('/sys/kernel/mm/transparent_hugepage'))(
-  'marks the code of this process',
-  async () => {
-    await adviseHugePages();
-    const marked = readFileSync('/proc/self/smaps', 'utf8')
-      .split(/^(?=\w+-\w+ )/m)
-      .filter((mapping) => /^VmFlags:.* ex .* hg/m.test(mapping));
-    expect(marked.length).toBeGreaterThan(0);
-    for (const mapping of marked) expect(mapping).toContain(process.execPath);
-  },
-);
+it('marks the code of this process', needs(needsFfi, needsHugePages), async () => {
+  await adviseHugePages();
+  const marked = readFileSync('/proc/self/smaps', 'utf8')
+    .split(/^(?=\w+-\w+ )/m)
+    .filter((mapping) => /^VmFlags:.* ex .* hg/m.test(mapping));
+  expect(marked.length).toBeGreaterThan(0);
+  for (const mapping of marked) expect(mapping).toContain(process.execPath);
+});

@@ -6,12 +6,17 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Logger } from '@kv/server';
 import { notifyServiceManager } from './notify.js';
 
 const [AF_UNIX, SOCK_DGRAM, SOL_SOCKET, SO_PASSCRED, MSG_DONTWAIT] = [1, 2, 1, 16, 0x40];
 const ffi = await import('node:ffi').catch(() => undefined);
+const needsFfi = need.that(
+  Number.parseInt(process.versions.node, 10) >= 26,
+  'Node is older than version 26',
+);
 interface Line {
   readonly level: string;
   readonly message: string;
@@ -74,7 +79,7 @@ function serviceManager(name: string): { receive(): { text: string; pid: number 
   };
 }
 
-describe.skipIf(ffi === undefined || process.platform !== 'linux')('a ready daemon', () => {
+describe('a ready daemon', needs(needsFfi, need.linux()), () => {
   it.each([
     ['a socket of the file system', () => join(directory, 's'), (name: string) => name],
     [
