@@ -2,23 +2,20 @@
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ROOT, succeed } from '@kv/harness';
 import { afterAll, beforeAll, test } from 'vitest';
-import { blockOf, newFolder, ROOT, run } from './programs.ts';
-import { checkReadme, CORE_PACKAGES, EXAMPLES } from './scenarios.ts';
+import { blockOf, checkReadme, CORE_PACKAGES, EXAMPLES, newFolder } from './scenarios.ts';
 
 const TEST_MS = 600_000;
 const tarballs = mkdtempSync(join(tmpdir(), 'kv-tarballs-'));
 
 beforeAll(async () => {
   const filters = ['./packages/*', './proto', '!@kv/client'].map((each) => `--filter=${each}`);
-  await run('pnpm', [...filters, 'pack', '--pack-destination', tarballs], {
-    cwd: ROOT,
-    maxBuffer: Infinity,
-  });
+  await succeed('pnpm', [...filters, 'pack', '--pack-destination', tarballs], { cwd: ROOT });
   // `pnpm pack` would prepare the client in a folder that other tests use at the same time.
   const client = join(tarballs, 'client');
-  await run(process.execPath, [join(ROOT, 'scripts', 'package', 'client.mjs'), client]);
-  await run('npm', ['pack', '--silent', client], { cwd: tarballs });
+  await succeed(process.execPath, [join(ROOT, 'scripts', 'package', 'client.mjs'), client]);
+  await succeed('npm', ['pack', '--silent', client], { cwd: tarballs });
 }, TEST_MS);
 afterAll(() => {
   rmSync(tarballs, { recursive: true, force: true });
@@ -26,8 +23,8 @@ afterAll(() => {
 
 async function install(page: string, cwd: string): Promise<void> {
   const [command = ''] = blockOf(page, 'sh').split('\n');
-  const env = { ...process.env, PACKAGES: tarballs };
-  await run('bash', ['-c', `${command} --prefer-offline --no-audit --no-fund`], { cwd, env });
+  const env = { PACKAGES: tarballs };
+  await succeed('bash', ['-c', `${command} --prefer-offline --no-audit --no-fund`], { cwd, env });
 }
 
 test.each(EXAMPLES)(

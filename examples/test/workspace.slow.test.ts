@@ -1,9 +1,9 @@
 /** Goal: the examples and the READMEs of the core packages do what they say. Method: compile and run them against the workspace. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ROOT, run } from '@kv/harness';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { blockOf, ROOT, run } from './programs.ts';
-import { checkReadme, CORE_PACKAGES, EXAMPLES, extractProgram } from './scenarios.ts';
+import { blockOf, checkReadme, CORE_PACKAGES, EXAMPLES, extractProgram } from './scenarios.ts';
 
 // The folder is inside this package, so that the names of our packages resolve.
 const folder = join(ROOT, 'examples', 'test-results', 'readme');
@@ -29,10 +29,8 @@ test('the programs in the READMEs compile', async () => {
     JSON.stringify({ extends: '../../tsconfig.test.json', include }),
   );
   const compiler = join(ROOT, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
-  const result = await run(process.execPath, [compiler, '-p', folder]).catch(
-    (error: unknown) => error,
-  );
-  expect(result).toEqual({ stdout: '', stderr: '' });
+  const result = await run(process.execPath, [compiler, '-p', folder]);
+  expect(result).toEqual({ code: 0, signal: null, stdout: '', stderr: '' });
 });
 
 function ourDependenciesOf(name: string): readonly string[] {

@@ -1,14 +1,12 @@
 // Measures how much more CPU time a put costs the member with an idempotency key than without. Linux only; build first.
-//   node packages/client/bench/idempotency.mjs [--rounds 9] [--callers 100,10,1] [--max-bytes 16777216] [--port 23790] [-- MEMBER_FLAGS]
+//   node packages/client/bench/idempotency.mjs [--rounds 9] [--callers 100,10,1] [--max-bytes 16777216] [-- MEMBER_FLAGS]
 // Two clients that differ only in `exactlyOnce` write to two members with the same flags. So each member pays for its own garbage and
 // checkpoints, whenever they happen, and the clients can take turns faster than the speed of a shared machine changes. The results are
 // first filled to their limit, so that every measured put with a key also pays for an eviction. The CPU time is that of all threads.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { BIN, Member } from '@kv/harness';
 import { Client } from '../dist/index.js';
 
 /** Turns have a fixed number of puts, so that a busy machine does not change the work that is compared. */
@@ -26,35 +24,28 @@ const { values, positionals } = parseArgs({
     rounds: { type: 'string', default: '9' },
     callers: { type: 'string', default: '100,10,1' },
     'max-bytes': { type: 'string', default: '16777216' },
-    port: { type: 'string', default: '23790' },
   },
 });
 
 /** Starts a member and connects a client to it. `stack` stops both. */
-async function open(stack, port, exactlyOnce) {
-  const url = `http://127.0.0.1:${port}`;
-  const folder = mkdtempSync(join(tmpdir(), 'kv-bench-'));
-  stack.defer(() => rmSync(folder, { recursive: true }));
-  const flags = [
-    `--data-dir=${join(folder, 'data')}`,
-    `--listen-client-urls=${url}`,
-    `--advertise-client-urls=${url}`,
-    `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
+async function open(stack, exactlyOnce) {
+  const args = [
     '--idempotency-keys=1h',
     `--idempotency-keys-max-bytes=${values['max-bytes']}`,
     '--log-level=error',
     ...positionals,
   ];
-  const member = spawn(join(import.meta.dirname, '../../../bin/etcd'), flags, { stdio: 'inherit' });
-  const exited = once(member, 'exit');
-  stack.defer(async () => {
-    member.kill();
-    await exited;
-  });
+  const member = stack.use(
+    await Member.create({ program: join(BIN, 'etcd'), args, env: process.env, warmsUp: true }),
+  );
+  const { child, pid } = member.launch();
+  child.stderr.pipe(process.stderr);
+  stack.defer(() => member.stop());
+  const url = member.clientUrl;
   const client = await Client.open({ endpoints: [url], timeoutMs: 30_000, exactlyOnce });
   stack.defer(() => client.close());
   await client.kv.put('ready', '');
-  return { url, pid: member.pid, client, written: 0 };
+  return { url, pid, client, written: 0 };
 }
 
 function cpuUs({ pid }) {
@@ -93,8 +84,7 @@ async function round(sides, callers) {
 const quantile = (list, part) => list.toSorted((a, b) => a - b)[Math.floor(list.length * part)];
 
 await using stack = new AsyncDisposableStack();
-const port = Number(values.port);
-const sides = [await open(stack, port, false), await open(stack, port + 2, true)];
+const sides = [await open(stack, false), await open(stack, true)];
 const [, keyed] = sides;
 while ((await evictions(keyed)) === 0) await round(sides, 100);
 for (const callers of values.callers.split(',').map(Number)) {

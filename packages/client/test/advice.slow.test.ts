@@ -9,10 +9,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DAEMON } from '@kv/harness';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Client as BrowserClient } from '../src/browser-index.js';
 import { json, type Client } from '../src/index.js';
-import { availableServers } from './reference.js';
 import { withServer } from './with-server.js';
 
 const remedy = (text: string): object => ({ remedy: expect.stringContaining(text) as string });
@@ -21,9 +21,9 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-describe.each(availableServers().filter(({ name }) => name === 'ours'))('$name', (binary) => {
+describe('ours', () => {
   let client: Client;
-  withServer(binary, (started) => {
+  withServer(DAEMON, (started) => {
     client = started.client;
   });
 

@@ -6,6 +6,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { needs } from '@kv/harness';
 import { authService } from '@kv/proto/auth';
 import { expect, test } from 'vitest';
 import { systemClock, type Clock } from '../src/calls/clock.js';
@@ -13,14 +14,12 @@ import { Client } from '../src/client.js';
 import { allKeys, prefix } from '../src/data/data.js';
 import { grpcJsTransport } from '../src/transport/grpc-js.js';
 import { type Transport, wireTransport } from '@kv/rpc/client';
-import { TestServer, availableServers } from './reference.js';
+import { serverForTest, SERVERS } from './with-server.js';
 
-const servers = availableServers();
 const transports = [
   { name: 'wire', transport: wireTransport },
   { name: 'grpc-js', transport: grpcJsTransport },
 ];
-const cases = servers.flatMap((binary) => transports.map((each) => ({ ...each, binary })));
 
 /**
  * Waits until a new token has expired, and with it all tokens that have been idle as long. Each use extends a token, so
@@ -41,91 +40,92 @@ async function tokensEnd(endpoints: readonly string[], transport: Transport): Pr
     .toMatchObject({ code: 'invalidAuthToken' });
 }
 
-test.each(cases)(
-  '$name on $binary.name: users, roles, permissions; tokens that end are renewed, also under a watch',
-  { timeout: 120_000 },
-  async ({ binary, transport }) => {
-    await using server = await TestServer.start(binary, ['--auth-token-ttl', '1']);
-    const endpoints = [server.endpoint];
-    await using admin = await Client.open({ endpoints, transport });
-    const { auth } = admin;
-    await auth.users.add('root', 'secret');
-    // The role `root` need not be added.
-    await auth.users.grantRole('root', 'root');
-    await auth.users.add('app', 'pw');
-    await auth.users.add('certificate');
-    await auth.roles.add('app');
-    await auth.roles.grantPermission('app', { keys: prefix('app/'), access: 'readwrite' });
-    await auth.roles.grantPermission('app', { keys: 'shared', access: 'read' });
-    await auth.roles.grantPermission('app', { keys: { from: 'x', end: 'y' }, access: 'write' });
-    await auth.users.grantRole('app', 'app');
-    expect(await auth.users.list()).toEqual(['app', 'certificate', 'root']);
-    expect(await auth.users.get('app')).toEqual(['app']);
-    const permissions = await auth.roles.get('app');
-    expect(permissions.map(({ access }) => access)).toEqual(['readwrite', 'read', 'write']);
-    expect(permissions[0]?.keys).toEqual({ prefix: new TextEncoder().encode('app/') });
-    expect((await auth.status()).isEnabled).toBe(false);
-    await auth.enable();
+for (const { name, program, skipReason } of SERVERS)
+  test.each(transports)(
+    `$name on ${name}: users, roles, permissions; tokens that end are renewed, also under a watch`,
+    { ...needs(skipReason), timeout: 120_000 },
+    async ({ transport }) => {
+      const server = await serverForTest({ program, args: ['--auth-token-ttl', '1'] });
+      const endpoints = [server.endpoint];
+      await using admin = await Client.open({ endpoints, transport });
+      const { auth } = admin;
+      await auth.users.add('root', 'secret');
+      // The role `root` need not be added.
+      await auth.users.grantRole('root', 'root');
+      await auth.users.add('app', 'pw');
+      await auth.users.add('certificate');
+      await auth.roles.add('app');
+      await auth.roles.grantPermission('app', { keys: prefix('app/'), access: 'readwrite' });
+      await auth.roles.grantPermission('app', { keys: 'shared', access: 'read' });
+      await auth.roles.grantPermission('app', { keys: { from: 'x', end: 'y' }, access: 'write' });
+      await auth.users.grantRole('app', 'app');
+      expect(await auth.users.list()).toEqual(['app', 'certificate', 'root']);
+      expect(await auth.users.get('app')).toEqual(['app']);
+      const permissions = await auth.roles.get('app');
+      expect(permissions.map(({ access }) => access)).toEqual(['readwrite', 'read', 'write']);
+      expect(permissions[0]?.keys).toEqual({ prefix: new TextEncoder().encode('app/') });
+      expect((await auth.status()).isEnabled).toBe(false);
+      await auth.enable();
 
-    // A client without a user, or with a wrong password, may do nothing.
-    await expect(admin.kv.put('app/1', 'x')).rejects.toMatchObject({
-      code: 'userEmpty',
-      outcome: 'definite',
-    });
-    await using stranger = await Client.open({
-      endpoints,
-      transport,
-      auth: { user: 'app', password: 'no' },
-    });
-    await expect(stranger.kv.put('app/1', 'x')).rejects.toMatchObject({ code: 'authFailed' });
+      // A client without a user, or with a wrong password, may do nothing.
+      await expect(admin.kv.put('app/1', 'x')).rejects.toMatchObject({
+        code: 'userEmpty',
+        outcome: 'definite',
+      });
+      await using stranger = await Client.open({
+        endpoints,
+        transport,
+        auth: { user: 'app', password: 'no' },
+      });
+      await expect(stranger.kv.put('app/1', 'x')).rejects.toMatchObject({ code: 'authFailed' });
 
-    await using root = await Client.open({
-      endpoints,
-      transport,
-      auth: { user: 'root', password: 'secret' },
-    });
-    await using app = await Client.open({
-      endpoints,
-      transport,
-      auth: { user: 'app', password: 'pw' },
-    });
-    expect((await root.auth.status()).isEnabled).toBe(true);
-    await app.kv.put('app/1', 'x');
-    await expect(app.kv.put('shared', 'x')).rejects.toMatchObject({
-      code: 'permissionDenied',
-      remedy: expect.stringContaining('User "app" needs permission to write "shared"') as string,
-    });
-    await expect(app.kv.get(allKeys)).rejects.toMatchObject({ code: 'permissionDenied' });
-    await expect(app.watch(allKeys).next()).rejects.toMatchObject({
-      code: 'watchCanceled',
-      reason: 'permissionDenied',
-      remedy: expect.stringContaining('User "app" needs permission to read all keys') as string,
-    });
+      await using root = await Client.open({
+        endpoints,
+        transport,
+        auth: { user: 'root', password: 'secret' },
+      });
+      await using app = await Client.open({
+        endpoints,
+        transport,
+        auth: { user: 'app', password: 'pw' },
+      });
+      expect((await root.auth.status()).isEnabled).toBe(true);
+      await app.kv.put('app/1', 'x');
+      await expect(app.kv.put('shared', 'x')).rejects.toMatchObject({
+        code: 'permissionDenied',
+        remedy: expect.stringContaining('User "app" needs permission to write "shared"') as string,
+      });
+      await expect(app.kv.get(allKeys)).rejects.toMatchObject({ code: 'permissionDenied' });
+      await expect(app.watch(allKeys).next()).rejects.toMatchObject({
+        code: 'watchCanceled',
+        reason: 'permissionDenied',
+        remedy: expect.stringContaining('User "app" needs permission to read all keys') as string,
+      });
 
-    await using session = await app.lease.session(2);
-    await app.kv.put('app/leased', 'x', { lease: session });
-    await tokensEnd(endpoints, transport);
-    await using watch = app.watch(prefix('app/'));
-    expect(await watch.created()).toBeGreaterThan(0);
-    const { revision } = await app.kv.put('app/1', 'y');
-    expect((await watch.next()).value?.revision).toBe(revision);
-    expect(session.isAlive).toBe(true);
-    await tokensEnd(endpoints, transport);
-    expect(await app.kv.count(prefix('app/'))).toBe(2);
-    // A change to users invalidates older tokens, which the client renews too.
-    await root.auth.users.changePassword('certificate', 'pw2');
-    await root.auth.roles.revokePermission('app', 'shared');
-    expect(await app.kv.count(prefix('app/'))).toBe(2);
-    await root.auth.users.revokeRole('app', 'app');
-    await expect(app.kv.get('app/1')).rejects.toMatchObject({ code: 'permissionDenied' });
-    await root.auth.users.delete('certificate');
-    await root.auth.roles.delete('app');
-    expect(await root.auth.roles.list()).toEqual([]);
-    await session.release();
-    await root.auth.disable();
-    await admin.kv.put('app/1', 'free again');
-  },
-);
+      await using session = await app.lease.session(2);
+      await app.kv.put('app/leased', 'x', { lease: session });
+      await tokensEnd(endpoints, transport);
+      await using watch = app.watch(prefix('app/'));
+      expect(await watch.created()).toBeGreaterThan(0);
+      const { revision } = await app.kv.put('app/1', 'y');
+      expect((await watch.next()).value?.revision).toBe(revision);
+      expect(session.isAlive).toBe(true);
+      await tokensEnd(endpoints, transport);
+      expect(await app.kv.count(prefix('app/'))).toBe(2);
+      // A change to users invalidates older tokens, which the client renews too.
+      await root.auth.users.changePassword('certificate', 'pw2');
+      await root.auth.roles.revokePermission('app', 'shared');
+      expect(await app.kv.count(prefix('app/'))).toBe(2);
+      await root.auth.users.revokeRole('app', 'app');
+      await expect(app.kv.get('app/1')).rejects.toMatchObject({ code: 'permissionDenied' });
+      await root.auth.users.delete('certificate');
+      await root.auth.roles.delete('app');
+      expect(await root.auth.roles.list()).toEqual([]);
+      await session.release();
+      await root.auth.disable();
+      await admin.kv.put('app/1', 'free again');
+    },
+  );
 
 /** The keys with which etcd signs and checks JSON Web Tokens, as files. */
 function jwtOptions(dir: string): string {
@@ -140,45 +140,46 @@ function jwtOptions(dir: string): string {
   return `jwt,pub-key=${publicPath},priv-key=${privatePath},sign-method=RS256,ttl=10m`;
 }
 
-test.each(servers)(
-  '$name: a token that says when it ends is renewed before, so that the server refuses no call',
-  { timeout: 120_000 },
-  async (binary) => {
-    const dir = mkdtempSync(join(tmpdir(), 'kv-client-jwt-'));
-    try {
-      await using server = await TestServer.start(binary, ['--auth-token', jwtOptions(dir)]);
-      const endpoints = [server.endpoint];
-      await using admin = await Client.open({ endpoints });
-      await admin.auth.users.add('root', 'secret');
-      await admin.auth.users.grantRole('root', 'root');
-      await admin.auth.enable();
+for (const { name, program, skipReason } of SERVERS)
+  test(
+    `${name}: a token that says when it ends is renewed before, so that the server refuses no call`,
+    { ...needs(skipReason), timeout: 120_000 },
+    async () => {
+      const dir = mkdtempSync(join(tmpdir(), 'kv-client-jwt-'));
+      try {
+        const server = await serverForTest({ program, args: ['--auth-token', jwtOptions(dir)] });
+        const endpoints = [server.endpoint];
+        await using admin = await Client.open({ endpoints });
+        await admin.auth.users.add('root', 'secret');
+        await admin.auth.users.grantRole('root', 'root');
+        await admin.auth.enable();
 
-      let skippedMs = 0;
-      const clock: Clock = {
-        ...systemClock,
-        monotonicMs: () => systemClock.monotonicMs() + skippedMs,
-      };
-      const methods: string[] = [];
-      const failures: unknown[] = [];
-      await using root = await Client.open({
-        endpoints,
-        auth: { user: 'root', password: 'secret' },
-        clock,
-        timeoutMs: 3_600_000,
-        hooks: { onRequest: ({ methodPath }) => methods.push(methodPath) },
-        onFailedAttempt: (failure) => failures.push(failure),
-      });
-      const authentications = (): number =>
-        methods.filter((path) => path === authService.authenticate.path).length;
-      await root.kv.put('a', '1');
-      await root.kv.put('a', '2');
-      expect(authentications()).toBe(1);
-      skippedMs = 580_000;
-      await root.kv.put('a', '3');
-      await expect.poll(authentications, { timeout: 60_000 }).toBe(2);
-      expect(failures).toEqual([]);
-    } finally {
-      rmSync(dir, { recursive: true, force: true });
-    }
-  },
-);
+        let skippedMs = 0;
+        const clock: Clock = {
+          ...systemClock,
+          monotonicMs: () => systemClock.monotonicMs() + skippedMs,
+        };
+        const methods: string[] = [];
+        const failures: unknown[] = [];
+        await using root = await Client.open({
+          endpoints,
+          auth: { user: 'root', password: 'secret' },
+          clock,
+          timeoutMs: 3_600_000,
+          hooks: { onRequest: ({ methodPath }) => methods.push(methodPath) },
+          onFailedAttempt: (failure) => failures.push(failure),
+        });
+        const authentications = (): number =>
+          methods.filter((path) => path === authService.authenticate.path).length;
+        await root.kv.put('a', '1');
+        await root.kv.put('a', '2');
+        expect(authentications()).toBe(1);
+        skippedMs = 580_000;
+        await root.kv.put('a', '3');
+        await expect.poll(authentications, { timeout: 60_000 }).toBe(2);
+        expect(failures).toEqual([]);
+      } finally {
+        rmSync(dir, { recursive: true, force: true });
+      }
+    },
+  );

@@ -1,4 +1,4 @@
-/** Creates certificates for tests with openssl, or returns undefined if that is not installed. */
+/** Creates self-signed certificates for tests with openssl. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,7 +34,7 @@ subjectAltName=IP:127.0.0.1,DNS:db.example
 basicConstraints=CA:true
 `;
 
-export function makeCertificates(): Certificates | undefined {
+export function makeCertificates(): Certificates {
   const dir = mkdtempSync(join(tmpdir(), 'kv-client-tls-'));
   try {
     return {
@@ -47,9 +47,6 @@ export function makeCertificates(): Certificates | undefined {
         '20200102000000Z',
       ]),
     };
-  } catch {
-    console.warn('TLS tests skipped: no openssl');
-    return undefined;
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }

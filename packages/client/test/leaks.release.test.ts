@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { Client } from '../src/client.js';
 import { grpcJsTransport } from '../src/transport/grpc-js.js';
 import { wireTransport } from '@kv/rpc/client';
-import { OURS, TestServer } from './reference.js';
+import { serverForTest } from './with-server.js';
 
 const cycles = 1_000;
 
@@ -34,7 +34,7 @@ test.each([
   `$name: ${cycles} clients opened and closed leave no handle and no heap`,
   { timeout: 180_000 },
   async ({ transport }) => {
-    await using server = await TestServer.start(OURS);
+    const server = await serverForTest();
     const listeners = (): number =>
       process.eventNames().reduce((sum, name) => sum + process.listenerCount(name), 0);
     const cycle = async (n: number): Promise<void> => {

@@ -2,10 +2,10 @@
  * Goal: invalid options are reported before any request, and convenient forms work. Method: pass options as users of
  * other clients write them.
  */
+import { DAEMON, need, needs, type Member } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
 import { Client, type ClientOptions } from '../src/index.js';
 import { makeCertificates } from './certificates.js';
-import { availableServers, type TestServer } from './reference.js';
 import { withServer } from './with-server.js';
 
 const endpoints = ['127.0.0.1:1'];
@@ -44,10 +44,8 @@ test('unknown options are passed over; a text of URLs is a list', async () => {
   expect(client.endpoints).toEqual(['http://a:1', 'http://b:2']);
 });
 
-const certificates = makeCertificates();
-test.skipIf(certificates === undefined)('certificates and keys that do not fit', async () => {
-  if (certificates === undefined) return;
-  const { valid, other } = certificates;
+test('certificates and keys that do not fit', needs(need.programs('openssl')), async () => {
+  const { valid, other } = makeCertificates();
   const text = valid.cert.toString();
   const damaged = text.replace(/\n(.{20})/, '\nAAAA$1');
   const options = (tls: object): object => ({ endpoints, tls });
@@ -62,57 +60,55 @@ test.skipIf(certificates === undefined)('certificates and keys that do not fit',
   );
 });
 
-const [binary] = availableServers().slice(-1);
-if (binary !== undefined)
-  describe('on a server', () => {
-    let client: Client;
-    let server: TestServer;
-    withServer(binary, (started) => {
-      ({ client, server } = started);
-    });
-    const ttlOf = async (key: string): Promise<number | undefined> => {
-      const lease = (await client.kv.find(key))?.lease ?? 0n;
-      return (await client.lease.find(lease))?.grantedSeconds;
-    };
+describe('on a server', () => {
+  let client: Client;
+  let server: Member;
+  withServer(DAEMON, (started) => {
+    ({ client, server } = started);
+  });
+  const ttlOf = async (key: string): Promise<number | undefined> => {
+    const lease = (await client.kv.find(key))?.lease ?? 0n;
+    return (await client.lease.find(lease))?.grantedSeconds;
+  };
 
-    test('a put with a time to live has a lease, by either name, and so have its relatives', async () => {
-      await client.kv.put('a', '', { ttl: 50 });
-      await client.kv.create('b', '', { ttlSeconds: 51 });
-      await client.kv.update('c', () => '', { ttl: 52 });
-      const lock = await client.lock('l', { ttl: 53 });
-      await lock.put('d', '', { ttl: 54 });
-      expect(await Promise.all(['a', 'b', 'c', lock.key, 'd'].map(ttlOf))).toEqual([
-        50, 51, 52, 53, 54,
-      ]);
-      await lock.release();
-      await expect(client.kv.put('a', '', { ttl: 5, lease: 1n })).rejects.toMatchObject({
-        code: 'config',
-      });
-      const foreign = { leaseID: 1n } as object;
-      await expect(client.kv.put('a', '', foreign)).rejects.toThrow('it is called `lease`');
+  test('a put with a time to live has a lease, by either name, and so have its relatives', async () => {
+    await client.kv.put('a', '', { ttl: 50 });
+    await client.kv.create('b', '', { ttlSeconds: 51 });
+    await client.kv.update('c', () => '', { ttl: 52 });
+    const lock = await client.lock('l', { ttl: 53 });
+    await lock.put('d', '', { ttl: 54 });
+    expect(await Promise.all(['a', 'b', 'c', lock.key, 'd'].map(ttlOf))).toEqual([
+      50, 51, 52, 53, 54,
+    ]);
+    await lock.release();
+    await expect(client.kv.put('a', '', { ttl: 5, lease: 1n })).rejects.toMatchObject({
+      code: 'config',
     });
+    const foreign = { leaseID: 1n } as object;
+    await expect(client.kv.put('a', '', foreign)).rejects.toThrow('it is called `lease`');
+  });
 
-    test('results can be written as JSON', async () => {
-      const lease = await client.lease.grant(60);
-      await client.kv.put('json', '{"a":1}', { lease });
-      const written = JSON.stringify([
-        await client.kv.find('json'),
-        await client.cluster.members(),
-        await client.maintenance.status(),
-        await client.lease.find(lease.id, { keys: true }),
-      ]);
-      const [kv, [member], , state] = JSON.parse(written) as [object, object[], object, object];
-      expect(kv).toMatchObject({ key: 'json', value: '{"a":1}', lease: String(lease.id) });
-      expect(member).toMatchObject({ id: expect.stringMatching(/^\d+$/) as string });
-      expect(state).toMatchObject({ id: String(lease.id), keys: ['json'] });
-    });
+  test('results can be written as JSON', async () => {
+    const lease = await client.lease.grant(60);
+    await client.kv.put('json', '{"a":1}', { lease });
+    const written = JSON.stringify([
+      await client.kv.find('json'),
+      await client.cluster.members(),
+      await client.maintenance.status(),
+      await client.lease.find(lease.id, { keys: true }),
+    ]);
+    const [kv, [member], , state] = JSON.parse(written) as [object, object[], object, object];
+    expect(kv).toMatchObject({ key: 'json', value: '{"a":1}', lease: String(lease.id) });
+    expect(member).toMatchObject({ id: expect.stringMatching(/^\d+$/) as string });
+    expect(state).toMatchObject({ id: String(lease.id), keys: ['json'] });
+  });
 
-    test('a read that got no answer has changed nothing', async () => {
-      await using other = await Client.open({ endpoints: [server.endpoint] });
-      await other.kv.find('a');
-      await expect(other.kv.find('a', { timeoutMs: 0.001 })).rejects.toMatchObject({
-        code: 'deadline',
-        outcome: 'definite',
-      });
+  test('a read that got no answer has changed nothing', async () => {
+    await using other = await Client.open({ endpoints: [server.endpoint] });
+    await other.kv.find('a');
+    await expect(other.kv.find('a', { timeoutMs: 0.001 })).rejects.toMatchObject({
+      code: 'deadline',
+      outcome: 'definite',
     });
   });
+});

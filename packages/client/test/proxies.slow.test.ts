@@ -4,14 +4,13 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '@kv/rpc/testing';
-import { assert, describe, expect, test } from 'vitest';
+import { DAEMON, freePort, need, needs, type Member } from '@kv/harness';
+import { describe, expect, test } from 'vitest';
 import { Client, put, type ResponseInfo } from '../src/index.js';
-import { availableServers, type TestServer } from './reference.js';
 import { withServer } from './with-server.js';
 
 interface Proxy {
@@ -105,7 +104,6 @@ class Running implements AsyncDisposable {
 }
 
 const watchCount = 500;
-const [binary] = availableServers().slice(-1);
 
 /** Puts every key once, in transactions; the revision of each. */
 async function putAll(client: Client, seen: number[][], round: number): Promise<void> {
@@ -117,11 +115,10 @@ async function putAll(client: Client, seen: number[][], round: number): Promise<
 }
 
 for (const proxy of [nginx, haproxy])
-  describe.skipIf(!existsSync(proxy.path))(`behind ${proxy.name}`, () => {
-    assert(binary !== undefined, 'the daemon is built');
-    let server: TestServer;
+  describe(`behind ${proxy.name}`, needs(need.programs(proxy.path)), () => {
+    let server: Member;
     let direct: Client;
-    withServer(binary, (started) => {
+    withServer(DAEMON, (started) => {
       ({ server, client: direct } = started);
     });
 
@@ -129,7 +126,7 @@ for (const proxy of [nginx, haproxy])
       `${watchCount} watches lose nothing over idle times and a restart, and calls go on`,
       { timeout: 120_000 },
       async () => {
-        const [port = 0] = await freePorts(1);
+        const port = await freePort();
         await using running = new Running(proxy, port, server.endpoint);
         await running.start();
         let endedStreams = 0;

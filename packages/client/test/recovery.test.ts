@@ -3,9 +3,10 @@
  * silent or advertise wrong addresses.
  */
 import { connect, type Socket } from 'node:net';
+import { freePort } from '@kv/harness';
 import { clusterService, MemberListResponse } from '@kv/proto/cluster';
 import { kvService, RangeResponse } from '@kv/proto/kv';
-import { freePorts, refusingAddresses } from '@kv/rpc/testing';
+import { refusingAddresses } from '@kv/rpc/testing';
 import { describe, expect, test } from 'vitest';
 import { Client, wireTransport, type Transport } from '../src/index.js';
 import { grpcJsTransport } from '../src/transport/grpc-js.js';
@@ -36,7 +37,7 @@ describe.each(Object.entries({ wire: wireTransport, 'grpc-js': grpcJsTransport }
   'over %s',
   (_name, transport) => {
     test('a read that begins when the store is back does not wait out the backoff', async () => {
-      const [port = 0] = await freePorts(1);
+      const port = await freePort();
       const endpoint = `127.0.0.1:${port}`;
       // A random number far above 1 stretches every backoff of our transport beyond the call's deadline. Only the transport gets that
       // number, because the client draws the pause before it ends a backoff from its own `random`.
@@ -208,7 +209,7 @@ describe('without a first connection', () => {
   });
 
   test('a cache keeps trying, and is ready once the store has started', async () => {
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const endpoints = [`127.0.0.1:${port}`];
     await using client = await Client.open({ endpoints, firstConnectionTimeoutMs: 50 });
     client.raw.firstContact.onMissing = () => undefined;

@@ -3,9 +3,10 @@
  * Method: servers in this process with certificates that are each wrong in one way. Needs openssl.
  */
 import { ServerCredentials } from '@grpc/grpc-js';
+import { need, needs } from '@kv/harness';
 import { PutRequest, PutResponse, kvService } from '@kv/proto/kv';
 import { refusingAddresses } from '@kv/rpc/testing';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { Client } from '../src/client.js';
 import { KvError } from '../src/calls/errors.js';
 import type { ClientOptions } from '../src/calls/options.js';
@@ -18,7 +19,6 @@ import { fakeServer, socketServer, type FakeServer } from './fake-server.js';
 /** Connections to it are refused. */
 const [dead = ''] = await refusingAddresses(1);
 
-const certificates = makeCertificates();
 const request = PutRequest.create({ key: Uint8Array.of(1), value: Uint8Array.of(2) });
 const answer = kvService.put.response.encode(PutResponse.create({}));
 
@@ -54,93 +54,103 @@ const transports = [
   ['wire', wireTransport],
 ] as const;
 
-if (certificates !== undefined) {
-  const { valid, other, expired } = certificates;
-  const ca = valid.cert;
-  describe.each(transports)('%s over TLS', (_name, transport) => {
-    test('a server that the given authority vouches for', async () => {
-      await using server = await secureServer(valid);
-      await put({ endpoints: [`https://${server.endpoint}`], transport, tls: { ca } });
-    });
-
-    test('another name of its certificate', async () => {
-      await using server = await secureServer(valid);
-      const tls = { ca, serverName: 'db.example' };
-      await put({ endpoints: [server.endpoint], transport, tls });
-    });
-
-    test('checks can be turned off', async () => {
-      await using server = await secureServer(expired);
-      await put({ endpoints: [server.endpoint], transport, tls: { insecureSkipVerify: true } });
-    });
-
-    test.each([
-      ['an unknown authority', 'certificateUntrusted', valid, { ca: other.cert }],
-      ['an expired certificate', 'certificateExpired', expired, { ca: expired.cert }],
-      [
-        'a certificate for another name',
-        'certificateNameMismatch',
-        valid,
-        { ca, serverName: 'evil.example' },
-      ],
-    ] as const)('%s: %s, at once', async (_what, code, pair, tls) => {
-      await using server = await secureServer(pair);
-      const error = await refusal({ endpoints: [server.endpoint], transport, tls });
-      expect(error).toMatchObject({ code });
-      expect(error.message).toContain(server.endpoint);
-    });
-
-    test('what waits for the store waits for no certificate: watches, lists, caches, services', async () => {
-      await using server = await secureServer(valid);
-      const tls = { ca: other.cert };
-      await using client = await Client.open({ endpoints: [server.endpoint], transport, tls });
-      const untrusted = { code: 'certificateUntrusted' };
-      await expect(client.watch('k').next()).rejects.toMatchObject(untrusted);
-      await expect(client.listThenWatch('k').next()).rejects.toMatchObject(untrusted);
-      await using cache = client.cache('k');
-      await expect(cache.ready).rejects.toMatchObject(untrusted);
-      const registering = client.service('s').register({ address: 'h:1' });
-      await expect(registering).rejects.toMatchObject(untrusted);
-      await expect(client.lock('l')).rejects.toMatchObject(untrusted);
-      await expect(client.lease.renew(1n)).rejects.toMatchObject(untrusted);
-      await expect(client.lease.keepAlive(1n).next()).rejects.toMatchObject(untrusted);
-    });
-
-    test('TLS against a server that speaks plaintext: tlsNotSupported', async () => {
-      await using server = await fakeServer({ [kvService.put.path]: () => answer });
-      const error = await refusal({ endpoints: [`https://${server.endpoint}`], transport });
-      expect(error.code).toBe('tlsNotSupported');
-    });
-
-    test('plaintext against a server that speaks TLS: tlsRequired', async () => {
-      await using server = await secureServer(valid);
-      const error = await refusal({ endpoints: [server.endpoint], transport });
-      expect(error.code).toBe('tlsRequired');
-    });
-
-    test('a server that wants a certificate of ours: with it, and without', async () => {
-      await using server = await secureServer(valid, other);
-      const { key, cert } = other;
-      await put({ endpoints: [server.endpoint], transport, tls: { ca, key, cert } });
-      const error = await refusal({ endpoints: [server.endpoint], transport, tls: { ca } });
-      expect(error.code).toBe('clientCertificateRefused');
-    });
-
-    test('with `waitForReady` the call waits for its limit, and says why in its text', async () => {
-      await using server = await secureServer(valid);
-      const patient = { transport, waitForReady: true, timeoutMs: 1_000 };
-      const error = await refusal({ endpoints: [server.endpoint], tls: {}, ...patient });
-      expect(error.code).toBe('deadline');
-      expect(error.message).toMatch(/self-signed certificate/);
-    });
-
-    test('one good endpoint is enough', async () => {
-      await using bad = await secureServer(expired);
-      await using good = await secureServer(valid);
-      await put({ endpoints: [bad.endpoint, good.endpoint], transport, tls: { ca } });
-    });
+describe.each(transports)('%s over TLS', needs(need.programs('openssl')), (_name, transport) => {
+  let valid: Pair, other: Pair, expired: Pair, ca: Buffer;
+  beforeAll(() => {
+    ({ valid, other, expired } = makeCertificates());
+    ca = valid.cert;
   });
-}
+
+  test('a server that the given authority vouches for', async () => {
+    await using server = await secureServer(valid);
+    await put({ endpoints: [`https://${server.endpoint}`], transport, tls: { ca } });
+  });
+
+  test('another name of its certificate', async () => {
+    await using server = await secureServer(valid);
+    const tls = { ca, serverName: 'db.example' };
+    await put({ endpoints: [server.endpoint], transport, tls });
+  });
+
+  test('checks can be turned off', async () => {
+    await using server = await secureServer(expired);
+    await put({ endpoints: [server.endpoint], transport, tls: { insecureSkipVerify: true } });
+  });
+
+  test.each([
+    [
+      'an unknown authority',
+      'certificateUntrusted',
+      () => ({ pair: valid, tls: { ca: other.cert } }),
+    ],
+    [
+      'an expired certificate',
+      'certificateExpired',
+      () => ({ pair: expired, tls: { ca: expired.cert } }),
+    ],
+    [
+      'a certificate for another name',
+      'certificateNameMismatch',
+      () => ({ pair: valid, tls: { ca, serverName: 'evil.example' } }),
+    ],
+  ] as const)('%s: %s, at once', async (_what, code, choose) => {
+    const { pair, tls } = choose();
+    await using server = await secureServer(pair);
+    const error = await refusal({ endpoints: [server.endpoint], transport, tls });
+    expect(error).toMatchObject({ code });
+    expect(error.message).toContain(server.endpoint);
+  });
+
+  test('what waits for the store waits for no certificate: watches, lists, caches, services', async () => {
+    await using server = await secureServer(valid);
+    const tls = { ca: other.cert };
+    await using client = await Client.open({ endpoints: [server.endpoint], transport, tls });
+    const untrusted = { code: 'certificateUntrusted' };
+    await expect(client.watch('k').next()).rejects.toMatchObject(untrusted);
+    await expect(client.listThenWatch('k').next()).rejects.toMatchObject(untrusted);
+    await using cache = client.cache('k');
+    await expect(cache.ready).rejects.toMatchObject(untrusted);
+    const registering = client.service('s').register({ address: 'h:1' });
+    await expect(registering).rejects.toMatchObject(untrusted);
+    await expect(client.lock('l')).rejects.toMatchObject(untrusted);
+    await expect(client.lease.renew(1n)).rejects.toMatchObject(untrusted);
+    await expect(client.lease.keepAlive(1n).next()).rejects.toMatchObject(untrusted);
+  });
+
+  test('TLS against a server that speaks plaintext: tlsNotSupported', async () => {
+    await using server = await fakeServer({ [kvService.put.path]: () => answer });
+    const error = await refusal({ endpoints: [`https://${server.endpoint}`], transport });
+    expect(error.code).toBe('tlsNotSupported');
+  });
+
+  test('plaintext against a server that speaks TLS: tlsRequired', async () => {
+    await using server = await secureServer(valid);
+    const error = await refusal({ endpoints: [server.endpoint], transport });
+    expect(error.code).toBe('tlsRequired');
+  });
+
+  test('a server that wants a certificate of ours: with it, and without', async () => {
+    await using server = await secureServer(valid, other);
+    const { key, cert } = other;
+    await put({ endpoints: [server.endpoint], transport, tls: { ca, key, cert } });
+    const error = await refusal({ endpoints: [server.endpoint], transport, tls: { ca } });
+    expect(error.code).toBe('clientCertificateRefused');
+  });
+
+  test('with `waitForReady` the call waits for its limit, and says why in its text', async () => {
+    await using server = await secureServer(valid);
+    const patient = { transport, waitForReady: true, timeoutMs: 1_000 };
+    const error = await refusal({ endpoints: [server.endpoint], tls: {}, ...patient });
+    expect(error.code).toBe('deadline');
+    expect(error.message).toMatch(/self-signed certificate/);
+  });
+
+  test('one good endpoint is enough', async () => {
+    await using bad = await secureServer(expired);
+    await using good = await secureServer(valid);
+    await put({ endpoints: [bad.endpoint, good.endpoint], transport, tls: { ca } });
+  });
+});
 
 describe.each(transports)('%s in plaintext', (_name, transport) => {
   test('nobody listens: connectionRefused, when the time is up', async () => {

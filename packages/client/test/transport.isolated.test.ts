@@ -87,11 +87,12 @@ describe.each([
     channel.close();
   });
 
-  test.each([
+  test.for([
     ['an IPv6 address', '[::1]:0'],
     ['a Unix socket', `unix:${join(tmpdir(), `kv-client-${process.pid}.sock`)}`],
-  ])('reaches a server at %s', async (what, address) => {
-    if (what === 'an IPv6 address' && !hasIpv6()) return;
+  ] as const)('reaches a server at %s', async ([what, address], context) => {
+    if (what === 'an IPv6 address' && !hasIpv6())
+      context.skip('the machine has no IPv6 loopback address');
     const handlers = { [echo]: (request: Uint8Array): Uint8Array => request };
     await using fake = await fakeServer(handlers, {}, undefined, address);
     const channel = await open(transport, fake.endpoint);

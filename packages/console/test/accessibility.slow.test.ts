@@ -1,7 +1,9 @@
 /** Goal: every view can be used with a screen reader, in both colour schemes and in a narrow window. Method: axe-core, on Kubernetes' objects. */
 import { prefix } from '@kv/client';
+import { needs } from '@kv/harness';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { lacksChromium, useBench } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench } from './bench.js';
 import { KUBERNETES_OBJECTS } from '../../kubernetes/test/stored-objects.js';
 
 /** A fragment, the controls to press, and an element that shows that the view is complete. */
@@ -20,7 +22,7 @@ const VIEWS: readonly (readonly [string, readonly string[], string])[] = [
   ['users', [], '.permissions'],
 ];
 
-describe.skipIf(lacksChromium)('axe-core', () => {
+describe('axe-core', needs(needChromium()), () => {
   const bench = useBench();
 
   beforeAll(async () => {

@@ -2,19 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Client } from '@kv/client';
+import { Member } from '@kv/harness';
 import type axe from 'axe-core';
 import type { Browser, Page } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { chromiumPath, launchChromium } from '../../client/test/browser/chromium.js';
-import { TestServer } from '../../client/test/reference.js';
+import { launchChromium } from '../../client/test/browser/chromium.js';
+import { closeExpectingNoCrash } from '../../client/test/no-crash.js';
 import { OURS } from './programs.js';
-
-export const lacksChromium = chromiumPath === undefined;
 
 const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
 
 export interface Bench {
-  server: TestServer;
+  server: Member;
   /** Logs in as root with the password `root` once authentication is on. */
   client: Client;
   /** Opens a view of the member's console with `openTab`. */
@@ -56,8 +55,10 @@ export function useBench(flags: readonly string[] = []): Bench {
     visit: (url) => openTab(browser, url),
   } as Bench;
   beforeAll(async () => {
-    bench.server = stack.use(
-      await TestServer.start({ name: 'ours', path: OURS }, ['--bcrypt-cost=4', ...flags]),
+    const args = ['--bcrypt-cost=4', ...flags];
+    bench.server = stack.adopt(
+      await Member.start({ name: 's0', program: OURS, args }),
+      closeExpectingNoCrash,
     );
     const auth = { user: 'root', password: 'root' };
     const limits = { timeoutMs: 60_000, dialTimeoutMs: 60_000 };

@@ -1,11 +1,12 @@
 /** Goal: the console shows the state of a cluster, also while it fails. Method: Chromium on a member that is killed, filled and cut off. */
+import { freePort, needs } from '@kv/harness';
 import { quotasService } from '@kv/proto/quotas';
 import { AlarmRequest_AlarmAction, AlarmType, maintenanceService } from '@kv/proto/maintenance';
-import { freePorts } from '@kv/rpc/testing';
 import { describe, expect, it } from 'vitest';
-import { lacksChromium, useBench } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench } from './bench.js';
 
-describe.skipIf(lacksChromium)('the cluster in the console', () => {
+describe('the cluster in the console', needs(needChromium()), () => {
   const bench = useBench(['--strict-reconfig-check=false']);
 
   it('has its members, findings and traffic in the overview', async () => {
@@ -96,7 +97,7 @@ describe.skipIf(lacksChromium)('the cluster in the console', () => {
 
   it('can still be opened and browsed without a quorum', async () => {
     await bench.client.kv.put('local', 'copy');
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     await bench.client.cluster.add([`http://127.0.0.1:${port}`]);
     const tab = await bench.open('');
     await tab.sees(/This member knows no leader.*Critical.*Not started.*can reach a quorum/);

@@ -3,12 +3,14 @@ import { mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { put, text } from '@kv/client';
+import { needs } from '@kv/harness';
 import { setField } from '@kv/kubernetes';
 import { describe, expect, it } from 'vitest';
 import { stored } from '../../kubernetes/test/values.js';
-import { lacksChromium, useBench } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench } from './bench.js';
 
-describe.skipIf(lacksChromium)('the editor of the console', () => {
+describe('the editor of the console', needs(needChromium()), () => {
   const bench = useBench();
   const write = async (key: string, value: string): Promise<number> =>
     (await bench.client.kv.put(key, Buffer.from(value, 'latin1'))).revision;

@@ -3,10 +3,12 @@
  * had too, so with `KV_RELEASE` it fails at its own fault.
  */
 import { text } from '@kv/client';
+import { needs } from '@kv/harness';
 import { setField } from '@kv/kubernetes';
 import { describe, expect, it } from 'vitest';
 import { stored } from '../../kubernetes/test/values.js';
-import { lacksChromium, useBench } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench } from './bench.js';
 
 /** The passwords start with `hunter`, which this finds as text, in base64, and in a hexadecimal dump of either. */
 const PASSWORD = /hunter|aHVudGVy|68 75 6e|74 65 72 2d|61 48 56|64 47 56 79/;
@@ -15,7 +17,7 @@ const APPLIED = ['metadata', 'annotations', 'kubectl.kubernetes.io/last-applied-
 const secretWith = (password: string): string =>
   setField(stored('Secret'), ['data', 'token'], btoa(password));
 
-describe.skipIf(lacksChromium)('the console', () => {
+describe('the console', needs(needChromium()), () => {
   const bench = useBench(['--revision-times=1s']);
   const write = async (key: string, value: string): Promise<number> =>
     (await bench.client.kv.put(key, Buffer.from(value, 'latin1'))).revision;

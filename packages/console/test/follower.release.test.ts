@@ -1,17 +1,24 @@
 /** Goal: the console works on a follower, also while its source is down. Method: Chromium, and two real members. */
-import { describe, expect, it } from 'vitest';
-import { TestServer } from '../../client/test/reference.js';
-import { lacksChromium, useBench } from './bench.js';
+import { Member, needs } from '@kv/harness';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { closeExpectingNoCrash } from '../../client/test/no-crash.js';
+import { useBench } from './bench.js';
 import { OURS } from './programs.js';
 
-describe.skipIf(lacksChromium)('the console of a follower', () => {
+describe('the console of a follower', needs(needChromium()), () => {
   const source = useBench();
 
   it("shows the source's keys, history, changes and space, and says where to write", async () => {
     const { client, server } = source;
     await client.kv.put('/app/key', 'first');
-    const flags = ['--initial-cluster=', `--follow=http://${server.endpoint}`];
-    await using follower = await TestServer.start({ name: 'follower', path: OURS }, flags);
+    const follower = await Member.start({
+      program: OURS,
+      clusterArgs: [],
+      args: [`--follow=${server.clientUrl}`],
+    });
+    onTestFinished(() => closeExpectingNoCrash(follower));
+    await expect.poll(async () => (await fetch(`${follower.clientUrl}/health`)).ok).toBe(true);
     const tab = await source.visit(`http://${follower.endpoint}/console/#/changes`);
     await tab.sees('Live changes');
     await client.kv.put('/app/key', 'second');

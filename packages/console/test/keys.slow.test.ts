@@ -1,16 +1,16 @@
 /** Goal: keys can be browsed, edited and taken back without losing another client's write. Method: Chromium on a member, beside a second client. */
 import { mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs';
-import { execFile } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { prefix, put, text } from '@kv/client';
+import { needs, succeed } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
-import { lacksChromium, useBench } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench } from './bench.js';
 import { KVCTL } from './programs.js';
 import { KUBERNETES_OBJECTS } from '../../kubernetes/test/stored-objects.js';
 
-describe.skipIf(lacksChromium)('the keys in the console', () => {
+describe('the keys in the console', needs(needChromium()), () => {
   const bench = useBench(['--revision-times=1s']);
   const write = async (key: string, value: string | Uint8Array): Promise<number> =>
     (await bench.client.kv.put(key, value)).revision;
@@ -97,14 +97,14 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     const tab = await bench.open('keys?key=slow');
     await tab.press('Edit');
     await tab.fill('textarea', '2');
-    bench.server.signal('SIGSTOP');
+    bench.server.pause();
     try {
       await tab.press('Save');
       await tab.sees('It may still be written');
       await tab.lists('.editor form > .actions [aria-disabled=true]', ['Save', 'Cancel']);
       expect(await tab.texts('textarea[readonly]')).toHaveLength(1);
     } finally {
-      bench.server.signal('SIGCONT');
+      bench.server.resume();
     }
     await tab.sees('2', '.code');
   });
@@ -268,7 +268,6 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     const plan = join(folder.path, readdirSync(folder.path).join());
     expect(readFileSync(plan, 'utf8')).toContain('"é"');
     const args = [
-      KVCTL,
       `--endpoints=${bench.server.endpoint}`,
       '--command-timeout=60s',
       '--dial-timeout=60s',
@@ -277,9 +276,7 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
       plan,
       '--dry-run',
     ];
-    expect((await promisify(execFile)(process.execPath, args)).stdout).toContain(
-      'Plan: create 300,',
-    );
+    expect(await succeed(KVCTL, args)).toContain('Plan: create 300,');
     await write('many/1-7', 'theirs');
     await tab.press('Write 300 keys');
     await tab.sees('Only 299 of 300 keys were written. many/1-7 changed after the plan was made.');

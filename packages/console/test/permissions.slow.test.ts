@@ -1,9 +1,11 @@
 /** Goal: a user sees, searches, counts and undoes only what the roles allow. Method: Chromium on a member with authentication. */
 import { prefix, put, text } from '@kv/client';
+import { needs } from '@kv/harness';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { lacksChromium, useBench, type Tab } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench, type Tab } from './bench.js';
 
-describe.skipIf(lacksChromium)('a user of the console', () => {
+describe('a user of the console', needs(needChromium()), () => {
   const bench = useBench();
   const read = async (key: string): Promise<string | undefined> =>
     (await bench.client.withCodec(text).find(key))?.value;

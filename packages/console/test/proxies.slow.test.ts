@@ -2,8 +2,10 @@
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { needs } from '@kv/harness';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { lacksChromium, useBench } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench } from './bench.js';
 
 const PREFIX = '/tools/kv';
 
@@ -47,7 +49,7 @@ async function startProxy(
   };
 }
 
-describe.skipIf(lacksChromium)('the console beside other applications', () => {
+describe('the console beside other applications', needs(needChromium()), () => {
   const bench = useBench();
   const read = async (key: string): Promise<string | undefined> =>
     (await bench.client.kv.find(key))?.text();
@@ -61,7 +63,7 @@ describe.skipIf(lacksChromium)('the console beside other applications', () => {
 
   it('reads, follows and writes under a path prefix without WebSockets', async () => {
     await bench.client.kv.put('proxied', 'one');
-    const proxy = await startProxy(bench.server.port);
+    const proxy = await startProxy(Number(new URL(bench.server.clientUrl).port));
     const tab = await bench.visit(`${proxy.url}/console#/changes`);
     await tab.logIn('root');
     await tab.sees(/Live changes.*created proxied one/);

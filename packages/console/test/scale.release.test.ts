@@ -3,9 +3,11 @@
  * how busy the machine is.
  */
 import { put, range } from '@kv/client';
+import { needs } from '@kv/harness';
 import type { Page } from 'puppeteer-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { lacksChromium, useBench } from './bench.js';
+import { needChromium } from '../../client/test/browser/chromium.js';
+import { useBench } from './bench.js';
 
 const KEYS = 1_000_000;
 const BATCH_KEYS = 10_000;
@@ -43,7 +45,7 @@ async function longestTaskMs(page: Page, work: () => Promise<void>): Promise<num
   return tasks.reduce((longest, { tdur = 0 }) => Math.max(longest, tdur / 1000), 0);
 }
 
-describe.skipIf(lacksChromium)('the console on a million keys', () => {
+describe('the console on a million keys', needs(needChromium()), () => {
   const bench = useBench([`--max-txn-ops=${BATCH_KEYS}`]);
 
   beforeAll(async () => {

@@ -1,14 +1,12 @@
 /** Goal: an application learns that its data directory is gone, can save the data, and can open the path again. Method: real stores. */
-import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { KVUTL, succeed } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { openEmbedded } from '../src/index.js';
 import { folder } from './support.js';
 
 const CAUSE = expect.stringMatching(/was deleted or moved.*saveSnapshot/) as string;
-const kvutl = fileURLToPath(new URL('../../../bin/kvutl', import.meta.url));
 
 it('fails with io when its directory is deleted, and serves a snapshot until it is closed', async () => {
   const root = folder();
@@ -26,7 +24,7 @@ it('fails with io when its directory is deleted, and serves a snapshot until it 
   await client.close();
 
   const restored = join(root, 'restored');
-  execFileSync(kvutl, ['snapshot', 'restore', snapshot, '--data-dir', restored], { stdio: 'pipe' });
+  await succeed(KVUTL, ['snapshot', 'restore', snapshot, '--data-dir', restored]);
   await using again = await openEmbedded({ dataDir: restored });
   expect((await again.kv.find('key'))?.text()).toBe('kept');
 });

@@ -1,8 +1,7 @@
 /** Goal: what an application finds when it opens its store again. Method: real stores; the saved lease times are aged instead of waiting. */
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { KVUTL, succeed } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { openEmbedded } from '../src/index.js';
 import { folder, printed, startApplication } from './support.js';
@@ -91,9 +90,8 @@ it('has a complete backup after each short run, and writes no file that restarts
   expect(watched()).toEqual([]);
 
   const dataDir = join(folder(), 'restored');
-  const kvutl = fileURLToPath(new URL('../../../bin/kvutl', import.meta.url));
   const restore = ['snapshot', 'restore', options.flags['backup-dir'], '--data-dir', dataDir];
-  execFileSync(kvutl, restore, { stdio: 'pipe' });
+  await succeed(KVUTL, restore);
   await using client = await openEmbedded({ dataDir });
   const { kvs } = await client.kv.get({ all: true });
   expect(kvs.map((kv) => kv.keyText())).toEqual(['first', 'second']);

@@ -2,20 +2,18 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { temporaryDirectory } from '@kv/harness';
 import { onTestFinished } from 'vitest';
 
 export const MIB = 1024 * 1024;
 
 /** Returns a new folder that is removed after the test. */
 export function folder(): string {
-  const path = mkdtempSync(join(tmpdir(), 'kv-embedded-'));
-  onTestFinished(() => {
-    rmSync(path, { recursive: true, force: true });
-  });
+  const { path, remove } = temporaryDirectory();
+  onTestFinished(remove);
   return path;
 }
 

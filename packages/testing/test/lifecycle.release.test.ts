@@ -2,20 +2,18 @@
  * Goal: a cluster is cheap and leaks nothing. Method: open, write and close 1,000 times, and then check memory, handles
  * and that the process exits. Times are printed, and are bounded where the README promises a bound.
  */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { succeed } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
 
-const run = promisify(execFile);
 const index = new URL('../dist/index.js', import.meta.url).href;
 
 /** Runs a module in a process of its own, which must end by itself; resolves with what it printed as JSON. */
 async function inProcess(source: string): Promise<unknown> {
   const program = `import { createTestCluster } from ${JSON.stringify(index)};\n${source}`;
-  const { stdout } = await run(
+  const stdout = await succeed(
     process.execPath,
     ['--expose-gc', '--input-type=module', '--eval', program],
-    { timeout: 120_000 },
+    { timeoutMs: 120_000 },
   );
   return JSON.parse(stdout);
 }

@@ -2,15 +2,13 @@
  * Goal: what the README shows works as it stands. Method: its blocks of TypeScript are taken out, compiled against the types that users
  * see, and run: by vitest, by `node --test`, or as a plain program, as each one imports.
  */
-import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { succeed } from '@kv/harness';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-const run = promisify(execFile);
 const packageDir = join(dirname(fileURLToPath(import.meta.url)), '..');
 // The folder is inside the package, so that the package's name resolves. Its files have another extension than the
 // package's tests.
@@ -48,9 +46,8 @@ afterAll(() => {
 });
 
 /** Runs a script of Node in the folder; rejects with what it printed when it fails. */
-async function node(...args: readonly string[]): Promise<string> {
-  const { stdout } = await run(process.execPath, args, { cwd: folder, timeout: 120_000 });
-  return stdout;
+function node(...args: readonly string[]): Promise<string> {
+  return succeed(process.execPath, args, { cwd: folder, timeoutMs: 120_000 });
 }
 
 function filesOf(runner: Example['runner']): readonly string[] {

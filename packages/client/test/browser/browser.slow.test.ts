@@ -4,11 +4,12 @@
  */
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { need, needs } from '@kv/harness';
 import type { Plugin } from 'vite';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { availableServers } from '../reference.js';
+import { SERVERS } from '../with-server.js';
 import { bundle } from './bundle.js';
-import { chromiumPath, openPage } from './chromium.js';
+import { needChromium, openPage } from './chromium.js';
 import { Host } from './host.js';
 import type { PageTests } from './page/main.js';
 
@@ -32,17 +33,23 @@ const standIns: Plugin = {
   },
 };
 
-const isLong = !['', '0'].includes(process.env['KV_LONG'] ?? '');
-const servers = availableServers().filter(({ name }) => name === 'ours' || isLong);
-
+// Only an open page can list its tests, so one skipped test stands for all that cannot run.
 describe('in Chromium', async () => {
-  if (chromiumPath === undefined) {
-    test.skipIf(true)('the suites pass', () => undefined);
+  if (needChromium() !== undefined) {
+    test('the suites pass', needs(needChromium()), () => undefined);
     return;
   }
   const script = await bundle(join(pageDir, 'main.ts'), { minify: false, plugins: [standIns] });
-  for (const binary of servers) {
-    const host = new Host(binary);
+  for (const binary of SERVERS) {
+    const options = needs(
+      binary.name === 'etcd' ? need.variable('KV_LONG') : undefined,
+      binary.skipReason,
+    );
+    if (options.skip) {
+      test(`the suites pass with ${binary.name}`, options, () => undefined);
+      continue;
+    }
+    const host = new Host(binary.program);
     const callHost = (method: 'stop', args: [string]): unknown => host[method](...args);
     const opened = await openPage(script, (page) => page.exposeFunction('callHost', callHost));
     const { page, problems } = opened;

@@ -4,15 +4,19 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
+import { need, type SkipReason } from '@kv/harness';
 import { launch, type Browser, type Page } from 'puppeteer-core';
 
 /** The program in the variable `CHROMIUM`, or else on the PATH. */
-export const chromiumPath: string | undefined =
+const chromiumPath: string | undefined =
   process.env['CHROMIUM'] ??
   (process.env['PATH'] ?? '')
     .split(delimiter)
     .flatMap((folder) => ['chromium', 'chromium-browser'].map((name) => join(folder, name)))
     .find((path) => existsSync(path));
+
+export const needChromium = (): SkipReason =>
+  need.available('Chromium', chromiumPath !== undefined);
 
 const FLAGS = [
   '--disable-gpu',

@@ -1,21 +1,22 @@
 /** What the tests in the page need from Node: members, and proxies that damage connections. The page calls these methods through `page/host.ts`. */
+import { Member } from '@kv/harness';
 import { FaultyProxy } from '../faulty-proxy.js';
-import { TestServer, type Binary } from '../reference.js';
+import { closeExpectingNoCrash } from '../no-crash.js';
 import { ResponseDropper } from './response-dropper.js';
 
 /** Each thing that the host has started is named by its endpoint. */
 export class Host implements AsyncDisposable {
-  readonly #binary: Binary;
-  readonly #servers = new Map<string, TestServer>();
+  readonly #program: string;
+  readonly #servers = new Map<string, Member>();
   readonly #proxies = new Map<string, FaultyProxy>();
   readonly #droppers = new Map<string, ResponseDropper>();
 
-  constructor(binary: Binary) {
-    this.#binary = binary;
+  constructor(program: string) {
+    this.#program = program;
   }
 
   async startServer(flags: readonly string[]): Promise<string> {
-    const server = await TestServer.start(this.#binary, flags);
+    const server = await Member.start({ program: this.#program, args: flags });
     this.#servers.set(server.endpoint, server);
     return server.endpoint;
   }
@@ -57,7 +58,10 @@ export class Host implements AsyncDisposable {
   }
 
   async stop(endpoint: string): Promise<void> {
-    for (const started of [this.#servers, this.#proxies, this.#droppers]) {
+    const server = this.#servers.get(endpoint);
+    this.#servers.delete(endpoint);
+    if (server !== undefined) await closeExpectingNoCrash(server);
+    for (const started of [this.#proxies, this.#droppers]) {
       const one = started.get(endpoint);
       started.delete(endpoint);
       await one?.[Symbol.asyncDispose]();

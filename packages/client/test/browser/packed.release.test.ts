@@ -2,20 +2,18 @@
  * Goal: an application can bundle the published browser entry point, and the bundle is small. Method: the tarball is unpacked into an empty project
  * and bundled by Vite with its default settings. The example of `docs/browser.md` then runs in Chromium.
  */
-import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
+import { needs, ROOT, succeed } from '@kv/harness';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { at, packageDir } from '../docs/examples.js';
-import { availableServers, TestServer } from '../reference.js';
+import { serverForTest } from '../with-server.js';
 import { bundle } from './bundle.js';
-import { chromiumPath, openPage } from './chromium.js';
+import { needChromium, openPage } from './chromium.js';
 
-const run = promisify(execFile);
 let project = '';
 
 beforeAll(async () => {
@@ -24,10 +22,10 @@ beforeAll(async () => {
   mkdirSync(installed, { recursive: true });
   // `pnpm pack` would prepare the same files, but in a folder that other tests pack at the same time.
   const prepared = join(project, 'prepared');
-  await run(process.execPath, [join(packageDir, '../../scripts/package/client.mjs'), prepared]);
-  await run('pnpm', ['pack', '--pack-destination', project], { cwd: prepared });
+  await succeed(join(ROOT, 'scripts/package/client.mjs'), [prepared]);
+  await succeed('pnpm', ['pack', '--pack-destination', project], { cwd: prepared });
   const tarball = readdirSync(project).find((name) => name.endsWith('.tgz')) ?? '';
-  await run('tar', ['-xzf', join(project, tarball), '--strip-components=1', '-C', installed]);
+  await succeed('tar', ['-xzf', join(project, tarball), '--strip-components=1', '-C', installed]);
 });
 
 afterAll(() => rm(project, { recursive: true, force: true }));
@@ -49,12 +47,11 @@ test('all exports together are below 53 kB gzipped, and use neither Node nor eva
   expect(script.match(/\b(Buffer\.|process\.\w|require\(|eval\(|Function\().{0,60}/g)).toBeNull();
 });
 
-test.skipIf(chromiumPath === undefined)(
+test(
   'in Chromium, the documented example runs and sets no global',
+  needs(needChromium()),
   async () => {
-    const binary = availableServers().find(({ name }) => name === 'ours');
-    if (binary === undefined) throw new Error('the daemon is not built');
-    await using server = await TestServer.start(binary);
+    const server = await serverForTest();
     const text = readFileSync(join(packageDir, 'docs', 'browser.md'), 'utf8');
     const [, code = '', prints = ''] =
       /^```ts\n(.*?)^```\n\n```text\n(.*?)\n```/ms.exec(text) ?? [];

@@ -1,14 +1,15 @@
 /** Runs the suite of caches against each server that is available. */
+import { needs, type Member } from '@kv/harness';
 import { describe } from 'vitest';
-import { availableServers, type TestServer } from '../reference.js';
+import { SERVERS, withServer } from '../with-server.js';
 import { cachesSuite } from '../suite/caches.js';
-import { withServer } from '../with-server.js';
 
-describe.each(availableServers())('on $name', (binary) => {
-  let server: TestServer;
-  withServer(binary, (started) => {
-    ({ server } = started);
+for (const binary of SERVERS)
+  describe(`on ${binary.name}`, needs(binary.skipReason), () => {
+    let server: Member;
+    withServer(binary.program, (started) => {
+      ({ server } = started);
+    });
+
+    cachesSuite({ options: {}, endpoint: () => server.endpoint });
   });
-
-  cachesSuite({ options: {}, endpoint: () => server.endpoint });
-});

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Client } from '../../src/index.js';
-import { availableServers, TestServer } from '../reference.js';
+import { serverForTest } from '../with-server.js';
 import { packageDir } from './examples.js';
 
-describe.each(availableServers().slice(-1))('the example application, on $name', (binary) => {
+describe('the example application, on ours', () => {
   test('follows its settings, and goes on when its leader crashes or stops', async () => {
-    await using server = await TestServer.start(binary);
+    const server = await serverForTest();
     await using client = await Client.open({ endpoints: [server.endpoint] });
     const lines: string[] = [];
     const printed = (text: string): Promise<void> =>

@@ -1,14 +1,12 @@
 /** Goal: the installed package documents itself. Method: pack the client, unpack the tarball in an empty folder, and follow every link there. */
-import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
-import { promisify } from 'node:util';
+import { ROOT, succeed } from '@kv/harness';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import * as exported from '../../src/index.js';
 import { packageDir } from './examples.js';
 
-const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'kv-packed-docs-'));
 const installed = join(folder, 'package');
 const read = (path: string): string => readFileSync(join(installed, path), 'utf8');
@@ -16,9 +14,9 @@ const proseOf = (path: string): string => read(path).replace(/^```.*?^```$/gms, 
 
 beforeAll(async () => {
   const prepared = join(folder, 'prepared');
-  await run(process.execPath, [join(packageDir, '../../scripts/package/client.mjs'), prepared]);
-  const { stdout } = await run('npm', ['pack', '--silent', prepared], { cwd: folder });
-  await run('tar', ['-xzf', stdout.trim()], { cwd: folder });
+  await succeed(join(ROOT, 'scripts/package/client.mjs'), [prepared]);
+  const stdout = await succeed('npm', ['pack', '--silent', prepared], { cwd: folder });
+  await succeed('tar', ['-xzf', stdout.trim()], { cwd: folder });
 });
 afterAll(() => {
   rmSync(folder, { recursive: true, force: true });

@@ -2,11 +2,10 @@
  * Goal: the API reference can be built, with every type that it names and no broken link (typedoc treats warnings as errors), and
  * `docs/reference/client.md` lists every class and function. With `KV_UPDATE_DOCS=1` the test rewrites that page.
  */
-import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { run } from '@kv/harness';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkDescribedTable, code } from '../../../../scripts/test/reference-page.mjs';
 import { packageDir } from './examples.js';
@@ -58,7 +57,8 @@ test(
     });
     const json = join(folder, 'api.json');
     const words = ['exec', 'typedoc', '--json', json, '--out', join(folder, 'html')];
-    const { stdout, stderr } = await promisify(execFile)('pnpm', words, { cwd: packageDir });
+    const { code: exitCode, stdout, stderr } = await run('pnpm', words, { cwd: packageDir });
+    expect(exitCode, `${stdout}${stderr}`).toBe(0);
     expect(`${stdout}${stderr}`).not.toContain('warning');
     const project = JSON.parse(readFileSync(json, 'utf8')) as Reflection;
     checkPage(project.children?.find(({ name }) => name === 'index')?.children ?? []);

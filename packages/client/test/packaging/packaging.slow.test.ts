@@ -5,29 +5,25 @@
  *
  * Needs the package registry and some 30 s: `KV_PACKAGING=1`.
  */
-import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { DAEMON, etcdPath, Member, need, needs, succeed } from '@kv/harness';
 import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { allKeys, Client } from '../../src/index.js';
 import { at, packageDir, readExamples } from '../docs/examples.js';
-import { availableServers, TestServer } from '../reference.js';
+import { closeExpectingNoCrash } from '../no-crash.js';
 
-const execute = promisify(execFile);
 const nodeFloor = '22.12.0';
 const managers = ['pnpm@10', 'yarn@1', 'yarn4@npm:@yarnpkg/cli-dist@4'];
 const entries = ['@kv/client', '@kv/client/raw', '@kv/client/grpc-js'];
 /** Minor releases, newest last. */
 const typescripts = ['5.8', '5.9', '6.0', '7.0', '7.1'];
 
-async function run(command: string, words: readonly string[], cwd: string): Promise<string> {
-  const { stdout } = await execute(command, words, { cwd, maxBuffer: 1 << 26, timeout: 300_000 });
-  return stdout;
-}
+const outputOf = (command: string, words: readonly string[], cwd: string): Promise<string> =>
+  succeed(command, words, { cwd, timeoutMs: 300_000 });
 
 /** Rewrites an example as a CommonJS program. */
 function required(code: string): string {
@@ -43,127 +39,118 @@ function javascript(code: string): string {
   return ts.transpileModule(code, { compilerOptions }).outputText;
 }
 
-describe.runIf(process.env['KV_PACKAGING'] === '1')(
-  'the packed client',
-  { timeout: 300_000 },
-  () => {
-    let [folder, app, tools, node, tarball] = ['', '', '', '', ''];
-    const examples = readExamples();
-    let server: TestServer;
+describe('the packed client', { ...needs(need.variable('KV_PACKAGING')), timeout: 300_000 }, () => {
+  let [folder, app, tools, node, tarball] = ['', '', '', '', ''];
+  const examples = readExamples();
+  let server: Member;
 
-    beforeAll(async () => {
-      folder = mkdtempSync(join(tmpdir(), 'kv-packaging-'));
-      [app, tools] = [join(folder, 'app'), join(folder, 'tools')];
-      node = join(tools, 'node_modules', 'node', 'bin', 'node');
-      const [binary] = availableServers();
-      if (binary === undefined) throw new Error('no server to run against');
-      server = await TestServer.start(binary);
-      await run('pnpm', ['pack', '--pack-destination', folder], packageDir);
-      tarball = join(folder, readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '');
-      for (const dir of [app, tools]) {
-        mkdirSync(dir);
-        writeFileSync(join(dir, 'package.json'), '{"private":true}');
-      }
-      const quiet = ['install', '--no-audit', '--no-fund', '--loglevel', 'error'];
-      await run('npm', [...quiet, tarball], app);
-      const compilers = typescripts.map((version) => `ts${version}@npm:typescript@~${version}.0`);
-      await run(
-        'npm',
-        [...quiet, `node@${nodeFloor}`, ...compilers, '@types/node@22', ...managers],
-        tools,
-      );
-    }, 600_000);
-
-    afterAll(async () => {
-      await server[Symbol.asyncDispose]();
-      await rm(folder, { recursive: true, force: true });
-    }, 120_000);
-
-    beforeEach(async () => {
-      await using client = await Client.open({ endpoints: [server.endpoint] });
-      await client.kv.delete(allKeys);
-    });
-
-    test('installs alone, and lets other packages be installed beside it', async () => {
-      const listed = await run('npm', ['query', ':root > *'], app);
-      const names = (JSON.parse(listed) as { readonly name: string }[]).map(({ name }) => name);
-      expect(names).toEqual(['@kv/client']);
-      // Rejects where a bundled package asks for something that npm does not find or understand.
-      await run('npm', ['ls', '--all'], app);
-    });
-
-    test('has no native code, and nothing runs at installation', () => {
-      const files = readdirSync(join(app, 'node_modules'), { recursive: true }).map(String);
-      expect(files.filter((name) => /\.node$|binding\.gyp$|\.(so|dylib|dll)$/.test(name))).toEqual(
-        [],
-      );
-      const manifests = files.filter((name) => name.endsWith('package.json'));
-      const texts = manifests.map((name) => readFileSync(join(app, 'node_modules', name), 'utf8'));
-      expect(texts.filter((text) => text.includes('"scripts"'))).toEqual([]);
-    });
-
-    test.each([
-      ['pnpm 10', ['pnpm', 'bin', 'pnpm.cjs'], ['add'], false],
-      ['yarn 1', ['yarn', 'bin', 'yarn.js'], ['add', '--cache-folder', 'cache'], false],
-      ['yarn 4', ['yarn4', 'bin', 'yarn.js'], ['add'], true],
-    ])('%s installs it', async (name, program, words, isRunner) => {
-      const dir = join(folder, name);
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'kv-packaging-'));
+    [app, tools] = [join(folder, 'app'), join(folder, 'tools')];
+    node = join(tools, 'node_modules', 'node', 'bin', 'node');
+    server = await Member.start({ program: need.etcd() === undefined ? etcdPath() : DAEMON });
+    await outputOf('pnpm', ['pack', '--pack-destination', folder], packageDir);
+    tarball = join(folder, readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '');
+    for (const dir of [app, tools]) {
       mkdirSync(dir);
       writeFileSync(join(dir, 'package.json'), '{"private":true}');
-      // Without a lock file yarn 4 takes a folder for a part of a project above it.
-      writeFileSync(join(dir, 'yarn.lock'), '');
-      const manager = join(tools, 'node_modules', ...program);
-      await run(process.execPath, [manager, ...words, `@kv/client@file:${tarball}`], dir);
-      const path = join(dir, 'program.cjs');
-      writeFileSync(
-        path,
-        `console.log(${entries.map((entry) => `typeof require('${entry}')`).join()})`,
-      );
-      // Yarn 4 creates no `node_modules`, so programs must be run through it.
-      const through = isRunner ? [manager, 'node'] : [];
-      const printed = await run(process.execPath, [...through, path], dir);
-      expect(printed.trim()).toBe(entries.map(() => 'object').join(' '));
-    });
-
-    test.each(examples)(`$name runs on Node ${nodeFloor}`, async ({ name, code, prints }) => {
-      const path = join(app, `${name}.mjs`);
-      writeFileSync(path, javascript(at(server.endpoint, code)));
-      expect(await run(node, [path], app)).toBe(prints);
-    });
-
-    test.each(examples)(
-      `$name runs on Node ${nodeFloor} by require`,
-      async ({ name, code, prints }) => {
-        const path = join(app, `${name}.cjs`);
-        writeFileSync(path, required(javascript(at(server.endpoint, code))));
-        expect(await run(node, ['--no-warnings', path], app)).toBe(prints);
-      },
+    }
+    const quiet = ['install', '--no-audit', '--no-fund', '--loglevel', 'error'];
+    await outputOf('npm', [...quiet, tarball], app);
+    const compilers = typescripts.map((version) => `ts${version}@npm:typescript@~${version}.0`);
+    await outputOf(
+      'npm',
+      [...quiet, `node@${nodeFloor}`, ...compilers, '@types/node@22', ...managers],
+      tools,
     );
+  }, 600_000);
 
-    test.each(typescripts)(
-      'its types compile with TypeScript %s, declarations included',
-      async (version) => {
-        for (const { name, code } of examples) writeFileSync(join(app, `${name}.mts`), code);
-        const options = {
-          compilerOptions: {
-            strict: true,
-            noEmit: true,
-            skipLibCheck: false,
-            target: 'es2022',
-            module: 'nodenext',
-            lib: ['es2023', 'esnext.disposable'],
-            types: ['node'],
-            typeRoots: [join(tools, 'node_modules', '@types')],
-          },
-          include: ['*.mts'],
-        };
-        writeFileSync(join(app, 'tsconfig.json'), JSON.stringify(options));
-        const compiler = join(tools, 'node_modules', `ts${version}`, 'bin', 'tsc');
-        const output = await run(process.execPath, [compiler, '-p', app], app).catch(
-          (error: unknown) => String((error as { stdout?: unknown }).stdout ?? error),
-        );
-        expect(output).toBe('');
-      },
+  afterAll(async () => {
+    await closeExpectingNoCrash(server);
+    await rm(folder, { recursive: true, force: true });
+  }, 120_000);
+
+  beforeEach(async () => {
+    await using client = await Client.open({ endpoints: [server.endpoint] });
+    await client.kv.delete(allKeys);
+  });
+
+  test('installs alone, and lets other packages be installed beside it', async () => {
+    const listed = await outputOf('npm', ['query', ':root > *'], app);
+    const names = (JSON.parse(listed) as { readonly name: string }[]).map(({ name }) => name);
+    expect(names).toEqual(['@kv/client']);
+    // Rejects where a bundled package asks for something that npm does not find or understand.
+    await outputOf('npm', ['ls', '--all'], app);
+  });
+
+  test('has no native code, and nothing runs at installation', () => {
+    const files = readdirSync(join(app, 'node_modules'), { recursive: true }).map(String);
+    expect(files.filter((name) => /\.node$|binding\.gyp$|\.(so|dylib|dll)$/.test(name))).toEqual(
+      [],
     );
-  },
-);
+    const manifests = files.filter((name) => name.endsWith('package.json'));
+    const texts = manifests.map((name) => readFileSync(join(app, 'node_modules', name), 'utf8'));
+    expect(texts.filter((text) => text.includes('"scripts"'))).toEqual([]);
+  });
+
+  test.each([
+    ['pnpm 10', ['pnpm', 'bin', 'pnpm.cjs'], ['add'], false],
+    ['yarn 1', ['yarn', 'bin', 'yarn.js'], ['add', '--cache-folder', 'cache'], false],
+    ['yarn 4', ['yarn4', 'bin', 'yarn.js'], ['add'], true],
+  ])('%s installs it', async (name, program, words, isRunner) => {
+    const dir = join(folder, name);
+    mkdirSync(dir);
+    writeFileSync(join(dir, 'package.json'), '{"private":true}');
+    // Without a lock file yarn 4 takes a folder for a part of a project above it.
+    writeFileSync(join(dir, 'yarn.lock'), '');
+    const manager = join(tools, 'node_modules', ...program);
+    await outputOf(process.execPath, [manager, ...words, `@kv/client@file:${tarball}`], dir);
+    const path = join(dir, 'program.cjs');
+    writeFileSync(
+      path,
+      `console.log(${entries.map((entry) => `typeof require('${entry}')`).join()})`,
+    );
+    // Yarn 4 creates no `node_modules`, so programs must be run through it.
+    const through = isRunner ? [manager, 'node'] : [];
+    const printed = await outputOf(process.execPath, [...through, path], dir);
+    expect(printed.trim()).toBe(entries.map(() => 'object').join(' '));
+  });
+
+  test.each(examples)(`$name runs on Node ${nodeFloor}`, async ({ name, code, prints }) => {
+    const path = join(app, `${name}.mjs`);
+    writeFileSync(path, javascript(at(server.endpoint, code)));
+    expect(await outputOf(node, [path], app)).toBe(prints);
+  });
+
+  test.each(examples)(
+    `$name runs on Node ${nodeFloor} by require`,
+    async ({ name, code, prints }) => {
+      const path = join(app, `${name}.cjs`);
+      writeFileSync(path, required(javascript(at(server.endpoint, code))));
+      expect(await outputOf(node, ['--no-warnings', path], app)).toBe(prints);
+    },
+  );
+
+  test.each(typescripts)(
+    'its types compile with TypeScript %s, declarations included',
+    async (version) => {
+      for (const { name, code } of examples) writeFileSync(join(app, `${name}.mts`), code);
+      const options = {
+        compilerOptions: {
+          strict: true,
+          noEmit: true,
+          skipLibCheck: false,
+          target: 'es2022',
+          module: 'nodenext',
+          lib: ['es2023', 'esnext.disposable'],
+          types: ['node'],
+          typeRoots: [join(tools, 'node_modules', '@types')],
+        },
+        include: ['*.mts'],
+      };
+      writeFileSync(join(app, 'tsconfig.json'), JSON.stringify(options));
+      const compiler = join(tools, 'node_modules', `ts${version}`, 'bin', 'tsc');
+      expect(await outputOf(process.execPath, [compiler, '-p', app], app)).toBe('');
+    },
+  );
+});

@@ -2,37 +2,16 @@
  * Goal: recipes keep their stored layout, so programs of two releases and etcd's own tools exclude each other. Method: the client of 0.2.0, built from
  * the repository's history, and `etcdctl` beside today's client, whose callers share a lease.
  */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { etcdPath, need, needs, releaseFolder, type Member } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Client, prefix, type Held, type LockOptions } from '../../src/index.js';
-import { availableServers, TestServer } from '../reference.js';
-import { withServer } from '../with-server.js';
+import { PREFERABLY_ETCD, serverForTest, withServer } from '../with-server.js';
 
-const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
-const script = fileURLToPath(new URL('../../../../scripts/released.mjs', import.meta.url));
-/** The exit code of the script on a machine that cannot build the release. */
-const notAvailable = 3;
-
-async function releasedClient(): Promise<typeof Client | undefined> {
-  try {
-    const { stdout } = await promisify(execFile)(process.execPath, [script, '9daeec9']);
-    const entry = join(stdout.trim(), 'packages/client/dist/index.js');
-    return (createRequire(import.meta.url)(entry) as { Client: typeof Client }).Client;
-  } catch (error) {
-    if ((error as { code?: unknown }).code !== notAvailable) throw error;
-    console.warn('skipped: release 0.2.0 cannot be built here');
-    return undefined;
-  }
-}
-
-const Released = await releasedClient();
+const RELEASE_0_2_0 = '9daeec9';
 
 type Acquire = (client: Client, name: string, options?: LockOptions) => Promise<Held>;
 const lock: Acquire = (client, name, options) => client.lock(name, options);
@@ -40,141 +19,155 @@ const elect: Acquire = (client, name, options) => client.election(name).campaign
 const semaphore: Acquire = (client, name, options) => client.semaphore(name, 1).acquire(options);
 const busy = { code: 'deadline' };
 
-describe.each(availableServers().slice(0, 1))('on $name', (binary) => {
-  let server: TestServer;
-  let client: Client;
-  withServer(binary, (started) => {
-    ({ server, client } = started);
-  });
+for (const binary of PREFERABLY_ETCD)
+  describe(`on ${binary.name}`, needs(binary.skipReason), () => {
+    let server: Member;
+    let client: Client;
+    withServer(binary.program, (started) => {
+      ({ server, client } = started);
+    });
 
-  /** An owner whose key has a suffix, because an earlier caller with the same lease had the plain one. */
-  async function secondOwner(acquire: Acquire, name: string): Promise<Held> {
-    const lease = await client.lease.session(60);
-    const first = await acquire(client, name, { lease });
-    const second = acquire(client, name, { lease });
-    await expect.poll(() => client.kv.count({ prefix: `${name}/` })).toBe(2);
-    await first.release();
-    return second;
-  }
-
-  test.runIf(existsSync(etcdctl)).each([
-    ['lock', lock, []],
-    ['elect', elect, ['theirs']],
-  ] as const)(
-    '`etcdctl %s` and callers that share a lease wait for each other',
-    async (name, acquire, more) => {
-      const mine = await secondOwner(acquire, name);
-      const child = spawn(etcdctl, ['--endpoints', server.endpoint, name, name, ...more], {
-        stdio: ['ignore', 'pipe', 'inherit'],
-      });
-      try {
-        const owns = once(child.stdout, 'data').then(() => mine.isHeld);
-        await expect.poll(() => client.kv.count({ prefix: `${name}/` })).toBe(2);
-        await expect(acquire(client, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
-        await mine.release();
-        expect(await owns).toBe(false);
-        await expect(acquire(client, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
-      } finally {
-        child.kill('SIGINT');
-      }
-      await (await acquire(client, name)).release();
-    },
-  );
-
-  test('a producer with the permissions that sufficed for 0.2.0 can still add jobs', async () => {
-    await using guarded = await TestServer.start(binary, ['--bcrypt-cost', '4']);
-    const endpoints = [guarded.endpoint];
-    await using admin = await Client.open({ endpoints });
-    const { auth } = admin;
-    await auth.roles.add('producer');
-    await auth.roles.grantPermission('producer', { keys: prefix('q/items/'), access: 'readwrite' });
-    for (const name of ['root', 'producer']) {
-      await auth.users.add(name, 'secret');
-      await auth.users.grantRole(name, name);
+    /** An owner whose key has a suffix, because an earlier caller with the same lease had the plain one. */
+    async function secondOwner(acquire: Acquire, name: string): Promise<Held> {
+      const lease = await client.lease.session(60);
+      const first = await acquire(client, name, { lease });
+      const second = acquire(client, name, { lease });
+      await expect.poll(() => client.kv.count({ prefix: `${name}/` })).toBe(2);
+      await first.release();
+      return second;
     }
-    await auth.enable();
-    await using producer = await Client.open({
-      endpoints,
-      auth: { user: 'producer', password: 'secret' },
-    });
-    const queue = producer.queue('q');
-    expect([
-      await queue.add('', { id: 'a' }),
-      await queue.add('', { id: 'a' }),
-      await queue.size(),
-    ]).toEqual([true, false, 1]);
-  });
 
-  describe.runIf(Released !== undefined)('with the client of 0.2.0', () => {
-    let old: Client;
-    beforeAll(async () => {
-      if (Released !== undefined) old = await Released.open({ endpoints: [server.endpoint] });
-    });
-    afterAll(() => old.close());
-
-    test.each(Object.entries({ lock, elect, semaphore }))(
-      '%s: each waits for the other',
-      async (kind, acquire) => {
-        const name = `old-${kind}`;
+    test.each([
+      ['lock', lock, []],
+      ['elect', elect, ['theirs']],
+    ] as const)(
+      '`etcdctl %s` and callers that share a lease wait for each other',
+      needs(need.etcd()),
+      async (name, acquire, more) => {
         const mine = await secondOwner(acquire, name);
-        await expect(acquire(old, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
-        await mine.release();
-        await using theirs = await acquire(old, name);
-        await expect(acquire(client, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
-        expect(await client.tryLock(name)).toBeUndefined();
-        expect(theirs.token).toBeGreaterThan(mine.token);
+        const child = spawn(
+          etcdPath('etcdctl'),
+          ['--endpoints', server.endpoint, name, name, ...more],
+          {
+            stdio: ['ignore', 'pipe', 'inherit'],
+          },
+        );
+        try {
+          const owns = once(child.stdout, 'data').then(() => mine.isHeld);
+          await expect.poll(() => client.kv.count({ prefix: `${name}/` })).toBe(2);
+          await expect(acquire(client, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
+          await mine.release();
+          expect(await owns).toBe(false);
+          await expect(acquire(client, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
+        } finally {
+          child.kill('SIGINT');
+        }
+        await (await acquire(client, name)).release();
       },
     );
 
-    test('a queue is shared, and an id that is added again starts with its first attempt', async () => {
-      await old.queue('q').add('work', { id: 'a' });
-      const mine = await client.queue('q').take();
-      await expect(old.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-      await mine.release();
-      const theirs = await old.queue('q').take();
-      await expect(client.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-      await theirs.done();
-      await old.queue('q').add('again', { id: 'a' });
-      await using again = await client.queue('q').take();
-      expect([again.text(), again.attempt]).toEqual(['again', 1]);
-    });
-
-    test('its consumer never takes a delayed job early, and takes it once ours has moved it into the queue', async () => {
-      await client.queue('later').add('tomorrow', { delaySeconds: 86_400 });
-      for (const id of ['a', 'b']) await client.queue('later').add(id, { id, delaySeconds: 0.1 });
-      await expect(old.queue('later').take({ timeoutMs: 300 })).rejects.toMatchObject(busy);
-      await using mine = await client.queue('later').take();
-      await using theirs = await old.queue('later').take();
-      expect([mine.text(), theirs.text()]).toEqual(['a', 'b']);
-      await expect(old.queue('later').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-    });
-
-    test('its lock with the full name is the lock of a namespace', async () => {
-      await using _theirs = await old.lock('app/jobs');
-      expect(await client.namespace('app/').tryLock('jobs')).toBeUndefined();
-    });
-
-    test('a durable subscription goes on in the other release', async () => {
-      const fromRevision = await client.topic('t').publish('1');
-      for (const text of ['2', '3', '4']) await old.topic('t').publish(text);
-      const seen: (string | undefined)[] = [];
-      for (const each of [old, client, old]) {
-        const messages = each.topic('t').subscribe({ subscriber: 's', fromRevision });
-        seen.push((await messages.next()).value?.text(), (await messages.next()).value?.text());
-        await messages.return();
+    test('a producer with the permissions that sufficed for 0.2.0 can still add jobs', async () => {
+      const guarded = await serverForTest({
+        program: binary.program,
+        args: ['--bcrypt-cost', '4'],
+      });
+      const endpoints = [guarded.endpoint];
+      await using admin = await Client.open({ endpoints });
+      const { auth } = admin;
+      await auth.roles.add('producer');
+      await auth.roles.grantPermission('producer', {
+        keys: prefix('q/items/'),
+        access: 'readwrite',
+      });
+      for (const name of ['root', 'producer']) {
+        await auth.users.add(name, 'secret');
+        await auth.users.grantRole(name, name);
       }
-      expect(seen).toEqual(['1', '2', '2', '3', '3', '4']);
+      await auth.enable();
+      await using producer = await Client.open({
+        endpoints,
+        auth: { user: 'producer', password: 'secret' },
+      });
+      const queue = producer.queue('q');
+      expect([
+        await queue.add('', { id: 'a' }),
+        await queue.add('', { id: 'a' }),
+        await queue.size(),
+      ]).toEqual([true, false, 1]);
     });
 
-    test('instances of a service are found from both sides', async () => {
-      await using _theirs = await old.service('services/pay').register({ address: 'old:1' });
-      await using _mine = await client.service('services/pay').register({ address: 'new:1' });
-      for (const each of [old, client]) {
-        expect(await each.service('services/pay').resolve()).toMatchObject([
-          { id: 'new:1' },
-          { id: 'old:1' },
-        ]);
-      }
+    describe('with the client of 0.2.0', needs(need.release(RELEASE_0_2_0)), () => {
+      let old: Client;
+      beforeAll(async () => {
+        const entry = join(releaseFolder(RELEASE_0_2_0), 'packages/client/dist/index.js');
+        const released = createRequire(import.meta.url)(entry) as { Client: typeof Client };
+        old = await released.Client.open({ endpoints: [server.endpoint] });
+      });
+      afterAll(() => old.close());
+
+      test.each(Object.entries({ lock, elect, semaphore }))(
+        '%s: each waits for the other',
+        async (kind, acquire) => {
+          const name = `old-${kind}`;
+          const mine = await secondOwner(acquire, name);
+          await expect(acquire(old, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
+          await mine.release();
+          await using theirs = await acquire(old, name);
+          await expect(acquire(client, name, { timeoutMs: 200 })).rejects.toMatchObject(busy);
+          expect(await client.tryLock(name)).toBeUndefined();
+          expect(theirs.token).toBeGreaterThan(mine.token);
+        },
+      );
+
+      test('a queue is shared, and an id that is added again starts with its first attempt', async () => {
+        await old.queue('q').add('work', { id: 'a' });
+        const mine = await client.queue('q').take();
+        await expect(old.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+        await mine.release();
+        const theirs = await old.queue('q').take();
+        await expect(client.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+        await theirs.done();
+        await old.queue('q').add('again', { id: 'a' });
+        await using again = await client.queue('q').take();
+        expect([again.text(), again.attempt]).toEqual(['again', 1]);
+      });
+
+      test('its consumer never takes a delayed job early, and takes it once ours has moved it into the queue', async () => {
+        await client.queue('later').add('tomorrow', { delaySeconds: 86_400 });
+        for (const id of ['a', 'b']) await client.queue('later').add(id, { id, delaySeconds: 0.1 });
+        await expect(old.queue('later').take({ timeoutMs: 300 })).rejects.toMatchObject(busy);
+        await using mine = await client.queue('later').take();
+        await using theirs = await old.queue('later').take();
+        expect([mine.text(), theirs.text()]).toEqual(['a', 'b']);
+        await expect(old.queue('later').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+      });
+
+      test('its lock with the full name is the lock of a namespace', async () => {
+        await using _theirs = await old.lock('app/jobs');
+        expect(await client.namespace('app/').tryLock('jobs')).toBeUndefined();
+      });
+
+      test('a durable subscription goes on in the other release', async () => {
+        const fromRevision = await client.topic('t').publish('1');
+        for (const text of ['2', '3', '4']) await old.topic('t').publish(text);
+        const seen: (string | undefined)[] = [];
+        for (const each of [old, client, old]) {
+          const messages = each.topic('t').subscribe({ subscriber: 's', fromRevision });
+          seen.push((await messages.next()).value?.text(), (await messages.next()).value?.text());
+          await messages.return();
+        }
+        expect(seen).toEqual(['1', '2', '2', '3', '3', '4']);
+      });
+
+      test('instances of a service are found from both sides', async () => {
+        await using _theirs = await old.service('services/pay').register({ address: 'old:1' });
+        await using _mine = await client.service('services/pay').register({ address: 'new:1' });
+        for (const each of [old, client]) {
+          expect(await each.service('services/pay').resolve()).toMatchObject([
+            { id: 'new:1' },
+            { id: 'old:1' },
+          ]);
+        }
+      });
     });
   });
-});
