@@ -362,9 +362,6 @@ importers:
         specifier: 'catalog:'
         version: 15.1.0
     devDependencies:
-      '@kv/rpc':
-        specifier: workspace:*
-        version: link:../packages/rpc
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -395,9 +392,6 @@ importers:
       '@kv/raft':
         specifier: workspace:*
         version: link:../packages/raft
-      '@kv/rpc':
-        specifier: workspace:*
-        version: link:../packages/rpc
       '@kv/server':
         specifier: workspace:*
         version: link:../packages/server
@@ -660,9 +654,6 @@ importers:
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
-      '@kv/rpc':
-        specifier: workspace:*
-        version: link:../rpc
       '@lezer/highlight':
         specifier: 'catalog:'
         version: 1.2.5
@@ -770,6 +761,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1262,6 +1256,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1450,9 +1447,6 @@ importers:
       '@kv/client':
         specifier: workspace:*
         version: link:../packages/client
-      '@kv/console':
-        specifier: workspace:*
-        version: link:../packages/console
       '@kv/etcd':
         specifier: workspace:*
         version: link:../apps/etcd
@@ -1492,9 +1486,6 @@ importers:
       '@typescript/native':
         specifier: 'catalog:'
         version: typescript@7.1.2
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))

@@ -231,9 +231,15 @@ export class Cluster implements AsyncDisposable {
 
   /** Waits until all members have applied what is committed, and have the same hash at that revision. Returns the revision. */
   expectAgreement(patience?: Patience): Promise<bigint> {
+    const hashAll = (revision?: bigint): Promise<unknown[]> =>
+      Promise.all(this.members.map(({ client }) => client.hash(revision)));
     return eventually(async () => {
-      const revision = await (await this.leader()).client.revision();
-      const hashes = await Promise.all(this.members.map(({ client }) => client.hash(revision)));
+      const leader = await this.leader();
+      const revision = await leader.client.revision();
+      // The latest hashes also reveal a member that is ahead, but they can be compared only while no client writes.
+      const latest = await hashAll();
+      const hashes =
+        (await leader.client.revision()) === revision ? latest : await hashAll(revision);
       for (const hash of hashes) deepStrictEqual(hash, hashes[0]);
       return revision;
     }, patience);

@@ -25,7 +25,10 @@ describe('the harness', () => {
     const otherSource =
       /function freePorts?\b|import \{[^}]*\bfreePorts?\b[^}]*\} from '(?!@kv\/harness)/;
     // That function is an export of earlier releases.
-    expect(matching(others, otherSource)).toEqual(['packages/rpc/src/testing/free-ports.ts']);
+    expect(matching(others, otherSource)).toEqual([
+      'packages/rpc/src/testing/free-ports.test.ts',
+      'packages/rpc/src/testing/free-ports.ts',
+    ]);
   });
 });
 

@@ -2,7 +2,7 @@
  * Goal: a release can be cut, as docs/releasing.md describes. Method: release the last commit in a temporary clone that has no remote, no
  * tags and no folder beside it. The key is temporary, and the registry is a verdaccio on the loopback address that forwards nothing.
  */
-import { execFile, spawn, spawnSync } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   appendFileSync,

@@ -2,7 +2,7 @@
  * Goal: the steps of a release are safe to interrupt and to repeat. Method: run the real scripts in a tiny repository that needs no build.
  * A hook of git sends the signals, so that they arrive at a known point. rehearsal.release.test.ts rehearses a whole release.
  */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import {

@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import { Cluster, freePorts } from '@kv/harness';
 import { Client } from '../../client/dist/index.js';
 
-const DETECTION = /\/(content-digest\.js|scrub\.js|services\/integrity\/|replication\/rollback\/)/;
+const DETECTION = /\/(content-digest\.js|scrub\.js|tasks\/integrity\/|replication\/rollback\/)/;
 /** The guard passes every message on to the transport, whose work does not count. */
 const RELAY = /rollback-guard\.js/;
 const WARM_UP_SECONDS = 10;
