@@ -127,6 +127,7 @@ export default tseslint.config(
     files: ['**/*.{js,mjs}'],
     languageOptions: {
       globals: {
+        AbortController: 'readonly',
         AsyncDisposableStack: 'readonly',
         fetch: 'readonly',
         process: 'readonly',

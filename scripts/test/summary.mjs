@@ -33,6 +33,7 @@ export function outcomeOfCheck(name, { problem, output = '' }) {
   return { passed: 0, skips: [], failures: [failure(`${name}: ${problem}`, tail)] };
 }
 
+/** @param {Outcome['failures']} failures */
 export function detailsOf(failures) {
   return failures
     .filter(({ detail }) => detail !== '')
