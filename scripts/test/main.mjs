@@ -9,7 +9,7 @@ import { build } from '../build.mjs';
 import { recordDurations } from './durations.mjs';
 import { runProcess } from './processes.mjs';
 import { chosenByArguments, quarterOfRun, testFiles } from './selection.mjs';
-import { runChecks, runTests, TURBO, VITEST } from './steps.mjs';
+import { runChecks, runTests, VITEST } from './steps.mjs';
 import { detailsOf, outcomeOfCheck, summaryOf } from './summary.mjs';
 
 const PROJECTS = { quick: ['quick', 'isolated'], slow: ['slow'], all: [] };
@@ -34,7 +34,7 @@ const notes = [];
 
 const vitest = (args) => () => runTests([...VITEST, ...args], { signal });
 const checks = (tasks, options) => () => runChecks(tasks, { signal, ...options });
-const quickTests = () => runTests([...TURBO, 'test'], { signal });
+const quickTests = vitest(chosenByArguments(PROJECTS.quick, []));
 const script = (path) => async () => [outcomeOfCheck(path, await runProcess([path], { signal }))];
 const together =
   (...steps) =>
@@ -59,7 +59,7 @@ function namedChecks(words) {
   return all.filter((name) => words.length === 0 || words.some((word) => name.includes(word)));
 }
 
-/** Returns the run as one step. The longer tiers share one vitest process, because most of their time is in one package. */
+/** Returns the run as one step. All packages share one vitest process, because turbo's one for each would load the same code forty times. */
 function plan(command, args) {
   if (command === 'check') return checks(namedChecks(args));
   if (command === 'quarter') {

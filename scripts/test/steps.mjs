@@ -1,5 +1,5 @@
 // The steps of a test run. Each calls turbo or vitest once, and returns outcomes for the summary.
-import { mkdtempDisposableSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
@@ -12,7 +12,7 @@ const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
 export const VITEST = [tool('vitest'), 'run'];
 /** The runner has built already. Without `--only`, turbo would restore built files from its cache while another step reads them. */
-export const TURBO = [
+const TURBO = [
   tool('turbo'),
   'run',
   '--only',
@@ -29,24 +29,21 @@ function withExit(name, exit, outcomes) {
 }
 
 /**
- * Runs a command that starts vitest once or several times.
+ * Runs a command that starts vitest.
  * @returns {Promise<import('./summary.mjs').Outcome[]>}
  */
 export async function runTests(command, options) {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-outcomes-'));
-  const exit = await runProcess(command, { ...options, env: { KV_OUTCOMES: folder.path } });
-  return withExit(
-    'the tests',
-    exit,
-    readdirSync(folder.path).flatMap((file) => readJson(join(folder.path, file))),
-  );
+  const file = join(folder.path, 'outcomes.json');
+  const exit = await runProcess(command, { ...options, env: { KV_OUTCOMES: file } });
+  return withExit('the tests', exit, existsSync(file) ? readJson(file) : []);
 }
 
 /** Runs tasks of turbo. Each task of each package counts as one check. */
 export async function runChecks(tasks, options) {
   // The linter allocates heavily. A larger young generation lets it spend less time in garbage collection.
   const env = tasks.includes('lint') ? { NODE_OPTIONS: '--max-semi-space-size=128' } : {};
-  const exit = await runProcess([...TURBO, '--summarize', ...tasks], { ...options, env });
+  const exit = await runProcess([...TURBO, '--summarize=true', ...tasks], { ...options, env });
   const output = stripVTControlCharacters(exit.output);
   const summary = /^ *Summary: +(.+\.json)/m.exec(output)?.[1];
   if (summary === undefined)
