@@ -43,11 +43,36 @@ const NEVER = new Int32Array(new SharedArrayBuffer(4));
 
 const monotonicMs = (): number => performance.now();
 
+/** Node runs a timer at once if its delay does not fit into 31 bits, which is 24.8 days. */
+const TIMER_MS_MAX: number = 2 ** 31 - 1;
+
 function after(delayMs: number, callback: () => void): Timer {
+  if (delayMs > TIMER_MS_MAX) return inSteps(delayMs, callback);
   const timer = setTimeout(callback, delayMs).unref();
   return {
     cancel: () => {
       clearTimeout(timer);
+    },
+  };
+}
+
+/** Waits for longer than one of Node's timers can. With `repeats`, it begins again before each call. */
+function inSteps(delayMs: number, callback: () => void, repeats = false): Timer {
+  let timer: Timer;
+  const wait = (leftMs: number): void => {
+    timer = after(Math.min(leftMs, TIMER_MS_MAX), () => {
+      if (leftMs > TIMER_MS_MAX) {
+        wait(leftMs - TIMER_MS_MAX);
+        return;
+      }
+      if (repeats) wait(delayMs);
+      callback();
+    });
+  };
+  wait(delayMs);
+  return {
+    cancel: () => {
+      timer.cancel();
     },
   };
 }
@@ -64,6 +89,7 @@ export const systemClock: Clock = Object.freeze({
   },
   after,
   every(periodMs: number, callback: () => void): Timer {
+    if (periodMs > TIMER_MS_MAX) return inSteps(periodMs, callback, true);
     const shared = aligned.every(periodMs, callback);
     if (shared !== undefined) return shared;
     const timer = setInterval(callback, periodMs).unref();

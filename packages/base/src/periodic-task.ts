@@ -6,9 +6,6 @@
  */
 import type { Clock, Timer } from './clock.js';
 
-/** Node runs a timer at once if its delay does not fit into 31 bits, which is 24.8 days. */
-const TIMER_MS_MAX: number = 2 ** 31 - 1;
-
 /** One run of a task. It must handle its own errors, because the task does not catch them. */
 type Work = () => void | Promise<void>;
 
@@ -50,7 +47,7 @@ export class PeriodicTask {
   every(periodMs: number, work: Work): void {
     this.stop();
     if (this.#isClosed) return;
-    this.#timer = this.#clock.every(Math.min(periodMs, TIMER_MS_MAX), () => {
+    this.#timer = this.#clock.every(periodMs, () => {
       if (this.isDue) void this.run(work);
     });
   }
@@ -59,7 +56,7 @@ export class PeriodicTask {
   after(delayMs: number, work: Work): void {
     this.stop();
     if (this.#isClosed) return;
-    this.#timer = this.#clock.after(Math.min(delayMs, TIMER_MS_MAX), () => {
+    this.#timer = this.#clock.after(delayMs, () => {
       this.#timer = undefined;
       void this.run(work);
     });

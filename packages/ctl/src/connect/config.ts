@@ -42,6 +42,9 @@ export interface ClientConfig {
 const REQUEST_BYTES_DEFAULT = 2 * 1024 * 1024;
 const RESPONSE_BYTES_DEFAULT = 2_147_483_647;
 
+/** The longest delay that a timer accepts. Node would fire a longer one at once. */
+export const TIMER_MS_MAX: number = 2 ** 31 - 1;
+
 /** Prompts for a missing password. If `asksPassword` is false, it uses an empty one instead. Throws `ExitError`. */
 export async function clientConfig(
   flags: FlagSet,

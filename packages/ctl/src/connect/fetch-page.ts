@@ -3,7 +3,7 @@ import { get, type RequestOptions } from 'node:https';
 import { get as getPlain } from 'node:http';
 import { toText, type ByteString } from '@kv/cli';
 import { httpAgent } from '@kv/rpc/network';
-import { readFile, type ClientConfig } from './config.js';
+import { readFile, TIMER_MS_MAX, type ClientConfig } from './config.js';
 
 /** A page of metrics is some hundred kilobytes. */
 const PAGE_BYTES_MAX = 64 * 1024 * 1024;
@@ -32,7 +32,9 @@ export async function fetchPage(
   });
   const options: RequestOptions = {
     agent,
-    ...(timeoutMs === undefined ? {} : { signal: AbortSignal.timeout(timeoutMs) }),
+    ...(timeoutMs === undefined || timeoutMs > TIMER_MS_MAX
+      ? {}
+      : { signal: AbortSignal.timeout(Math.ceil(timeoutMs)) }),
   };
   return new Promise((resolve, reject) => {
     const request = (isSecure ? get : getPlain)(toText(url), options, (response) => {

@@ -1,7 +1,7 @@
 /** `doctor`: gathers facts about a cluster, judges them, and prints the findings. It changes nothing. */
 import { fromText, quote, toText, type FlagSet } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
-import { isSecure, type ClientConfig } from '../connect/config.js';
+import { TIMER_MS_MAX, isSecure, type ClientConfig } from '../connect/config.js';
 import { Clients } from '../connect/connect.js';
 import { readTls } from '../connect/tls-files.js';
 import type { CommandContext } from '../context.js';
@@ -21,9 +21,6 @@ const EXIT_CODES: Readonly<Record<Diagnosis['status'], ExitCode>> = {
   warning: 6,
   critical: 7,
 };
-
-/** The longest delay that a timer accepts. */
-const TIMER_MS_MAX: number = 2 ** 31 - 1;
 
 export async function doctor(context: CommandContext): Promise<ExitCode> {
   const { flags, io, environment } = context;

@@ -4,7 +4,7 @@
  */
 import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import type { Logger, Random } from '@kv/base';
+import { systemClock, type Logger, type Random, type Timer } from '@kv/base';
 import { bindingsOf, listenOn } from '@kv/server/listening';
 import { withLookup } from '@kv/rpc/network';
 import { listenAddress } from '../addresses.js';
@@ -40,7 +40,7 @@ export class TcpProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #retryMs: number;
-  readonly #monitor: NodeJS.Timeout;
+  readonly #monitor: Timer;
   #isClosed = false;
 
   private constructor(options: TcpProxyOptions) {
@@ -50,9 +50,9 @@ export class TcpProxy {
     this.#server = createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (socket) => {
       void this.#serve(socket);
     });
-    this.#monitor = setInterval(() => {
+    this.#monitor = systemClock.every(this.#retryMs, () => {
       for (const remote of this.#remotes.all) if (!remote.isActive) void this.#revive(remote);
-    }, this.#retryMs);
+    });
   }
 
   /** Starts to listen. Rejects with a `ProxyError`. */
@@ -67,7 +67,7 @@ export class TcpProxy {
         });
       });
     } catch (error) {
-      clearInterval(proxy.#monitor);
+      proxy.#monitor.cancel();
       throw listenError(options.listen, error);
     }
     const endpoints = proxy.#remotes.all.map((remote) => remote.address);
@@ -79,7 +79,7 @@ export class TcpProxy {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    clearInterval(this.#monitor);
+    this.#monitor.cancel();
     const closed = new Promise((resolve) => this.#server.close(resolve));
     for (const socket of this.#sockets) socket.destroy();
     await closed;

@@ -1,6 +1,7 @@
 /** Helpers that most commands use to check their arguments, report failures, and limit and measure time. */
 import { formatDuration, NumError, type ByteString, type FlagSet, type parseInt64 } from '@kv/cli';
 import type { UnaryMethod } from '@kv/proto';
+import { TIMER_MS_MAX } from '../../connect/config.js';
 import type { ClientConfig } from '../../connect/config.js';
 import { errorText } from '../../connect/error-text.js';
 import type { Session } from '../../connect/session.js';
@@ -55,9 +56,6 @@ export function ask<Request, Response>(
 export function explicitTimeoutMs(flags: FlagSet, config: ClientConfig): number {
   return flags.isSet('command-timeout') ? config.commandTimeoutMs : Infinity;
 }
-
-/** The longest delay that a timer accepts. A longer limit counts as none. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** A time limit for a stream, which has none of its own. Clear it to let the process exit. */
 export interface Limit {
