@@ -9,7 +9,7 @@ import { build } from '../build.mjs';
 import { recordDurations } from './durations.mjs';
 import { runProcess } from './processes.mjs';
 import { chosenByArguments, quarterOfRun, testFiles } from './selection.mjs';
-import { runChecks, runTests, VITEST } from './steps.mjs';
+import { runQuickTests, runTasks, runTests, VITEST } from './steps.mjs';
 import { detailsOf, outcomeOfCheck, summaryOf } from './summary.mjs';
 
 const PROJECTS = { quick: ['quick', 'isolated'], slow: ['slow'], all: [] };
@@ -33,8 +33,8 @@ const { signal } = stop;
 const notes = [];
 
 const vitest = (args) => () => runTests([...VITEST, ...args], { signal });
-const checks = (tasks, options) => () => runChecks(tasks, { signal, ...options });
-const quickTests = vitest(chosenByArguments(PROJECTS.quick, []));
+const checks = (tasks, options) => () => runTasks(tasks, { signal, ...options });
+const quickTests = () => runQuickTests({ signal });
 const script = (path) => async () => [outcomeOfCheck(path, await runProcess([path], { signal }))];
 const together =
   (...steps) =>
@@ -59,7 +59,7 @@ function namedChecks(words) {
   return all.filter((name) => words.length === 0 || words.some((word) => name.includes(word)));
 }
 
-/** Returns the run as one step. All packages share one vitest process, because turbo's one for each would load the same code forty times. */
+/** Returns the run as one step. The longer tiers share one vitest process, because most of their time is in one package. */
 function plan(command, args) {
   if (command === 'check') return checks(namedChecks(args));
   if (command === 'quarter') {

@@ -1,6 +1,6 @@
 // A reporter for vitest. It fails a run in which a test is skipped without a reason, and collects the outcome for the summary.
 import { writeFileSync } from 'node:fs';
-import { relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { root } from '../toolchain.mjs';
 import { detailsOf, failure, summaryOf } from './summary.mjs';
 
@@ -8,8 +8,8 @@ const textOf = (errors) => errors.map((error) => error.stack || error.message).j
 
 export default class OutcomeReporter {
   #vitest;
-  /** The runner reads the outcomes from this file, and prints one summary for all its steps. */
-  #file = process.env['KV_OUTCOMES'];
+  /** The runner adds up the outcomes of several vitest processes in this folder. */
+  #folder = process.env['KV_OUTCOMES'];
 
   onInit(vitest) {
     this.#vitest = vitest;
@@ -17,7 +17,7 @@ export default class OutcomeReporter {
 
   /** Vitest prints errors only at the end of a run, which may be an hour away. */
   onTestModuleEnd(module) {
-    if (this.#file) process.stdout.write(detailsOf(this.#outcomeOf(module).failures));
+    if (this.#folder) process.stdout.write(detailsOf(this.#outcomeOf(module).failures));
   }
 
   onTestRunEnd(modules, unhandledErrors) {
@@ -29,7 +29,8 @@ export default class OutcomeReporter {
     }
     outcomes.push({ passed: 0, skips: [], failures });
     if (outcomes.some((each) => each.failures.length > 0)) process.exitCode = 1;
-    if (this.#file) writeFileSync(this.#file, JSON.stringify(outcomes));
+    if (this.#folder)
+      writeFileSync(join(this.#folder, `${process.pid}.json`), JSON.stringify(outcomes));
     else process.stdout.write(summaryOf(outcomes));
   }
 

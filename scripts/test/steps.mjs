@@ -1,5 +1,5 @@
 // The steps of a test run. Each calls turbo or vitest once, and returns outcomes for the summary.
-import { existsSync, mkdtempDisposableSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
@@ -16,46 +16,71 @@ const TURBO = [
   tool('turbo'),
   'run',
   '--only',
+  '--summarize=true',
   '--continue=always',
   '--log-order=stream',
   '--log-prefix=task',
 ];
 
-/** Adds a failure if the process has failed although nothing in it has, as after a crash or a timeout. */
-function withExit(name, exit, outcomes) {
-  const isExplained =
-    exit.problem === undefined || outcomes.some(({ failures }) => failures.length > 0);
-  return isExplained ? outcomes : [...outcomes, outcomeOfCheck(name, exit)];
+const hasFailed = ({ failures }) => failures.length > 0;
+
+/** Adds the outcomes of processes that have failed although nothing in them has, as after a crash or a timeout. */
+const withCrashes = (outcomes, ofProcesses) =>
+  outcomes.some(hasFailed) ? outcomes : [...outcomes, ...ofProcesses.filter(hasFailed)];
+
+/** Returns what the reporters of all vitest processes write while `run` lasts. */
+async function collectTests(run) {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-outcomes-'));
+  const ofProcesses = await run({ KV_OUTCOMES: folder.path });
+  return withCrashes(
+    readdirSync(folder.path).flatMap((file) => readJson(join(folder.path, file))),
+    ofProcesses,
+  );
 }
 
 /**
  * Runs a command that starts vitest.
  * @returns {Promise<import('./summary.mjs').Outcome[]>}
  */
-export async function runTests(command, options) {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-outcomes-'));
-  const file = join(folder.path, 'outcomes.json');
-  const exit = await runProcess(command, { ...options, env: { KV_OUTCOMES: file } });
-  return withExit('the tests', exit, existsSync(file) ? readJson(file) : []);
+export function runTests(command, options) {
+  return collectTests(async (env) => [
+    outcomeOfCheck('the tests', await runProcess(command, { ...options, env })),
+  ]);
+}
+
+/** Each package gets its own vitest process. Workers that serve all packages grow beyond a gigabyte, and take longer. */
+export function runQuickTests(options) {
+  return collectTests((env) => runTasks(['test'], { ...options, env }));
 }
 
 /** Runs tasks of turbo. Each task of each package counts as one check. */
-export async function runChecks(tasks, options) {
+export async function runTasks(tasks, options) {
   // The linter allocates heavily. A larger young generation lets it spend less time in garbage collection.
   const env = tasks.includes('lint') ? { NODE_OPTIONS: '--max-semi-space-size=128' } : {};
-  const exit = await runProcess([...TURBO, '--summarize=true', ...tasks], { ...options, env });
+  const exit = await runProcess([...TURBO, ...tasks], { env, ...options });
   const output = stripVTControlCharacters(exit.output);
-  const summary = /^ *Summary: +(.+\.json)/m.exec(output)?.[1];
-  if (summary === undefined)
-    return [outcomeOfCheck('the checks', { problem: exit.problem ?? 'left no result', output })];
-  const outcomes = readJson(summary).tasks.map(({ taskId, execution }) => {
+  const file = /^ *Summary: +(.+\.json)/m.exec(output)?.[1];
+  if (file === undefined)
+    return [outcomeOfCheck('turbo', { problem: exit.problem ?? 'left no result', output })];
+  const summary = readJson(file);
+  rmSync(file);
+  return outcomesOfTasks(summary, { ...exit, output });
+}
+
+/** @returns {import('./summary.mjs').Outcome[]} */
+export function outcomesOfTasks({ tasks, execution: { attempted } }, { problem, output }) {
+  const lines = output.split('\n');
+  const outcomes = tasks.map(({ taskId, execution }) => {
     const prefix = `${taskId.replace('#', ':')}: `;
-    const lines = output.split('\n').filter((line) => line.startsWith(prefix));
+    const own = lines
+      .filter((line) => line.startsWith(prefix))
+      .map((line) => line.slice(prefix.length));
     return outcomeOfCheck(taskId, {
       problem: execution?.exitCode === 0 ? undefined : 'failed',
-      output: lines.map((line) => line.slice(prefix.length)).join('\n'),
+      output: own.join('\n'),
     });
   });
-  rmSync(summary);
-  return withExit('the checks', exit, outcomes);
+  // Turbo exits with 0 after SIGTERM, and lists only the tasks that have ended.
+  const unfinished = tasks.length < attempted ? 'did not finish' : undefined;
+  return withCrashes(outcomes, [outcomeOfCheck('turbo', { problem: problem ?? unfinished })]);
 }

@@ -8,7 +8,7 @@ import { join, relative } from 'node:path';
 import { need, needs } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { runProcess } from '../../scripts/test/processes.mjs';
-import { runTests, VITEST } from '../../scripts/test/steps.mjs';
+import { outcomesOfTasks, runTasks, runTests, VITEST } from '../../scripts/test/steps.mjs';
 import { detailsOf, outcomeOfCheck, summaryOf, type Outcome } from '../../scripts/test/summary.mjs';
 import { root } from './workspace.js';
 
@@ -101,6 +101,28 @@ describe('the summary', () => {
     });
     limit.abort(new Error('timed out'));
     expect(linesOf(await outcomes)).toEqual(['FAIL the tests: timed out', '0 passed, 1 failed']);
+  });
+
+  it('counts each task of turbo, and fails if turbo has not run them all', async () => {
+    expect(linesOf(await runTasks(['check:licences'], { isQuiet: true }))).toEqual([
+      '1 passed, 0 failed',
+    ]);
+    const linesAfter = (exitCode: number): string[] => {
+      const summary = {
+        tasks: [{ taskId: 'a#lint', execution: { exitCode } }],
+        execution: { attempted: 2 },
+      };
+      return linesOf(
+        outcomesOfTasks(summary, { problem: undefined, output: 'a:lint: unused\nb:lint: other' }),
+      );
+    };
+    expect(linesAfter(0)).toEqual(['FAIL turbo: did not finish', '1 passed, 1 failed']);
+    expect(linesAfter(1)).toEqual([
+      '--- a#lint: failed',
+      '  unused',
+      'FAIL a#lint: failed',
+      '0 passed, 1 failed',
+    ]);
   });
 
   it('lists a check that could not run as skipped, not as passed', async () => {
