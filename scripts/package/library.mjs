@@ -1,8 +1,8 @@
 // All built packages as one: lib/NAME/dist/... of each, in which `@kv/NAME` has become the relative path of the module that it means.
 // So one package `kv` holds the programs and the client library, and needs no other of ours from a registry.
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
-import ts from 'typescript';
 import { nodeBin, root } from '../toolchain.mjs';
 import { packageDirs } from '../workspace-state.mjs';
 import { run } from './run.mjs';
@@ -67,6 +67,8 @@ function moduleOf(specifier, packages, isRequired) {
 
 /** The text of a module with its imports of our packages, and what it resolves by name, as relative paths. */
 function relocate(text, path, packages, external) {
+  // `npm run release` loads this file before it has installed the dependencies.
+  const ts = createRequire(import.meta.url)('typescript');
   const places = ts
     .preProcessFile(text, true, true)
     .importedFiles.map(({ fileName, pos, end }) => ({ fileName, pos, end }));

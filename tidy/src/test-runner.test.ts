@@ -25,6 +25,23 @@ it('every package has the tasks of turbo, and the shared configuration of vitest
   }
 });
 
+it('the commands that may run in a fresh clone import no dependency', () => {
+  const entries = [
+    'workspace',
+    'test/main',
+    'release/main',
+    'emulation/arm64',
+    'emulation/systemd',
+  ];
+  const reached = new Set(entries.map((name) => join(root, 'scripts', `${name}.mjs`)));
+  for (const path of reached) {
+    for (const [, name = ''] of readFileSync(path, 'utf8').matchAll(/^import [^;]*'(.+)';/gm)) {
+      expect(name, path).toMatch(/^(node:|\.)/);
+      if (name.startsWith('.')) reached.add(join(dirname(path), name));
+    }
+  }
+});
+
 describe('the arguments of a test command', () => {
   const primary = join(root, 'packages/lease/src/primary.test.ts');
 
