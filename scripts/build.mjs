@@ -69,7 +69,14 @@ export function install(isWhole = true) {
  * @returns {{ problem: string, output: string } | undefined} The failure, if a step failed.
  */
 export function build(isWhole = true) {
-  const turbo = ['exec', 'turbo', 'run', 'build', '--concurrency=10', '--output-logs=errors-only'];
+  const turbo = [
+    'exec',
+    'turbo',
+    'run',
+    'build',
+    `--concurrency=${process.env.TURBO_CONCURRENCY ?? 10}`,
+    '--output-logs=errors-only',
+  ];
   return (
     install(isWhole) ??
     step({

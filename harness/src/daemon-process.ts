@@ -1,6 +1,7 @@
 /** The one launcher: runs a daemon as a child process. Tests wait for its log lines, and can always kill it. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface, type Interface } from 'node:readline';
+import { releaseOnExit } from './leftovers.js';
 import { commandOf, DAEMON, withCompileCache } from './programs.js';
 
 export const READY = 'ready to serve client requests';
@@ -87,6 +88,10 @@ export class DaemonProcess implements AsyncDisposable {
   constructor(options: DaemonOptions) {
     this.#lineTimeoutMs = options.lineTimeoutMs ?? LINE_MS_MAX;
     this.child = spawnDaemon(options);
+    this.child.once(
+      'close',
+      releaseOnExit(() => this.child.kill('SIGKILL')),
+    );
     this.child.on('error', (error) => {
       this.#read(error.message);
     });

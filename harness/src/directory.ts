@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { releaseOnExit } from './leftovers.js';
 
 export interface TemporaryDirectory extends Disposable {
   readonly path: string;
@@ -11,8 +12,10 @@ export interface TemporaryDirectory extends Disposable {
 export function temporaryDirectory(parent: string = tmpdir()): TemporaryDirectory {
   const path = mkdtempSync(join(parent, 'kv-test-'));
   const remove = (): void => {
+    forget();
     // The helper process of a killed member may still be writing.
     rmSync(path, { recursive: true, force: true, maxRetries: 5 });
   };
+  const forget = releaseOnExit(remove);
   return { path, remove, [Symbol.dispose]: remove };
 }

@@ -161,7 +161,7 @@ export class Member implements MemberAddress, AsyncDisposable {
     return this.#paused?.isRunning === true;
   }
 
-  /** Starts a process without waiting for it. The flags in `more` apply only to this start. */
+  /** Starts a process without waiting for it, even beside one that runs. The flags in `more` apply only to this start. */
   launch(...more: readonly string[]): DaemonProcess {
     const { program, env } = this;
     this.processes.push(
@@ -177,6 +177,8 @@ export class Member implements MemberAddress, AsyncDisposable {
 
   /** Like `launch`, but waits until the member serves clients. */
   async start(...more: readonly string[]): Promise<void> {
+    if (this.isRunning && !this.process.child.killed)
+      throw new Error(`${this.name} is already running`);
     this.launch(...more);
     await this.ready();
   }

@@ -3,8 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { RELEASES } from '../../scripts/releases.mjs';
 
-export { RELEASES } from '../../scripts/releases.mjs';
+export { RELEASES };
 
 export const ROOT: string = join(import.meta.dirname, '..', '..');
 /** The folder with the launchers that users run. */
@@ -61,6 +62,11 @@ function buildRelease(commit: string | undefined): string {
 
 /** Release 0.1.0 has no `kvutl`. */
 export function releasePath(name: 'etcd' | 'kvutl' = 'etcd', commit?: string): string {
+  if (commit !== undefined && !RELEASES.includes(commit)) {
+    throw new Error(
+      `${commit} is not the commit of a release. The releases: ${RELEASES.join(', ')}`,
+    );
+  }
   return join(releaseFolder(commit), 'bin', name);
 }
 

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { releaseOnExit } from './leftovers.js';
 
 const MIB = 1024 * 1024;
 
@@ -28,6 +29,13 @@ export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
     rmSync(path, { recursive: true });
     return undefined;
   }
+  const unmount = (): void => {
+    forget();
+    // A member that was just killed may still have files open.
+    spawnSync('umount', ['--lazy', path]);
+    rmSync(path, { recursive: true });
+  };
+  const forget = releaseOnExit(unmount);
   return {
     path,
     resize(size) {
@@ -50,9 +58,6 @@ export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
     empty() {
       rmSync(ballast);
     },
-    [Symbol.dispose]() {
-      spawnSync('umount', [path]);
-      rmSync(path, { recursive: true });
-    },
+    [Symbol.dispose]: unmount,
   };
 }

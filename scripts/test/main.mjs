@@ -51,12 +51,16 @@ function quarter() {
   return files;
 }
 
+const hasWord = (name, word) => name === word || name.split(/[:-]/).includes(word);
+
 function namedChecks(words) {
   const all = [...STATIC_CHECKS, ...ARTIFACT_CHECKS];
-  const unknown = words.find((word) => !all.some((name) => name.includes(word)));
+  const unknown = words.find((word) => !all.some((name) => hasWord(name, word)));
   if (unknown !== undefined)
-    throw new Error(`No check has "${unknown}" in its name. The checks: ${all.join(', ')}`);
-  return all.filter((name) => words.length === 0 || words.some((word) => name.includes(word)));
+    throw new Error(
+      `No check has the word "${unknown}" in its name. The checks: ${all.join(', ')}`,
+    );
+  return all.filter((name) => words.length === 0 || words.some((word) => hasWord(name, word)));
 }
 
 /** Returns the run as one step. The longer tiers share one vitest process, because most of their time is in one package. */

@@ -15,7 +15,7 @@ function lowerSessionPriority(pid) {
 }
 
 /**
- * Runs a command in a process group of its own, and kills the group when the command exits, so that no daemon outlives its test.
+ * Runs a command in a process group of its own, and sends SIGTERM to the group when the command exits. The harness then cleans up.
  * @param {readonly string[]} command
  * @param {object} [options]
  * @param {NodeJS.ProcessEnv} [options.env]
@@ -48,7 +48,7 @@ export function runProcess(command, { env, signal, isQuiet = false, isBackground
     if (code !== 0)
       problem ??= killer === null ? `exited with code ${code}` : `was killed by ${killer}`;
     try {
-      process.kill(-child.pid, 'SIGKILL');
+      process.kill(-child.pid, 'SIGTERM');
     } catch {
       // The group has no processes left.
     }

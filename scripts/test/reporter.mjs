@@ -25,7 +25,11 @@ export default class OutcomeReporter {
     const failures = unhandledErrors.map((error) => failure('unhandled error', textOf([error])));
     // Vitest exits with 0 when a mistyped pattern makes it skip every test.
     if (this.#isFiltered && outcomes.every((each) => each.passed + each.failures.length === 0)) {
-      failures.push(failure('the arguments selected no test that can run here'));
+      failures.push(
+        failure(`no test that can run here matches ${this.#vitest.getGlobalTestNamePattern()}`),
+      );
+    } else if (modules.length === 0 && !this.#vitest.config.passWithNoTests) {
+      failures.push(failure('there is no such test file in this tier'));
     }
     outcomes.push({ passed: 0, skips: [], failures });
     if (outcomes.some((each) => each.failures.length > 0)) process.exitCode = 1;
@@ -54,7 +58,9 @@ export default class OutcomeReporter {
     if (errors.length > 0) fail(path, textOf(errors));
     else if (['queued', 'pending'].includes(module.state())) fail(`${path}: did not finish`);
     const explainsSkips =
-      outcome.failures.length > 0 || this.#isFiltered || this.#vitest.config.bail > 0;
+      outcome.failures.length > 0 ||
+      this.#isFiltered ||
+      (this.#vitest.config.bail > 0 && this.#vitest.state.getCountOfFailedTests() > 0);
     const isQuick = ['quick', 'isolated'].includes(module.project.name);
     for (const test of module.children.allTests()) {
       const name = `${path}: ${test.fullName}`;
@@ -66,7 +72,7 @@ export default class OutcomeReporter {
         fail(`${name}: needs another program, so it belongs in a *.slow.test.ts file`);
       else if (reason !== undefined) outcome.skips.push(reason);
       else if (!explainsSkips)
-        fail(`${name}: skipped without a reason; use needs() of @kv/harness`);
+        fail(`${name}: skipped without a reason; use needs() of @kv/harness, or remove an .only`);
     }
     return outcome;
   }

@@ -26,7 +26,8 @@ export function chosenByArguments(projects, args) {
   const words = args
     .slice(0, args.length - options.length)
     .map((word) => word.replace(/^\.\//, ''));
-  const ofTier = projects.map((name) => `--project=${name}`);
+  const namesProject = options.some((option) => option.startsWith('--project'));
+  const ofTier = namesProject ? [] : projects.map((name) => `--project=${name}`);
   if (words.length === 0) return [...ofTier, ...options];
 
   const [target, ...rest] = words;
@@ -38,12 +39,12 @@ export function chosenByArguments(projects, args) {
   );
   if (dir !== undefined && rest.length === 0)
     return [...testFiles('**/*.test.ts', [dir]), ...ofTier, ...options];
-  if (dir === undefined && !target.includes('/'))
-    throw new Error(`${target} is not a package. The packages: ${dirs.join(', ')}`);
+  if (dir === undefined && !/[./]/.test(target))
+    throw new Error(`${target} is not a package or a path. The packages: ${dirs.join(', ')}`);
 
   const all = testFiles('**/*.test.ts', dir === undefined ? dirs : [dir]);
   const named = (dir === undefined ? words : rest).flatMap((part) => {
-    const found = all.filter((path) => path.includes(part, root.length));
+    const found = all.filter((path) => path === part || path.includes(part, root.length));
     if (found.length === 0) throw new Error(`No test file matches ${part}.`);
     return found;
   });

@@ -2,7 +2,7 @@
  * Goal: third-party clients work with our daemon, with and without TLS, with 10 MB messages and 1,000 streams on one
  * connection. Method: build each program in this folder (etcd's Go client on grpc-go, python-etcd3 on grpcio, jetcd,
  * grpc-java, tonic) and run it against its own daemon. A client that this machine cannot build is skipped. Building is
- * slow, so the tests need `KV_CLIENTS=1`, which `npm run test:slow` sets. `node-clients.slow.test.ts` covers grpc-js and
+ * slow, so the tests need `KV_CLIENTS=1`, which `npm run test:all` sets. `node-clients.slow.test.ts` covers grpc-js and
  * node:http2.
  */
 import { existsSync } from 'node:fs';

@@ -32,6 +32,11 @@ describe('the harness', () => {
   });
 });
 
+it('no quick test needs another program', () => {
+  const quick = others.filter(({ path }) => /(?<!\.slow|\.release)\.test\.ts$/.test(path));
+  expect(matching(quick, /\bneed\.(available|etcd|programs|release)\(/)).toEqual([]);
+});
+
 it('the harness and the system tests have no import cycle', () => {
   const targetsOf = (file: SourceFile): string[] =>
     importsOf(file).map((name) =>

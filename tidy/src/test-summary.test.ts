@@ -62,7 +62,7 @@ describe('the summary', () => {
       'FAIL bucket.test.ts: lists: needs another program, so it belongs in a *.slow.test.ts file',
       'FAIL fails.test.ts: divides',
       'FAIL hook.test.ts',
-      'FAIL skips.slow.test.ts: compares: skipped without a reason; use needs() of @kv/harness',
+      'FAIL skips.slow.test.ts: compares: skipped without a reason; use needs() of @kv/harness, or remove an .only',
       'skipped 1: moto is not available',
       'skipped 1: there is no disk',
     ]);
@@ -72,7 +72,7 @@ describe('the summary', () => {
     const sources = { 'a.test.ts': `it('adds', () => {}); it('divides', () => {});` };
     expect(await summaryOfFiles(sources, '-t', 'adds')).toEqual(['1 passed, 0 failed']);
     expect(await summaryOfFiles(sources, '-t', 'ads')).toEqual([
-      'FAIL the arguments selected no test that can run here',
+      'FAIL no test that can run here matches /ads/',
       '0 passed, 1 failed',
     ]);
   });

@@ -13,7 +13,7 @@ import { freePorts } from '../ports.js';
 import { BIN } from '../programs.js';
 import type { StoreAccess } from './kube-api-server.js';
 import type { PortSource } from './ports.js';
-import { killOnExit, PATIENCE_MS, until } from './services.js';
+import { PATIENCE_MS, until } from './services.js';
 
 /** With these flags, a busy test machine causes no elections. */
 export const PATIENT_FLAGS: readonly string[] = [
@@ -41,7 +41,6 @@ export async function startProductionCluster(
   const metricsUrls = await prepareMembers(cluster, options);
   for (const member of cluster.members) {
     member.launch().keepOnlyLogTail();
-    killOnExit(member.process.child);
   }
   for (const url of metricsUrls) {
     await whileRunning(cluster, `${url} is ready`, async () => {

@@ -4,22 +4,12 @@ import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { releaseOnExit } from '../leftovers.js';
 
 /** Only a failure takes this long, even on a very busy machine. */
 export const PATIENCE_MS = 600_000;
 const POLL_MS = 250;
 const LOG_TAIL_CHARACTERS = 4000;
-
-const running = new Set<ChildProcess>();
-process.on('exit', () => {
-  for (const child of running) child.kill('SIGKILL');
-});
-
-/** An interrupted command exits without disposing of its processes. */
-export function killOnExit(child: ChildProcess): void {
-  running.add(child);
-  child.once('close', () => running.delete(child));
-}
 
 export class Service {
   readonly name: string;
@@ -48,7 +38,10 @@ export class Service {
     });
     closeSync(log);
     this.#child = child;
-    killOnExit(child);
+    child.once(
+      'close',
+      releaseOnExit(() => child.kill('SIGKILL')),
+    );
     this.#exited = new Promise((resolve) => {
       const end = (how: string): void => {
         if (this.#child === child) this.#failure = how;
