@@ -1,10 +1,21 @@
 // A reporter for vitest. It fails a run in which a test is skipped without a reason, and collects the outcome for the summary.
 import { writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { root } from '../toolchain.mjs';
 import { detailsOf, failure, summaryOf } from './summary.mjs';
 
-const textOf = (errors) => errors.map((error) => error.stack || error.message).join('\n');
+/** A message shortens the values that differ, so the differing lines follow it. The frames of libraries are left out. */
+function textOf(errors) {
+  return errors
+    .flatMap(({ stack, message, diff }) => [
+      ...String(stack || message)
+        .split('\n')
+        .filter((line) => !/^ +at .*(node_modules|node:)/.test(line)),
+      ...(stripVTControlCharacters(diff ?? '').match(/^[+-] .*/gm) ?? []),
+    ])
+    .join('\n');
+}
 
 export default class OutcomeReporter {
   #vitest;
