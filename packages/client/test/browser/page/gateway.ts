@@ -145,7 +145,9 @@ export function gatewaySuite(endpoint: () => string, isEtcd: boolean): void {
     });
 
     test('the error says whether the member refuses the origin or is down', async () => {
-      await using server = await started(host('startServer', ['--cors=https://other.example']));
+      await using server = await started(
+        host('startServer', ['--cors=https://other.example:8443']),
+      );
       let problem = '';
       const onConnection = ({ error }: { readonly error: Error | undefined }): void => {
         problem = error?.message ?? '';
