@@ -7,7 +7,10 @@ import tseslint from 'typescript-eslint';
 // Tests are not part of what is built, so they have their own project beside each package's tsconfig.json. Each package names only
 // its own project, so that linting one package loads no other.
 const PROJECTS = globSync(
-  ['{proto,bench,examples,packages/*,apps/*}/tsconfig.test.json', 'tidy/tsconfig.json'],
+  [
+    '{proto,bench,examples,harness,tests,packages/*,apps/*}/tsconfig.test.json',
+    'tidy/tsconfig.json',
+  ],
   { cwd: import.meta.dirname },
 );
 
@@ -36,6 +39,13 @@ const BARE_REGEXP = {
   message: 'A RegExp inside toMatchObject checks nothing. Use expect.stringMatching.',
 };
 
+/** A run notices a skip without a reason only on a machine that skips the test. */
+const BARE_SKIP = {
+  selector:
+    "MemberExpression:matches([property.name=/^(skipIf|runIf)$/], [object.name=/^(it|test|describe)$/][property.name='skip'])",
+  message: 'Give the reason for the skip with needs() of @kv/harness.',
+};
+
 export default tseslint.config(
   {
     ignores: [
@@ -49,7 +59,7 @@ export default tseslint.config(
       'release/**',
       '**/testdata/**',
       // The tests build clients in other languages here, possibly while the linter runs.
-      'apps/etcd/clients/*/{.venv,.build,target}/**',
+      'tests/clients/*/{.venv,.build,target}/**',
     ],
   },
   eslint.configs.recommended,
@@ -94,7 +104,7 @@ export default tseslint.config(
     ignores: ['**/*.test.ts'],
     rules: { 'no-restricted-syntax': ['error', PRIVATE_MEMBERS, CONSTANTS, BARE_REGEXP] },
   },
-  { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP] } },
+  { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP, BARE_SKIP] } },
   {
     files: PURE_CORES,
     ignores: ['**/*.test.ts', '**/testing/**'],
@@ -114,16 +124,10 @@ export default tseslint.config(
     },
   },
   {
-    // Belongs to no project: it is what the projects' tests are run by.
-    files: ['vitest.config.ts'],
-    extends: [tseslint.configs.disableTypeChecked],
-    languageOptions: { parserOptions: { project: false } },
-    rules: { 'no-restricted-exports': 'off' },
-  },
-  {
     files: ['**/*.{js,mjs}'],
     languageOptions: {
       globals: {
+        AbortController: 'readonly',
         AsyncDisposableStack: 'readonly',
         fetch: 'readonly',
         process: 'readonly',

@@ -1,0 +1,77 @@
+/**
+ * Goal: clients of the JSON gateway see no difference between our daemon and etcd 3.7.1. Method: send the requests of a recording to one
+ * member, in order, and compare status, headers and JSON with the recorded responses. `KV_LONG=1` also checks the recording against etcd,
+ * and `UPDATE_TESTDATA=1` records etcd's responses anew.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import {
+  Authority,
+  etcdPath,
+  freePort,
+  Member,
+  need,
+  needs,
+  temporaryDirectory,
+} from '@kv/harness';
+import { expect, test } from 'vitest';
+import { Caller } from './gateway/caller.js';
+import { readScript, writeScript } from './gateway/script.js';
+import type { Block } from './gateway/script.js';
+
+const goldenFile = new URL('gateway/etcd-3.7.1.txt', import.meta.url);
+const golden = readScript(readFileSync(goldenFile, 'utf8'));
+
+/**
+ * Sends the requests to a fresh member and returns them with its responses. `program` is the server to run; the default
+ * is our daemon.
+ */
+async function answersOf(blocks: readonly Block[], program?: string): Promise<readonly Block[]> {
+  using directory = temporaryDirectory();
+  const authority = new Authority(directory.path);
+  const server = authority.issue('localhost', { usage: 'server' });
+  const root = authority.issue('root', { usage: 'client' });
+  const [plain, secure] = [await freePort(), await freePort()];
+  await using member = await Member.create({
+    program,
+    // The recording contains the advertised URLs, and the IDs that are derived from them.
+    clientUrl: 'http://127.0.0.1:21400',
+    peerUrl: 'http://127.0.0.1:21401',
+    listenClientUrl: `http://127.0.0.1:${plain},https://127.0.0.1:${secure}`,
+    listenPeerUrl: `http://127.0.0.1:${await freePort()}`,
+    tls: { client: server, isMutual: true },
+    args: [
+      // etcd's gateway is a gRPC client of its own member, and needs this certificate to connect to it.
+      ...[`--client-cert-file=${root.certFile}`, `--client-key-file=${root.keyFile}`],
+      ...['--bcrypt-cost=4', '--unsafe-no-fsync'],
+    ],
+  });
+  await member.start();
+  const caller = new Caller({ plain, secure, server, clients: new Map([['root', root]]) });
+  try {
+    const answered: Block[] = [];
+    for (const block of blocks) {
+      answered.push({ ...block, answer: await caller.ask(block.request) });
+    }
+    return answered;
+  } finally {
+    caller.close();
+  }
+}
+
+test('our gateway answers as recorded', { timeout: 120_000 }, async () => {
+  expect(writeScript(await answersOf(golden))).toBe(writeScript(golden));
+});
+
+// etcd occasionally leaves one of these requests unanswered. This test checks the golden file and not our code, so it
+// runs only with the long tests (`KV_LONG=1`) or to record the file.
+const checksRecording = process.env['KV_LONG'] === '1' || process.env['UPDATE_TESTDATA'] === '1';
+
+test(
+  'the gateway of etcd answers as recorded',
+  { ...needs(need.that(checksRecording, 'KV_LONG is not set'), need.etcd()), timeout: 120_000 },
+  async () => {
+    const theirs = writeScript(await answersOf(golden, etcdPath()));
+    if (process.env['UPDATE_TESTDATA'] === '1') writeFileSync(goldenFile, theirs);
+    expect(theirs).toBe(readFileSync(goldenFile, 'utf8'));
+  },
+);

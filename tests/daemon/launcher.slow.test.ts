@@ -1,0 +1,55 @@
+/**
+ * Goal: the launchers in `bin/` work through a symbolic link from anywhere, and explain the problem when they cannot
+ * run. Method: start one through a link with only PATH set, as a copy in another folder, and in a workspace that is not
+ * built.
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { copyFileSync, cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { BIN, DaemonProcess, memberArgs, need, needs } from '@kv/harness';
+import { describe, expect, it } from 'vitest';
+import { testFolder } from '../support/per-test.js';
+
+const env = { PATH: '/usr/bin:/bin' };
+
+it.each([
+  ['etcd', '--version', 'etcd Version: 3.7'],
+  ['kvctl', 'version', 'etcdctl version: 3.7'],
+  ['kvutl', 'version', 'etcdutl version: 3.7'],
+])('%s runs by a link', (name, command, answer) => {
+  const link = join(testFolder(), 'link');
+  symlinkSync(join(BIN, name), link);
+  expect(execFileSync(link, [command], { env, encoding: 'utf8' })).toContain(answer);
+});
+
+it(
+  'the daemon is called etcd, and its command line is that name with its arguments',
+  { ...needs(need.linux()), timeout: 120_000 },
+  async () => {
+    const args = memberArgs(testFolder());
+    await using daemon = new DaemonProcess({ program: join(BIN, 'etcd'), args });
+    await daemon.line('starting an etcd server');
+    const read = (name: string): string => readFileSync(`/proc/${daemon.pid}/${name}`, 'utf8');
+    expect(read('comm')).toBe('etcd\n');
+    expect(read('cmdline').split('\0')[0]).toBe(['etcd', ...args].join(' '));
+  },
+);
+
+describe.each(['etcd', 'kvctl', 'kvutl'])('%s', (name) => {
+  it('says that a link is needed where it is a copy', () => {
+    const copy = join(testFolder(), name);
+    copyFileSync(join(BIN, name), copy);
+    const { status, stderr } = spawnSync(copy, { env, encoding: 'utf8' });
+    expect(stderr).toContain(`Link to it instead: ln -s WORKSPACE/bin/${name} ${copy}`);
+    expect(status).toBe(1);
+  });
+
+  it('says that it is not built yet', () => {
+    const workspace = testFolder();
+    cpSync(BIN, join(workspace, 'bin'), { recursive: true });
+    writeFileSync(join(workspace, 'package.json'), '{}');
+    const { status, stderr } = spawnSync(join(workspace, 'bin', name), { env, encoding: 'utf8' });
+    expect(stderr).toContain(`Run 'npm run build' in ${workspace} first`);
+    expect(status).toBe(1);
+  });
+});
