@@ -18,6 +18,7 @@ export const storageEngine: string | undefined = process.env['KV_STORAGE_ENGINE'
  */
 const LINE_MS_MAX = 90_000;
 const LOG_TAIL_CHARACTERS = 8192;
+const CRASH_SIGNALS: readonly string[] = ['SIGABRT', 'SIGBUS', 'SIGILL', 'SIGSEGV', 'SIGTRAP'];
 
 export type LogLine = Readonly<Record<string, unknown>> & {
   readonly level: string;
@@ -105,6 +106,12 @@ export class DaemonProcess implements AsyncDisposable {
     }
     this.exit = new Promise((resolve) => {
       this.child.on('close', (code, signal) => {
+        // The test itself would only see a closed connection, and the runtime's report of the crash would be lost.
+        if (signal !== null && CRASH_SIGNALS.includes(signal) && !this.child.killed) {
+          process.stderr.write(
+            `a daemon crashed with ${signal}:\n${this.stderr.slice(-LOG_TAIL_CHARACTERS)}`,
+          );
+        }
         this.#ended = { code, signal };
         this.#wake();
         resolve({ code, signal });
