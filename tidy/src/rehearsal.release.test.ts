@@ -167,7 +167,7 @@ describe('a release', { ...withTools, timeout: STEP_MS_MAX }, () => {
 
   afterAll(() => {
     rmSync(work, { recursive: true, force: true });
-  });
+  }, STEP_MS_MAX);
 
   it('raises the version, writes one changelog, and tags its commit', async () => {
     expect(version).not.toBe(currentVersion());
