@@ -54,6 +54,9 @@ catalogs:
     axe-core:
       specifier: 4.14.1
       version: 4.14.1
+    bcryptjs:
+      specifier: 3.0.3
+      version: 3.0.3
     better-sqlite3:
       specifier: 13.2.0
       version: 13.2.0
@@ -137,6 +140,9 @@ importers:
       age-encryption:
         specifier: 0.3.1
         version: 0.3.1
+      bcryptjs:
+        specifier: 3.0.3
+        version: 3.0.3
       better-sqlite3:
         specifier: 13.2.0
         version: 13.2.0
@@ -1129,6 +1135,9 @@ importers:
       '@node-rs/bcrypt':
         specifier: 'catalog:'
         version: 2.0.0
+      bcryptjs:
+        specifier: 'catalog:'
+        version: 3.0.3
       jose:
         specifier: 'catalog:'
         version: 6.3.1
@@ -2643,6 +2652,10 @@ packages:
 
   base64-js@1.5.1:
     resolution: {integrity: sha512-AKpaYlHn8t4SVbOHCy+b5+KKgvR4vrsD8vbvrbiQJps7fKDTkjkDry6ji0rUJjC0kzbNePLwzxq8iypo41qeWA==}
+
+  bcryptjs@3.0.3:
+    resolution: {integrity: sha512-GlF5wPWnSa/X5LKM1o0wz0suXIINz1iHRLvTS+sLyi7XPbe5ycmYI3DlZqVGZZtDgl4DmasFg7gOB3JYbphV5g==}
+    hasBin: true
 
   better-sqlite3@13.2.0:
     resolution: {integrity: sha512-Z8Q/9x/uNyKxA1v4FNodyItRVRw1TeKBrmj32JhxhR0ceNcBY+wMobt/Bv7M7TzwPAXjnZRtNaEsATnUZSKWZQ==}
@@ -4790,6 +4803,8 @@ snapshots:
   bare-semver@1.1.0: {}
 
   base64-js@1.5.1: {}
+
+  bcryptjs@3.0.3: {}
 
   better-sqlite3@13.2.0:
     dependencies:

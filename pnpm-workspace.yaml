@@ -33,6 +33,7 @@ catalog:
   '@vitest/expect': 5.1.1
   age-encryption: 0.3.1
   axe-core: 4.14.1
+  bcryptjs: 3.0.3
   better-sqlite3: 13.2.0
   classic-level: 3.0.0
   commander: 15.1.0

@@ -171,6 +171,7 @@ const outside: Readonly<Record<string, readonly string[]>> = {
   'age-encryption': ['@kv/age'],
   jose: ['@kv/server'],
   '@node-rs/bcrypt': ['@kv/server'],
+  bcryptjs: ['@kv/server'],
   commander: ['@kv/sim', '@kv/bench'],
   yaml: ['@kv/server', '@kv/ctl'],
   ws: ['@kv/server'],
