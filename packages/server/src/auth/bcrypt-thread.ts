@@ -8,7 +8,7 @@ export type BcryptTask =
   | { readonly password: Uint8Array; readonly hash: Uint8Array };
 
 serveRequests((task: BcryptTask): string | boolean => {
-  if ('hash' in task) return verifySync(task.password, task.hash);
-  // etcd's bcrypt library writes version 2a too.
-  return hashSync(task.password, { cost: task.cost, version: '2a' });
+  if ('hash' in task) return verifySync(task.password, Buffer.from(task.hash).toString());
+  // etcd's bcrypt library writes version 2a. The versions differ only in their label.
+  return hashSync(task.password, task.cost).replace(/^\$2.\$/, () => '$2a$');
 });

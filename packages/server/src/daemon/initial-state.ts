@@ -89,7 +89,7 @@ export function readRootPassword(path: string, logger: Logger): string {
 }
 
 /** All founders must write the same log entries, so the salt follows from the flags that they share. */
-function hashOf(
+async function hashOf(
   password: string,
   { initialCluster, initialClusterToken }: MemberConfig,
   cost: number = 10,
@@ -97,9 +97,6 @@ function hashOf(
   const urls = initialCluster.flatMap(({ peerUrls }) => peerUrls).sort();
   const seed = createHash('sha256').update([initialClusterToken, ...urls].join());
   const salt = seed.digest().subarray(0, SALT_BYTES);
-  return hash(Buffer.from(password).subarray(0, PASSWORD_BYTES_USED), {
-    cost,
-    salt,
-    version: '2a',
-  });
+  const text = await hash(Buffer.from(password).subarray(0, PASSWORD_BYTES_USED), cost, salt);
+  return text.replace(/^\$2.\$/, () => '$2a$');
 }
