@@ -296,11 +296,16 @@ export class Member implements MemberHandle, RevisionSource {
     }
   }
 
-  handOver(timeoutMs: number): Promise<void> {
+  async handOver(timeoutMs: number): Promise<void> {
     const { replica, state } = this.#parts;
     const { memberId } = this.#storage.identity;
     const voters = state.membership.others(memberId).filter((member) => !member.isLearner);
-    return handOver(memberId, replica, voters, this.#ports, timeoutMs);
+    const hasLed = replica.leadership.isLeader;
+    await handOver(memberId, replica, voters, this.#ports, timeoutMs);
+    if (!hasLed || replica.leadership.isLeader) return;
+    // Followers may have forwarded writes just before they learned of the transfer. Those would be lost if the member closed now.
+    const lingerMs = Math.min(this.#config.heartbeatIntervalMs, timeoutMs);
+    await new Promise<void>((resolve) => this.#ports.clock.after(lingerMs, resolve));
   }
 
   close(): Promise<void> {

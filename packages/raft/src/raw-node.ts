@@ -102,6 +102,11 @@ export class RawNode {
     return this.#core.leader;
   }
 
+  /** On the leader, the target of the leadership transfer that is under way. Otherwise 0n. */
+  get transferee(): NodeId {
+    return this.#core.transferee;
+  }
+
   get role(): Role {
     return this.#core.role;
   }

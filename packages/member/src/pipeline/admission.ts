@@ -107,14 +107,14 @@ export function assembleAdmission(
   scheduler: Scheduler,
 ): Admission {
   const { config, ports, state } = context;
-  const { leadership } = context.replica;
+  const { leadership, plannedChange } = context.replica;
   return new Admission({
     scheduler,
     logger: ports.logger,
     clock: ports.clock,
     metrics: ports.metrics,
     electionTimeoutMs: config.electionTimeoutMs,
-    hasLeader: () => leadership.leaderId !== 0n,
+    hasLeader: () => leadership.leaderId !== 0n || plannedChange.isUnderWay,
     self: context.storage.identity.memberId,
     membership: state.membership,
     signal: context.signal,

@@ -123,7 +123,7 @@ export class Inbox {
  * Estimates the memory that a queued message uses. Only MsgApp and MsgProp carry entries, so other messages count as a
  * fixed overhead.
  */
-function memoryOf(message: Message): number {
+export function memoryOf(message: Message): number {
   let bytes = MESSAGE_OVERHEAD_BYTES;
   if (message.type !== 'MsgApp' && message.type !== 'MsgProp') return bytes;
   for (const entry of message.entries) bytes += MESSAGE_OVERHEAD_BYTES + entry.data.length;

@@ -12,6 +12,7 @@ import type { Pending } from '../requests/pending.js';
 import type { RequestMetrics } from './request-metrics.js';
 import type { CommitHistory } from './conflict/commit-history.js';
 import type { CommitWindowParts } from './commit-window.js';
+import type { PlannedChange } from './planned-change.js';
 import type { Inbox } from './inbox.js';
 import type { LogRetention } from '../snapshots/log-retention.js';
 import type { FastFailover } from './fast-failover.js';
@@ -24,6 +25,7 @@ export interface LoopParts extends CommitWindowParts {
   readonly log: StableLog;
   readonly history: CommitHistory;
   readonly inbox: Inbox;
+  readonly plannedChange: PlannedChange;
   readonly pending: Pending;
   readonly readIndex: ReadIndexRounds;
   readonly relaxedReads: RelaxedReads;

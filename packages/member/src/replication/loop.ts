@@ -319,6 +319,7 @@ export class ReplicaLoop {
    * which causes other requests to be refused.
    */
   #canPropose(): boolean {
+    if (this.#parts.plannedChange.isUnderWay) return false;
     return this.#parts.node.leader !== 0n && !this.#writer.isSyncing && !this.#applying.isBusy;
   }
 
@@ -363,6 +364,7 @@ export class ReplicaLoop {
     }
     // Drain the inbox first: a queued message from the dead leader would undo `forgetLeader`.
     if (fastFailover.isDue && !inbox.hasMessages) fastFailover.run(node);
+    for (const message of this.#parts.plannedChange.release()) this.#step(message);
     const isBatchDue = this.#passWindow();
     if (this.#canPropose()) {
       for (const { change, dropped, onlyInTerm } of this.#confChanges.splice(0)) {
@@ -395,6 +397,7 @@ export class ReplicaLoop {
   }
 
   #step(message: Message): void {
+    if (this.#parts.plannedChange.holds(message)) return;
     if (message.type === 'MsgSnap') {
       // Raft adopts a snapshot's configuration as soon as it accepts the message. Apply all queued entries first: an
       // older membership change among them would otherwise be applied on top of that newer configuration.
@@ -588,7 +591,7 @@ export class ReplicaLoop {
       requests.answered(proposal, outcome, nowMs);
       pending.resolve(proposal, outcome);
     }
-    if (isNewTerm) pending.termBegan(last.term);
+    if (isNewTerm) this.#parts.plannedChange.termBegan(last.term);
   }
 
   #compactLog({ last }: AppliedBatch, entries: readonly Entry[]): void {

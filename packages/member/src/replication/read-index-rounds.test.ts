@@ -8,12 +8,14 @@ let applied: number;
 let waiting: { readonly index: LogIndex; readonly reached: () => void }[];
 let reads: ReadIndexRounds;
 let heard: string[];
+let nowMs: number;
 
 beforeEach(() => {
   asked = [];
   applied = 5;
   waiting = [];
   heard = [];
+  nowMs = 0;
   reads = new ReadIndexRounds(
     {
       requestIndex: (context) => asked.push(context),
@@ -22,6 +24,7 @@ beforeEach(() => {
         else waiting.push({ index, reached });
       },
       requestTimeoutMs: 7000,
+      overlapClock: { monotonicMs: () => nowMs },
       roundFailed: () => undefined,
     },
     1,
@@ -96,13 +99,13 @@ describe('a round', () => {
     expect(heard.at(-1)).toBe('later timedOut');
   });
 
-  it('fails when the leader changes', () => {
+  it('asks again when the leader changes', () => {
     reads.join(reader('a'));
     reads.begin(0);
     reads.leaderChanged();
-    expect(heard).toEqual(['a leaderChanged']);
-    answer(0);
-    expect(heard).toHaveLength(1);
+    expect(heard).toEqual([]);
+    answer(1);
+    expect(heard).toEqual(['a ready']);
   });
 
   it('stopping fails everybody, also who waits for the applied index, and who comes later', () => {
@@ -125,5 +128,44 @@ describe('a round', () => {
     answer(0);
     reads.confirmed(new Uint8Array(3), toIndex(1));
     expect(heard).toEqual([]);
+  });
+});
+
+describe('overlapping rounds', () => {
+  function beginRounds(...names: string[]): void {
+    for (const name of names) {
+      reads.join(reader(name));
+      reads.begin(nowMs);
+      nowMs += 10;
+    }
+  }
+
+  it('a response completes its round and the earlier ones, but no later one', () => {
+    beginRounds('a', 'b', 'c');
+    answer(1);
+    answer(0);
+    expect(heard).toEqual(['a ready', 'b ready']);
+    answer(2);
+    expect(heard.at(-1)).toBe('c ready');
+  });
+
+  it('a response to a request of a previous incarnation completes none', () => {
+    beginRounds('a', 'b');
+    reads.confirmed(Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 3), toIndex(1));
+    expect(heard).toEqual([]);
+  });
+
+  it('each has its own timeout, and they share a retry', () => {
+    beginRounds('a', 'b', 'c');
+    reads.tick(7000);
+    expect(asked).toHaveLength(4);
+    answer(3);
+    expect(heard).toEqual(['a timedOut', 'b ready', 'c ready']);
+  });
+
+  it('are limited in number', () => {
+    beginRounds(...Array.from({ length: 32 }, String));
+    reads.join(reader('more'));
+    expect(reads.wantsRound).toBe(false);
   });
 });

@@ -5,11 +5,11 @@
  *
  * A round serves only the reads that arrived before it began (invariant I6). A later read must wait for the next round:
  * a write could have been acknowledged after the leader noted its commit index but before that read arrived, and the
- * read would miss it.
+ * read would miss it. The next round need not wait for the end of this one, though, which saves half a round between distant members.
  *
  * This class starts no timers. The replica reports ticks and changes of leader by calling its methods.
  */
-import { bufferOver } from '@kv/base';
+import { bufferOver, type Clock } from '@kv/base';
 import type { LogIndex } from '@kv/raft';
 import { invariant, LinkedList } from '@kv/wire';
 import { READ_INDEX_RETRY_MS, WAITING_READS_MAX } from '../ports/request-limits.js';
@@ -36,38 +36,38 @@ export interface LinearizablePorts {
   readonly requestIndex: (context: Uint8Array) => void;
   readonly whenApplied: (index: LogIndex, reached: () => void) => void;
   readonly requestTimeoutMs: number;
-  /** Called when a round fails without having obtained a read index. */
+  /** Called when a request for a read index has failed. */
   readonly roundFailed: (failure: ReadFailure) => void;
   /** Called when the read index is requested again because no response has arrived in time. */
   readonly roundIsLate?: () => void;
+  /** Without it, only one round is in progress at a time. */
+  readonly overlapClock?: Pick<Clock, 'monotonicMs'>;
 }
+
+/** Overlapping rounds begin at least this far apart. Rounds in a local network end sooner, so their batches stay as large as they can be. */
+const OVERLAP_AFTER_MS = 5;
+const OVERLAPPING_ROUNDS_MAX = 32;
+/** A round with this many reads is not overlapped. The member is then busy, and more rounds would only add messages. */
+const FULL_ROUND_READS = 16;
 
 interface Round {
   readonly readers: readonly Reader[];
   readonly startedMs: number;
-  /**
-   * The first of the round's context numbers; each retry uses a new one, up to `lastContext`. A response to any of them
-   * completes the round, because all were sent after its reads arrived.
-   */
+  /** The number of the round's first request. The response to any later request also completes it, because its reads arrived before. */
   readonly firstContext: number;
-  lastContext: number;
   askedMs: number;
 }
 
 export class ReadIndexRounds {
   readonly #ports: LinearizablePorts;
   #waiting: Reader[] = [];
-  #round: Round | undefined;
+  /** The rounds that are waiting for a read index, oldest first. */
+  readonly #rounds: Round[] = [];
   /** The rounds that have a read index and are waiting for this member to apply the log up to it. */
   #applying = new LinkedList<Round>();
   readonly #prefix: number;
   #nextContext: number;
   #stopped = false;
-  /**
-   * Whether reads are waiting and no round is in progress, so that the Raft loop must call `begin`. This is cached in a
-   * field because the loop checks it in every iteration.
-   */
-  wantsRound = false;
   #wake: () => void = () => undefined;
 
   /**
@@ -92,38 +92,87 @@ export class ReadIndexRounds {
     else if (this.#waiting.length >= WAITING_READS_MAX) reader.failed('tooManyRequests');
     else {
       this.#waiting.push(reader);
-      this.wantsRound = this.#round === undefined;
       this.#wake();
     }
   }
 
+  /** Whether reads are waiting and a round may begin, so that the Raft loop must call `begin`. */
+  get wantsRound(): boolean {
+    if (this.#waiting.length === 0) return false;
+    const newest = this.#rounds.at(-1);
+    if (newest === undefined) return true;
+    const clock = this.#ports.overlapClock;
+    return (
+      clock !== undefined &&
+      this.#rounds.length < OVERLAPPING_ROUNDS_MAX &&
+      newest.readers.length < FULL_ROUND_READS &&
+      clock.monotonicMs() - newest.startedMs >= OVERLAP_AFTER_MS
+    );
+  }
+
   /** Starts a round for all reads that are currently waiting. */
   begin(nowMs: number): void {
-    invariant(this.wantsRound, 'a round begins when none is under way and somebody waits');
-    const context = this.#nextContext;
-    const round: Round = {
+    invariant(this.wantsRound, 'a round begins only when it is wanted');
+    this.#rounds.push({
       readers: this.#waiting,
       startedMs: nowMs,
-      firstContext: context,
-      lastContext: context,
+      firstContext: this.#nextContext,
       askedMs: nowMs,
-    };
+    });
     this.#waiting = [];
-    this.#round = round;
-    this.wantsRound = false;
-    this.#ask(round, nowMs);
+    this.#ask();
+  }
+
+  /** Handles a read index from Raft. It completes the rounds that had begun when it was requested, and may be too old for the others. */
+  confirmed(context: Uint8Array, index: LogIndex): void {
+    const number = contextNumber(this.#prefix, context);
+    // Only a previous incarnation can have used a higher number.
+    if (number >= this.#nextContext) return;
+    let round: Round | undefined;
+    while ((round = this.#rounds[0]) !== undefined && round.firstContext <= number) {
+      this.#rounds.shift();
+      this.#serveAt(index, round);
+    }
   }
 
   /**
-   * Handles a read index from Raft. Responses that belong to earlier rounds are ignored, because their index may be too
-   * old for the current reads.
+   * Called on every tick. Repeats an unanswered read index request after {@link READ_INDEX_RETRY_MS}, and fails a
+   * round after the request timeout.
    */
-  confirmed(context: Uint8Array, index: LogIndex): void {
-    const round = this.#round;
-    if (round === undefined) return;
-    const number = contextNumber(this.#prefix, context);
-    if (number < round.firstContext || number > round.lastContext) return;
-    this.#roundEnded();
+  tick(nowMs: number): void {
+    this.#failRounds(nowMs - this.#ports.requestTimeoutMs, 'timedOut');
+    const [oldest] = this.#rounds;
+    if (oldest === undefined || nowMs - oldest.askedMs < READ_INDEX_RETRY_MS) return;
+    this.#ports.roundIsLate?.();
+    this.#askAgain(nowMs);
+  }
+
+  /**
+   * Called when the first entry of a new term has been applied. A new leader cannot provide a read index until that
+   * entry is committed, so the request is repeated now instead of at the next retry.
+   */
+  termBegan(nowMs: number): void {
+    if (this.#rounds.length > 0) this.#askAgain(nowMs);
+  }
+
+  /** Asks the new leader, because the old one has dropped the requests. etcd fails these reads, and leaves the retry to the client. */
+  leaderChanged(): void {
+    if (this.#rounds.length === 0) return;
+    this.#ports.roundFailed('leaderChanged');
+    this.#ask();
+  }
+
+  /** Fails all waiting reads and refuses new ones. It is safe to call this more than once. */
+  stop(): void {
+    this.#stopped = true;
+    this.#failRounds(Infinity, 'stopped');
+    const left = [...this.#applying.values().flatMap((round) => round.readers), ...this.#waiting];
+    this.#applying = new LinkedList();
+    this.#waiting = [];
+    for (const reader of left) reader.failed('stopped');
+  }
+
+  #serveAt(index: LogIndex, round: Round): void {
     const link = this.#applying.add(round);
     this.#ports.whenApplied(index, () => {
       if (this.#stopped) return;
@@ -136,60 +185,23 @@ export class ReadIndexRounds {
     });
   }
 
-  /**
-   * Called on every tick. Repeats an unanswered read index request after {@link READ_INDEX_RETRY_MS}, and fails the
-   * round after the request timeout.
-   */
-  tick(nowMs: number): void {
-    const round = this.#round;
-    if (round === undefined) return;
-    if (nowMs - round.startedMs >= this.#ports.requestTimeoutMs) this.#failRound('timedOut');
-    else if (nowMs - round.askedMs >= READ_INDEX_RETRY_MS) {
-      this.#ports.roundIsLate?.();
-      this.#ask(round, nowMs);
+  #ask(): void {
+    this.#ports.requestIndex(contextBytes(this.#prefix, this.#nextContext++));
+  }
+
+  #askAgain(nowMs: number): void {
+    for (const round of this.#rounds) round.askedMs = nowMs;
+    this.#ask();
+  }
+
+  /** Fails the rounds that began at or before `startedMs`. */
+  #failRounds(startedMs: number, failure: ReadFailure): void {
+    let round: Round | undefined;
+    while ((round = this.#rounds[0]) !== undefined && round.startedMs <= startedMs) {
+      this.#rounds.shift();
+      this.#ports.roundFailed(failure);
+      for (const reader of round.readers) reader.failed(failure);
     }
-  }
-
-  /**
-   * Called when the first entry of a new term has been applied. A new leader cannot provide a read index until that
-   * entry is committed, so the request is repeated now instead of at the next retry.
-   */
-  termBegan(nowMs: number): void {
-    if (this.#round !== undefined) this.#ask(this.#round, nowMs);
-  }
-
-  leaderChanged(): void {
-    if (this.#round !== undefined) this.#failRound('leaderChanged');
-  }
-
-  /** Fails all waiting reads and refuses new ones. It is safe to call this more than once. */
-  stop(): void {
-    this.#stopped = true;
-    if (this.#round !== undefined) this.#failRound('stopped');
-    const left = [...this.#applying.values().flatMap((round) => round.readers), ...this.#waiting];
-    this.#applying = new LinkedList();
-    this.#waiting = [];
-    this.wantsRound = false;
-    for (const reader of left) reader.failed('stopped');
-  }
-
-  #ask(round: Round, nowMs: number): void {
-    round.lastContext = this.#nextContext;
-    round.askedMs = nowMs;
-    this.#nextContext += 1;
-    this.#ports.requestIndex(contextBytes(this.#prefix, round.lastContext));
-  }
-
-  #roundEnded(): void {
-    this.#round = undefined;
-    this.wantsRound = this.#waiting.length > 0;
-  }
-
-  #failRound(failure: ReadFailure): void {
-    const round = this.#round;
-    this.#roundEnded();
-    this.#ports.roundFailed(failure);
-    if (round !== undefined) for (const reader of round.readers) reader.failed(failure);
   }
 }
 

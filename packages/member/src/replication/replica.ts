@@ -27,6 +27,7 @@ import { ReadIndexRounds } from './read-index-rounds.js';
 import { RelaxedReads, relaxedContextOf } from './relaxed-reads.js';
 import { isReadyFor } from '../requests/features.js';
 import { Pending } from '../requests/pending.js';
+import { PlannedChange } from './planned-change.js';
 import { Proposer } from './proposer.js';
 import type { RequestMetrics } from './request-metrics.js';
 import { RequestIds } from '../requests/request-id.js';
@@ -95,6 +96,7 @@ export class Replica {
   readonly appliedIndex: AppliedIndex;
   readonly leadership: Leadership;
   readonly proposer: Proposer;
+  readonly plannedChange: PlannedChange;
   readonly readIndex: ReadIndexRounds;
   readonly relaxedReads: RelaxedReads;
   readonly #allRounds: readonly ReadIndexRounds[];
@@ -198,9 +200,9 @@ export class Replica {
     const inbox = new Inbox();
     const heartbeats = new HeartbeatWatch(config.heartbeatIntervalMs, { clock, logger, metrics });
     const firstContext = this.ids.next();
-    this.readIndex = this.#makeReadIndexRounds(config, ports, firstContext, (context) => context);
+    this.readIndex = this.#makeReadIndexRounds(config, ports, firstContext, 'ordinary');
     this.relaxedReads = new RelaxedReads(
-      this.#makeReadIndexRounds(config, ports, firstContext, relaxedContextOf),
+      this.#makeReadIndexRounds(config, ports, firstContext, 'relaxed'),
     );
     this.#allRounds = [this.readIndex, this.relaxedReads.rounds];
     this.leadership = this.#makeLeadership(ports, metrics, listener);
@@ -228,6 +230,12 @@ export class Replica {
     this.#spareHeartbeats = new SpareHeartbeats({ ...timing, lastIndex });
     const transport = this.#spareHeartbeats.wrap(this.#snapshots);
     this.busyWindow = new BusyWindow(clock);
+    this.plannedChange = new PlannedChange({
+      node: this.#node,
+      pending: this.pending,
+      clock,
+      electionTimeoutMs: config.electionTimeoutMs,
+    });
     this.#loop = new ReplicaLoop(
       {
         node: this.#node,
@@ -236,6 +244,7 @@ export class Replica {
         history: this.#historyFile.history,
         inbox,
         pending: this.pending,
+        plannedChange: this.plannedChange,
         readIndex: this.readIndex,
         relaxedReads: this.relaxedReads,
         applier: this.#makeApplier(state, quota, ports),
@@ -303,15 +312,16 @@ export class Replica {
 
   #makeReadIndexRounds(
     config: MemberConfig,
-    { requests }: ReplicaPorts,
+    { requests, clock }: ReplicaPorts,
     firstContext: number,
-    sentAs: (context: Uint8Array) => Uint8Array,
+    kind: 'ordinary' | 'relaxed',
   ): ReadIndexRounds {
     return new ReadIndexRounds(
       {
         requestIndex: (context) => {
-          this.#node.readIndex(sentAs(context));
+          this.#node.readIndex(kind === 'relaxed' ? relaxedContextOf(context) : context);
         },
+        ...(kind === 'ordinary' && { overlapClock: clock }),
         whenApplied: (at, reached) => {
           this.appliedIndex.whenReached(at, reached);
         },
@@ -546,6 +556,7 @@ export class Replica {
     this.retention.tick();
     this.#loop.tick();
     this.proposer.tick(nowMs);
+    this.plannedChange.tick(nowMs);
     for (const rounds of this.#allRounds) rounds.tick(nowMs);
     if (nowMs - this.#peerStatesSavedMs >= SAVE_PEER_STATES_MS) {
       this.#peerStatesSavedMs = nowMs;
