@@ -21,7 +21,7 @@ jobs:
       - uses: ./.github/actions/system-tests
         with:
           command: npm run test:slow -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
-  quarter:
+  part:
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
@@ -30,4 +30,4 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/system-tests
         with:
-          command: npm run test:quarter
+          command: npm run test:part

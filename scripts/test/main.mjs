@@ -1,14 +1,14 @@
 // The test commands. Turbo and vitest do the work. This script builds first, chooses the release tests of a CI run, and adds up the results.
 //   main.mjs quick|slow|all [PACKAGE [FILE...]] [VITEST_OPTION...]   one tier or all three, of the workspace or of one package
-//   main.mjs quarter                                                one quarter of the release tier, by the commit or by KV_QUARTER=1..4
+//   main.mjs part                                                one part of the release tier, by the commit or by KV_PART=1..10
 //   main.mjs check [WORD...]                                        the checks, or those with a WORD in their name
-//   main.mjs verify [SCRIPT]                                        the checks, quick, slow and the quarter; SCRIPT installs other programs
+//   main.mjs verify [SCRIPT]                                        the checks, quick, slow and the part; SCRIPT installs other programs
 // A FILE is any part of a path. A file that is named runs whichever tier it belongs to.
 import { randomInt } from 'node:crypto';
 import { build } from '../build.mjs';
 import { recordDurations } from './durations.mjs';
 import { runProcess } from './processes.mjs';
-import { chosenByArguments, quarterOfRun, testFiles } from './selection.mjs';
+import { chosenByArguments, partOfRun, testFiles } from './selection.mjs';
 import { runQuickTests, runTasks, runTests, VITEST } from './steps.mjs';
 import { detailsOf, outcomeOfCheck, summaryOf } from './summary.mjs';
 
@@ -45,8 +45,8 @@ const inOrder = (first, second) => async () => [
   ...(signal.aborted ? [] : await second()),
 ];
 
-function quarter() {
-  const { files, note } = quarterOfRun();
+function part() {
+  const { files, note } = partOfRun();
   notes.push(note);
   return files;
 }
@@ -66,14 +66,14 @@ function namedChecks(words) {
 /** Returns the run as one step. The longer tiers share one vitest process, because most of their time is in one package. */
 function plan(command, args) {
   if (command === 'check') return checks(namedChecks(args));
-  if (command === 'quarter') {
-    if (args.length > 0) throw new Error('Choose the quarter with KV_QUARTER.');
-    return vitest(quarter());
+  if (command === 'part') {
+    if (args.length > 0) throw new Error('Choose the part with KV_PART.');
+    return vitest(part());
   }
   if (command === 'verify') {
     setTimeout(() => stop.abort(new Error('timed out')), VERIFY_MINUTES_MAX * 60_000).unref();
     const first = together(inOrder(quickTests, checks(ARTIFACT_CHECKS)), ...args.map(script));
-    const second = vitest([...testFiles('**/*.slow.test.ts'), ...quarter()]);
+    const second = vitest([...testFiles('**/*.slow.test.ts'), ...part()]);
     return together(inOrder(first, second), checks(STATIC_CHECKS, { isBackground: true }));
   }
   if (!Object.hasOwn(PROJECTS, command)) throw new Error(`Unknown command: ${command}`);

@@ -1,4 +1,4 @@
-// Chooses test files: those that a command names, and the quarter of the release tier that a CI run takes.
+// Chooses test files: those that a command names, and the part of the release tier that a CI run takes.
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { root } from '../toolchain.mjs';
 import { packageDirs, readManifest } from '../workspace-state.mjs';
 import { shardOf } from './durations.mjs';
 
-const QUARTERS = 4;
+const PARTS = 10;
 
 /** Returns the absolute paths of the files that match a glob in these packages. */
 export function testFiles(glob, dirs = packageDirs(root)) {
@@ -52,32 +52,32 @@ export function chosenByArguments(projects, args) {
 }
 
 /**
- * Returns the number of the quarter, from 1, and the reason for it. The same commit always gets the same quarter, so a failure can be repeated.
- * @param {string | undefined} chosen The value of `KV_QUARTER`.
+ * Returns the number of the part, from 1, and the reason for it. The same commit always gets the same part, so a failure can be repeated.
+ * @param {string | undefined} chosen The value of `KV_PART`.
  * @param {string | undefined} commit
  */
-export function chooseQuarter(chosen, commit) {
+export function choosePart(chosen, commit) {
   if (chosen !== undefined && chosen !== '') {
     const number = Number(chosen);
-    if (Number.isInteger(number) && number >= 1 && number <= QUARTERS) {
-      return { number, reason: 'KV_QUARTER chose it' };
+    if (Number.isInteger(number) && number >= 1 && number <= PARTS) {
+      return { number, reason: 'KV_PART chose it' };
     }
-    throw new Error(`KV_QUARTER must be a number from 1 to ${QUARTERS}, but is ${chosen}.`);
+    throw new Error(`KV_PART must be a number from 1 to ${PARTS}, but is ${chosen}.`);
   }
   if (commit === undefined) return { number: 1, reason: 'there is no commit to choose one' };
   const short = commit.slice(0, 8);
-  return { number: (parseInt(short, 16) % QUARTERS) + 1, reason: `commit ${short} chose it` };
+  return { number: (parseInt(short, 16) % PARTS) + 1, reason: `commit ${short} chose it` };
 }
 
-/** Returns the files of this run's quarter, and a note that says how to repeat it. The whole tier does not fit into one CI run. */
-export function quarterOfRun(chosen = process.env['KV_QUARTER']) {
+/** Returns the files of this run's part, and a note that says how to repeat it. The whole tier does not fit into one CI run. */
+export function partOfRun(chosen = process.env['KV_PART']) {
   const { status, stdout } = spawnSync('git', ['rev-parse', 'HEAD'], {
     cwd: root,
     encoding: 'utf8',
   });
-  const { number, reason } = chooseQuarter(chosen, status === 0 ? stdout : undefined);
+  const { number, reason } = choosePart(chosen, status === 0 ? stdout : undefined);
   return {
-    files: shardOf(testFiles('**/*.release.test.ts'), number, QUARTERS),
-    note: `This run has quarter ${number} of the release tier, because ${reason}. To repeat it: KV_QUARTER=${number} npm run test:quarter`,
+    files: shardOf(testFiles('**/*.release.test.ts'), number, PARTS),
+    note: `This run has part ${number} of the release tier, because ${reason}. To repeat it: KV_PART=${number} npm run test:part`,
   };
 }

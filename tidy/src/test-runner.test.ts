@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { secondsOf, shardOf } from '../../scripts/test/durations.mjs';
-import { chooseQuarter, chosenByArguments, quarterOfRun } from '../../scripts/test/selection.mjs';
+import { choosePart, chosenByArguments, partOfRun } from '../../scripts/test/selection.mjs';
 import { root } from '../../scripts/toolchain.mjs';
 import { fingerprintOf, packageDirs, removeOrphans } from '../../scripts/workspace-state.mjs';
 import { files } from './documents.js';
@@ -72,28 +72,28 @@ it('shards have every job once, and about equal durations', () => {
 });
 
 describe('the rotation of the release tier', () => {
-  it('has every file in one quarter, and quarters of about equal duration', () => {
-    const quarters = ['1', '2', '3', '4'].map((number) => quarterOfRun(number).files);
+  it('has every file in one part, and parts of about equal duration', () => {
+    const parts = Array.from({ length: 10 }, (_, at) => partOfRun(String(at + 1)).files);
     expect(
-      quarters
+      parts
         .flat()
         .map((path) => relative(root, path))
         .sort(),
     ).toEqual([...files].filter((path) => path.endsWith('.release.test.ts')).sort());
-    const sums = quarters.map((quarter) => quarter.reduce((sum, path) => sum + secondsOf(path), 0));
+    const sums = parts.map((part) => part.reduce((sum, path) => sum + secondsOf(path), 0));
     expect(Math.max(...sums) / Math.min(...sums)).toBeLessThan(1.2);
   });
 
-  it('takes the quarter from the commit, unless one is chosen', () => {
-    const commits = ['ffffff00', 'ffffff01', 'ffffff02', 'ffffff03'].map((id) => id.repeat(5));
-    expect(commits.map((commit) => chooseQuarter(undefined, commit).number)).toEqual([1, 2, 3, 4]);
-    expect(chooseQuarter('', commits[1]).number).toBe(2);
-    expect(chooseQuarter('3', commits[1]).number).toBe(3);
-    expect(chooseQuarter(undefined, undefined).number).toBe(1);
+  it('takes the part from the commit, unless one is chosen', () => {
+    const commits = ['fffffff0', 'fffffff1', 'fffffff2', 'fffffff3'].map((id) => id.repeat(5));
+    expect(commits.map((commit) => choosePart(undefined, commit).number)).toEqual([1, 2, 3, 4]);
+    expect(choosePart('', commits[1]).number).toBe(2);
+    expect(choosePart('3', commits[1]).number).toBe(3);
+    expect(choosePart(undefined, undefined).number).toBe(1);
   });
 
-  it.each(['0', '5', '1.5', '2/4'])('refuses the quarter %s', (chosen) => {
-    expect(() => chooseQuarter(chosen, undefined)).toThrow('KV_QUARTER must be a number');
+  it.each(['0', '11', '1.5', '2/4'])('refuses the part %s', (chosen) => {
+    expect(() => choosePart(chosen, undefined)).toThrow('KV_PART must be a number');
   });
 });
 
