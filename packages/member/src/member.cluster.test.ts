@@ -122,7 +122,7 @@ describe('one that fails', () => {
     await expectAgreement();
   });
 
-  it('the disk of the leader hangs: it falls silent, and another one leads; nothing is lost when it comes back', async () => {
+  it('the disk of the leader hangs: it hands over, and another one leads; nothing is lost when it comes back', async () => {
     const leader = await cluster.leader();
     await write(leader, 'a', '1');
     let release = (): void => undefined;

@@ -49,18 +49,6 @@ it('a leader sends one round of heartbeats at the first request or message after
   expect(heartbeatsIn(await putAfterStall(follower, 900))).toBe(2);
 });
 
-it('a leader whose disk hangs falls silent all the same', async () => {
-  let release = (): void => undefined;
-  const hanging = new Promise<void>((resolve) => {
-    release = resolve;
-  });
-  leader.disk.delaySyncs(() => hanging);
-  await putAfterStall(leader, 0);
-  await putAfterStall(leader, 900);
-  expect(await putAfterStall(leader, 900)).toEqual([]);
-  release();
-});
-
 it('a follower counts no tick for a stall', async () => {
   cluster.network.isolate(MemoryCluster.idOf(follower));
   for (let n = 0; n < 25; n++) {

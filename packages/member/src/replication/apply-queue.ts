@@ -32,6 +32,9 @@ export interface ApplyQueuePorts {
 /** The estimated fixed cost of applying a batch, in microseconds, excluding the cost of its entries. */
 const BATCH_US = 20;
 
+/** After a long entry, a healthy store can apply backpressure for seconds. For this long, that does not count as waiting for the disk. */
+const LONG_ENTRY_GRACE_MS = 10_000;
+
 export class ApplyQueue {
   readonly #ports: ApplyQueuePorts;
   readonly #meter = new WorkMeter();
@@ -46,6 +49,9 @@ export class ApplyQueue {
   #longSteps = 0;
   #startedMs = 0;
   #isBusy = false;
+  /** The time from which the current wait for the store's backpressure counts. */
+  #heldFromMs: number | undefined;
+  #graceEndMs = -Infinity;
 
   constructor(ports: ApplyQueuePorts) {
     this.#ports = ports;
@@ -54,6 +60,16 @@ export class ApplyQueue {
   /** Whether entries are still waiting, so that another step has been scheduled. */
   get isBusy(): boolean {
     return this.#isBusy;
+  }
+
+  /** Whether entries are waiting for the store's backpressure. */
+  get isHeld(): boolean {
+    return this.#heldFromMs !== undefined && this.#ports.clock.monotonicMs() >= this.#heldFromMs;
+  }
+
+  get heldMs(): number {
+    if (this.#heldFromMs === undefined) return 0;
+    return Math.max(0, this.#ports.clock.monotonicMs() - this.#heldFromMs);
   }
 
   add(work: StorageApply): void {
@@ -87,26 +103,32 @@ export class ApplyQueue {
   }
 
   #step(): void {
+    const { store, clock } = this.#ports;
     this.#isBusy = false;
+    this.#heldFromMs = undefined;
+    // Waiting for the store here, and not in the Raft loop, keeps Raft running.
+    const gate = this.#long === undefined && this.#queue.length > 0 ? store.gate() : undefined;
+    if (gate !== undefined) {
+      this.#heldFromMs = Math.max(clock.monotonicMs(), this.#graceEndMs);
+      this.#stepLater(gate);
+      return;
+    }
     this.#meter.refill(APPLY_STEP_US);
     while (this.#queue.length > 0) {
       if (this.#advance()) continue;
-      this.#isBusy = true;
       this.#stepLater();
       return;
     }
   }
 
-  #stepLater(): void {
-    const { store, clock, resume } = this.#ports;
+  #stepLater(gate?: Promise<void>): void {
+    const { clock, resume } = this.#ports;
+    this.#isBusy = true;
     const proceed = (): void => {
       resume(() => {
         this.#step();
       });
     };
-    // After a large write, the store can apply backpressure for seconds. Waiting for it here, and not in the Raft loop,
-    // keeps Raft running.
-    const gate = this.#long === undefined ? store.gate() : undefined;
     if (gate === undefined) clock.soon(proceed);
     else void gate.then(proceed);
   }
@@ -149,6 +171,8 @@ export class ApplyQueue {
     if (step.done !== true) return false;
     this.#long = undefined;
     this.#position++;
+    if (this.#longSteps > 1)
+      this.#graceEndMs = this.#ports.clock.monotonicMs() + LONG_ENTRY_GRACE_MS;
     this.#applied(step.value, entries.slice(this.#position - 1, this.#position));
     return this.#longSteps === 1;
   }

@@ -15,6 +15,16 @@ import {
 } from '../ports/request-limits.js';
 import type { Proposal } from '../requests/proposal.js';
 
+/** The messages that Raft handles without adding entries or votes to the WAL. */
+const DISK_FREE: ReadonlySet<Message['type']> = new Set([
+  'MsgHeartbeat',
+  'MsgHeartbeatResp',
+  'MsgAppResp',
+  'MsgReadIndex',
+  'MsgReadIndexResp',
+  'MsgTransferLeader',
+]);
+
 export class Inbox {
   #proposals: Proposal[] = [];
   /**
@@ -26,6 +36,8 @@ export class Inbox {
   #messages: Message[] = [];
   /** The estimated memory use of `#messages`, in bytes. */
   #messageBytes = 0;
+  /** The first messages, up to this position, were passed over by `takeDiskFreeMessages`. */
+  #passedOver = 0;
   #wake: () => void = () => undefined;
 
   /** Registers the callback that wakes the Raft loop whenever a proposal is queued. */
@@ -48,10 +60,13 @@ export class Inbox {
    * tolerates lost messages.
    */
   addMessage(message: Message): boolean {
-    const waiting = this.#messages.length;
+    // Entries that wait for a stalled disk must not crowd out the heartbeats.
+    const isAhead = this.#passedOver > 0 && DISK_FREE.has(message.type);
+    const waiting = this.#messages.length - (isAhead ? this.#passedOver : 0);
     const bytes = memoryOf(message);
     if (waiting >= INBOX_MESSAGES_MAX) return false;
-    if (waiting > 0 && this.#messageBytes + bytes > INBOX_MESSAGE_BYTES_MAX) return false;
+    if (!isAhead && waiting > 0 && this.#messageBytes + bytes > INBOX_MESSAGE_BYTES_MAX)
+      return false;
     this.#messages.push(message);
     this.#messageBytes += bytes;
     return true;
@@ -107,6 +122,7 @@ export class Inbox {
    */
   takeMessages(): readonly Message[] {
     const taken = this.#messages;
+    this.#passedOver = 0;
     let bytes = 0;
     const last = taken.findIndex((message) => {
       bytes += entryBytesOf(message);
@@ -115,6 +131,19 @@ export class Inbox {
     this.#messages = last < 0 ? [] : taken.splice(last + 1);
     this.#messageBytes = 0;
     for (const message of this.#messages) this.#messageBytes += memoryOf(message);
+    return taken;
+  }
+
+  /** Removes and returns the messages that need no disk. They overtake the others, which Raft tolerates. */
+  takeDiskFreeMessages(): readonly Message[] {
+    const taken: Message[] = [];
+    for (const message of this.#messages.splice(this.#passedOver)) {
+      if (DISK_FREE.has(message.type)) {
+        taken.push(message);
+        this.#messageBytes -= memoryOf(message);
+      } else this.#messages.push(message);
+    }
+    this.#passedOver = this.#messages.length;
     return taken;
   }
 }

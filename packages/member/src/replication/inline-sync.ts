@@ -1,5 +1,5 @@
 /**
- * Decides which WAL syncs run inline on the main thread instead of in libuv's thread pool.
+ * Decides which WAL syncs of a single member run inline on the main thread instead of in libuv's thread pool.
  *
  * Using the pool costs several thread wake-ups, each of which may wait for a CPU core. On a fast disk that takes longer
  * than the sync itself. An inline sync, however, blocks everything else until the disk responds. So a single entry is

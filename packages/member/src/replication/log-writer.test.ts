@@ -25,6 +25,7 @@ beforeEach(() => {
   store = { isDiskBusy: false };
   writer = new LogWriter({
     store,
+    isAlone: () => true,
     node: {
       id: SELF,
       step: (message) => {

@@ -19,16 +19,28 @@ import { InlineSyncs } from './inline-sync.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 
 /**
- * When more than this many bytes of entries are waiting for the next sync, the Raft loop stops processing peer messages
+ * When more than this many bytes of entries are waiting for the next sync, the Raft loop takes no more entries
  * until that sync starts.
  */
 export const WAITING_BYTES_MAX: number = 16 * 1024 * 1024;
+
+/** The same limit for the number of writes. Each heartbeat response makes the leader send an empty append, whose response waits here. */
+export const WAITING_WRITES_MAX = 1024;
+
+const RECENT_SYNCS = 16;
+
+export interface EndedSync {
+  /** In monotonic time. */
+  readonly endedMs: number;
+  readonly tookMs: number;
+}
 
 export interface LogWriterParts {
   readonly node: Pick<RawNode, 'id' | 'step'>;
   readonly wal: Pick<Wal, 'append' | 'sync' | 'syncNow'>;
   readonly log: Pick<StableLog, 'append' | 'setHardState'>;
   readonly store: Pick<MvccStore, 'isDiskBusy'>;
+  readonly isAlone: () => boolean;
   readonly clock: Clock;
   readonly metrics: Pick<ReplicaMetrics, 'written' | 'synced' | 'committed'>;
   /** Sends votes and acknowledgements to peers. It is called only after the state that they vouch for is durable. */
@@ -58,7 +70,7 @@ export class LogWriter {
   /** The writes that have been appended to the WAL but are not covered by the sync in progress. */
   #waiting: Written[] = [];
   #waitingBytes = 0;
-  #syncedMs = -Infinity;
+  readonly #recentSyncs: EndedSync[] = [];
   #currentSync: { readonly covered: readonly Written[]; readonly startedMs: number } | undefined;
 
   constructor(parts: LogWriterParts) {
@@ -70,8 +82,22 @@ export class LogWriter {
     return this.#currentSync !== undefined;
   }
 
+  /** Whether every write has completed. */
+  get isIdle(): boolean {
+    return !this.isSyncing && this.#waiting.length === 0;
+  }
+
+  get syncAgeMs(): number {
+    const sync = this.#currentSync;
+    return sync === undefined ? 0 : this.#parts.clock.monotonicMs() - sync.startedMs;
+  }
+
+  get recentSyncs(): readonly EndedSync[] {
+    return this.#recentSyncs;
+  }
+
   get isFull(): boolean {
-    return this.#waitingBytes > WAITING_BYTES_MAX;
+    return this.#waitingBytes > WAITING_BYTES_MAX || this.#waiting.length > WAITING_WRITES_MAX;
   }
 
   /**
@@ -86,7 +112,7 @@ export class LogWriter {
     wal.append({ entries, hardState });
     metrics.written(clock.monotonicMs() - startedMs);
     if (hardState !== undefined) metrics.committed(hardState.commit);
-    if (!mustSync && !this.isSyncing && this.#waiting.length === 0) {
+    if (!mustSync && this.isIdle) {
       this.#complete(append);
       return;
     }
@@ -98,6 +124,8 @@ export class LogWriter {
    * Whether the outstanding write should be synced inline on the main thread, because the sync is expected to be fast.
    */
   get syncsInline(): boolean {
+    // Any sync can hang, and a member of a cluster must go on responding to its peers.
+    if (!this.#parts.isAlone()) return false;
     const [only, more] = this.#waiting;
     if (only === undefined || more !== undefined || this.isSyncing) return false;
     // While the store is keeping the disk busy, an inline sync would block the main thread until the store's I/O is
@@ -152,9 +180,11 @@ export class LogWriter {
   #finish(done: readonly Written[], startedMs: number, wasInline: boolean): void {
     const { clock, metrics } = this.#parts;
     const nowMs = clock.monotonicMs();
-    metrics.synced(nowMs - startedMs);
-    this.#inlineSyncs.observe(nowMs - startedMs, wasInline, nowMs - this.#syncedMs);
-    this.#syncedMs = nowMs;
+    const tookMs = nowMs - startedMs;
+    const recent = this.#recentSyncs;
+    metrics.synced(tookMs);
+    this.#inlineSyncs.observe(tookMs, wasInline, nowMs - (recent.at(-1)?.endedMs ?? -Infinity));
+    if (recent.push({ endedMs: nowMs, tookMs }) > RECENT_SYNCS) recent.shift();
     for (const { append } of done) this.#complete(append);
   }
 

@@ -13,6 +13,7 @@ import type { RequestMetrics } from './request-metrics.js';
 import type { CommitHistory } from './conflict/commit-history.js';
 import type { CommitWindowParts } from './commit-window.js';
 import type { PlannedChange } from './planned-change.js';
+import type { EndedSync } from './log-writer.js';
 import type { Inbox } from './inbox.js';
 import type { LogRetention } from '../snapshots/log-retention.js';
 import type { FastFailover } from './fast-failover.js';
@@ -41,10 +42,21 @@ export interface LoopParts extends CommitWindowParts {
   readonly metrics: ReplicaMetrics;
   readonly requests: RequestMetrics;
   /**
-   * The store, for its backpressure: while `gate()` returns a promise, the loop waits before it starts another store
-   * transaction.
+   * The store, for its backpressure: while `gate()` returns a promise, no further entries are applied.
    */
   readonly store: Pick<MvccStore, 'gate' | 'isDiskBusy'>;
+  /** Whether this is the only member of its cluster. */
+  readonly isAlone: () => boolean;
+}
+
+/** How long the Raft loop waits for the disk. */
+export interface DiskWaits {
+  /** The age of the WAL sync in progress, or 0 if there is none. */
+  readonly logSyncAgeMs: number;
+  /** How long committed entries have been waiting for the store's backpressure, or 0 if none do. */
+  readonly storeWaitMs: number;
+  /** The last 16 WAL syncs, oldest first. */
+  readonly recentLogSyncs: readonly EndedSync[];
 }
 
 /** Receives the Raft loop's notifications about leadership and fatal errors. */

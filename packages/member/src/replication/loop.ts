@@ -10,9 +10,9 @@
  *   after sync:  votes and acknowledgements ──▶ peers, node.step ──▶ next iteration
  * ```
  *
- * The loop keeps running during a sync. It still processes peer messages, because an acknowledgement may commit the
+ * The loop keeps running during a sync, however long it takes. It still processes peer messages, because an acknowledgement may commit the
  * previous batch. Proposals wait in the inbox, so all that arrive during one sync form the next batch. On a fast disk,
- * a small batch is synced inside the iteration instead (`inline-sync.ts`).
+ * a single member syncs a small batch inside the iteration instead (`inline-sync.ts`).
  *
  * An iteration is synchronous, so nothing here needs a lock.
  */
@@ -27,6 +27,7 @@ import type {
   Ready,
   Snapshot,
   StorageAppend,
+  StorageApply,
   Term,
 } from '@kv/raft';
 import { WalError } from '@kv/wal';
@@ -36,16 +37,15 @@ import { ApplyQueue } from './apply-queue.js';
 import { CommitWindow, type Waiting } from './commit-window.js';
 import { CommitHistory } from './conflict/commit-history.js';
 import { DeferredCommitIndex } from './deferred-commit-index.js';
-import type { LoopListener, LoopParts } from './loop-parts.js';
-import { deliver, LogWriter } from './log-writer.js';
+import type { DiskWaits, LoopListener, LoopParts } from './loop-parts.js';
+import { deliver, LogWriter, type EndedSync } from './log-writer.js';
 import { RepeatedAcks } from './repeated-acks.js';
 import { NOT_STARTED, type StateFollower } from './state-follower.js';
 
 /**
  * The state of the Raft loop.
  * - `running`: iterations may run, including while the WAL is being synced.
- * - `waiting`: no iteration runs, because the loop waits for the store's backpressure, for a snapshot to be installed,
- *   or for the sync that precedes a membership change.
+ * - `waiting`: no iteration runs, because a snapshot is being installed.
  * - `ended`: the loop was closed or has failed, and does nothing more.
  */
 type State = 'running' | 'waiting' | 'ended';
@@ -76,7 +76,7 @@ interface ProposedConfChange {
   readonly onlyInTerm: Term | undefined;
 }
 
-export class ReplicaLoop {
+export class ReplicaLoop implements DiskWaits {
   readonly #parts: LoopParts;
   readonly #listener: LoopListener;
   #follower: StateFollower = NOT_STARTED;
@@ -99,6 +99,8 @@ export class ReplicaLoop {
   #tickedMs = Infinity;
   /** The WAL sync in progress, including the work that runs when it finishes. The promise never rejects. */
   #syncing: Promise<void> | undefined;
+  /** Committed entries that begin with a membership change, and wait for the sync of their commit index. */
+  #awaitingSync: StorageApply[] = [];
   /** Whether a MsgSnap was passed to Raft in the current iteration. */
   #snapshotStepped = false;
   /** The configuration changes that are waiting to be proposed in an iteration in which a leader is known. */
@@ -158,6 +160,18 @@ export class ReplicaLoop {
     return this.#scheduled;
   }
 
+  get logSyncAgeMs(): number {
+    return this.#writer.syncAgeMs;
+  }
+
+  get storeWaitMs(): number {
+    return this.#applying.heldMs;
+  }
+
+  get recentLogSyncs(): readonly EndedSync[] {
+    return this.#writer.recentSyncs;
+  }
+
   /** Schedules an iteration of the loop, unless one is already scheduled or the loop is not running. */
   wake(): void {
     if (this.#scheduled || this.#state !== 'running') return;
@@ -202,7 +216,8 @@ export class ReplicaLoop {
 
   /** Whether the loop has little to do, and waits for nothing that it would need ticks to notice, such as a disk that hangs. */
   get isCalm(): boolean {
-    return this.#state === 'running' && !this.#writer.isSyncing && this.#hasFewIterations();
+    if (this.#writer.isSyncing || this.#applying.isHeld) return false;
+    return this.#state === 'running' && this.#hasFewIterations();
   }
 
   /** Gives Raft the ticks that an idle follower has skipped. A message that is still in the inbox comes after them. */
@@ -285,11 +300,7 @@ export class ReplicaLoop {
     this.#iterations++;
     this.#tickIfOverdue();
     this.#guarded(() => {
-      const gate = this.#applying.isBusy ? undefined : this.#parts.store.gate();
-      if (gate !== undefined) {
-        this.#wait(gate, () => undefined);
-        return;
-      }
+      this.#applySynced();
       this.#takeInput();
       const isDurable = this.#handleNextReady();
       // In a single-member cluster, an inline sync also commits the entries. Handle the resulting `Ready` now, so that
@@ -305,9 +316,9 @@ export class ReplicaLoop {
     const { node, inbox, readIndex } = this.#parts;
     if (this.#state !== 'running') return false;
     if (node.hasReady()) return true;
-    if (this.#isSyncStalled()) return false;
+    if (node.applied < this.#replayTo && this.#isBackedUp()) return false;
     if (readIndex.wantsRound) return true;
-    if (inbox.hasMessages && !this.#writer.isFull) return true;
+    if (inbox.hasMessages && !this.#isBackedUp()) return true;
     // Queued proposals count as work only if they can be proposed now. Otherwise the loop would spin while it waits for
     // a leader or a sync.
     return inbox.hasProposals && this.#canPropose() && !this.#window.isHolding;
@@ -324,12 +335,21 @@ export class ReplicaLoop {
   }
 
   /**
-   * Returns whether the current WAL sync has lasted for more than a heartbeat interval. The loop then takes no input
-   * and no ticks. A leader with a hung disk thus stops sending heartbeats, which would otherwise prevent the followers
-   * from electing a leader that can write.
+   * Returns whether the disk must catch up before the loop takes more entries. That bounds the memory of a stalled member, and its missing
+   * acknowledgements show the leader that it would not be a better one.
    */
-  #isSyncStalled(): boolean {
-    return this.#tickDue && this.#tickedInSync;
+  #isBackedUp(): boolean {
+    return this.#writer.isFull || this.#applying.isHeld || this.#awaitingSync.length > 0;
+  }
+
+  /** A member that waits for its disk does not count towards an election, because it could not do a leader's work. */
+  #mayTick(): boolean {
+    return this.#parts.node.role === 'leader' || !(this.#tickedInSync || this.#applying.isHeld);
+  }
+
+  #applySynced(): void {
+    if (this.#awaitingSync.length === 0 || !this.#writer.isIdle) return;
+    for (const apply of this.#awaitingSync.splice(0)) this.#applying.add(apply);
   }
 
   #sendDeferredCommit(): void {
@@ -348,22 +368,24 @@ export class ReplicaLoop {
 
   #takeInput(): void {
     const { node, inbox, readIndex, relaxedReads, clock, fastFailover } = this.#parts;
-    if (node.applied < this.#replayTo || this.#isSyncStalled()) return;
-    if (!this.#writer.isFull) {
-      for (const message of inbox.takeMessages()) {
-        if (message.type === 'MsgProp' && this.#window.isInUse) this.#window.add(message);
-        else if (!relaxedReads.holds(message, node.role)) this.#step(message);
-      }
+    if (node.applied < this.#replayTo) return;
+    for (const message of this.#isBackedUp()
+      ? inbox.takeDiskFreeMessages()
+      : inbox.takeMessages()) {
+      if (message.type === 'MsgProp' && this.#window.isInUse) this.#window.add(message);
+      else if (!relaxedReads.holds(message, node.role)) this.#step(message);
     }
-    if (relaxedReads.isDue(this.#tickDue)) relaxedReads.begin(clock.monotonicMs());
-    if (this.#tickDue) {
+    const ticks = this.#tickDue && this.#mayTick();
+    if (relaxedReads.isDue(ticks)) relaxedReads.begin(clock.monotonicMs());
+    if (ticks) {
       for (const message of relaxedReads.takeHeld()) this.#step(message);
       this.#tickDue = false;
       this.#tickedInSync = this.#writer.isSyncing;
       node.tick();
     }
     // Drain the inbox first: a queued message from the dead leader would undo `forgetLeader`.
-    if (fastFailover.isDue && !inbox.hasMessages) fastFailover.run(node);
+    const isStalled = this.#tickDue;
+    if (fastFailover.isDue && !inbox.hasMessages && !isStalled) fastFailover.run(node);
     for (const message of this.#parts.plannedChange.release()) this.#step(message);
     const isBatchDue = this.#passWindow();
     if (this.#canPropose()) {
@@ -501,10 +523,9 @@ export class ReplicaLoop {
     const isDurable = this.#writer.syncNow();
     this.#sync();
     if (apply === undefined) return isDurable;
-    if (reconfigures) {
-      this.#wait(this.#synced(), () => {
-        this.#applying.add(apply);
-      });
+    if (reconfigures || this.#awaitingSync.length > 0) {
+      this.#awaitingSync.push(apply);
+      this.#applySynced();
     } else this.#applying.add(apply);
     return isDurable;
   }

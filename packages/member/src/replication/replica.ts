@@ -26,6 +26,7 @@ import { electionTicksOf } from '../state/replicated-state.js';
 import { ReadIndexRounds } from './read-index-rounds.js';
 import { RelaxedReads, relaxedContextOf } from './relaxed-reads.js';
 import { isReadyFor } from '../requests/features.js';
+import { RequestField } from '../requests/request-field.js';
 import { Pending } from '../requests/pending.js';
 import { PlannedChange } from './planned-change.js';
 import { Proposer } from './proposer.js';
@@ -41,7 +42,7 @@ import { Leadership } from './leadership.js';
 import { LogRetention, type SnapshotMark } from '../snapshots/log-retention.js';
 import { BusyWindow } from './busy-window.js';
 import { ReplicaLoop } from './loop.js';
-import type { LoopListener } from './loop-parts.js';
+import type { DiskWaits, LoopListener } from './loop-parts.js';
 import type { StateFollower } from './state-follower.js';
 import { FastFailover } from './fast-failover.js';
 import { SpareHeartbeats } from './spare-heartbeats.js';
@@ -50,6 +51,7 @@ import { raftConfigOf } from './raft-config.js';
 import { ConflictGuard } from './conflict/conflict-guard.js';
 import { HistoryFile } from './conflict/history-file.js';
 import { Connectivity } from './connectivity.js';
+import { DiskHandover } from './disk-handover.js';
 import { ReplicaMetrics } from './replica-metrics.js';
 import { durableStateOf } from './rollback/durable-state.js';
 import { PeerStates } from './rollback/peer-states.js';
@@ -101,6 +103,7 @@ export class Replica {
   readonly relaxedReads: RelaxedReads;
   readonly #allRounds: readonly ReadIndexRounds[];
   readonly ticker: Ticker;
+  readonly diskHandover: DiskHandover;
   readonly busyWindow: BusyWindow;
   readonly #spareHeartbeats: SpareHeartbeats;
   readonly startingState: StartingState;
@@ -261,10 +264,35 @@ export class Replica {
         metrics,
         requests,
         store: state.store,
+        isAlone: () => state.membership.isAlone && this.#node.role === 'leader',
       },
       this.#loopListener(listener, heartbeats),
     );
     this.proposer = this.#makeProposer(config, state, ports, inbox);
+    this.diskHandover = this.#makeDiskHandover(config, ports);
+  }
+
+  get disk(): DiskWaits {
+    return this.#loop;
+  }
+
+  #makeDiskHandover(config: MemberConfig, { clock, logger }: ReplicaPorts): DiskHandover {
+    return new DiskHandover({
+      node: this.#node,
+      disk: this.#loop,
+      clock,
+      logger,
+      heartbeatIntervalMs: config.heartbeatIntervalMs,
+      electionTimeoutMs: config.electionTimeoutMs,
+      // An empty AlarmRequest lists the alarms. An empty entry would count as the beginning of a term, and restart all leases.
+      makeProbe: () => this.proposer.draft(RequestField.alarm, new Uint8Array(0)).data,
+      schedule: (step) => {
+        this.#loop.withNode(step);
+      },
+      transfer: (target) => {
+        this.transferLeader(target);
+      },
+    });
   }
 
   #loopListener(
@@ -509,6 +537,7 @@ export class Replica {
         this.#spareHeartbeats.received(message);
         if (this.#resetsElectionTimeout(message)) this.ticker.receivedFromLeader();
         this.#loop.receive(message);
+        this.diskHandover.received(message.from);
       },
       admits: (id, fingerprint, seen, identity) => {
         if (!this.startingState.admits(id, fingerprint)) return false;
@@ -555,6 +584,7 @@ export class Replica {
     this.#initialElection.tick(nowMs);
     this.retention.tick();
     this.#loop.tick();
+    this.diskHandover.tick();
     this.proposer.tick(nowMs);
     this.plannedChange.tick(nowMs);
     for (const rounds of this.#allRounds) rounds.tick(nowMs);
