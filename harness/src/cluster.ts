@@ -23,6 +23,8 @@ export interface ClusterOptions extends DaemonOptions {
   readonly users?: readonly User[] | undefined;
   /** Leads the peer traffic through `network`, whose links a test can cut. */
   readonly hasNetworkFaults?: boolean | undefined;
+  /** Gives each member a `disk` whose syncs a test can delay or stall. */
+  readonly hasDiskFaults?: boolean | undefined;
   /** The folder in which the cluster's temporary directory is created. */
   readonly parentDirectory?: string | undefined;
 }

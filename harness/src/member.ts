@@ -6,6 +6,7 @@ import { succeed } from './commands.js';
 import { ctlArgs, type Credentials } from './credentials.js';
 import { DaemonProcess, READY, type DaemonOptions, type Exit } from './daemon-process.js';
 import { temporaryDirectory, type TemporaryDirectory } from './directory.js';
+import { FaultyDisk } from './faulty-disk.js';
 import {
   addressArgs,
   identityArgs,
@@ -19,6 +20,8 @@ import { DAEMON, KVCTL } from './programs.js';
 
 /** By default, a member is called `m`, and has a temporary directory and free ports. */
 export interface MemberOptions extends DaemonOptions, Partial<MemberAddress> {
+  /** Lets a test delay or stall the member's syncs through `disk`. It needs `need.diskFaults()`. */
+  readonly hasDiskFaults?: boolean | undefined;
   /** The host in the default URLs. */
   readonly host?: string | undefined;
   readonly tls?: MemberTls | undefined;
@@ -45,6 +48,7 @@ export class Member implements MemberAddress, AsyncDisposable {
   /** Every process that has run, oldest first. */
   readonly processes: DaemonProcess[] = [];
   readonly #options: DaemonOptions;
+  readonly #disk: FaultyDisk | undefined;
   #directory: TemporaryDirectory | undefined;
   #credentials: Credentials;
   #client: TestClient | undefined;
@@ -75,7 +79,12 @@ export class Member implements MemberAddress, AsyncDisposable {
   }
 
   private constructor(options: MemberOptions, clientUrl: string, peerUrl: string) {
-    this.#options = options;
+    this.#disk =
+      options.hasDiskFaults === true ? new FaultyDisk(this.path('sync-delay')) : undefined;
+    this.#options = {
+      ...options,
+      wrapper: [...(this.#disk?.wrapper ?? []), ...(options.wrapper ?? [])],
+    };
     this.name = options.name ?? 'm';
     this.dataDir = options.dataDir ?? this.path('data');
     this.clientUrl = clientUrl;
@@ -96,6 +105,11 @@ export class Member implements MemberAddress, AsyncDisposable {
   /** Returns a path in a temporary directory that is removed with the member. */
   path(name: string): string {
     return join((this.#directory ??= temporaryDirectory()).path, name);
+  }
+
+  get disk(): FaultyDisk {
+    if (this.#disk === undefined) throw new Error('a faulty disk needs the option hasDiskFaults');
+    return this.#disk;
   }
 
   /** The `host:port` of the client URL. */

@@ -1,6 +1,7 @@
 /** Lets a test declare what it needs: `test('joins etcd', needs(need.etcd()), async () => {})`. A skip without a reason fails the run. */
 import { existsSync } from 'node:fs';
 import { isInstalled } from './commands.js';
+import { canHoldSyncs } from './faulty-disk.js';
 import { etcdPath, REFERENCE_VERSION, releasePath } from './programs.js';
 import { mountSmallDisk } from './small-disk.js';
 
@@ -58,6 +59,12 @@ export const need = {
     return need.that(
       process.platform === 'linux' && files.every(existsSync),
       'the system is not Linux with a complete /proc',
+    );
+  },
+  diskFaults(): SkipReason {
+    return need.that(
+      canHoldSyncs(),
+      'holding syncs needs a C compiler and Linux 5.19 with seccomp',
     );
   },
   smallDisk(): SkipReason {

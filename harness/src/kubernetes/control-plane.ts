@@ -16,18 +16,15 @@ export interface ControlPlaneOptions
   extends ProductionOptions, FakeNodesOptions, Omit<ApiServerOptions, 'store' | 'hasControllers'> {
   /** A store that is already running. Without it, the control plane starts three members of `program`. */
   readonly store?: StoreAccess | undefined;
+  /** Whether the controllers keep Kubernetes' lease times. One that cannot renew its lease for 10 s then exits. */
+  readonly hasDefaultLeases?: boolean | undefined;
   /** Further flags of kube-controller-manager. */
   readonly managerFlags?: readonly string[] | undefined;
 }
 
+const CONTROLLER_FLAGS = ['--secure-port=0', '--kube-api-qps=100', '--kube-api-burst=200'];
 /** The leases are long, so that neither a busy machine nor a restart of the API server makes a controller exit. They are renewed as often as usual. */
-const CONTROLLER_FLAGS = [
-  '--secure-port=0',
-  '--kube-api-qps=100',
-  '--kube-api-burst=200',
-  '--leader-elect-lease-duration=10m',
-  '--leader-elect-renew-deadline=9m',
-];
+const LONG_LEASE_FLAGS = ['--leader-elect-lease-duration=10m', '--leader-elect-renew-deadline=9m'];
 
 interface Parts {
   readonly directory: string;
@@ -77,7 +74,13 @@ export class ControlPlane implements Parts {
     const api = stack.use(await KubeApiServer.start(directory, apiOptions));
     const run = (name: 'kube-controller-manager' | 'kube-scheduler', flags: string[]): Service => {
       const service = new Service(name, directory, kubernetesProgram(name));
-      service.start([`--kubeconfig=${api.kubeconfigFile}`, ...CONTROLLER_FLAGS, ...flags]);
+      const leases = options.hasDefaultLeases === true ? [] : LONG_LEASE_FLAGS;
+      service.start([
+        `--kubeconfig=${api.kubeconfigFile}`,
+        ...CONTROLLER_FLAGS,
+        ...leases,
+        ...flags,
+      ]);
       return stack.adopt(service, () => service.stop());
     };
     const controllers = [

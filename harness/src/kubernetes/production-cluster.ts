@@ -27,6 +27,7 @@ export interface ProductionOptions {
   readonly ports?: PortSource | undefined;
   /** The daemon. The default is `bin/etcd` of this workspace. */
   readonly program?: string | undefined;
+  readonly hasDiskFaults?: boolean | undefined;
   /** Further flags of every member. They override the others. */
   readonly memberFlags?: readonly string[] | undefined;
 }
@@ -37,7 +38,9 @@ export async function startProductionCluster(
   parentDirectory?: string,
 ): Promise<Cluster> {
   await using onFailure = new AsyncDisposableStack();
-  const cluster = onFailure.use(await Cluster.create({ members: 0, parentDirectory }));
+  const cluster = onFailure.use(
+    await Cluster.create({ members: 0, parentDirectory, hasDiskFaults: options.hasDiskFaults }),
+  );
   const metricsUrls = await prepareMembers(cluster, options);
   for (const member of cluster.members) {
     member.launch().keepOnlyLogTail();
