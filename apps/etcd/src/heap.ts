@@ -140,8 +140,7 @@ export function restoreReducerDelaysLater(): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
   setTimeout(() => {
     hasStarted = true;
-    // A second collection in a row frees next to nothing, and costs as much as three idle seconds.
-    setFlagsFromString('--memory-reducer-gc-count=1');
+    // Leave --memory-reducer-gc-count alone: V8 aborts if it is lowered while the reducer runs its second collection.
     postponeReducer(isReducerPostponed);
   }, START_MS).unref();
 }
