@@ -1,5 +1,7 @@
 /** The test harness. It starts real processes and imports no product code. */
 export { Authority, type TlsFiles, type IssueOptions, type KeyType } from './certificates.js';
+export { ageBackup, type BackupAge } from './aged-backup.js';
+export { BucketServer } from './bucket-server.js';
 export { TestClient, type Status, type ListedMember, type Alarm } from './client.js';
 export { Cluster, type ClusterOptions, type AddOptions } from './cluster.js';
 export { run, succeed, shell, isInstalled, type RunOptions, type Output } from './commands.js';
