@@ -1,80 +1,223 @@
-// Joins the compiled modules that a member loads into dist/bundle/ of the daemon, which starts faster and takes less memory.
-// The modules stay where they are, and the bundle refers to them: worker threads and helper processes run them, and third-party packages
-// are found from there. So the bundle is valid only in the layout for which it was made, which is the workspace or a packed lib/.
-import { realpathSync, rmSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
-import { join, relative } from 'node:path';
+// Joins the compiled modules of a member into dist/bundle/ of the daemon, which starts faster, takes less memory, and survives an upgrade.
+// What a member loads at once is written as plain files. All that it may need later goes into held-code.bin, which it keeps open: the
+// dynamic imports, the modules of threads and helper processes, and the console. The bundle is valid in every kind of installation.
+// apps/etcd/src/held-code/ is the other half of this script.
+import { mkdirSync, readFileSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire, isBuiltin } from 'node:module';
+import { dirname, join, relative } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { rolldown } from 'rolldown';
 
-/**
- * These modules are not copied into the bundle. `heap.js` has state, and is loaded before it. An `import-package.js` imports optional
- * packages by names that are known only at run time, which must be looked for from its own place.
- */
-const OUTSIDE = /\/(etcd\/dist\/heap|import-package)\.js$/;
+const HELD = 'globalThis[Symbol.for("kv.held-code")]';
+const HEADER_BYTES = 64;
+/** The packages whose installed folders the daemon finds at its start. */
+const LOCATED = ['etcd', 'server', 'engine', 'mvcc'];
+const ABSENT = '\0absent';
 
-const isOurs = (specifier) => /^(\.|\/|@kv\/)/.test(specifier);
+const slashed = (path) => path.replaceAll('\\', '/');
+const dist = realpathSync(process.argv[2]);
+const inWorkspace = (path) => slashed(relative(join(dist, '../../..'), path));
+/** Returns, for example, `mvcc/dist/store.js`. */
+const nameOf = (path) => inWorkspace(path).replace(/^(apps|packages)\//, '');
+const isThirdParty = (path) => inWorkspace(path).includes('node_modules/');
+const heldUrl = (path) => `${HELD}.urlOf("threads/${nameOf(path)}")`;
 
-/** Makes each bundled module find files and packages as it would from its own place. */
-function keepPlaces(target, isPacked) {
-  const fromBundle = (path) => relative(target, path);
+function installedUrl(path) {
+  const [name, ...rest] = nameOf(path).split('/');
+  if (!LOCATED.includes(name))
+    throw new Error(`${path} looks for installed files, which an upgrade may have removed.`);
+  return `${HELD}.installedUrlOf("${name}", "${rest.join('/')}")`;
+}
+
+/** The text that replaces a module, by the end of the module's path. */
+const REPLACEMENTS = {
+  '/better-sqlite3/lib/binding.js': () =>
+    `exports.getBinding = () => ${HELD}.addon("better-sqlite3");`,
+  '/fs-native-extensions/binding.js': () =>
+    `module.exports = ${HELD}.addon("fs-native-extensions");`,
+  '/@node-rs/bcrypt/binding.js': () => `module.exports = ${HELD}.addon("@node-rs/bcrypt");`,
+  '/backup/dist/target/import-package.js': () =>
+    'export const importPackage = () => import("@aws-sdk/client-s3");',
+  // OpenTelemetry is optional, and is loaded at the start.
+  '/server/dist/tracing/import-package.js': (path) =>
+    `let own; export const importPackage = async (name) => (own ??= await import(${installedUrl(path)})).importPackage(name);`,
+};
+
+/** The ways in which our modules name other code, apart from imports. */
+const RESOLVED = /createRequire\(import\.meta\.url\)\s*\.resolve\(\s*'([^']+)',?\s*\)/g;
+const REQUIRED = /createRequire\(import\.meta\.url\)\(\s*('[^']+'),?\s*\)/g;
+const SQLITE_OF_THREAD = /createRequire\(import\.meta\.url\)\((?:input\.)?engine\)/g;
+const SIBLING = /`\.\/([\w-]+)\.\$\{extension\}`|\baddressOf\('([\w-]+)'\)/g;
+
+/** Makes modules find each other in the archive. `onEntry` gets the path of each module that a thread or helper process is told to load. */
+function holdModules(onEntry) {
   return {
-    name: 'keep-places',
-    async resolveId(specifier, importer) {
-      if (importer === undefined) return null;
-      if (isBuiltin(specifier) || specifier.startsWith('node:')) return false;
-      // In a lib/, a third-party package is visible to all of ours. In the workspace, it is visible only to the one that depends on it.
-      if (isPacked && !isOurs(specifier)) return false;
-      const found = await this.resolve(specifier, importer);
-      if (isOurs(specifier) && !OUTSIDE.test(found.id)) return found;
-      return { id: fromBundle(found.id), external: 'absolute' };
+    name: 'hold-modules',
+    resolveId: {
+      filter: { id: /^(\.\/heap\.js|bufferutil|utf-8-validate)$/ },
+      handler(specifier, importer) {
+        // `ws` tries to load two optional addons.
+        if (!specifier.startsWith('.')) return ABSENT;
+        // `heap.js` has state, and is loaded before the bundle.
+        return relative(dist, dirname(importer)) === ''
+          ? { id: '../heap.js', external: 'absolute' }
+          : null;
+      },
     },
-    transform(code, path) {
-      if (/import\.meta\.(?!url\b)/.test(code)) {
-        this.error(
-          `${path} uses a property of import.meta other than url, which the bundle would change.`,
-        );
-      }
-      const url = `new URL(${JSON.stringify(fromBundle(path))}, import.meta.url).href`;
-      return code.replaceAll('import.meta.url', url);
+    load: {
+      filter: { id: /(absent|binding\.js|import-package\.js)$/ },
+      handler(path) {
+        if (path === ABSENT) return 'throw new Error("not installed"); module.exports = {};';
+        return Object.entries(REPLACEMENTS).find(([end]) => slashed(path).endsWith(end))?.[1](path);
+      },
+    },
+    transform: {
+      filter: { code: 'import.meta' },
+      handler(original, path) {
+        if (path.startsWith('\0') || isThirdParty(path)) return null;
+        if (/import\.meta\.(?!url\b)/.test(original)) {
+          this.error(
+            `${path} uses a property of import.meta other than url, which the bundle would change.`,
+          );
+        }
+        for (const [, first, second] of original.matchAll(SIBLING)) {
+          onEntry(join(dirname(path), `${first ?? second}.js`), this);
+        }
+        const code = original
+          .replace(RESOLVED, (whole, specifier) => {
+            if (specifier.endsWith('/package.json')) return whole;
+            if (!specifier.startsWith('@kv/')) return `"${specifier}"`;
+            const entry = createRequire(path).resolve(specifier);
+            onEntry(entry, this);
+            return `process.getBuiltinModule("node:url").fileURLToPath(${heldUrl(entry)})`;
+          })
+          .replace(REQUIRED, 'require($1)')
+          .replace(SQLITE_OF_THREAD, 'require("better-sqlite3")');
+        // What is still required from the installation is needed only at the start: YAML, grpc-js and the storage engines.
+        const isInstalled = code.includes('createRequire(') || nameOf(path).startsWith('etcd/');
+        return code.replaceAll('import.meta.url', isInstalled ? installedUrl(path) : heldUrl(path));
+      },
     },
   };
 }
 
-/** V8 keeps the text of a module in memory, with two bytes for every character if one of them is not Latin-1. */
-const asciiOnly = {
-  name: 'ascii-only',
-  generateBundle(_options, files) {
-    for (const file of Object.values(files)) {
-      file.code = file.code.replace(
+function finished(code) {
+  return (
+    code
+      .replace(/(?<![\w.$'"`])import\((?=(?:"([^"]*)")?)/g, (whole, specifier = '') =>
+        isBuiltin(specifier) ? whole : `${HELD}.import(import.meta.url, `,
+      )
+      // V8 keeps the text of a module in memory, with two bytes for every character if one of them is not Latin-1.
+      .replace(
         /[\u0080-\uffff]/g,
         (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-      );
-    }
-  },
-};
+      )
+  );
+}
 
-/** `dist` is the folder with the daemon's compiled modules. With `isPacked` it lies in a lib/, which will be installed elsewhere. */
-async function bundleDaemon(dist, isPacked) {
-  const target = join(dist, 'bundle');
-  rmSync(target, { recursive: true, force: true });
-  await using build = await rolldown({
-    input: join(dist, 'serve.js'),
+async function chunksOf(input, onEntry, outputOptions) {
+  const build = await rolldown({
+    input,
     cwd: dist,
     platform: 'node',
     makeAbsoluteExternalsRelative: false,
-    plugins: [keepPlaces(target, isPacked), asciiOnly],
+    plugins: [holdModules(onEntry)],
     checks: { ineffectiveDynamicImport: false, pluginTimings: false },
     experimental: { attachDebugInfo: 'none' },
   });
-  await build.write({
-    dir: target,
+  const { output } = await build.generate({
     format: 'esm',
     keepNames: true,
     comments: false,
-    chunkFileNames: '[name].js',
-    // Without this, each set of modules that the start shares with a dynamic import would become a file of its own.
-    codeSplitting: { groups: [{ name: 'start', tags: ['$initial'] }] },
+    ...outputOptions,
+  });
+  await build.close();
+  return output.map(({ fileName, code, imports, moduleIds }) => ({
+    fileName,
+    code: finished(code),
+    imports,
+    moduleIds,
+  }));
+}
+
+/** Threads get a build of their own, so that each loads only the modules that it uses, and the main thread's stay in one file. */
+function threadChunks(entries) {
+  const input = Object.fromEntries([...entries].sort().map((path) => [nameOf(path), path]));
+  const onEntry = (path, context) => {
+    if (entries.has(path)) return;
+    entries.add(path);
+    context.emitFile({ type: 'chunk', id: path, fileName: `threads/${nameOf(path)}` });
+  };
+  return chunksOf(input, onEntry, {
+    entryFileNames: 'threads/[name]',
+    chunkFileNames: 'threads/[name].js',
   });
 }
 
-await bundleDaemon(realpathSync(process.argv[2]), process.argv[3] === '--packed');
+function consoleFiles() {
+  const manifest = createRequire(join(dist, 'serve.js')).resolve('@kv/console/package.json');
+  const folder = join(dirname(manifest), 'dist');
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name))
+    .sort()
+    .map((path) => [`console/${slashed(relative(folder, path))}`, readFileSync(path)]);
+}
+
+/** The header has the extent of the index, and the index that of each file. */
+function archiveOf(files) {
+  const parts = [];
+  let offset = HEADER_BYTES;
+  const append = (content) => {
+    const bytes = Buffer.from(content);
+    parts.push(bytes);
+    offset += bytes.length;
+    return [offset - bytes.length, bytes.length, crc32(bytes)];
+  };
+  const index = Object.fromEntries(files.map(([name, content]) => [name, append(content)]));
+  const header = JSON.stringify(append(JSON.stringify(index))).padEnd(HEADER_BYTES);
+  return Buffer.concat([Buffer.from(header), ...parts]);
+}
+
+/** Returns the licences of the third-party packages whose code is in the chunks. */
+function licencesOf(chunks) {
+  const paths = chunks
+    .flatMap(({ moduleIds }) => moduleIds)
+    .filter((path) => !path.startsWith('\0') && isThirdParty(path));
+  const folders = new Set(
+    paths.map((path) => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(slashed(path))[0]),
+  );
+  const sections = [...folders].map((folder) => {
+    const read = (file) => readFileSync(join(folder, file), 'utf8');
+    const { name, version, license } = JSON.parse(read('package.json'));
+    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+    return [`## ${name} - ${version} (${license})`, ...files.map(read)].join('\n\n');
+  });
+  return sections.sort().join('\n\n');
+}
+
+const entries = new Set();
+const main = await chunksOf(join(dist, 'serve.js'), (path) => entries.add(path), {
+  chunkFileNames: '[name].js',
+  // Without this, each set of modules that the start shares with a dynamic import would become a file of its own.
+  codeSplitting: { groups: [{ name: 'start', tags: ['$initial'] }] },
+});
+const chunks = [...main, ...(await threadChunks(entries))];
+const initial = new Set(['serve.js']);
+for (const name of initial) {
+  for (const imported of main.find(({ fileName }) => fileName === name)?.imports ?? [])
+    initial.add(imported);
+}
+const loader = readFileSync(join(dist, 'held-code', 'loader.js'), 'utf8');
+const held = [['loader.js', loader.replace(/^\/\/# sourceMappingURL=.*/m, '')], ...consoleFiles()];
+
+const target = join(dist, 'bundle');
+// The files are replaced and not overwritten, because a running member may hold them.
+rmSync(target, { recursive: true, force: true });
+mkdirSync(target);
+for (const { fileName, code } of chunks) {
+  if (initial.has(fileName)) writeFileSync(join(target, fileName), code);
+  else held.push([fileName, code]);
+}
+writeFileSync(join(target, 'held-code.bin'), archiveOf(held));
+writeFileSync(join(target, 'licenses.txt'), licencesOf(chunks));

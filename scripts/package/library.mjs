@@ -3,9 +3,8 @@
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
-import { nodeBin, root } from '../toolchain.mjs';
+import { root } from '../toolchain.mjs';
 import { packageDirs } from '../workspace-state.mjs';
-import { run } from './run.mjs';
 
 /** No package depends on these: a member loads them by name. */
 const ENGINES = ['@kv/engine-leveldb', '@kv/engine-rocksdb'];
@@ -112,7 +111,7 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
       continue;
     }
     for (const file of readdirSync(dist, { recursive: true })) {
-      // The entry points `./sim` re-export the simulator, which is not packed. The daemon's bundle is made anew for this layout.
+      // The entry points `./sim` re-export the simulator, which is not packed. The daemon's bundle is copied as it is.
       if (!wanted.test(file) || /^(sim|bundle)\//.test(file)) continue;
       const path = join(shortName(name), 'dist', file);
       const text = relocate(readFileSync(join(dist, file), 'utf8'), path, packages, external);
@@ -121,11 +120,10 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
     }
   }
   if (packages.has(DAEMON)) {
-    run(nodeBin, [
-      join(root, 'scripts', 'bundle-daemon.mjs'),
-      join(target, shortName(DAEMON), 'dist'),
-      '--packed',
-    ]);
+    const bundle = join('dist', 'bundle');
+    cpSync(join(root, packages.get(DAEMON).dir, bundle), join(target, shortName(DAEMON), bundle), {
+      recursive: true,
+    });
   }
   for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
   return Object.assign({}, ...[...packages.values()].map(bindingsOf));

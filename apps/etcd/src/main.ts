@@ -24,7 +24,6 @@ if (word === 'gateway' || word === 'grpc-proxy') {
   // The heap flags need their own import. Node loads all modules of an import graph, which fills the heap, before it
   // runs any of them.
   await import('./heap.js');
-  const { loadMember } = await import('./own-modules.js');
-  const { serveMember } = await loadMember(process.env);
-  await serveMember();
+  const { runMember } = await import('./own-modules.js');
+  await runMember(process.env);
 }

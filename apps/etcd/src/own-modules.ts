@@ -1,7 +1,12 @@
 /** Loads the code of a member: the bundle that the build has made, or else its thousand modules. */
 import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { holdCode, originalOf } from './held-code/hold.js';
+import { hasChanged } from './held-code/loader.js';
+import { nodeProblem } from './node-version.js';
 import type * as Serve from './serve.js';
 
+const ARCHIVE = new URL('bundle/held-code.bin', import.meta.url);
 const BUNDLE = new URL('bundle/serve.js', import.meta.url);
 
 /** In older versions of Node, registering a hook changes how CommonJS packages are loaded. */
@@ -29,9 +34,22 @@ export async function loadOwnModules<T>(load: () => Promise<T>): Promise<T> {
   }
 }
 
-/** The npm package `@kv/etcd` has no bundle. `KV_BUNDLE=off` gives stack traces with the names of our modules, and lets a preload change them. */
-export function loadMember(env: NodeJS.ProcessEnv): Promise<typeof Serve> {
-  if (env['KV_BUNDLE'] === 'off' || !existsSync(BUNDLE))
-    return loadOwnModules(() => import('./serve.js'));
-  return import(BUNDLE.href) as Promise<typeof Serve>;
+/** `KV_BUNDLE=off` gives stack traces with the names of our modules, and lets a preload change them. Such a member does not hold its code. */
+export async function runMember(env: NodeJS.ProcessEnv): Promise<void> {
+  const archive = originalOf(fileURLToPath(ARCHIVE));
+  const node = originalOf(process.execPath);
+  const hasInstallationChanged = (): boolean => hasChanged(archive) || hasChanged(node);
+  if (env['KV_BUNDLE'] === 'off' || !existsSync(BUNDLE)) {
+    const { serveMember } = await loadOwnModules(() => import('./serve.js'));
+    return serveMember({ hasInstallationChanged });
+  }
+  const held = holdCode(archive, node, nodeProblem(process.versions.node, node.path) === undefined);
+  const { serveMember } = (await import(BUNDLE.href)) as typeof Serve;
+  if (hasChanged(archive)) {
+    process.stderr.write(
+      'Error: the installation changed while the member was loading; start it again\n',
+    );
+    process.exit(1);
+  }
+  return serveMember({ hasInstallationChanged, readConsole: () => held.readFolder('console') });
 }

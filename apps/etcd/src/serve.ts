@@ -31,6 +31,9 @@ import { printVersion } from './version.js';
 const { env } = process;
 const SUPPORTED_ARCHITECTURES: readonly string[] = ['amd64', 'arm64', 'ppc64le', 's390x'];
 
+/** What depends on how the code was loaded. */
+export type Installation = Pick<DaemonOptions, 'hasInstallationChanged' | 'readConsole'>;
+
 function exitWith(code: number, text: string): never {
   process.stderr.write(text);
   process.exit(code);
@@ -77,11 +80,10 @@ class Signals {
   }
 }
 
-async function run({
-  member,
-  daemon: config,
-  notes,
-}: Extract<ParsedConfig, { type: 'run' }>): Promise<never> {
+async function run(
+  { member, daemon: config, notes }: Extract<ParsedConfig, { type: 'run' }>,
+  installation: Installation,
+): Promise<never> {
   const problem = nodeProblem(process.versions.node, process.execPath);
   if (problem !== undefined) exitWith(ExitCode.failure, problem);
   const logger = openLoggerOrExit(config.logging, notes);
@@ -118,6 +120,7 @@ async function run({
     memory: memoryGauge(() => !isStarved),
     collectYoungGarbage,
     collectGarbage: provokeCollection,
+    ...installation,
     findConsole: () =>
       join(dirname(createRequire(import.meta.url).resolve('@kv/console/package.json')), 'dist'),
     // Only the owner may read the member's files. Some libraries create files without asking for a mode, so the umask
@@ -193,7 +196,7 @@ async function serve(options: DaemonOptions): Promise<Ended> {
   return { error, title: 'member failed', isClosed };
 }
 
-export async function serveMember(): Promise<void> {
+export async function serveMember(installation: Installation): Promise<void> {
   const parsed = loadConfig(process.argv.slice(2), env);
   switch (parsed.type) {
     case 'version':
@@ -213,6 +216,6 @@ export async function serveMember(): Promise<void> {
       reportProblems(parsed);
       break;
     case 'run':
-      await run(parsed);
+      await run(parsed, installation);
   }
 }

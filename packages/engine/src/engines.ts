@@ -30,11 +30,16 @@ export class StorageEngineError extends CodedError<StorageEngineErrorCode> {
 /** Loads the module of an engine that has a package of its own. */
 export type LoadEngine = (name: Exclude<EngineName, 'sqlite'>) => Promise<EngineModule>;
 
+/** A member opens its store again after a repair, and an upgrade may have removed the engine's files by then. */
+const loaded = new Map<EngineName, EngineModule>();
+
 /**
  * Looks for the engine's package beside this package and beside the running program. Throws `StorageEngineError` with
  * `notInstalled`.
  */
 export const loadEngine: LoadEngine = async (name) => {
+  const known = loaded.get(name);
+  if (known !== undefined) return known;
   const specifier = `@kv/engine-${name}`;
   const module = findModule(specifier);
   const missing = (remedy: string, cause?: unknown): StorageEngineError =>
@@ -46,7 +51,9 @@ export const loadEngine: LoadEngine = async (name) => {
   // No message names a package of ours: the scope `@kv` of the public registry belongs to someone else.
   if (module === undefined) throw missing('use the release archive or the container image');
   try {
-    return (await import(pathToFileURL(module).href)) as EngineModule;
+    const engine = (await import(pathToFileURL(module).href)) as EngineModule;
+    loaded.set(name, engine);
+    return engine;
   } catch (error) {
     const lacksBinary =
       error instanceof Error && /^Unable to locate .* binding/.test(error.message);

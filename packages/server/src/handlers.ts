@@ -48,6 +48,8 @@ export interface MemberHandlersOptions {
   readonly budget?: MemoryBudget;
   /** Returns the folder with the built files of the web console. Absent if the program has none. */
   readonly findConsole?: () => string;
+  /** Returns the files of the web console by their relative paths. It takes precedence over `findConsole`. */
+  readonly readConsole?: () => ReadonlyMap<string, Uint8Array>;
   /** Returns whether the listeners admit clients without a certificate only because they run as the member's user. */
   readonly isRestricted?: () => boolean;
 }
@@ -93,7 +95,8 @@ export function handlersWith(
   observed: Pick<ObservationParts, 'health' | 'waiting'>,
   options: MemberHandlersOptions,
 ): MemberHandlers {
-  const { member, calls, metrics, daemon, logger, budget, findConsole } = options;
+  const { member, calls, metrics, daemon, logger, budget } = options;
+  const findConsole = options.readConsole ?? options.findConsole;
   invariant(calls instanceof InProcessCalls, 'the handlers are given an InProcessCalls');
   const access = accessOf(options, () => member.view().isAuthEnabled);
   const parts = {

@@ -1,6 +1,7 @@
 /** `@kv/threads`: starts worker threads and talks to them. The code that runs inside a thread imports `@kv/threads/worker`. */
 export { decodeError } from './error-codec.js';
 export type { EncodedError } from './error-codec.js';
+export { forkHelper } from './launch.js';
 export { RequestThread } from './request-thread.js';
 export type { RequestThreadOptions, ThreadOptions } from './request-thread.js';
 export { runJob } from './run-job.js';

@@ -2,6 +2,7 @@
 import { Worker } from 'node:worker_threads';
 import type { ResourceLimits, Transferable } from 'node:worker_threads';
 import { decodeError, type ErrorClass } from './error-codec.js';
+import { threadModule } from './launch.js';
 import type { FromWorker, ToWorker } from './protocol.js';
 import { ThreadError } from './thread-error.js';
 
@@ -55,7 +56,7 @@ export class RequestThread<Request, Reply, Notice = never> {
     signal?.throwIfAborted();
     this.#options = options;
     // The Node options of the process are not inherited: some, such as `--input-type`, would keep the module from loading.
-    const worker = new Worker(module, {
+    const worker = new Worker(threadModule(module), {
       workerData,
       transferList: [...transferList],
       resourceLimits,

@@ -2,9 +2,9 @@
  * A backup folder that only a helper process touches. A call into a dead mount cannot be cancelled, and Node does not exit before the calls of
  * all its threads have returned. In a process of its own, such a call delays neither the member's syncs nor its exit.
  */
-import { fork, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { decodeError } from '@kv/threads';
+import { decodeError, forkHelper } from '@kv/threads';
 import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
 import type { BackupTarget, StoredFile } from './target.js';
 
@@ -110,7 +110,7 @@ export class IsolatedFolder implements BackupTarget {
   #start(): ChildProcess {
     // The module is resolved by its package name, because the helper runs compiled code only.
     const module = createRequire(import.meta.url).resolve('@kv/backup/folder-process');
-    const helper = fork(module, [this.address], {
+    const helper = forkHelper(module, [this.address], {
       execArgv: NODE_FLAGS,
       env: { ...process.env, ...ALLOCATOR_ENV, NODE_OPTIONS: '' },
       serialization: 'advanced',

@@ -40,8 +40,6 @@ export interface WebSocketOptions extends WebSocketParts {
   readonly budget?: MemoryBudget | undefined;
 }
 
-const require = createRequire(import.meta.url);
-
 /**
  * The largest allowed message may be split into fragments as small as this. It sets the limit on the number of
  * fragments, which is needed because `ws` keeps a buffer for each.
@@ -155,7 +153,7 @@ async function serveInTurn(
  * one.
  */
 function openServer(messageBytesMax: number): Ws.WebSocketServer {
-  const { WebSocketServer } = require('ws') as typeof Ws;
+  const { WebSocketServer } = createRequire(import.meta.url)('ws') as typeof Ws;
   return new WebSocketServer({
     noServer: true,
     clientTracking: false,

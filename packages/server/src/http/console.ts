@@ -46,29 +46,45 @@ interface ConsoleFile {
 
 type ConsoleFiles = ReadonlyMap<string, ConsoleFile>;
 
-async function readFiles(folder: string, head: string): Promise<ConsoleFiles> {
-  const files = new Map<string, ConsoleFile>();
+/** The contents of files, by their relative paths. */
+type Contents = ReadonlyMap<string, Uint8Array>;
+
+async function readFolder(folder: string): Promise<Contents> {
+  const contents = new Map<string, Uint8Array>();
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-    const type = CONTENT_TYPES[extname(entry.name)];
-    if (!entry.isFile() || type === undefined) continue;
+    if (!entry.isFile() || !(extname(entry.name) in CONTENT_TYPES)) continue;
     const path = join(entry.parentPath, entry.name);
-    const name = relative(folder, path).replaceAll(sep, '/');
-    const read = await readFile(path);
+    contents.set(relative(folder, path).replaceAll(sep, '/'), await readFile(path));
+  }
+  if (!contents.has(PAGE)) throw new Error(`${join(folder, PAGE)} does not exist`);
+  return contents;
+}
+
+async function readFiles(source: string | Contents, head: string): Promise<ConsoleFiles> {
+  const files = new Map<string, ConsoleFile>();
+  for (const [name, read] of typeof source === 'string' ? await readFolder(source) : source) {
+    const type = CONTENT_TYPES[extname(name)];
+    if (type === undefined) continue;
     const plain =
-      name === PAGE ? Buffer.from(read.toString().replace('</head>', `${head}</head>`)) : read;
+      name === PAGE
+        ? Buffer.from(new TextDecoder().decode(read).replace('</head>', `${head}</head>`))
+        : read;
     const gzipped = await promisify(gzip)(plain);
     files.set(name, { type, plain, gzipped });
   }
-  if (!files.has(PAGE)) throw new Error(`${join(folder, PAGE)} does not exist`);
   return files;
 }
 
-/** `findFolder` returns the folder of the built files. It is not called before the first request. `head` is HTML to add to the page's head. */
-export function consoleHandler(findFolder: () => string, logger: Logger, head = ''): HttpHandler {
+/** `find` returns the built files, or their folder. It is not called before the first request. `head` is HTML to add to the page's head. */
+export function consoleHandler(
+  find: () => string | Contents,
+  logger: Logger,
+  head = '',
+): HttpHandler {
   let loaded: Promise<ConsoleFiles | undefined> | undefined;
   const load = (): Promise<ConsoleFiles | undefined> =>
     Promise.resolve()
-      .then(() => readFiles(findFolder(), head))
+      .then(() => readFiles(find(), head))
       .catch((error: unknown) => {
         logger.log('warn', 'cannot read the files of the web console', { error: String(error) });
         // The cause may pass, such as a lack of file descriptors.

@@ -29,6 +29,10 @@ export interface StartOptions {
   readonly previousClosed?: Promise<void> | undefined;
   /** Returns the folder with the built files of the web console. Without it, the daemon serves no console. */
   readonly findConsole?: () => string;
+  /** Returns the files of the web console by their relative paths. It takes precedence over `findConsole`. */
+  readonly readConsole?: () => ReadonlyMap<string, Uint8Array>;
+  /** Returns whether the program's files were deleted or replaced since the process started. The member then asks for a restart. */
+  readonly hasInstallationChanged?: () => boolean;
   /** Called after the sockets have been opened, and before the first file of the data directory is written. */
   readonly beforeWriting?: () => void;
 }

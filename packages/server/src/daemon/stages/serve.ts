@@ -169,7 +169,7 @@ function serveListeners(
 }
 
 function handlersOf(running: Running, served: Services): MemberHandlers {
-  const { member: config, daemon, logger, findConsole } = running.options;
+  const { member: config, daemon, logger, findConsole, readConsole } = running.options;
   const { member } = running;
   const { budget } = running.clients;
   return handlersWith(running.probes, {
@@ -183,6 +183,7 @@ function handlersOf(running: Running, served: Services): MemberHandlers {
     budget,
     ...(running.backup && { backup: running.backup }),
     ...(findConsole && { findConsole }),
+    ...(readConsole && { readConsole }),
   });
 }
 

@@ -1,0 +1,104 @@
+/** Opens every file of the installation that a member may need after its start. `scripts/bundle-daemon.mjs` writes the archive. */
+import { existsSync, openSync, readFileSync, readSync, readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { HeldCode, stampOf, type Addon, type Extent, type Original } from './loader.js';
+
+/** The archive begins with the extent of its index, as JSON that is padded to this length. */
+const HEADER_BYTES = 64;
+
+export const originalOf = (path: string): Original => ({ path, stamp: stampOf(path) });
+
+type Packages = Readonly<Record<'etcd' | 'server' | 'engine' | 'mvcc', string>>;
+
+function findPackages(): Packages {
+  const etcd = new URL('../../', import.meta.url).href;
+  const manifest = JSON.parse(readFileSync(new URL('package.json', etcd), 'utf8')) as object;
+  // In a packed lib/, our packages lie side by side and declare no dependencies.
+  const find = (name: string, from: string): string =>
+    'dependencies' in manifest
+      ? new URL('.', pathToFileURL(createRequire(from).resolve(`@kv/${name}/package.json`))).href
+      : new URL(`../${name}/`, from).href;
+  const server = find('server', etcd);
+  const engine = find('engine', server);
+  return { etcd, server, engine, mvcc: find('mvcc', engine) };
+}
+
+function holdAddon(path: string, isLoaded: boolean): Addon {
+  return { ...originalOf(path), descriptor: openSync(path, 'r'), isLoaded };
+}
+
+/** Holds the file from which a package has loaded its addon. */
+function loadedAddon(exports: unknown): Addon | undefined {
+  const module = Object.values(createRequire(import.meta.url).cache).find(
+    (each) => each?.filename.endsWith('.node') === true && each.exports === exports,
+  );
+  return module && holdAddon(module.filename, true);
+}
+
+const bindingOf = (name: string, from: string): unknown =>
+  createRequire(createRequire(from).resolve(name))('./binding.js');
+
+function sqliteAddon(mvcc: string): Addon | undefined {
+  const vendored = './vendor/better-sqlite3/lib/index.js';
+  const name = existsSync(new URL(vendored, mvcc)) ? vendored : 'better-sqlite3';
+  return loadedAddon((bindingOf(name, mvcc) as { getBinding(): unknown }).getBinding());
+}
+
+/** This addon is not loaded, which would take 3 MiB in a member that may never see a password. It comes in one package for each system. */
+function bcryptAddon(server: string): Addon | undefined {
+  const chosen = process.env['NAPI_RS_NATIVE_LIBRARY_PATH'];
+  if (chosen) return holdAddon(chosen, false);
+  const { resolve } = createRequire(createRequire(server).resolve('@node-rs/bcrypt'));
+  const isMusl = optional(() => readFileSync('/proc/self/maps', 'latin1'))?.includes('/ld-musl-');
+  for (const suffix of [isMusl === true ? '-musl' : '-gnu', '-msvc', '']) {
+    const path = optional(() =>
+      resolve(`@node-rs/bcrypt-${process.platform}-${process.arch}${suffix}`),
+    );
+    if (path !== undefined) return holdAddon(path, false);
+  }
+  return undefined;
+}
+
+function optional<T>(find: () => T): T | undefined {
+  try {
+    return find();
+  } catch {
+    return undefined;
+  }
+}
+
+/** The release archive has the libraries that Node needs, and that a system may lack, in lib/system. */
+function holdLibraries(etcd: string): readonly number[] {
+  const folder = fileURLToPath(new URL('../system', etcd));
+  if (dirname(folder) !== dirname(process.execPath) || !existsSync(folder)) return [];
+  return readdirSync(folder).map((name) => openSync(join(folder, name), 'r'));
+}
+
+/** The descriptors stay open until the process exits. `canLoadAddons` is false on a Node that they would crash. */
+export function holdCode(archive: Original, node: Original, canLoadAddons: boolean): HeldCode {
+  const descriptor = openSync(archive.path, 'r');
+  const header = Buffer.alloc(HEADER_BYTES);
+  readSync(descriptor, header, 0, HEADER_BYTES, 0);
+  const packages = findPackages();
+  return new HeldCode({
+    archive,
+    descriptor,
+    index: JSON.parse(header.toString()) as Extent,
+    base: new URL('.', pathToFileURL(archive.path)).href,
+    packages,
+    addons: canLoadAddons
+      ? {
+          'better-sqlite3': sqliteAddon(packages.mvcc),
+          // The users of these two also work without them.
+          'fs-native-extensions': optional(() =>
+            loadedAddon(bindingOf('fs-native-extensions', packages.mvcc)),
+          ),
+          '@node-rs/bcrypt': optional(() => bcryptAddon(packages.server)),
+        }
+      : {},
+    node,
+    libraries: holdLibraries(packages.etcd),
+  });
+}
