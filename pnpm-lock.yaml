@@ -143,9 +143,6 @@ importers:
       bcryptjs:
         specifier: 3.0.3
         version: 3.0.3
-      better-sqlite3:
-        specifier: 13.2.0
-        version: 13.2.0
       fs-native-extensions:
         specifier: 1.6.0
         version: 1.6.0
@@ -1000,6 +997,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/proxy:
     dependencies:

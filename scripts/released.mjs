@@ -6,13 +6,11 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
+import { locked } from './lock.mjs';
 import { RELEASES } from './releases.mjs';
 import { NODE_VERSION, nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
 
 const NOT_AVAILABLE = 3;
-/** Longer than a build takes on a machine that is busy with other things. */
-const WAIT_MS_MAX = 20 * 60_000;
 /** Without a registry pnpm asks for it again and again. */
 const INSTALL_MS_MAX = 3 * 60_000;
 /** The folders below apps/ that are built, where the release has them. */
@@ -35,14 +33,6 @@ function run(program, args, cwd, code, reason, timeout) {
   const { status, error, stdout, stderr } = attempt(program, args, cwd, timeout);
   if (status !== 0) end(code, `${reason}\n${error?.message ?? `${stdout}${stderr}`}`.trim());
   return stdout.trim();
-}
-
-/** One at a time. The operating system gives the lock back however its holder ends, which no file with a name in it can promise. */
-function locked(path, work) {
-  const lock = new DatabaseSync(path, { timeout: WAIT_MS_MAX });
-  lock.exec('BEGIN EXCLUSIVE');
-  work();
-  lock.close();
 }
 
 function build(commit, folder) {

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { slashed } from './platforms.mjs';
 
 /** The files outside of the packages that a build depends on. turbo.json lists the same under `globalDependencies`. */
 const SHARED_INPUTS = [
@@ -24,7 +25,7 @@ function* filesBelow(dir) {
 /** Returns the directories of all workspace packages, relative to `root`. */
 export function packageDirs(root) {
   const groups = ['packages', 'apps'].flatMap((group) =>
-    existsSync(join(root, group)) ? readdirSync(join(root, group)).map((d) => join(group, d)) : [],
+    existsSync(join(root, group)) ? readdirSync(join(root, group)).map((d) => `${group}/${d}`) : [],
   );
   return ['proto', 'bench', 'examples', 'harness', 'tests', 'tidy', ...groups].filter((d) =>
     existsSync(join(root, d, 'package.json')),
@@ -61,7 +62,7 @@ export function fingerprintOf(root, what) {
       hash.update(readFileSync(join(root, file)));
     for (const dir of dirs) {
       for (const file of [...filesBelow(join(root, dir))].sort()) {
-        if (isBuildInput(relative(join(root, dir), file))) addStatus(hash, root, file);
+        if (isBuildInput(slashed(relative(join(root, dir), file)))) addStatus(hash, root, file);
       }
     }
   }

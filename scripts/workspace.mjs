@@ -22,6 +22,7 @@ import {
   siteOptions,
   systemdOptions,
 } from './package/options.mjs';
+import { isWindows } from './platforms.mjs';
 import { ensureToolchain, nodeBin, root, toolchainEnv } from './toolchain.mjs';
 
 function build(isWhole = true) {
@@ -34,8 +35,12 @@ function build(isWhole = true) {
 /** Runs a command in place of this process, as far as Node allows: it forwards signals, and exits when the child exits. */
 function become(command, args, env) {
   const child = spawn(command, args, { cwd: root, env, stdio: 'inherit' });
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']) {
-    process.on(signal, () => child.kill(signal));
+  if (isWindows) {
+    // The console sends these to the child too. `kill` would terminate it at once, before it has stopped cleanly.
+    for (const signal of ['SIGINT', 'SIGBREAK', 'SIGHUP']) process.on(signal, () => undefined);
+  } else {
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'])
+      process.on(signal, () => child.kill(signal));
   }
   child.on('exit', (code, signal) => {
     process.exit(signal === null ? (code ?? 1) : 128);
@@ -48,7 +53,10 @@ function start(args) {
   const configured = named('data-dir') || named('config-file') || 'ETCD_DATA_DIR' in process.env;
   const defaults = configured ? [] : ['--data-dir', join(root, 'data', 'default.etcd')];
   const env = { ...process.env, KV_START_BANNER: '1' };
-  become(join(root, 'bin', 'etcd'), [...defaults, ...args], env);
+  const [program, ...first] = isWindows
+    ? [nodeBin, join(root, 'apps/etcd/dist/main.js')]
+    : [join(root, 'bin', 'etcd')];
+  become(program, [...first, ...defaults, ...args], env);
 }
 
 /** Runs a script with the toolchain's Node, after `prepare` has checked the arguments and installed or built what the script needs. */
@@ -60,18 +68,22 @@ const script = (path, prepare) => (args) => {
 /** Checks the arguments before it builds, so that a mistake is reported at once. */
 const built = (check) => (args) => {
   check?.(args);
+  ensureToolchain();
   build();
 };
 
 /** With `--from`, the artifacts exist already and nothing is built. */
-const emulated = (options) => (args) =>
-  options(args).from === undefined ? build() : ensureToolchain();
+const emulated = (options) => (args) => {
+  const { from } = options(args);
+  ensureToolchain();
+  if (from === undefined) build();
+};
 
 const COMMANDS = {
   start,
   // The test runner builds by itself, so that it can report a failed build in its summary.
   test: script('scripts/test/main.mjs', () => ensureToolchain()),
-  build: built(),
+  build: () => build(),
   bench: script('bench/dist/main.js', built()),
   sim: script('apps/sim/dist/main.js', built()),
   operator: script('tests/operator/main.ts', built()),
@@ -92,4 +104,9 @@ if (!Object.hasOwn(COMMANDS, command)) {
   process.stderr.write(`usage: node scripts/workspace.mjs ${names} [arguments]\n`);
   process.exit(2);
 }
-COMMANDS[command](args);
+try {
+  COMMANDS[command](args);
+} catch (error) {
+  process.stderr.write(`${error.message}\n`);
+  process.exit(1);
+}

@@ -47,5 +47,6 @@ export {
   withCompileCache,
   type EtcdProgram,
 } from './programs.js';
+export { packedFolder, tarballsIn, type TarballKind } from './tarballs.js';
 export { mountSmallDisk, type SmallDisk } from './small-disk.js';
 export { enableAuthentication, type User } from './users.js';

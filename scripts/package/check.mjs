@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ownPlatform } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { unpackLibraries } from './debian.mjs';
 import { layFiles } from './image.mjs';
@@ -10,6 +11,7 @@ import { makeProgramFolder, programs } from './program-folder.mjs';
 import {
   expect,
   has,
+  imageProblem,
   inImage,
   openConsole,
   putAndGet,
@@ -19,6 +21,20 @@ import {
 import { run } from './run.mjs';
 
 const { version: packageVersion } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+
+async function checkImage(folder, system, work) {
+  const upper = join(work, 'upper');
+  layFiles(folder, system, upper);
+  run('cp', ['-al', `${upper}/.`, system]);
+  await withMember(inImage(system), [], async (member) => {
+    putAndGet(member);
+    restoreNamespace(member);
+    await openConsole(member);
+  });
+  // The data are where etcd's image keeps them. They are also found where earlier images of ours kept them.
+  renameSync(join(system, 'var/lib/etcd/default.etcd'), join(system, 'default.etcd'));
+  await withMember(inImage(system), [], ({ kvctl }) => expect(kvctl('get', 'greeting'), 'hello'));
+}
 
 if (!has('apt-get') || !has('dpkg-deb')) {
   process.stdout.write('skipped: apt-get or dpkg-deb is not available\n');
@@ -31,22 +47,20 @@ try {
   mkdirSync(system);
   const { arch } = process;
   const libraries = unpackLibraries(system, join(work, 'debian'), arch);
-  makeProgramFolder({ folder, system, libraries, work: join(work, 'npm'), arch });
+  makeProgramFolder({
+    folder,
+    system,
+    libraries,
+    work: join(work, 'npm'),
+    platform: ownPlatform(),
+  });
   for (const name of Object.keys(programs)) {
     const version = [name === 'etcd' ? '--version' : 'version'];
     expect(run(join(folder, 'bin', name), version, { env: {} }), packageVersion);
   }
-  const upper = join(work, 'upper');
-  layFiles(folder, system, upper);
-  run('cp', ['-al', `${upper}/.`, system]);
-  await withMember(inImage(system), [], async (member) => {
-    putAndGet(member);
-    restoreNamespace(member);
-    await openConsole(member);
-  });
-  // The data are where etcd's image keeps them. They are also found where earlier images of ours kept them.
-  renameSync(join(system, 'var/lib/etcd/default.etcd'), join(system, 'default.etcd'));
-  await withMember(inImage(system), [], ({ kvctl }) => expect(kvctl('get', 'greeting'), 'hello'));
+  const problem = imageProblem();
+  if (problem === undefined) await checkImage(folder, system, work);
+  else process.stdout.write(`skipped: ${problem}\n`);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -6,11 +6,12 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
+import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { packClientDocs } from './client-docs.mjs';
 
 const client = join(root, 'packages', 'client');
-/** A test names an empty folder of its own, so that it can run beside a real pack. */
+/** A caller may name an empty folder of its own, so that it can run beside `pnpm pack`. */
 const target = process.argv[2] ?? join(client, 'node_modules', '.packed');
 /** grpc-js loads it to serve its own statistics, which a client does not. */
 const unneeded = new Set(['@grpc/proto-loader']);
@@ -18,7 +19,7 @@ const unneeded = new Set(['@grpc/proto-loader']);
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 const nameOf = (specifier) => /^(@[^/]+\/)?[^/]+/.exec(specifier)[0];
 const isOurs = (name) => name.startsWith('@kv/');
-const isCommonJs = (path) => path.includes('/dist/cjs/') || path.includes('/grpc-js/');
+const isCommonJs = (path) => /\/(dist\/cjs|grpc-js)\//.test(slashed(path));
 
 /** Packages by name: where each is installed. */
 const homes = new Map();
@@ -68,7 +69,7 @@ function fileOf(specifier, from) {
 function placeOf(file) {
   const known = places.get(file);
   if (known !== undefined) return known;
-  const [name, home] = [...homes].find(([, folder]) => file.startsWith(`${folder}/`));
+  const [name, home] = [...homes].find(([, folder]) => file.startsWith(join(folder, '/')));
   const place = join(target, 'vendor', name, relative(home, file));
   places.set(file, place);
   if (!file.endsWith('package.json')) waiting.push(file);
@@ -88,12 +89,12 @@ function relocated(file) {
     if (found === undefined) throw new Error(`${file}: what is ${fileName}?`);
     const place = placeOf(found);
     if (fileName.startsWith('.')) continue;
-    const there = relative(dirname(places.get(file)), place).replace(/\.d\.ts$/, '.js');
+    const there = slashed(relative(dirname(places.get(file)), place)).replace(/\.d\.ts$/, '.js');
     const start = text.indexOf(fileName, pos);
     const path = there.startsWith('.') ? there : `./${there}`;
     result = result.slice(0, start) + path + result.slice(start + fileName.length);
   }
-  return places.get(file).includes('/vendor/')
+  return places.get(file).startsWith(join(target, 'vendor'))
     ? result.replace(/\n\/\/# sourceMappingURL=.*\s*$/, '\n')
     : result;
 }

@@ -3,8 +3,10 @@
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
+import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { packageDirs } from '../workspace-state.mjs';
+import { DRIVER, vendorSqlite } from './sqlite.mjs';
 
 /** No package depends on these: a member loads them by name. */
 const ENGINES = ['@kv/engine-leveldb', '@kv/engine-rocksdb'];
@@ -49,7 +51,10 @@ export function describePacked() {
   const packages = closure();
   return {
     dirs: [...packages.values()].map(({ dir }) => dir),
-    bindings: Object.assign({}, ...ENGINES.map((name) => bindingsOf(packages.get(name)))),
+    bindings: Object.assign(
+      {},
+      ...['@kv/mvcc', ...ENGINES].map((name) => bindingsOf(packages.get(name))),
+    ),
   };
 }
 
@@ -77,11 +82,11 @@ function relocate(text, path, packages, external) {
   }
   let result = text;
   for (const { fileName, pos } of places.sort((a, b) => b.pos - a.pos)) {
-    if (!fileName.startsWith('@kv/') || external.includes(fileName)) continue;
+    if (!fileName.startsWith('@kv/') || external.includes(fileName.split('/', 2).join('/')))
+      continue;
     const start = text.indexOf('@', pos);
-    const there = relative(
-      dirname(path),
-      moduleOf(fileName, packages, path.includes('/dist/cjs/')),
+    const there = slashed(
+      relative(dirname(path), moduleOf(fileName, packages, path.includes('/dist/cjs/'))),
     );
     const specifier = there.startsWith('.') ? there : `./${there}`;
     result = result.slice(0, start) + specifier + result.slice(start + fileName.length);
@@ -90,12 +95,12 @@ function relocate(text, path, packages, external) {
 }
 
 /**
- * Writes `tops` and the packages that they need below `target`, which is emptied first. `types`: with declarations, for programs written
- * against it. The packages of `external` are still imported by name. Returns the third-party packages that the result needs, with versions.
+ * Writes `tops` and the packages that they need below `target`, which is emptied first. With `isForNpm`, it adds the declarations and SQLite's
+ * driver. The packages of `external` are still imported by name. Returns the third-party packages that the result needs, with versions.
  */
-export function writeLibrary(target, { types, tops = ALL, external = [] }) {
+export function writeLibrary(target, { isForNpm, tops = ALL, external = [] }) {
   const packages = closure(tops, external);
-  const wanted = types ? /\.(js|d\.ts)$|^cjs\/package\.json$/ : /\.js$/;
+  const wanted = isForNpm ? /\.(js|d\.ts)$|^cjs\/package\.json$/ : /\.js$/;
   rmSync(target, { recursive: true, force: true });
   for (const [name, { dir, manifest }] of packages) {
     const folder = join(target, shortName(name));
@@ -110,14 +115,19 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
       cpSync(dist, join(folder, 'dist'), { recursive: true });
       continue;
     }
-    for (const file of readdirSync(dist, { recursive: true })) {
+    for (const file of readdirSync(dist, { recursive: true }).map(slashed)) {
       // The entry points `./sim` re-export the simulator, which is not packed. The daemon's bundle is copied as it is.
       if (!wanted.test(file) || /^(sim|bundle)\//.test(file)) continue;
-      const path = join(shortName(name), 'dist', file);
+      const path = `${shortName(name)}/dist/${file}`;
       const text = relocate(readFileSync(join(dist, file), 'utf8'), path, packages, external);
       mkdirSync(dirname(join(target, path)), { recursive: true });
       writeFileSync(join(target, path), text.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
     }
+  }
+  const needed = Object.assign({}, ...[...packages.values()].map(bindingsOf));
+  if (isForNpm) {
+    vendorSqlite(join(target, 'mvcc'));
+    delete needed[DRIVER];
   }
   if (packages.has(DAEMON)) {
     const bundle = join('dist', 'bundle');
@@ -126,7 +136,5 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
     });
   }
   for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
-  return Object.assign({}, ...[...packages.values()].map(bindingsOf));
+  return needed;
 }
-
-if (import.meta.main) writeLibrary(join(root, 'lib'), { types: true });

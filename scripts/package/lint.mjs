@@ -3,10 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempDisposableSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nodeBin, pnpmScript, root } from '../toolchain.mjs';
+import { nodeBin, pnpmScript, root, toolCommand } from '../toolchain.mjs';
 import { readManifest } from '../workspace-state.mjs';
 
-function passes(name, program, args, cwd) {
+function passes(name, [program, ...args], cwd) {
   const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: 'utf8' });
   if (status !== 0) {
     process.stdout.write(`${error?.message ?? `${stdout}${stderr}`}\n${name} failed\n`);
@@ -15,11 +15,11 @@ function passes(name, program, args, cwd) {
   return status === 0;
 }
 
-const tool = (name, ...args) => passes(name, join(root, 'node_modules', '.bin', name), args, root);
+const tool = (name, ...args) => passes(name, [...toolCommand(name), ...args], root);
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'kv-packed-'));
 try {
-  if (passes('pack', nodeBin, [pnpmScript, 'pack', '--pack-destination', folder.path], '.')) {
+  if (passes('pack', [nodeBin, pnpmScript, 'pack', '--pack-destination', folder.path], '.')) {
     const tarball = join(folder.path, readdirSync(folder.path)[0]);
     tool('publint', 'run', tarball, '--strict');
     if (readManifest('.', '.').exports !== undefined)

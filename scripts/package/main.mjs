@@ -1,4 +1,4 @@
-// npm run package: packs the built workspace. For each processor it makes an archive and a container image, which run without Node.
+// npm run package: packs the built workspace. It makes an archive for each platform and container images for Linux, which run without Node.
 // It also makes the tarballs for npm, and the Helm chart. options.mjs describes the arguments.
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,14 +6,13 @@ import { join, relative, resolve } from 'node:path';
 import { root } from '../toolchain.mjs';
 import { packChart } from './chart.mjs';
 import { unpackLibraries } from './debian.mjs';
-import { packEmbedded } from './embedded.mjs';
 import { writeImage } from './image.mjs';
-import { writeLibrary } from './library.mjs';
 import { writeManual } from './manual.mjs';
 import { packageOptions } from './options.mjs';
 import { BILL, makeProgramFolder } from './program-folder.mjs';
 import { has } from './programs.mjs';
 import { archiveFolder, commitSeconds, run } from './run.mjs';
+import { tarballSteps } from './tarballs.mjs';
 
 const options = packageOptions(process.argv.slice(2));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -25,15 +24,18 @@ function spokenVersion() {
   return /^etcd Version: (\S+)$/m.exec(text)[1];
 }
 
-function packForProcessor(arch, seconds) {
-  const name = `kv-${version}-linux-${arch}`;
+function packForPlatform(platform, seconds) {
+  const arch = platform.cpu;
+  const isLinux = platform.os === 'linux';
+  if (!isLinux && !options.only.includes('archive')) return;
+  const name = `kv-${version}-${platform.name}`;
   const work = mkdtempSync(join(tmpdir(), 'kv-package-'));
   try {
     const folder = join(work, name);
     const system = join(work, 'system');
     mkdirSync(system);
-    const libraries = unpackLibraries(system, join(work, 'debian'), arch);
-    makeProgramFolder({ folder, system, libraries, work: join(work, 'npm'), arch });
+    const libraries = isLinux ? unpackLibraries(system, join(work, 'debian'), arch) : [];
+    makeProgramFolder({ folder, system, libraries, work: join(work, 'npm'), platform });
     if (options.only.includes('archive')) {
       writeManual(folder);
       const compress = !options['no-compress'];
@@ -41,7 +43,7 @@ function packForProcessor(arch, seconds) {
       archiveFolder(work, archive, seconds, [name], compress);
       report(archive);
     }
-    if (options.only.includes('image')) {
+    if (isLinux && options.only.includes('image')) {
       const image = join(out, `${name}.image.tar`);
       const tag = `${spokenVersion()}-${version}`;
       writeImage({ target: image, folder, system, work, arch, tag, seconds });
@@ -53,13 +55,6 @@ function packForProcessor(arch, seconds) {
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
-}
-
-/** One package with all programs and the client library, for a machine that has Node. */
-function packForNpm() {
-  writeLibrary(join(root, 'lib'), { types: true });
-  run('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', out], { cwd: root });
-  report(join(out, `kv-${version}.tgz`));
 }
 
 function report(file) {
@@ -75,10 +70,10 @@ function main() {
     );
   }
   mkdirSync(out, { recursive: true });
-  if (options.only.includes('tarball')) packForNpm();
-  if (options.only.includes('embedded')) packEmbedded(out).forEach(report);
+  for (const [, pack] of tarballSteps(options.only)) pack(out).forEach(report);
   if (options.only.includes('chart')) report(packChart(out, version, commitSeconds()));
-  if (needsDebian) for (const arch of options.arch) packForProcessor(arch, commitSeconds());
+  if (needsDebian)
+    for (const platform of options.platforms) packForPlatform(platform, commitSeconds());
 }
 
 try {

@@ -1,5 +1,6 @@
 // The manual as users get it, in the archive and on the site.
 import { join, relative } from 'node:path';
+import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { copyPages, filesOf } from './pages.mjs';
 
@@ -32,7 +33,7 @@ const MANUAL = [
  */
 export function writeManual(target, rename = (path) => path) {
   const sources = MANUAL.flatMap((path) => filesOf(join(root, path)));
-  const paths = sources.map((source) => rename(relative(root, source)));
+  const paths = sources.map((source) => rename(slashed(relative(root, source))));
   copyPages(new Map(sources.map((source, n) => [source, join(target, paths[n])])));
   return paths;
 }

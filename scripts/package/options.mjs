@@ -1,14 +1,22 @@
 // The command lines of the packaging commands. This module runs on any Node >= 20, so arguments are checked before anything is built.
 import { posix } from 'node:path';
 import { parseArgs } from 'node:util';
+import { PLATFORMS } from '../platforms.mjs';
 import { architectures } from './run.mjs';
 
 const PACKAGE_USAGE = `Usage: npm run package [-- OPTION...]
 
-Builds the workspace and packs it. The archive and the image need apt-get and dpkg-deb of Debian 12 or 13.
+Builds the workspace and packs it. The archives and the image need apt-get and dpkg-deb of Debian 12 or 13.
 
-  --only=KIND     Pack only the archive, the image, the tarball (for npm), embedded (the npm tarballs of the embedded store and the
-                  client) or the chart (for Helm). Repeatable. Default: all five.
+  --only=KIND     Pack only this kind. Repeatable. Default: all.
+                    archive, image   the programs with their own Node
+                    chart            the Helm chart
+                    tarball          the npm package kv, with the programs, the client and the embedded store
+                    client           the npm package @kv/client
+                    embedded         @kv/embedded and the client
+                    testing          @kv/testing and the client
+                    packages         a tarball of each package, in the subfolder packages
+  --os=SYSTEM     Pack archives only for linux, darwin or windows. Repeatable. Default: all three, or linux if --arch is given.
   --arch=ARCH     Pack only for x64 or arm64. Repeatable. Default: both.
   --out=FOLDER    Write the files to this folder. Default: release.
   --no-compress   Write the archive as .tar instead of .tar.gz, which is faster.
@@ -52,6 +60,7 @@ Takes the steps version, test, pack, check, sign and tag, as docs/releasing.md d
   --only=STEP         Take only this step: one of the above, verify or publish. Repeatable.
   --public-key=FILE   The public key of minisign, for the steps verify and publish.
   --registry=URL      The npm registry, for the step publish. It has no default.
+  --os=SYSTEM         Pack only for linux, darwin or windows. Repeatable. Default: all three, or linux if --arch is given.
   --arch=ARCH         Pack only for x64 or arm64. Repeatable. Default: both.
   --dry-run           Take only the steps test, pack and check, which leave the repository unchanged.
   -h, --help          Show this text.
@@ -100,13 +109,46 @@ function parse(args, usage, options, complete = (values) => values) {
 
 const anyOf = (...choices) => ({ type: 'string', multiple: true, choices });
 
-export function packageOptions(args) {
-  return parse(args, PACKAGE_USAGE, {
-    only: anyOf('archive', 'image', 'tarball', 'embedded', 'chart'),
+function platformOptions(args) {
+  const namesArch = args.some((argument) => /^--arch(=|$)/.test(argument));
+  return {
+    os: { ...anyOf('linux', 'darwin', 'windows'), ...(namesArch && { default: ['linux'] }) },
     arch: anyOf(...Object.keys(architectures)),
+  };
+}
+
+/** Adds the platforms that `--os` and `--arch` choose. */
+function withPlatforms(values) {
+  const names = values.os.flatMap((os) => values.arch.map((arch) => `${os}-${arch}`));
+  const platforms = PLATFORMS.filter(({ name }) => names.includes(name));
+  if (platforms.length === 0) throw new Error(`there is no archive for ${names.join(', ')}`);
+  if (
+    values.only.includes('image') &&
+    !values.only.includes('archive') &&
+    !values.os.includes('linux')
+  ) {
+    throw new Error('the image is only for linux');
+  }
+  return { ...values, platforms };
+}
+
+export function packageOptions(args) {
+  const options = {
+    only: anyOf(
+      'archive',
+      'image',
+      'tarball',
+      'client',
+      'embedded',
+      'testing',
+      'packages',
+      'chart',
+    ),
+    ...platformOptions(args),
     out: { type: 'string' },
     'no-compress': { type: 'boolean' },
-  });
+  };
+  return parse(args, PACKAGE_USAGE, options, withPlatforms);
 }
 
 export function checkOptions(args) {
@@ -166,8 +208,11 @@ export function releaseOptions(args) {
     only: { ...anyOf(...RELEASE_STEPS), default: DEFAULT_STEPS },
     'public-key': { type: 'string' },
     registry: { type: 'string' },
-    arch: anyOf(...Object.keys(architectures)),
+    ...platformOptions(args),
     'dry-run': { type: 'boolean' },
   };
-  return parse(args, RELEASE_USAGE, options, (values) => ({ ...values, steps: stepsOf(values) }));
+  return parse(args, RELEASE_USAGE, options, (values) => ({
+    ...withPlatforms(values),
+    steps: stepsOf(values),
+  }));
 }

@@ -9,6 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 
 /** A code block, which is left alone, or a link to a file. */
@@ -37,11 +38,11 @@ function relinked(page, places) {
   const relink = (whole, image, label, path, anchor = '') => {
     if (path === undefined) return whole;
     const linked = join(dirname(page), path);
-    const name = relative(root, linked);
+    const name = slashed(relative(root, linked));
     if (!existsSync(linked))
       throw new Error(`${relative(root, page)} links to ${name}, which does not exist`);
     if (!places.has(linked)) return `${label} (\`${name}\` in the repository)`;
-    return `${image}[${label}](${relative(dirname(places.get(page)), places.get(linked))}${anchor})`;
+    return `${image}[${label}](${slashed(relative(dirname(places.get(page)), places.get(linked)))}${anchor})`;
   };
   return readFileSync(page, 'utf8').replace(BLOCK_OR_LINK, relink);
 }

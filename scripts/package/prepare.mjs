@@ -1,9 +1,11 @@
-// npm runs this when it installs the repository from its git address, or packs it. It builds the workspace and writes the result to lib/,
-// the only folder of the package `kv`. It runs on any Node >= 20, and does nothing when pnpm installs the workspace itself.
+// A package manager runs this when it installs the repository from its git address, or packs it. It builds the workspace and writes the
+// result to lib/, the only folder of the package `kv`. It runs on any Node >= 20. The argument is the name of the lifecycle script.
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isWindows } from '../platforms.mjs';
 import { nodeBin, root } from '../toolchain.mjs';
+import { writeLibrary } from './library.mjs';
 
 const lib = join(root, 'lib');
 
@@ -28,13 +30,16 @@ async function addNodeIfTooOld() {
   }
 }
 
-if (!process.env.npm_config_user_agent?.startsWith('pnpm/')) {
+// For a git dependency, npm and yarn 1 run only `prepare`. pnpm also runs that when it installs the workspace itself, so it builds in
+// `prepack`, as later versions of yarn do.
+const usesPrepack = /^(pnpm\/|yarn\/(?!1\.))/.test(process.env.npm_config_user_agent ?? '');
+if (process.argv[2] === (usesPrepack ? 'prepack' : 'prepare')) {
   run(process.execPath, [join(root, 'scripts', 'workspace.mjs'), 'build']);
-  const isPacking = ['pack', 'publish'].includes(process.env.npm_command);
+  const isPacking = usesPrepack || ['pack', 'publish'].includes(process.env.npm_command);
   // npm runs this twice for a git dependency: after it has installed the dependencies, and before it packs the result.
   if (isPacking || !existsSync(lib)) {
-    run(nodeBin, [join(root, 'scripts', 'package', 'library.mjs')]);
-    // A tarball is for other machines.
-    if (!isPacking) await addNodeIfTooOld();
+    writeLibrary(lib, { isForNpm: true });
+    // A tarball is for other machines, and Windows has no shell for the launcher.
+    if (!isPacking && !isWindows) await addNodeIfTooOld();
   }
 }

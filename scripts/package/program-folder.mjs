@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
+import { nodeFileName } from '../platforms.mjs';
 import { NODE_VERSION, nodeBin, pnpmScript, root } from '../toolchain.mjs';
 import { describePacked, writeLibrary } from './library.mjs';
 import { architectures, run } from './run.mjs';
@@ -27,25 +28,37 @@ export const programs = {
   etcdutl: 'etcdutl',
 };
 
-function unpackNode(lib, work, arch) {
+const ADDONS = [
+  'better-sqlite3',
+  'fs-native-extensions',
+  '@node-rs/bcrypt',
+  'classic-level',
+  '@harperfast/rocksdb-js',
+];
+
+function unpackNode(lib, work, platform) {
   mkdirSync(work, { recursive: true });
-  const name = `node-linux-${arch}@${NODE_VERSION}`;
+  const name = `${platform.node}@${NODE_VERSION}`;
+  const file = nodeFileName(platform.os);
   run('npm', ['pack', '--silent', '--pack-destination', work, name], { cwd: work });
   const [archive] = readdirSync(work);
-  run('tar', ['-xf', join(work, archive), '-C', work, 'package/bin/node', 'package/LICENSE']);
-  cpSync(join(work, 'package', 'bin', 'node'), join(lib, 'node'));
+  run('tar', ['-xf', join(work, archive), '-C', work, `package/bin/${file}`, 'package/LICENSE']);
+  cpSync(join(work, 'package', 'bin', file), join(lib, file));
   cpSync(join(work, 'package', 'LICENSE'), join(lib, 'node.LICENSE'));
   rmSync(work, { recursive: true });
 }
 
 /** What third-party packages ship for compilers, bundlers, readers of their source and other processors. Licences stay. */
-function isUnused(path, arch) {
+function isUnused(path, { os, cpu }) {
   const folders =
     /\/((better-sqlite3|classic-level|fs-native-extensions|rocksdb-js)\/(deps|src)|@types|node-addon-api|undici-types|dist-types|build\/esnext|\.bin|\.pnpm)$/;
   if (folders.test(path)) return true;
-  // Either prebuilds/linux-x64.node or prebuilds/linux-x64/NAME.node.
+  // Either prebuilds/linux-x64.node or prebuilds/linux-x64/NAME.node. A universal binary is in prebuilds/darwin-x64+arm64/.
   if (path.includes('/prebuilds/')) {
-    return !new RegExp(`/prebuilds/linux-${arch}(\\.node$|/|$)`).test(path) || /musl/.test(path);
+    return (
+      !new RegExp(`/prebuilds/${os}-(${cpu}|x64\\+arm64)(\\.node$|/|$)`).test(path) ||
+      /musl/.test(path)
+    );
   }
   if (/^licen[cs]e/i.test(basename(path))) return false;
   return /\.(map|[cm]?ts|md|markdown|gyp|proto)$|\/(\.modules|\.package-lock|\.pnpm-.*)\.(yaml|json)$/i.test(
@@ -92,45 +105,73 @@ function billOfMaterials(work, bindings, libraries, arch) {
   return `${JSON.stringify(bill, null, 2)}\n`;
 }
 
-/** The versions that the lockfile names, for another processor than this one, too. */
-function installDependencies(lib, libraries, work, arch) {
-  mkdirSync(work, { recursive: true });
-  const { dirs, bindings } = describePacked();
+/**
+ * Installs the locked dependencies of the packages in `dirs` into `work`/node_modules, as `platform` would get them.
+ * @param {string} work
+ * @param {readonly string[]} dirs
+ * @param {import('../platforms.mjs').Platform} platform
+ * @param {readonly string[]} flags More flags for pnpm.
+ */
+export function installFrozen(work, dirs, { os, cpu, libc }, flags = []) {
   const manifests = dirs.map((dir) => join(dir, 'package.json'));
   for (const file of ['package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', ...manifests]) {
     cpSync(join(root, file), join(work, file));
   }
-  const platform = ['--os=linux', `--cpu=${arch}`, '--libc=glibc'];
-  const how = ['--prod', '--frozen-lockfile', '--ignore-scripts', '--node-linker=hoisted'];
-  run(nodeBin, [pnpmScript, 'install', '--silent', ...how, ...platform], { cwd: work });
+  const target = [`--os=${os}`, `--cpu=${cpu}`, ...(libc === undefined ? [] : [`--libc=${libc}`])];
+  const how = ['--frozen-lockfile', '--ignore-scripts', '--node-linker=hoisted', ...flags];
+  run(nodeBin, [pnpmScript, 'install', '--silent', ...how, ...target], { cwd: work });
+}
+
+/** pnpm does not fail if the download of an optional package does, and an archive for another platform cannot be tried here. */
+function checkAddons(modules, platform) {
+  const addons = readdirSync(modules, { recursive: true }).filter((path) => path.endsWith('.node'));
+  const missing = ADDONS.filter((name) => !addons.some((path) => path.startsWith(name)));
+  if (missing.length > 0)
+    throw new Error(`No binary for ${platform.name} was installed of: ${missing.join(', ')}`);
+}
+
+function installDependencies(lib, libraries, work, platform) {
+  const { dirs, bindings } = describePacked();
+  installFrozen(work, dirs, platform, ['--prod']);
   const modules = join(work, 'node_modules');
   // These are links to the manifests above. Our packages are in lib/ itself.
   rmSync(join(modules, '@kv'), { recursive: true, force: true });
-  writeFileSync(join(lib, BILL), billOfMaterials(work, bindings, libraries, arch));
+  writeFileSync(join(lib, BILL), billOfMaterials(work, bindings, libraries, platform.cpu));
   cpSync(modules, join(lib, 'node_modules'), {
     recursive: true,
-    filter: (path) => !isUnused(path, arch),
+    filter: (path) => !isUnused(path, platform),
   });
+  checkAddons(join(lib, 'node_modules'), platform);
   rmSync(work, { recursive: true });
 }
 
-/**
- * Makes `folder`. `system` is where Debian's libraries are unpacked, `libraries` their names and versions, and `work` a folder for what is
- * only needed meanwhile.
- */
-export function makeProgramFolder({ folder, system, libraries, work, arch }) {
-  const lib = join(folder, 'lib');
-  writeLibrary(lib, { types: false });
-  unpackNode(lib, work, arch);
-  installDependencies(lib, libraries, work, arch);
+function copyLibatomic(lib, system) {
   mkdirSync(join(lib, 'system'));
   const machine = readdirSync(join(system, 'usr', 'lib')).find((name) => /-linux-gnu$/.test(name));
   const libatomic = join(system, 'usr', 'lib', machine, 'libatomic.so.1');
   copyFileSync(libatomic, join(lib, 'system', 'libatomic.so.1'));
-  mkdirSync(join(folder, 'bin'));
-  const launcher = readFileSync(join(import.meta.dirname, 'launcher.sh'), 'utf8');
+}
+
+function writeLaunchers(bin, { os }) {
+  const [template, ending] = os === 'win32' ? ['launcher.cmd', '.cmd'] : ['launcher.sh', ''];
+  const launcher = readFileSync(join(import.meta.dirname, template), 'utf8');
+  mkdirSync(bin);
   for (const [name, program] of Object.entries(programs)) {
-    const text = launcher.replaceAll('PROGRAM', program);
-    writeFileSync(join(folder, 'bin', name), text, { mode: 0o755 });
+    writeFileSync(join(bin, name + ending), launcher.replaceAll('PROGRAM', program), {
+      mode: 0o755,
+    });
   }
+}
+
+/**
+ * Makes `folder`. For Linux, `system` is where Debian's libraries are unpacked, and `libraries` has their names and versions. `work` is a
+ * folder for temporary files.
+ */
+export function makeProgramFolder({ folder, system, libraries, work, platform }) {
+  const lib = join(folder, 'lib');
+  writeLibrary(lib, { isForNpm: false });
+  unpackNode(lib, work, platform);
+  installDependencies(lib, libraries, work, platform);
+  if (platform.os === 'linux') copyLibatomic(lib, system);
+  writeLaunchers(join(folder, 'bin'), platform);
 }

@@ -9,7 +9,7 @@ const WAIT_MS_MAX = 120_000;
 const POLL_MS = 200;
 
 export function has(program) {
-  return spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
+  return spawnSync('sh', ['-c', 'command -v "$0"', program]).status === 0;
 }
 
 export async function freePort() {
@@ -48,16 +48,25 @@ export async function step(title, action) {
   return problem === '';
 }
 
+/** A user other than root may call chroot in a user namespace. */
+const AS_ROOT = process.getuid?.() === 0 ? [] : ['--map-root-user'];
+
+/** Returns the reason if this user cannot enter an image. Ubuntu 24.04 and most containers forbid user namespaces. */
+export function imageProblem() {
+  if (spawnSync('unshare', [...AS_ROOT, '--root=/', 'true']).status === 0) return undefined;
+  return 'running the image needs root or a user namespace';
+}
+
 /**
  * An installation says how its programs are started: `command(name)` gives the program and its first arguments, and `options` the working
  * directory and the environment. This one is the unpacked image in the folder `files`, which becomes the root directory.
  */
 export function inImage(files, env = {}) {
-  // A user other than root may call chroot in a user namespace.
-  const enter = process.getuid() === 0 ? [] : ['--map-root-user'];
+  const problem = imageProblem();
+  if (problem !== undefined) throw new Error(problem);
   const place = [`--root=${files}`, `--wd=${containerConfig.WorkingDir}`];
   const own = Object.fromEntries(containerConfig.Env.map((pair) => pair.split('=')));
-  const command = (name) => ['unshare', ...enter, ...place, `/usr/local/bin/${name}`];
+  const command = (name) => ['unshare', ...AS_ROOT, ...place, `/usr/local/bin/${name}`];
   return { command, options: { env: { ...own, PATH: '/usr/sbin:/usr/bin:/sbin:/bin', ...env } } };
 }
 

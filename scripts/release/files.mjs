@@ -54,9 +54,9 @@ function packPackages() {
 }
 
 /** Replaces the files with those of the built workspace. */
-export function packFiles(commit, architectures) {
+export function packFiles(commit, { os, arch }) {
   rmSync(OUT, { recursive: true, force: true });
-  const flags = architectures.map((arch) => `--arch=${arch}`);
+  const flags = [...os.map((each) => `--os=${each}`), ...arch.map((each) => `--arch=${each}`)];
   run(nodeBin, ['scripts/package/main.mjs', ...flags], { ...inRoot, stdio: 'inherit' });
   packPackages();
   writeFileSync(join(OUT, COMMIT), `${commit}\n`);

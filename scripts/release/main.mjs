@@ -82,7 +82,7 @@ const STEPS = {
   pack() {
     if (!options['dry-run']) refuseSecondRelease();
     throwIfFailed(build());
-    packFiles(commit(), options.arch);
+    packFiles(commit(), options);
   },
   check() {
     checkPacked();

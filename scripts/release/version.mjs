@@ -12,7 +12,7 @@ import { throwIfInterrupted } from './interruption.mjs';
  */
 const CURRENT_VERSION = [
   // The name of a release file.
-  /(?<=\bkv-(?:[a-z]+-)*)\d+\.\d+\.\d+(?=-linux-|\.tgz)/g,
+  /(?<=\bkv-(?:[a-z]+-)*)\d+\.\d+\.\d+(?=-(?:linux|darwin|windows)-|\.tgz)/g,
   // The tag of the image, which begins with the version of etcd.
   /(?<=(?:\betcd:|\bimageTag: |\bappVersion: )\d+\.\d+\.\d+-)\d+\.\d+\.\d+/g,
   // The version of the Helm chart.

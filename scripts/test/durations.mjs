@@ -1,6 +1,7 @@
 // Orders and divides test files by their recorded durations. In a fresh clone, vitest knows only their sizes.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 
 const FILE = join(import.meta.dirname, 'durations.json');
@@ -10,7 +11,8 @@ const RECORDED_SECONDS_MIN = 10;
 const recorded = JSON.parse(readFileSync(FILE, 'utf8'));
 
 /** @type {(path: string) => number} */
-export const secondsOf = (path) => recorded[relative(root, path)] ?? RECORDED_SECONDS_MIN / 2;
+export const secondsOf = (path) =>
+  recorded[slashed(relative(root, path))] ?? RECORDED_SECONDS_MIN / 2;
 
 /** Replaces the record with the seconds of these files, whose paths are relative to the root. */
 export function recordDurations(seconds) {

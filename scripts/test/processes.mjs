@@ -1,14 +1,20 @@
 // Runs one child process of a test run, and ends whatever it leaves behind.
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
+import { isWindows } from '../platforms.mjs';
 import { root, toolchainEnv } from '../toolchain.mjs';
 
 const LOWEST_PRIORITY = '19';
 
-/** Linux may divide the CPU among sessions first. `nice` then needs the same value for the session (see "autogroup" in sched(7)). */
-function lowerSessionPriority(pid) {
+/**
+ * Windows has no `nice`. Linux may divide the CPU among sessions first, so `nice` needs the same value for the session (see "autogroup" in
+ * sched(7)).
+ */
+function lowerPriority(pid) {
   try {
-    writeFileSync(`/proc/${pid}/autogroup`, LOWEST_PRIORITY);
+    if (isWindows) setPriority(pid, Number(LOWEST_PRIORITY));
+    else writeFileSync(`/proc/${pid}/autogroup`, LOWEST_PRIORITY);
   } catch {
     // This system does not group by session, or the process has already exited.
   }
@@ -16,6 +22,7 @@ function lowerSessionPriority(pid) {
 
 /**
  * Runs a command in a process group of its own, and sends SIGTERM to the group when the command exits. The harness then cleans up.
+ * Windows has no such groups. There, Node puts its children into a job object, which ends them when their parent exits.
  * @param {readonly string[]} command
  * @param {object} [options]
  * @param {NodeJS.ProcessEnv} [options.env]
@@ -25,15 +32,16 @@ function lowerSessionPriority(pid) {
  * @returns {Promise<{ problem: string | undefined, output: string }>} There is no problem after exit code 0.
  */
 export function runProcess(command, { env, signal, isQuiet = false, isBackground = false } = {}) {
-  const [program, ...args] = isBackground ? ['nice', '-n', LOWEST_PRIORITY, ...command] : command;
+  const [program, ...args] =
+    isBackground && !isWindows ? ['nice', '-n', LOWEST_PRIORITY, ...command] : command;
   const child = spawn(program, args, {
     cwd: root,
     env: { ...toolchainEnv(), ...env },
-    detached: true,
+    detached: !isWindows,
     stdio: ['ignore', 'pipe', 'pipe'],
     signal,
   });
-  if (isBackground) lowerSessionPriority(child.pid);
+  if (isBackground && child.pid !== undefined) lowerPriority(child.pid);
   let output = '';
   let problem;
   for (const stream of [child.stdout, child.stderr]) {
@@ -48,7 +56,7 @@ export function runProcess(command, { env, signal, isQuiet = false, isBackground
     if (code !== 0)
       problem ??= killer === null ? `exited with code ${code}` : `was killed by ${killer}`;
     try {
-      process.kill(-child.pid, 'SIGTERM');
+      if (!isWindows) process.kill(-child.pid, 'SIGTERM');
     } catch {
       // The group has no processes left.
     }

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { detailsOf, failure, summaryOf } from './summary.mjs';
 
@@ -55,7 +56,7 @@ export default class OutcomeReporter {
 
   /** @returns {import('./summary.mjs').Outcome} */
   #outcomeOf(module) {
-    const path = relative(root, module.moduleId);
+    const path = slashed(relative(root, module.moduleId));
     const outcome = {
       path,
       seconds: Math.round(module.diagnostic().duration / 1000),

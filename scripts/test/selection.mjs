@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
+import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { packageDirs, readManifest } from '../workspace-state.mjs';
 import { shardOf } from './durations.mjs';
@@ -12,7 +13,7 @@ const PARTS = 10;
 export function testFiles(glob, dirs = packageDirs(root)) {
   const patterns = dirs.map((dir) => `${dir}/${glob}`);
   return globSync(patterns, { cwd: root, exclude: ['**/node_modules', '**/dist'] }).map((path) =>
-    join(root, path),
+    slashed(join(root, path)),
   );
 }
 
@@ -25,7 +26,7 @@ export function chosenByArguments(projects, args) {
   const options = firstOption < 0 ? [] : args.slice(firstOption);
   const words = args
     .slice(0, args.length - options.length)
-    .map((word) => word.replace(/^\.\//, ''));
+    .map((word) => slashed(word).replace(/^\.\//, ''));
   const namesProject = options.some((option) => option.startsWith('--project'));
   const ofTier = namesProject ? [] : projects.map((name) => `--project=${name}`);
   if (words.length === 0) return [...ofTier, ...options];

@@ -3,17 +3,16 @@ import { mkdtempDisposableSync, readdirSync, readFileSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { root } from '../toolchain.mjs';
+import { toolCommand } from '../toolchain.mjs';
 import { runProcess } from './processes.mjs';
 import { outcomeOfCheck } from './summary.mjs';
 
-const tool = (name) => join(root, 'node_modules', '.bin', name);
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
-export const VITEST = [tool('vitest'), 'run'];
+export const VITEST = [...toolCommand('vitest'), 'run'];
 /** The runner has built already. Without `--only`, turbo would restore built files from its cache while another step reads them. */
 const TURBO = [
-  tool('turbo'),
+  ...toolCommand('turbo'),
   'run',
   '--only',
   '--summarize=true',
@@ -69,7 +68,7 @@ export async function runTasks(tasks, options) {
 
 /** @returns {import('./summary.mjs').Outcome[]} */
 export function outcomesOfTasks({ tasks, execution: { attempted } }, { problem, output }) {
-  const lines = output.split('\n');
+  const lines = output.split(/\r?\n/);
   const outcomes = tasks.map(({ taskId, execution }) => {
     const prefix = `${taskId.replace('#', ':')}: `;
     const own = lines

@@ -9,7 +9,16 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { etcdFolder, need, releaseFolder, ROOT, succeed, type SkipReason } from '@kv/harness';
+import {
+  etcdFolder,
+  need,
+  packedFolder,
+  releaseFolder,
+  ROOT,
+  succeed,
+  tarballsIn,
+  type SkipReason,
+} from '@kv/harness';
 import type { Need } from './page.js';
 
 /** A folder with `bin/`, such as the checkout, that replaces the packed archive. */
@@ -60,15 +69,9 @@ export interface Provision {
 
 /** Packs the embedded store and the client, and installs them in an empty folder. A guide cannot do that, because it has no network. */
 async function installEmbedded(folder: string): Promise<string> {
-  const out = mkdtempSync(join(folder, 'tarballs-'));
-  await succeed(process.execPath, [
-    join(ROOT, 'scripts/package/main.mjs'),
-    '--only=embedded',
-    `--out=${out}`,
-  ]);
   const cwd = mkdtempSync(join(folder, 'application-'));
   writeFileSync(join(cwd, 'package.json'), '{}\n');
-  const tarballs = readdirSync(out).map((name) => join(out, name));
+  const tarballs = tarballsIn(await packedFolder('embedded'), 'kv-embedded', 'kv-client');
   await succeed('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', ...tarballs], {
     cwd,
   });

@@ -101,7 +101,8 @@ it('depends on what the packed packages take from others, also for backups in S3
   const packed = readPackages().filter(({ dir }) => !/testing|sim$|engine-/.test(dir));
   const needed = packed
     .flatMap(({ manifest: { dependencies = {} } }) => Object.keys(dependencies))
-    .filter((name) => !name.startsWith('@kv/'));
+    // SQLite's driver is inside the tarball.
+    .filter((name) => !name.startsWith('@kv/') && name !== 'better-sqlite3');
   expect(Object.keys(manifest.dependencies)).toEqual(
     [...new Set([...needed, ...LOADED_ON_DEMAND])].sort(),
   );
