@@ -266,7 +266,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/member/tasks': [
     ...['compaction', 'index-keeper.ts', 'integrity', 'features', 'idempotency', 'identity'],
-    ...['membership', 'leases', 'watches', 'quotas'],
+    ...['membership', 'leases', 'watches', 'quotas', 'health'],
   ],
   '@kv/member/services': [
     ...['kv', 'watch', 'lease', 'cluster', 'maintenance', 'auth', 'features', 'history'],

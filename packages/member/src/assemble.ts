@@ -13,6 +13,7 @@ import type { MemberContext, MemberEnvironment } from './context/context.js';
 import { assembleFairness, type FairnessParts } from './pipeline/fairness/assemble.js';
 import { assembleFeatures, type FeatureParts } from './tasks/features/assemble.js';
 import { assembleIdempotency, type IdempotencyParts } from './tasks/idempotency/assemble.js';
+import { HealthMonitor } from './tasks/health/monitor.js';
 import { IdentityMonitor } from './tasks/identity/identity-monitor.js';
 import { assembleIntegrity, type IntegrityParts } from './tasks/integrity/assemble.js';
 import { assembleLeases, type LeaseParts } from './tasks/leases/assemble.js';
@@ -52,6 +53,7 @@ export interface MemberParts extends MemberContext {
   readonly space: SpaceTasks;
   readonly quotaCounter: QuotaCounter;
   readonly admission: Admission;
+  readonly health: HealthMonitor;
   readonly metrics: MemberMetrics;
 }
 
@@ -110,6 +112,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     space,
     quotaCounter,
     admission,
+    health: new HealthMonitor(context, admission),
     metrics,
   };
 }
@@ -163,6 +166,7 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     },
     parts.watch,
     parts.admission,
+    parts.health,
     // Starting the compaction driver resumes a compaction that was in progress when the member last stopped.
     compaction.driver,
     parts.leases.engine,

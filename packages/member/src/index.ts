@@ -138,3 +138,4 @@ export type {
   Random,
   Timer,
 } from '@kv/base';
+export type { HealthCause, HealthState, MemberHealth } from './ports/member-health.js';

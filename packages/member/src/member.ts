@@ -15,6 +15,7 @@ import type { MemberContext } from './context/context.js';
 import { initialCheck } from './tasks/integrity/hashes/initial-check.js';
 import { MemberError, removedError, type DamageError } from './ports/errors.js';
 import type { MemberConfig } from './ports/member-config.js';
+import type { MemberHealth } from './ports/member-health.js';
 import type { StartProgress } from './ports/start-progress.js';
 import type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
 import { WITHDRAWN_HINT } from './autopilot/founding-and-repair/member-machine/texts.js';
@@ -147,6 +148,7 @@ export class Member implements MemberHandle, RevisionSource {
       isRemoved: (id) => membership.isRemoved(id),
       purgeReport: () => this.#parts.features.logPurge.report(),
       statusReport: () => statusReport(this.#parts),
+      healthReport: () => this.#parts.health.report(),
       spaceReport: () => spaceReport(this.#parts.quota),
       integrityReport: (report) => this.#parts.integrity.comparison.answer(report),
       clusterIdentity: () => this.#parts.state.identity.current,
@@ -173,6 +175,16 @@ export class Member implements MemberHandle, RevisionSource {
       clusterVersion: membership.clusterVersion,
       storageVersion: findStorageVersion((name) => store.bucket(name)),
     };
+  }
+
+  /** Returns the member's judgement of its own health. */
+  health(): MemberHealth {
+    return this.#parts.health.current;
+  }
+
+  /** Calls `listener` at each change of that judgement, before the member fails any request for it. Returns a function that removes it. */
+  onHealthChange(listener: (health: MemberHealth) => void): () => void {
+    return this.#parts.health.onChange(listener);
   }
 
   /** Returns Raft's current status. On the leader, it includes the replication progress of the other members. */
@@ -363,7 +375,7 @@ export class Member implements MemberHandle, RevisionSource {
       tick: (lateMs) => {
         this.#tick(lateMs);
       },
-      isQuiet: () => this.#housekeeping.isQuiet,
+      isQuiet: () => this.#housekeeping.isQuiet && this.#parts.health.isQuiet,
     });
   }
 
@@ -382,6 +394,7 @@ export class Member implements MemberHandle, RevisionSource {
       this.#parts.snapshotter.tick();
     }
     this.#parts.replica.tick();
+    this.#parts.health.tick(lateMs);
   }
 
   /**

@@ -58,3 +58,4 @@ export type {
   TransportLimits,
   TransportOptions,
 } from './server/transport.js';
+export { isOperatorGreeting } from './http2/operator-setting.js';

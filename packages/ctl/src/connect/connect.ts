@@ -168,7 +168,11 @@ export class Clients {
     const tls = secure ? material : undefined;
     return {
       endpoints: this.#usable(endpoints),
-      transport: proxyAwareTransport,
+      transport: {
+        // With one endpoint, the command is meant for that member, even if it has stepped aside.
+        channel: (endpoint, options) =>
+          proxyAwareTransport.channel(endpoint, { ...options, isOperator: endpoints.length === 1 }),
+      },
       waitForReady: true,
       ...(tls === undefined ? {} : { tls }),
       ...(config.token === undefined ? {} : { token: toText(config.token) }),

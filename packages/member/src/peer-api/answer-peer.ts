@@ -20,6 +20,7 @@ import {
   type PromotionListener,
 } from '../tasks/membership/promotion.js';
 import type { PromotionFailure } from '../pipeline/membership-failures.js';
+import { HEALTH_PATH } from '../tasks/health/report.js';
 import { PURGE_PATH } from '../tasks/features/purge-report.js';
 import {
   decodeIdentityReport,
@@ -68,15 +69,8 @@ export async function answerPeer(
     if (method !== 'POST') return refusal(405, 'Method Not Allowed');
     return await answerLeaseQuestion(api.leases, question, signal);
   }
-  if (path === PURGE_PATH && method === 'GET' && api.purgeReport !== undefined) {
-    return reply('application/json', utf8(JSON.stringify(api.purgeReport())));
-  }
-  if (path === STATUS_PATH && method === 'GET' && api.statusReport !== undefined) {
-    return reply('application/json', utf8(JSON.stringify(api.statusReport())));
-  }
-  if (path === SPACE_PATH && method === 'GET' && api.spaceReport !== undefined) {
-    return reply('application/json', utf8(JSON.stringify(api.spaceReport())));
-  }
+  const report = method === 'GET' ? reportAt(api, path) : undefined;
+  if (report !== undefined) return reply('application/json', utf8(JSON.stringify(report)));
   if (path === INTEGRITY_PATH && method === 'POST') return answerIntegrity(api, question);
   if (isRepairPath(path) && method === 'GET' && api.repair !== undefined) {
     return await answerRepair(api.repair, question);
@@ -91,6 +85,13 @@ export async function answerPeer(
   }
   const { status, headers, body } = await answerAboutCluster(api, question, signal);
   return { status, headers: { 'X-Etcd-Cluster-ID': hexOf(api.clusterId), ...headers }, body };
+}
+
+function reportAt(api: PeerApi, path: string): object | undefined {
+  if (path === PURGE_PATH) return api.purgeReport?.();
+  if (path === STATUS_PATH) return api.statusReport?.();
+  if (path === SPACE_PATH) return api.spaceReport?.();
+  return path === HEALTH_PATH ? api.healthReport?.() : undefined;
 }
 
 async function answerAboutCluster(

@@ -5,6 +5,7 @@
 import type { MemberRecord } from '../ports/member-record.js';
 import type { Promotion } from '../tasks/membership/promotion.js';
 import type { PurgeReport } from '../tasks/features/purge-report.js';
+import type { HealthReport } from '../tasks/health/report.js';
 import type { IdentityReport } from '../tasks/identity/identity-report.js';
 import type { Report } from '../tasks/integrity/report.js';
 import type { RepairApi } from '../autopilot/founding-and-repair/cluster-io/assemble.js';
@@ -44,6 +45,8 @@ export interface PeerApi {
   purgeReport?(): PurgeReport;
   /** Reports this member's version, and how far it has committed and applied the log. */
   statusReport?(): StatusReport;
+  /** Reports how well this member's disk and its link to the leader work. */
+  healthReport?(): HealthReport;
   /** Reports how full this member's store and memory are. */
   spaceReport?(): SpaceReport;
   /** Responds to a peer that compares its store with this member's. Returns undefined if the peer is not a member. */

@@ -139,6 +139,9 @@ export class Admission {
   /** The open streams that continue when the member withdraws. */
   readonly #surviving = new WeakSet<StreamCall>();
   #isWithdrawn = false;
+  /** The open streams that end when the member steps aside. */
+  readonly #movable = new WeakSet<StreamCall>();
+  #isAside = false;
   readonly #task: PeriodicTask;
   #leaderlessChecks = 0;
 
@@ -166,6 +169,15 @@ export class Admission {
     this.#isWithdrawn = true;
     for (const stream of this.#streams.values()) {
       if (!this.#surviving.has(stream)) stream.abort(rpcErrorOf('noLeader'));
+    }
+  }
+
+  /** While the member is aside, it serves no stream that is declared with `endsWhenAside`. */
+  setAside(isAside: boolean): void {
+    this.#isAside = isAside;
+    if (!isAside) return;
+    for (const stream of this.#streams.values()) {
+      if (this.#movable.has(stream)) stream.abort(rpcErrorOf('steppedAside'));
     }
   }
 
@@ -253,6 +265,7 @@ export class Admission {
         }
         const stream = this.#guardStream(call, mayRequireLeader, rule, streamAudit);
         if (rpc.survivesWithdrawal === true) this.#surviving.add(stream);
+        if (rpc.endsWhenAside === true) this.#movable.add(stream);
         handler(stream);
       },
     };
@@ -271,6 +284,7 @@ export class Admission {
     const { hasLeader, membership, self, signal } = this.#parts;
     if (signal.aborted) return rpcErrorOf('stopped');
     if (this.#isWithdrawn && rpc.survivesWithdrawal !== true) return rpcErrorOf('noLeader');
+    if (this.#isAside && rpc.endsWhenAside === true) return rpcErrorOf('steppedAside');
     if (membership.hasLearners && rpc.admission === 'voters' && membership.isLearner(self)) {
       return rpcErrorOf('notSupportedForLearner');
     }

@@ -88,6 +88,7 @@ export class CallReader<T, Call extends UnaryCall | StreamCall = UnaryCall>
   implements Reader, Work
 {
   readonly bytes: number = QUEUED_BYTES;
+  readonly isForClient: boolean = true;
   readonly #scheduler: Scheduler;
   readonly #call: Call;
   readonly #request: T;

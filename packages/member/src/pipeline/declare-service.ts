@@ -36,6 +36,8 @@ export interface RpcRules {
   readonly survivesLeaderLoss?: true;
   /** Set if a member that has withdrawn because its WAL is gone still serves the method, as far as it needs neither Raft nor the disk. */
   readonly survivesWithdrawal?: true;
+  /** Set if a member that has stepped aside ends and refuses the stream, so that its client resumes it on another member. */
+  readonly endsWhenAside?: true;
 }
 
 /** `Instance` is the object that the service's `create` function returns. */

@@ -117,13 +117,20 @@ const WIRE_KEYS = {
   invalidDowngradeTargetVersion: 'invalidDowngradeTargetVersion',
   clusterVersionUnavailable: 'clusterVersionUnavailable',
   downgradeInProcess: 'downgradeInProcess',
-} as const satisfies Record<Exclude<CallProblem, 'sourceUnknown'>, WireErrorKey>;
+} as const satisfies Record<Exclude<CallProblem, OwnProblem>, WireErrorKey>;
 
-/** etcd has no such error. */
-const SOURCE_UNKNOWN = {
-  code: RpcCode.unavailable,
-  message: 'etcdserver: this follower cannot confirm that it is current: use a serializable read',
-};
+/** etcd has no such errors. All have the code UNAVAILABLE. */
+const OWN_TEXTS = {
+  sourceUnknown:
+    'etcdserver: this follower cannot confirm that it is current: use a serializable read',
+  steppedAside: 'etcdserver: this member has stepped aside; use another endpoint',
+  // etcd's Go client repeats a write after exactly this text (etcd v3.7.1 client/v3/retry.go).
+  returned: 'there is no connection available',
+} as const;
+
+type OwnProblem = keyof typeof OWN_TEXTS;
+
+const isOwn = (problem: CallProblem): problem is OwnProblem => problem in OWN_TEXTS;
 
 /**
  * Caches one error object per problem. Creating an error captures a stack trace, and an overloaded member sends some of
@@ -138,8 +145,9 @@ const cachedErrors = new Map<CallProblem, RpcError>();
 export function rpcErrorOf(problem: CallProblem): RpcError {
   const known = cachedErrors.get(problem);
   if (known !== undefined) return known;
-  const { code, message } =
-    problem === 'sourceUnknown' ? SOURCE_UNKNOWN : wireErrorOf(WIRE_KEYS[problem]);
+  const { code, message } = isOwn(problem)
+    ? { code: RpcCode.unavailable, message: OWN_TEXTS[problem] }
+    : wireErrorOf(WIRE_KEYS[problem]);
   const error = new RpcError(code, message);
   cachedErrors.set(problem, error);
   return error;

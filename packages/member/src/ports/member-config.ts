@@ -148,6 +148,9 @@ export interface MemberConfig {
   /** Whether a leader turns on the compression of stored values. The default is false. */
   readonly compression?: boolean;
 
+  /** Whether a sick member gives up the leadership and sends its clients away, and a silent leader is replaced early. The default is false. */
+  readonly stepAside?: boolean;
+
   /** Whether the member may, without an operator, compact history near the quota and clear NOSPACE. The default is false. */
   readonly autopilot?: boolean;
   /** The age up to which `autopilot` never compacts history. The default is 5 minutes. */

@@ -88,6 +88,8 @@ export interface PeerRequest {
    * them, and they never delay other requests.
    */
   readonly isBackground?: boolean;
+  /** Set for a request that tests whether the peer can be reached. It waits behind no other kind, and a timeout closes its connection. */
+  readonly isProbe?: boolean;
 }
 
 export interface PeerAnswer {

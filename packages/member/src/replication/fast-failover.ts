@@ -26,6 +26,8 @@ export const LOST_LEADER = 'lost the leader: nothing listens at its peer URLs an
 
 export const REMOVED_LEADER = 'lost the leader: it was removed from the cluster';
 
+const SILENT_LEADER = 'lost the leader: it has fallen silent';
+
 export interface FastFailoverParts {
   /**
    * Whether Raft's pre-vote is enabled. Without it, a campaign would raise the term and depose a leader that is still
@@ -87,6 +89,11 @@ export class FastFailover {
    */
   peerRemoved(id: MemberId): void {
     this.#add(id, REMOVED_LEADER);
+  }
+
+  /** Reports that the leader's messages have stopped, and that `--step-aside` wants it replaced. */
+  peerSilent(id: MemberId): void {
+    this.#add(id, SILENT_LEADER);
   }
 
   /**

@@ -34,6 +34,7 @@ export interface LoopParts extends CommitWindowParts {
   readonly appliedIndex: AppliedIndex;
   readonly retention: Pick<LogRetention, 'applied' | 'restored'>;
   readonly peers: Pick<PeerTransport, 'send'>;
+  readonly contact: { readonly holdsProposals: boolean };
   readonly fastFailover: Pick<FastFailover, 'isDue' | 'run' | 'peerCampaigns'>;
   readonly snapshots: Pick<SnapshotExchange, 'install' | 'inbox'>;
   readonly clock: Clock;

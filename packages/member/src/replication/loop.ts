@@ -330,7 +330,7 @@ export class ReplicaLoop implements DiskWaits {
    * which causes other requests to be refused.
    */
   #canPropose(): boolean {
-    if (this.#parts.plannedChange.isUnderWay) return false;
+    if (this.#parts.plannedChange.isUnderWay || this.#parts.contact.holdsProposals) return false;
     return this.#parts.node.leader !== 0n && !this.#writer.isSyncing && !this.#applying.isBusy;
   }
 

@@ -59,6 +59,7 @@ export interface Draft {
 export class Proposer {
   readonly #parts: ProposerParts;
   #stopped = false;
+  #isAside = false;
 
   constructor(parts: ProposerParts) {
     this.#parts = parts;
@@ -105,7 +106,8 @@ export class Proposer {
    * proposes it as the leader of that term. An entry of a feature that is off has the outcome `featureOff` at once.
    */
   propose(draft: Draft, waiter: Waiter, onlyInTerm?: Term): void {
-    const refusal = this.#refusal(draft);
+    const refusal =
+      this.#isAside && waiter.remote !== undefined ? 'returned' : this.#refusal(draft);
     if (refusal !== undefined) {
       this.#parts.metrics.proposalFailed();
       waiter.failed(refusal);
@@ -134,6 +136,12 @@ export class Proposer {
       metrics.proposalFailed();
       return this.#timeoutOf(proposal);
     });
+  }
+
+  /** While the member is aside, it returns the writes of its clients. Its own go on, because it may still be the leader. */
+  setAside(isAside: boolean): void {
+    this.#isAside = isAside;
+    if (isAside) this.#parts.pending.returnQueued();
   }
 
   /** Fails all pending proposals and refuses new ones. It is safe to call this more than once. */

@@ -16,13 +16,15 @@ import { READ_INDEX_RETRY_MS, WAITING_READS_MAX } from '../ports/request-limits.
 
 /** `sourceUnknown` is the failure of a member that follows another cluster, and cannot learn or reach that cluster's revision. */
 export type ReadFailure =
-  'timedOut' | 'leaderChanged' | 'stopped' | 'tooManyRequests' | 'sourceUnknown';
+  'timedOut' | 'leaderChanged' | 'stopped' | 'tooManyRequests' | 'sourceUnknown' | 'steppedAside';
 
 /**
  * A linearizable read that is waiting. Exactly one of the two methods is called. `ready` is called as soon as the read
  * may be served, and must not throw.
  */
 export interface Reader {
+  /** Set if a client can repeat the read on another member. */
+  readonly isForClient?: boolean;
   /**
    * Serves the read. It may return the monotonic time at which it finished, which the next reader receives as `nowMs`
    * to save reading the clock again.
@@ -51,7 +53,7 @@ const OVERLAPPING_ROUNDS_MAX = 32;
 const FULL_ROUND_READS = 16;
 
 interface Round {
-  readonly readers: readonly Reader[];
+  readers: readonly Reader[];
   readonly startedMs: number;
   /** The number of the round's first request. The response to any later request also completes it, because its reads arrived before. */
   readonly firstContext: number;
@@ -68,6 +70,7 @@ export class ReadIndexRounds {
   readonly #prefix: number;
   #nextContext: number;
   #stopped = false;
+  #isAside = false;
   #wake: () => void = () => undefined;
 
   /**
@@ -89,6 +92,7 @@ export class ReadIndexRounds {
 
   join(reader: Reader): void {
     if (this.#stopped) reader.failed('stopped');
+    else if (this.#isAside && reader.isForClient === true) reader.failed('steppedAside');
     else if (this.#waiting.length >= WAITING_READS_MAX) reader.failed('tooManyRequests');
     else {
       this.#waiting.push(reader);
@@ -160,6 +164,18 @@ export class ReadIndexRounds {
     if (this.#rounds.length === 0) return;
     this.#ports.roundFailed('leaderChanged');
     this.#ask();
+  }
+
+  /** While the member is aside, the reads of its clients fail, including those that wait already. */
+  setAside(isAside: boolean): void {
+    this.#isAside = isAside;
+    if (!isAside) return;
+    const rounds = [...this.#applying.values(), ...this.#rounds];
+    const all = [...rounds.flatMap((round) => round.readers), ...this.#waiting];
+    const stays = (reader: Reader): boolean => reader.isForClient !== true;
+    for (const round of rounds) round.readers = round.readers.filter(stays);
+    this.#waiting = this.#waiting.filter(stays);
+    for (const reader of all) if (!stays(reader)) reader.failed('steppedAside');
   }
 
   /** Fails all waiting reads and refuses new ones. It is safe to call this more than once. */

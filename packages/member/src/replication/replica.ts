@@ -29,6 +29,7 @@ import { isReadyFor } from '../requests/features.js';
 import { RequestField } from '../requests/request-field.js';
 import { Pending } from '../requests/pending.js';
 import { PlannedChange } from './planned-change.js';
+import { PeerContact } from './peer-contact.js';
 import { Proposer } from './proposer.js';
 import type { RequestMetrics } from './request-metrics.js';
 import { RequestIds } from '../requests/request-id.js';
@@ -103,6 +104,7 @@ export class Replica {
   readonly relaxedReads: RelaxedReads;
   readonly #allRounds: readonly ReadIndexRounds[];
   readonly ticker: Ticker;
+  readonly contact: PeerContact;
   readonly diskHandover: DiskHandover;
   readonly busyWindow: BusyWindow;
   readonly #spareHeartbeats: SpareHeartbeats;
@@ -231,7 +233,8 @@ export class Replica {
     this.ticker = this.#makeTicker(timing);
     const lastIndex = (): LogIndex => this.#node.lastIndex;
     this.#spareHeartbeats = new SpareHeartbeats({ ...timing, lastIndex });
-    const transport = this.#spareHeartbeats.wrap(this.#snapshots);
+    this.contact = new PeerContact(clock, config.electionTimeoutMs);
+    const transport = this.#spareHeartbeats.wrap(this.contact.wrap(this.#snapshots));
     this.busyWindow = new BusyWindow(clock);
     this.plannedChange = new PlannedChange({
       node: this.#node,
@@ -255,6 +258,7 @@ export class Replica {
         retention: this.retention,
         peers: this.conflicts.wrap(this.rollback.wrap(heartbeats.wrap(transport))),
         fastFailover: this.#fastFailover,
+        contact: this.contact,
         snapshots: this.#snapshots,
         clock,
         heartbeatIntervalMs: config.heartbeatIntervalMs,
@@ -535,7 +539,9 @@ export class Replica {
         this.startingState.receiving(message);
         if (message.type === 'MsgVote' && !this.#preVote) this.#tellTermToNewVoter(message);
         this.#spareHeartbeats.received(message);
-        if (this.#resetsElectionTimeout(message)) this.ticker.receivedFromLeader();
+        const isFromLeader = this.#resetsElectionTimeout(message);
+        if (isFromLeader) this.ticker.receivedFromLeader();
+        this.contact.received(message, isFromLeader);
         this.#loop.receive(message);
         this.diskHandover.received(message.from);
       },
@@ -603,7 +609,20 @@ export class Replica {
    */
   membershipChanged(id?: MemberId): void {
     this.#setPeers();
-    if (id !== undefined && this.#membership.isRemoved(id)) this.#fastFailover.peerRemoved(id);
+    if (id === undefined || !this.#membership.isRemoved(id)) return;
+    this.#fastFailover.peerRemoved(id);
+    this.contact.forget(id);
+  }
+
+  /** Forgets the leader and campaigns, without waiting for the election timeout. */
+  replaceSilentLeader(): void {
+    this.#fastFailover.peerSilent(this.leadership.leaderId);
+  }
+
+  /** Sets whether this member's proposals stay in the inbox, where they cannot be lost with a leader or a link. */
+  holdProposals(holds: boolean): void {
+    if (this.contact.holdsProposals && !holds) this.#loop.wake();
+    this.contact.holdsProposals = holds;
   }
 
   /** Called when the first entry of a new term has been applied. */

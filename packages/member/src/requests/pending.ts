@@ -73,6 +73,14 @@ export class Pending {
     for (const proposal of lost.sort(byAge)) this.fail(proposal, 'timedOutLeaderFailed');
   }
 
+  /** Fails the proposals of clients that Raft has not got, and now never will. */
+  returnQueued(): void {
+    for (const proposal of this.#proposals.values().sort(byAge)) {
+      if (proposal.state === 'queued' && proposal.waiter.remote !== undefined)
+        this.fail(proposal, 'returned');
+    }
+  }
+
   failAll(failure: ProposalFailure): void {
     for (const proposal of this.#proposals.values().sort(byAge)) this.fail(proposal, failure);
   }

@@ -16,6 +16,8 @@ export type ProposalFailure =
   | 'notHandedOver'
   /** The proposal was dropped before it entered the log. It has had no effect. */
   | 'dropped'
+  /** The member has stepped aside before it gave the request to Raft. The client may repeat it on another member. */
+  | 'returned'
   /** The request timed out after it was given to Raft. It may still be committed, as with the next two variants. */
   | 'timedOut'
   | 'timedOutLeaderFailed'

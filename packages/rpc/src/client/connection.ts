@@ -25,6 +25,7 @@ import {
 } from '../http2/frame.js';
 import { FrameReader } from '../http2/frame-reader.js';
 import { HeaderBlock } from '../http2/header-block.js';
+import { OPERATOR_SETTING } from '../http2/operator-setting.js';
 import { Output } from '../http2/output.js';
 import { ReceiveWindow } from '../http2/receive-window.js';
 import { codeOf, GoneAway } from './gone-away.js';
@@ -109,9 +110,10 @@ export class Http2Connection {
   }
 
   /** Sends the client preface and our settings. */
-  start(): void {
+  start(isOperator = false): void {
     this.output.append(CLIENT_PREFACE, 0, CLIENT_PREFACE.length);
     const settings = settingsPayload([
+      ...(isOperator ? [[OPERATOR_SETTING, 1] as const] : []),
       [SettingId.enablePush, 0],
       [SettingId.initialWindowSize, STREAM_WINDOW_BYTES],
     ]);

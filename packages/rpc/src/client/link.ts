@@ -45,6 +45,7 @@ export interface LinkEvents {
 export interface LinkOptions extends KeepAliveOptions {
   /** Whether it keeps the process alive while it connects. */
   readonly holds: boolean;
+  readonly isOperator?: boolean;
 }
 
 export class Link {
@@ -100,7 +101,7 @@ export class Link {
       },
     });
     this.#listen();
-    this.connection.start();
+    this.connection.start(options.isOperator);
   }
 
   #listen(): void {

@@ -61,6 +61,8 @@ export interface ChannelOptions {
    * Default false.
    */
   readonly isBackground?: boolean;
+  /** Whether to connect even to a member that has stepped aside, in order to examine it. A transport may ignore it. Default false. */
+  readonly isOperator?: boolean;
   /** The maximum size of a message from the server, in bytes. */
   readonly receiveBytesMax: number;
   /** Called when the connection's state changes, and with `failed` after each unsuccessful attempt to connect. */

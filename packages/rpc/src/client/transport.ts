@@ -190,6 +190,7 @@ class WireChannel implements Channel {
       keepAliveMs: this.#keepAliveMs,
       keepAliveTimeoutMs,
       holds: isBackground !== true,
+      isOperator: this.#options.isOperator === true,
     };
     let isReady = false;
     const link = new Link(socket, options, {

@@ -118,12 +118,16 @@ export class Http2Transport implements Transport {
     return session;
   }
 
+  drain(): void {
+    for (const session of [...this.#sessions]) session.connection.drain();
+  }
+
   stop(graceMs: number): Promise<void> {
     if (this.#stopping === undefined) {
       this.#stopping = new Promise((resolve) => {
         this.#allClosed = resolve;
       });
-      for (const session of [...this.#sessions]) session.connection.drain();
+      this.drain();
       this.#settle();
     }
     if (this.#sessions.size > 0) {

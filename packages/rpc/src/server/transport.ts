@@ -89,6 +89,8 @@ export interface Transport {
   accept(socket: Duplex): void;
   /** Like `accept`, for a socket whose `first` bytes were read and not put back. It is faster, but optional. */
   acceptRead?(socket: Duplex, first: Buffer): void;
+  /** Sends GOAWAY on the present connections, which close when their calls have ended. New connections are served as before. */
+  drain?(): void;
   /**
    * Sends GOAWAY to every peer, and resolves when all connections are closed. After `graceMs`, the remaining ones are
    * destroyed and their calls cancelled. New connections are destroyed at once. It may be called again, and the shorter

@@ -3,7 +3,7 @@
  * the metrics read it. The steps of a start report to it, and a loaded member is asked.
  */
 import type { Member } from '@kv/member';
-import type { MemberConfig, StartProgress } from '@kv/member';
+import type { MemberConfig, MemberHealth, StartProgress } from '@kv/member';
 import { redactUrls } from '@kv/wire';
 import type { HealthSource, HealthView } from '../http/health.js';
 import { describeProgress, type WaitingSource } from '../http/waiting.js';
@@ -71,6 +71,10 @@ export class StartStatus implements WaitingSource, HealthSource {
       return Promise.reject(new Error('the follower has stopped following; kvctl trial says why'));
     }
     return this.#member.linearizableRead(signal);
+  }
+
+  health(): MemberHealth | undefined {
+    return this.#isServing ? this.#member?.health() : undefined;
   }
 
   obstacle(): string | undefined {

@@ -3,6 +3,7 @@
  * linearizable reads.
  */
 import { errorOf, type Counter, type Gauge, type Logger, type Metrics } from '@kv/base';
+import type { MemberHealth } from '@kv/member';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
 
@@ -24,10 +25,17 @@ export interface HealthSource {
   linearizableRead(signal: AbortSignal): Promise<void>;
   /** Returns why the member does not serve clients, or undefined if it does. */
   obstacle?(): string | undefined;
+  /** Returns the member's judgement of its own health, if it has one yet. */
+  health?(): MemberHealth | undefined;
 }
 
 type CheckName =
-  'data_corruption' | 'serializable_read' | 'linearizable_read' | 'non_learner' | 'serving';
+  | 'data_corruption'
+  | 'serializable_read'
+  | 'linearizable_read'
+  | 'non_learner'
+  | 'serving'
+  | 'progress';
 
 /** A health check. It resolves with the reason for its failure, or with undefined if it passed. */
 type Check = (source: HealthSource, signal: AbortSignal) => Promise<string | undefined>;
@@ -46,14 +54,24 @@ const CHECKS: Readonly<Record<CheckName, Check>> = {
     return Promise.resolve(undefined);
   },
   linearizable_read: async (source, signal) => {
-    await source.linearizableRead(signal);
-    return undefined;
+    // Fail at once, because a probe would give up before the read times out.
+    const trouble = troubleOf(source);
+    if (trouble === undefined) await source.linearizableRead(signal);
+    return trouble;
   },
   non_learner: (source) =>
     Promise.resolve(source.view().isLearner ? 'not supported for learner' : undefined),
-  // etcd has no such check, so it is listed only while it fails.
+  // etcd has no such checks, so they are listed only while they fail.
   serving: (source) => Promise.resolve(source.obstacle?.()),
+  progress: (source) => Promise.resolve(troubleOf(source)),
 };
+
+/** Returns why the member judges itself not ready, or undefined if it is ready. */
+function troubleOf(source: HealthSource): string | undefined {
+  const health = source.health?.();
+  if (health?.cause === undefined || health.isReady) return undefined;
+  return `${health.cause}: ${health.reason}${health.isAside ? '; it has stepped aside' : ''}`;
+}
 
 const ENDPOINTS: Readonly<Record<'livez' | 'readyz', readonly CheckName[]>> = {
   livez: ['serializable_read'],
@@ -106,6 +124,10 @@ export class Health {
       const excluded = parameters.getAll('exclude');
       const names = only === undefined ? all.filter((name) => !excluded.includes(name)) : [only];
       if (type === 'readyz' && this.#source.obstacle?.() !== undefined) names.push('serving');
+      const health = type === 'readyz' && only === undefined ? this.#source.health?.() : undefined;
+      // An operator who excludes the read wants a member without a quorum to stay ready for serializable reads.
+      if (health?.isReady === false && (health.isAside || names.includes('linearizable_read')))
+        names.push('progress');
       return this.#serveChecks(type, names, parameters.has('verbose'), signal, reply);
     };
   }
@@ -158,8 +180,8 @@ export class Health {
     signal: AbortSignal,
   ): Promise<{ readonly name: CheckName; readonly error: string | undefined }> {
     const error = await runCheck(CHECKS[name], this.#source, signal);
-    // A check that only ever runs to fail would stay at 0 in the metrics. `kv_server_waiting` reports it instead.
-    if (name === 'serving') return { name, error };
+    // A check that only ever runs to fail would stay at 0 in the metrics. Other metrics report these two.
+    if (name === 'serving' || name === 'progress') return { name, error };
     this.#last.set(error === undefined ? 1 : 0, type, name);
     this.#runs.inc(1, type, name, error === undefined ? 'success' : 'error');
     return { name, error };

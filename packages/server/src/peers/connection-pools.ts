@@ -8,13 +8,15 @@ import { CALL_CONNECTIONS_MAX, PIPELINE_POSTS_MAX } from './limits.js';
  * - `raft`: Raft messages, while the peer has no stream open.
  * - `calls`: requests that a client or an operator waits for.
  * - `background`: periodic checks. They share one connection, so a peer gets the next only when it has responded to the last.
+ * - `probes`: requests that test whether the peer can be reached.
  */
-export type Pool = 'raft' | 'calls' | 'background';
+export type Pool = 'raft' | 'calls' | 'background' | 'probes';
 
 const CONNECTIONS_MAX: Readonly<Record<Pool, number>> = {
   raft: PIPELINE_POSTS_MAX,
   calls: CALL_CONNECTIONS_MAX,
   background: 1,
+  probes: 1,
 };
 
 export class ConnectionPools {

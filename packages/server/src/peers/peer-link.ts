@@ -274,7 +274,8 @@ export class PeerLink {
       'content-type': 'application/protobuf',
       ...(request.token === undefined ? {} : { authorization: request.token }),
     };
-    const pool = request.isBackground === true ? 'background' : 'calls';
+    const usual = request.isBackground === true ? 'background' : 'calls';
+    const pool = request.isProbe === true ? 'probes' : usual;
     let last: unknown;
     for (let n = 0; n < this.#urls.count; n++) {
       const url = this.#urls.current();

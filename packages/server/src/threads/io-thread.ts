@@ -142,6 +142,9 @@ serveRequests((request: IoRequest) => {
       invariant(opened !== undefined, 'an I/O thread listens before it serves');
       serve(opened, request.setup, request.port);
       return undefined;
+    case 'set-aside':
+      opened?.setAside(request.isAside);
+      return undefined;
     case 'close':
       return close(request.graceMs);
   }

@@ -44,6 +44,8 @@ export type IoRequest =
     }
   /** Starts serving connections, and forwards their calls to the main thread over the `MessagePort` in `port`. */
   | { readonly type: 'serve'; readonly setup: ServingSetup; readonly port: MessagePort }
+  /** See `Listener.setAside`. */
+  | { readonly type: 'set-aside'; readonly isAside: boolean }
   /** Stops listening, and gives running calls `graceMs` to finish. */
   | { readonly type: 'close'; readonly graceMs: number };
 

@@ -101,6 +101,12 @@ export class ThreadedListener {
     for (const thread of this.#threads) thread.serve(services);
   }
 
+  /** See `Listener.setAside`. */
+  setAside(isAside: boolean): void {
+    if (this.#closed !== undefined) return;
+    for (const thread of this.#threads) thread.setAside(isAside);
+  }
+
   /** Stops accepting connections, lets running calls finish, and closes the remaining connections after `graceMs`. Idempotent. */
   close(graceMs = 0): Promise<void> {
     this.#closed ??= Promise.all(this.#threads.map((thread) => thread.close(graceMs))).then(
@@ -241,6 +247,10 @@ class IoThread {
       waitingMethods: WAITING_METHODS,
     };
     this.#thread.send({ type: 'serve', setup, port: port2 }, [port2]);
+  }
+
+  setAside(isAside: boolean): void {
+    this.#thread.send({ type: 'set-aside', isAside });
   }
 
   async close(graceMs: number): Promise<void> {

@@ -16,6 +16,9 @@ const require = createRequire(import.meta.url);
 /** Loads grpc-js on first use. A member with the default transport never loads it. */
 const library = (): typeof GrpcJs => require('@grpc/grpc-js') as typeof GrpcJs;
 
+/** The longest delay of a timer. grpc-js wants a time after which it destroys the connections that it drains. */
+const NO_DEADLINE_MS = 2 ** 31 - 1;
+
 const asBytes = (bytes: Buffer): Uint8Array => bytes;
 
 /**
@@ -110,6 +113,10 @@ class GrpcJsTransport implements Transport {
       if (this.#sockets.size === 0) for (const resolve of this.#whenEmpty.splice(0)) resolve();
     });
     this.#injector.injectConnection(socket);
+  }
+
+  drain(): void {
+    this.#injector.drain(NO_DEADLINE_MS);
   }
 
   async stop(graceMs: number): Promise<void> {

@@ -20,7 +20,7 @@ import { Http1Server } from './http1-server.js';
 import type { Http1ServerOptions } from './http1-server.js';
 import { RejectionLog } from './rejection-log.js';
 import { isAdmitted, type RefusingServices } from './restriction.js';
-import { readUntil, sniff } from './sniff.js';
+import { protocolOf, protocolWhileAside, readUntil } from './sniff.js';
 import { SocketAccounts } from './socket-accounts.js';
 import { TlsAcceptor } from '../tls/tls-acceptor.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
@@ -167,6 +167,7 @@ export class Listener implements AsyncDisposable {
   #wasRestricted = false;
   #restrictionTimer: NodeJS.Timeout | undefined;
   #serving = false;
+  #isAside = false;
   #closed: Promise<void> | undefined;
 
   private constructor(options: ListenerOptions) {
@@ -258,12 +259,28 @@ export class Listener implements AsyncDisposable {
       this.#restrictionTimer = setInterval(() => this.#checkRestriction(), RESTRICTION_CHECK_MS);
       this.#restrictionTimer.unref();
     }
-    this.#tls?.offer({
-      http2: services.transport !== undefined,
-      http1: serves !== undefined,
-      webOverHttp2: services.transport?.answersWeb === true,
-    });
+    this.#offerProtocols();
     this.#release();
+  }
+
+  /**
+   * Sends the gRPC clients away, or takes them back. While the listener is aside, it closes new HTTP/2 connections before it has sent
+   * anything on them, except those of operators' tools. HTTP/1.x is not affected. Call it only after `serve`.
+   */
+  setAside(isAside: boolean): void {
+    if (isAside === this.#isAside) return;
+    this.#isAside = isAside;
+    this.#offerProtocols();
+    if (isAside) this.#transport?.drain?.();
+  }
+
+  #offerProtocols(): void {
+    this.#tls?.offer({
+      http2: this.#transport !== undefined,
+      http1: this.#http !== undefined,
+      // Probes and scrapers offer both protocols, and must get the one that stays open.
+      webOverHttp2: this.#transport?.answersWeb === true && !this.#isAside,
+    });
   }
 
   #release(): void {
@@ -439,8 +456,12 @@ export class Listener implements AsyncDisposable {
 
   #pass(socket: Socket, transport: Transport | undefined, http: Http1Server | undefined): void {
     if (socket.destroyed) return;
-    sniff(socket, (protocol, first) => {
-      if (protocol === 'http2' && transport !== undefined) {
+    const detect: typeof protocolWhileAside = (first) =>
+      this.#isAside ? protocolWhileAside(first) : protocolOf(first);
+    readUntil(socket, detect, (protocol, first) => {
+      if (protocol === 'unwanted') {
+        socket.destroy();
+      } else if (protocol === 'http2' && transport !== undefined) {
         // From here on, the gRPC transport tracks whether the connection is idle.
         this.#accounts?.use(socket);
         this.#waitingUntil.delete(socket);

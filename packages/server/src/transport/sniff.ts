@@ -3,6 +3,7 @@
  * or none of these.
  */
 import type { Socket } from 'node:net';
+import { isOperatorGreeting } from '@kv/rpc';
 
 // An ES import of node:http would evaluate every export, and so load Node's WebSocket client and `fetch`, which cost 7
 // MiB.
@@ -44,16 +45,19 @@ export function protocolOf(first: Uint8Array): Protocol | undefined {
   return length === PREFACE.length ? 'http2' : undefined;
 }
 
-/**
- * Reads from a new connection until its protocol is known, and then calls `decide` once with all the bytes that were
- * read. A connection that ends before that is destroyed without a callback. The caller is responsible for timing out a
- * silent connection.
- */
-export function sniff(socket: Socket, decide: (protocol: Protocol, first: Buffer) => void): void {
-  readUntil(socket, protocolOf, decide);
+/** Like {@link protocolOf}, for a member that has stepped aside: HTTP/2 is `unwanted` unless the client is an operator's tool. */
+export function protocolWhileAside(first: Buffer): Protocol | 'unwanted' | undefined {
+  const protocol = protocolOf(first);
+  if (protocol !== 'http2') return protocol;
+  const isOperator = isOperatorGreeting(first);
+  if (isOperator === undefined) return undefined;
+  return isOperator ? protocol : 'unwanted';
 }
 
-/** Like {@link sniff}, for any question that the first bytes answer. `detect` returns undefined while it needs more of them. */
+/**
+ * Reads from a new connection until `detect` returns something other than undefined, and then calls `decide` once with all the bytes that
+ * were read. A connection that ends before that is destroyed without a callback. The caller is responsible for timing out a silent connection.
+ */
 export function readUntil<T>(
   socket: Socket,
   detect: (first: Buffer) => T | undefined,

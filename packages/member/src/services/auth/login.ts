@@ -51,8 +51,9 @@ export interface LoginTokens {
 }
 
 /**
- * A member that has withdrawn has no log, but its administrator must be able to save a snapshot. So it logs in users with the role root by
- * itself. No other member knows such a simple token, and a signed one carries this member's auth revision, which others refuse if it is old.
+ * A member that has withdrawn has no log, and a sick one that has stepped aside cannot use it. Its administrator must still be able to save
+ * a snapshot, so it logs in users with the role root by itself.
+ * No other member knows such a simple token, and a signed one carries this member's auth revision, which others refuse if it is old.
  */
 export interface LocalLogins {
   isOn(): boolean;

@@ -18,6 +18,7 @@ import type { MemberContext } from '../../context/context.js';
 import { declareService, type DeclaredService, type Rpcs } from '../../pipeline/declare-service.js';
 import type { FeatureParts } from '../../tasks/features/assemble.js';
 import type { AuthParts } from '../../pipeline/access/assemble.js';
+import type { HealthMonitor } from '../../tasks/health/monitor.js';
 import { authSubjects } from './audit-subjects.js';
 import { AuthService } from './auth-service.js';
 import { LoginAttempts } from './login-attempts.js';
@@ -27,6 +28,7 @@ import { readUserAdd, readUserChangePassword } from './password-requests.js';
 interface Dependencies extends MemberContext {
   readonly auth: AuthParts;
   readonly features: FeatureParts;
+  readonly health: Pick<HealthMonitor, 'current'>;
 }
 
 function create(parts: Dependencies): AuthService {
@@ -46,9 +48,9 @@ function create(parts: Dependencies): AuthService {
   });
 }
 
-function localLogins({ replica, state, storage, auth }: Dependencies): LocalLogins {
+function localLogins({ replica, state, storage, auth, health }: Dependencies): LocalLogins {
   return {
-    isOn: () => replica.isWithdrawn,
+    isOn: () => replica.isWithdrawn || (health.current.isAside && health.current.state === 'sick'),
     admit: (user) => {
       if (state.auth.findUser(user)?.roles.includes(ROOT) !== true) return undefined;
       const login = {

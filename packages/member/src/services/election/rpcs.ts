@@ -32,6 +32,7 @@ export const ELECTION_SERVICE: DeclaredService<ElectionServiceParts> = declareSe
       ...CALLS_OTHER_SERVICES,
       work: 'short',
       routes: ['/v3/election/observe'],
+      endsWhenAside: true,
     },
     resign: {
       handler: (elections) => elections.resign,

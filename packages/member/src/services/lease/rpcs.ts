@@ -64,6 +64,7 @@ export const LEASE_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'urgent',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/lease/keepalive'],
+      endsWhenAside: true,
     },
     leaseTimeToLive: {
       handler: (leases) => leases.timeToLive,

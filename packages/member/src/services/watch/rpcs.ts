@@ -41,6 +41,7 @@ export const WATCH_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/watch'],
+      endsWhenAside: true,
     },
   },
 });

@@ -218,6 +218,14 @@ export const FEATURE_FLAGS = [
     fields: { member: 'compression' },
   },
   {
+    name: 'step-aside',
+    type: 'bool',
+    default: 'false',
+    text: 'Let a member with a slow disk or a broken link give up the leadership and send its clients to the other members, and replace a silent leader early. Set it on all members, and only if every client knows several endpoints.',
+    isOwn: true,
+    fields: { member: 'stepAside' },
+  },
+  {
     name: 'autopilot',
     type: 'bool',
     default: 'false',

@@ -117,6 +117,7 @@ export function admitClients(
   running.probes.waiting.serving();
   if (outcome === 'ready') logger.log('info', 'ready to serve client requests');
   serveListeners(running, services, handlers);
+  followHealth(running);
   running.copy.serveOwner(services.services, (owned) => {
     const served = { ...services, services: owned };
     const { client: handler, upgrade } = handlersOf(running, served);
@@ -124,6 +125,14 @@ export function admitClients(
     running.transports.push(transport);
     return { transport, handler, ...(upgrade && { upgrade }) };
   });
+}
+
+function followHealth({ member, listeners }: Running): void {
+  const update = (): void => {
+    for (const listener of listeners.client) listener.setAside(member.health().isAside);
+  };
+  member.onHealthChange(update);
+  update();
 }
 
 function serveListeners(

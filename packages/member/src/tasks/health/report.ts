@@ -1,0 +1,25 @@
+/** What a member tells a peer that wants to know whether it does better. */
+import { fieldsIn } from '../../context/ask-peer.js';
+
+export const HEALTH_PATH = '/kv/health';
+
+export interface HealthReport {
+  readonly isHealthy: boolean;
+  /** The id of the member's leader in hexadecimal, or `0`. */
+  readonly leader: string;
+  /** For how long the member has had no message or no response from its leader, or a leader from its quorum. */
+  readonly silentMs: number;
+  /** The member's longest recent or current wait for its disk. */
+  readonly diskMs: number;
+  readonly appliedIndex: number;
+}
+
+const isAmount = (value: unknown): value is number => Number.isFinite(value) && Number(value) >= 0;
+
+/** Returns undefined for anything else, such as the error page of a member that does not know the path. */
+export function decodeHealthReport(body: Uint8Array): HealthReport | undefined {
+  const { isHealthy, leader, silentMs, diskMs, appliedIndex } = fieldsIn(body);
+  if (typeof isHealthy !== 'boolean' || typeof leader !== 'string') return undefined;
+  if (!isAmount(silentMs) || !isAmount(diskMs) || !isAmount(appliedIndex)) return undefined;
+  return { isHealthy, leader, silentMs, diskMs, appliedIndex };
+}
