@@ -16,8 +16,10 @@ import { rpcErrorOf } from './wire-error.js';
 const THREADS_MAX = 2;
 /** The default bcrypt cost, which is the same as in etcd. */
 const COST = 10;
-/** bcrypt uses only this many bytes of a password, so a queued login keeps no more than these in memory. */
+/** bcrypt uses only this many bytes of a password, so a queued login keeps little more than these in memory. */
 const PASSWORD_BYTES_USED = 72;
+/** The library in JavaScript takes text, so it also needs the rest of a character that begins in the last used byte. */
+const PASSWORD_BYTES_KEPT = PASSWORD_BYTES_USED + 3;
 /** The number of characters that the salt and the digest take in a bcrypt hash. */
 const HASH_CHARACTERS = 53;
 
@@ -43,14 +45,28 @@ export function bcryptHasher(cost: number = COST): PasswordHasher {
       const verify = async (hash: Uint8Array): Promise<boolean> =>
         (await run({ password, hash: Uint8Array.from(hash) }, requester)) === true;
       if (stored === undefined || stored.length === 0) return verify(decoy).then(() => false);
-      return known.isRight(password, stored, () => verify(stored));
+      return known.isRight(password.subarray(0, PASSWORD_BYTES_USED), stored, () => verify(stored));
     },
   };
 }
 
+/** Computes one hash with a given salt of 16 bytes, on a thread that exits afterwards. */
+export async function hashWithSalt(
+  password: string,
+  salt: Uint8Array,
+  cost: number = COST,
+): Promise<string> {
+  const thread = startThread();
+  try {
+    return String(await thread.request({ password: usedPartOf(password), cost, salt }));
+  } finally {
+    await thread.close();
+  }
+}
+
 function usedPartOf(password: string): Uint8Array {
   const bytes = Buffer.from(password.slice(0, PASSWORD_BYTES_USED + 1));
-  return Uint8Array.from(bytes.subarray(0, PASSWORD_BYTES_USED));
+  return Uint8Array.from(bytes.subarray(0, PASSWORD_BYTES_KEPT));
 }
 
 type BcryptThread = RequestThread<BcryptTask, string | boolean>;

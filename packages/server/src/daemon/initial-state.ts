@@ -7,15 +7,13 @@ import { enforce } from '@kv/base/preflight';
 import { passwordOfFile, readSecretFile } from '@kv/base/secrets';
 import { initialStateFolder, writeInitialState } from '@kv/member';
 import type { MemberConfig, StartProgress } from '@kv/member';
-import { hash } from '@node-rs/bcrypt';
+import { hashWithSalt } from '../auth/password-hasher.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { systemText } from '../logging/sink.js';
 import { codesOf, StartError } from './start-error.js';
 
 const TITLE = 'failed to build the initial state';
 const SALT_BYTES = 16;
-/** bcrypt uses only this many bytes of a password. */
-const PASSWORD_BYTES_USED = 72;
 
 /** See `RepairHost.prepareInitialState`. */
 export async function prepareInitialState(
@@ -89,14 +87,13 @@ export function readRootPassword(path: string, logger: Logger): string {
 }
 
 /** All founders must write the same log entries, so the salt follows from the flags that they share. */
-async function hashOf(
+function hashOf(
   password: string,
   { initialCluster, initialClusterToken }: MemberConfig,
-  cost: number = 10,
+  cost: number | undefined,
 ): Promise<string> {
   const urls = initialCluster.flatMap(({ peerUrls }) => peerUrls).sort();
   const seed = createHash('sha256').update([initialClusterToken, ...urls].join());
   const salt = seed.digest().subarray(0, SALT_BYTES);
-  const text = await hash(Buffer.from(password).subarray(0, PASSWORD_BYTES_USED), cost, salt);
-  return text.replace(/^\$2.\$/, () => '$2a$');
+  return hashWithSalt(password, salt, cost);
 }
