@@ -204,6 +204,9 @@ importers:
 
   apps/etcd:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../../packages/base
       '@kv/cli':
         specifier: workspace:*
         version: link:../../packages/cli
@@ -779,6 +782,9 @@ importers:
 
   packages/engine:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/mvcc':
         specifier: workspace:*
         version: link:../mvcc
@@ -1067,6 +1073,9 @@ importers:
 
   packages/rpc:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/load':
         specifier: workspace:*
         version: link:../load

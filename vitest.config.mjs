@@ -2,12 +2,16 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { imitating } from './harness/src/imitation/environment.ts';
 import { LongestFirst } from './scripts/test/durations.mjs';
 
 // The user's settings for etcd would change the programs under test, and npm's settings for this script would change nested npm calls.
 for (const name of Object.keys(process.env)) {
   if (/^ETCD(CTL|UTL)?_(?!34$)|^npm_(?!config_registry$)/.test(name)) delete process.env[name];
 }
+
+// With KV_TEST_SYSTEM, the test processes and their children follow the rules of that system.
+Object.assign(process.env, imitating());
 
 /** The quick tests do not see other programs, so they behave alike on every machine. Only a new recording of etcd's output does. */
 const NOWHERE = join(import.meta.dirname, 'not-in-the-quick-tier');

@@ -1,6 +1,7 @@
 /** Goal: the cost of a process includes that of its children. Method: a shell whose children report what they have used. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { need, needs } from '@kv/harness';
 import { expect, test } from 'vitest';
 import { anonymousBytesOf, familyAnonymousBytesOf, familyMicrosOf } from './proc.js';
 
@@ -11,7 +12,7 @@ const ROUNDING_MICROS = 40_000;
 
 test(
   'a family counts children that have exited and children that still run',
-  { timeout: 120_000 },
+  needs(need.linux()),
   async () => {
     const burn = `for (let u; (u = process.cpuUsage()).user + u.system < ${BURN_MICROS}; );`;
     const stay = `${burn} globalThis.kept = Buffer.alloc(${BYTES}, 1); console.log('ready'); process.stdin.resume();`;

@@ -1,6 +1,7 @@
 /** The one launcher: runs a daemon as a child process. Tests wait for its log lines, and can always kill it. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface, type Interface } from 'node:readline';
+import { imitating } from './imitation/environment.js';
 import { releaseOnExit } from './leftovers.js';
 import { commandOf, DAEMON, withCompileCache } from './programs.js';
 
@@ -66,6 +67,7 @@ function spawnDaemon(options: DaemonOptions): ChildProcess {
     detached: options.hasOwnSession,
     env: {
       PATH: process.env['PATH'],
+      ...(program === DAEMON && imitating()),
       ...(program === DAEMON && storageEngine && { ETCD_STORAGE_ENGINE: storageEngine }),
       ...(program === DAEMON && !warmsUp && withCompileCache()),
       ...(!warmsUp && { KV_WARM_UP: 'off' }),

@@ -1,5 +1,5 @@
 /** A temporary directory for one test. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { releaseOnExit } from './leftovers.js';
@@ -10,7 +10,8 @@ export interface TemporaryDirectory extends Disposable {
 }
 
 export function temporaryDirectory(parent: string = tmpdir()): TemporaryDirectory {
-  const path = mkdtempSync(join(parent, 'kv-test-'));
+  // The programs report paths without symbolic links, and the temporary folder of macOS lies behind one.
+  const path = realpathSync(mkdtempSync(join(parent, 'kv-test-')));
   const remove = (): void => {
     forget();
     // The helper process of a killed member may still be writing.

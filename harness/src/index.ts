@@ -26,6 +26,7 @@ export {
   type MemberAddress,
   type MemberTls,
 } from './flags.js';
+export { imitating, REFUSED_BY_WINDOWS } from './imitation/environment.js';
 export { Member, type MemberOptions } from './member.js';
 export { needs, need, type SkipReason, type SkipOptions } from './needs.js';
 export { PeerNetwork } from './peer-network.js';

@@ -1,5 +1,7 @@
 /** Lets a test declare what it needs: `test('joins etcd', needs(need.etcd()), async () => {})`. A skip without a reason fails the run. */
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { isInstalled } from './commands.js';
 import { canHoldSyncs } from './faulty-disk.js';
 import { etcdPath, REFERENCE_VERSION, releasePath } from './programs.js';
@@ -66,6 +68,22 @@ export const need = {
       canHoldSyncs(),
       'holding syncs needs a C compiler and Linux 5.19 with seccomp',
     );
+  },
+  /** For a test that uses a Unix shell, signals, file modes or Unix sockets. */
+  posix(): SkipReason {
+    return need.that(process.platform !== 'win32', 'the system is Windows');
+  },
+  /** For a loopback address other than 127.0.0.1, which is the only one that macOS has for IPv4. */
+  async address(host: string): Promise<SkipReason> {
+    const server = createServer();
+    try {
+      await once(server.listen(0, host), 'listening');
+      return undefined;
+    } catch {
+      return `the machine lacks the address ${host}`;
+    } finally {
+      server.close();
+    }
   },
   smallDisk(): SkipReason {
     using disk = mountSmallDisk(1);

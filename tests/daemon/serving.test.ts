@@ -2,7 +2,7 @@
 import { request as httpRequest } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { DaemonProcess, memberArgs, TestClient } from '@kv/harness';
+import { DaemonProcess, freePort, memberArgs, TestClient } from '@kv/harness';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { differences, familiesOf } from '../monitoring/metric-families.js';
 import { closeAfterTest, testFolder } from '../support/per-test.js';
@@ -127,7 +127,7 @@ describe('a daemon', () => {
   });
 
   it('serves HTTP elsewhere when it is told to, and then gRPC only', async () => {
-    const daemon = start('--listen-client-http-urls=http://127.0.0.2:0');
+    const daemon = start(`--listen-client-http-urls=http://127.0.0.1:${await freePort()}`);
     const grpc = await daemon.served('grpc');
     const plain = await daemon.served('http');
     await client(grpc).put('a', '1');

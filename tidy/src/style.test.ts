@@ -43,6 +43,13 @@ describe('tidy', () => {
     expect(wrong).toEqual([]);
   });
 
+  it('decides by the name of the operating system only in @kv/base/system', () => {
+    const deciding = shipped.filter(({ text }) => /\bplatform [!=]== '/.test(text));
+    expect(
+      deciding.map(({ path }) => path).filter((path) => /^(apps|packages)\//.test(path)),
+    ).toEqual(['packages/base/src/system.ts']);
+  });
+
   it('starts worker threads only through @kv/threads', () => {
     const wrong: string[] = [];
     for (const file of [...sources, ...readSources('bench')]) {

@@ -128,13 +128,3 @@ export function crash(logger: Logger, error: Error): never {
   logger.log('panic', 'unexpected error; this is a bug', { error, where: error.stack });
   process.exit(ExitCode.bug);
 }
-
-/**
- * Raises the signal again without a handler, so that the parent process sees that the signal killed the daemon. The
- * kernel ignores such a signal for PID 1, as in a container, so that process exits with code 0.
- */
-export function exitBySignal(signal: 'SIGINT' | 'SIGTERM'): void {
-  if (process.pid === 1) process.exit(0);
-  process.removeAllListeners(signal);
-  process.kill(process.pid, signal);
-}

@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { posix } from 'node:path';
+import { system } from '@kv/base/system';
 import type { Logger } from '@kv/server';
 import { MEMORY_BYTES_MIN } from '@kv/server/daemon';
 
@@ -70,8 +71,9 @@ export function cgroupMemoryLimit(read: ReadText): number {
 
 /** The most memory that this process may use, in bytes. */
 export function processMemoryLimit(): number {
-  const limitBytes =
-    process.platform === 'linux' ? cgroupMemoryLimit(readText) : process.constrainedMemory();
+  const limitBytes = system.hasLinuxInterfaces
+    ? cgroupMemoryLimit(readText)
+    : process.constrainedMemory();
   // Node reports 0 if it knows no limit.
   return Math.min(limitBytes || Infinity, totalmem());
 }

@@ -108,7 +108,7 @@ describe('a helper', () => {
   it('does it otherwise, and who is not root is told what the unit needs', async () => {
     vi.stubEnv('PATH', `${directory}:/bin:/usr/bin`);
     const said = join(directory, 'said');
-    const script = `#!/bin/sh\necho "$NOTIFY_SOCKET $*" > ${said}\n`;
+    const script = `#!/bin/sh\necho "$NOTIFY_SOCKET $*" > "${said}"\n`;
     writeFileSync(join(directory, 'systemd-notify'), script, { mode: 0o755 });
     vi.spyOn(process, 'getuid').mockReturnValue(1000);
     await notifyServiceManager(unreachable, logger);

@@ -5,6 +5,7 @@
  * has `NotifyAccess=all`.
  */
 import { execFile } from 'node:child_process';
+import { system } from '@kv/base/system';
 import type { Logger } from '@kv/server';
 import { importFfi } from './ffi.js';
 
@@ -36,7 +37,7 @@ export async function notifyServiceManager(
  */
 async function sendDatagram(socketPath: string, text: string): Promise<boolean> {
   const name = Buffer.from(socketPath.replace(/^@/, '\0'));
-  if (process.platform !== 'linux' || name.length >= PATH_BYTES_MAX) return false;
+  if (!system.hasLinuxInterfaces || name.length >= PATH_BYTES_MAX) return false;
   try {
     const { dlopen } = await importFfi();
     // `null` opens the running program, which already contains the C library, whether that is glibc or musl.

@@ -1,11 +1,13 @@
 /**
  * Runs `etcd gateway` or `etcd grpc-proxy` as a process: supplies its output streams and its log, and handles signals.
  */
+import { STOP_SIGNALS } from '@kv/base/signals';
 import { runProxy } from '@kv/proxy';
 import type { RunningProxy } from '@kv/proxy';
 import { openLogger } from '@kv/server/listening';
 import { redactUrls } from '@kv/wire';
 import { processBudgetBytes } from './budget.js';
+import { exitBySignal } from './exit-by-signal.js';
 import { notifyServiceManager } from './notify.js';
 
 export async function serveProxy(): Promise<void> {
@@ -27,16 +29,11 @@ export async function serveProxy(): Promise<void> {
   await notifyServiceManager(env['NOTIFY_SOCKET'], logger('info'));
 }
 
-/**
- * On a signal, closes the proxy and raises the signal again, so that the parent process sees it. The kernel ignores
- * that for PID 1, as in a container, so that process exits with code 0.
- */
 function stopOnSignals(running: RunningProxy): void {
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+  for (const signal of STOP_SIGNALS) {
     process.once(signal, () => {
       void running.close().finally(() => {
-        if (process.pid === 1) process.exit(0);
-        process.kill(process.pid, signal);
+        exitBySignal(signal);
       });
     });
   }

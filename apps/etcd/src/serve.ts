@@ -4,6 +4,7 @@
  */
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { STOP_SIGNALS } from '@kv/base/signals';
 import { collectYoungGarbage, flagListing, goArchOf, usage } from '@kv/server';
 import type { Logger, ParsedConfig } from '@kv/server';
 import {
@@ -17,7 +18,8 @@ import { spareMemorySwitch } from './allocator.js';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
 import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
-import { ExitCode, crash, exitBySignal, fail, openLoggerOrExit, reportProblems } from './exits.js';
+import { exitBySignal } from './exit-by-signal.js';
+import { ExitCode, crash, fail, openLoggerOrExit, reportProblems } from './exits.js';
 import { HAS_LITTLE_MEMORY, postponeReducer, restoreReducerDelaysLater } from './heap.js';
 import { adviseHugePages } from './huge-pages.js';
 import { processMemoryLimit, warnOfLowMemory } from './memory-limit.js';
@@ -39,7 +41,7 @@ function exitWith(code: number, text: string): never {
   process.exit(code);
 }
 
-/** Handles SIGINT and SIGTERM. The reaction changes as daemons start and fail. */
+/** Handles the signals that stop a member. The reaction changes as daemons start and fail. */
 class Signals {
   readonly #logger: Logger;
   #daemon: Daemon | undefined;
@@ -58,14 +60,14 @@ class Signals {
     this.#daemon = daemon;
     if (this.#isListening) return;
     this.#isListening = true;
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    for (const signal of STOP_SIGNALS) {
       process.on(signal, () => {
         this.#received(signal);
       });
     }
   }
 
-  #received(signal: 'SIGINT' | 'SIGTERM'): void {
+  #received(signal: NodeJS.Signals): void {
     // A second signal is ignored, because the stop finishes in bounded time anyway.
     if (this.#isStopping) return;
     this.#isStopping = true;

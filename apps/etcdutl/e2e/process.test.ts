@@ -32,7 +32,7 @@ test('the completion script for bash proposes commands and flags', async () => {
   const script = `
     node=$0 main=$1
     kvutl() { "$node" "$main" "$@"; }
-    source <(kvutl completion bash)
+    eval "$(kvutl completion bash)"
     try() { COMP_WORDS=(kvutl "$@") COMP_CWORD=$#; _kvutl_complete; echo "\${COMPREPLY[*]}"; }
     try snapshot res
     try snapshot restore --data-d`;

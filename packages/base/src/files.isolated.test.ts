@@ -1,7 +1,7 @@
 /** Goal: free space is counted in the right unit, and only a system that cannot sync directories gets away without it. */
 import * as fs from 'node:fs';
 import { expect, it, vi } from 'vitest';
-import { availableBytes, syncDirectoryNow } from './files.js';
+import { availableBytes, syncDirectoryNow, syncFileNow } from './files.js';
 
 vi.mock('node:fs', () => ({ openSync: () => 3, fsyncSync: vi.fn(), closeSync: vi.fn() }));
 
@@ -32,4 +32,13 @@ it.each([
   }
   expect(thrown).toBe(throws ? error : undefined);
   expect(fs.closeSync).toHaveBeenCalledOnce();
+});
+
+it('does not ignore for a file the failure that it ignores for a directory', () => {
+  vi.mocked(fs.fsyncSync).mockImplementation(() => {
+    throw Object.assign(new Error('EPERM'), { code: 'EPERM' });
+  });
+  expect(() => {
+    syncFileNow('f');
+  }).toThrow('EPERM');
 });

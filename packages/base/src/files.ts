@@ -1,6 +1,6 @@
 /**
- * Two rules about file systems that every package which writes files must follow alike: how free space is computed, and which failures of a
- * directory's sync can be ignored.
+ * The rules about file systems that every package which writes files must follow alike: how free space is computed, how a file or a directory
+ * is synced on each system, and which failures of a sync can be ignored.
  */
 import { closeSync, fsyncSync, openSync } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -26,6 +26,16 @@ export function availableBytes({ blocks, bavail, bsize, frsize = 0 }: FileSystem
 export function systemCode(error: unknown): string | undefined {
   if (typeof error !== 'object' || error === null || !('code' in error)) return undefined;
   return typeof error.code === 'string' ? error.code : undefined;
+}
+
+/** Syncs a file that is not open. It opens the file for writing, because Windows flushes no other handle. No failure is ignored. */
+export function syncFileNow(path: string): void {
+  const descriptor = openSync(path, 'r+');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 /** Windows reports EPERM or EISDIR, and some network and FUSE file systems report EINVAL or ENOTSUP. */
@@ -59,5 +69,19 @@ export async function syncDirectory(path: string): Promise<void> {
     if (!cannotSyncDirectories(error)) throw error;
   } finally {
     await directory?.close();
+  }
+}
+
+/** libuv's UV_FS_O_EXLOCK on Windows, which Node passes on but does not export. It opens a file without sharing it. */
+const UNSHARED = 0x1000_0000;
+
+/** Whether any process has the file open. Call it only where `system.pinsOpenFiles` holds, because other systems cannot tell. */
+export function isOpenAnywhere(path: string): boolean {
+  try {
+    closeSync(openSync(path, UNSHARED));
+    return false;
+  } catch (error) {
+    if (systemCode(error) === 'EBUSY') return true;
+    throw error;
   }
 }

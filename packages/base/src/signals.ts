@@ -1,12 +1,24 @@
 /**
- * Lets a command clean up before SIGINT, SIGTERM or SIGHUP terminates the process. The signal handlers are
- * installed only while a listener is registered.
+ * The signals that stop a program on each system, and a way for a command to clean up before one terminates the process. The signal
+ * handlers are installed only while a listener is registered.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { system } from './system.js';
+
+/** The signals on which a server shuts down cleanly. On Windows, Ctrl+C is SIGINT, Ctrl+Break is SIGBREAK, and a closed console is SIGHUP. */
+export const STOP_SIGNALS: readonly NodeJS.Signals[] = system.hasSignals
+  ? ['SIGINT', 'SIGTERM']
+  : ['SIGINT', 'SIGTERM', 'SIGBREAK', 'SIGHUP'];
 
 /** Under `nohup`, which the programs' launchers report in this variable, SIGHUP must not interrupt anything. */
-const SIGNALS: readonly NodeJS.Signals[] =
-  process.env['KV_NOHUP'] === '1' ? ['SIGINT', 'SIGTERM'] : ['SIGINT', 'SIGTERM', 'SIGHUP'];
+const SIGNALS: ReadonlySet<NodeJS.Signals> = new Set<NodeJS.Signals>(
+  process.env['KV_NOHUP'] === '1' ? STOP_SIGNALS : [...STOP_SIGNALS, 'SIGHUP'],
+);
+
+/** Returns the flags that keep SIGUSR1 from opening the debugger of a Node process. Node has none before 22.14 and 23.7. */
+export function flagsAgainstDebugger(): readonly string[] {
+  return ['--disable-sigusr1'].filter((flag) => process.allowedNodeEnvironmentFlags.has(flag));
+}
 
 /**
  * Cleans up after a signal. A listener returns `later` if its work must not be interrupted, and must then raise the
@@ -33,7 +45,9 @@ function onSignal(signal: NodeJS.Signals): void {
  * its own, that handler has already seen the signal, and nothing is sent.
  */
 export function raise(signal: NodeJS.Signals): void {
-  if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+  if (process.listenerCount(signal) > 0) return;
+  // On Windows, libuv refuses to send SIGHUP and SIGBREAK. The other signals all terminate the process with exit code 1.
+  process.kill(process.pid, system.hasSignals ? signal : 'SIGKILL');
 }
 
 /**

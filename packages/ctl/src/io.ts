@@ -1,4 +1,5 @@
 /** The process's streams as commands see them, the real ones on file descriptors, and log lines for standard error. */
+import { readWithoutEcho } from '@kv/base/terminal';
 import { fromText, type ByteString } from '@kv/cli';
 import { InputText } from './input-text.js';
 
@@ -54,7 +55,9 @@ export function processIo(): Io {
     readAll: () => input.all(),
     readLine: () => input.line(),
     readSecret: (prompt) => {
-      if (process.getBuiltinModule('node:tty').isatty(0)) return readWithoutEcho(prompt);
+      if (process.getBuiltinModule('node:tty').isatty(0)) {
+        return readWithoutEcho(Buffer.from(prompt, 'latin1').toString()).toString('latin1');
+      }
       writeFully(1, Buffer.from(prompt, 'latin1'));
       return input.line();
     },
@@ -162,29 +165,6 @@ function readSomething(chunk: Buffer): number {
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
     }
   }
-}
-
-/**
- * Echo is a setting of the terminal, so it must be restored even if a signal ends this process. This process is blocked
- * while it waits for the line, so a shell reads the line and traps the signals. The shell prompts only once echo is
- * off, so that early input does not show.
- */
-const HIDDEN_READ = `
-  trap 'stty echo; exit 130' INT TERM HUP QUIT
-  stty -echo
-  printf %s "$1" >&3
-  IFS= read -r line
-  stty echo
-  printf '%s\\n' "$line"
-`;
-
-function readWithoutEcho(prompt: ByteString): ByteString {
-  const { stdout } = process
-    .getBuiltinModule('node:child_process')
-    .spawnSync('sh', ['-c', HIDDEN_READ, 'sh', Buffer.from(prompt, 'latin1').toString()], {
-      stdio: ['inherit', 'pipe', 'ignore', 1],
-    });
-  return stdout.toString('latin1');
 }
 
 /** A log line in the shape of etcd's client: one JSON object and a newline. Values are texts or numbers. */

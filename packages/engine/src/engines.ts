@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { system } from '@kv/base/system';
 import { brandError, CodedError } from '@kv/wire';
 import type { EngineModule } from './port.js';
 
@@ -70,7 +71,7 @@ export const loadEngine: LoadEngine = async (name) => {
 function withBinary(name: string): readonly string[] {
   if (name !== '@harperfast/rocksdb-js') return [name];
   const { platform, arch } = process;
-  if (platform !== 'linux') return [name, `${name}-${platform}-${arch}`];
+  if (!system.hasLinuxInterfaces) return [name, `${name}-${platform}-${arch}`];
   const { header } = process.report.getReport() as { readonly header: object };
   return [name, `${name}-linux-${arch}-${'glibcVersionRuntime' in header ? 'glibc' : 'musl'}`];
 }

@@ -1,6 +1,7 @@
 /** The worker thread that writes a copy of a store as an SQLite database. `writeImage` starts it, and sends it the store in parts. */
 import { getPriority, setPriority } from 'node:os';
 import { isMainThread, workerData } from 'node:worker_threads';
+import { system } from '@kv/base/system';
 import { followCompression, SqliteBackend } from '@kv/mvcc';
 import { copyNiceness } from '@kv/mvcc/backend';
 import { serveRequests } from '@kv/threads/worker';
@@ -18,7 +19,7 @@ async function write(backend: SqliteBackend, request: ImageRequest): Promise<num
 }
 
 if (!isMainThread) {
-  if (process.platform === 'linux') setPriority(Math.min(19, getPriority() + copyNiceness));
+  if (system.hasThreadPriorities) setPriority(Math.min(19, getPriority() + copyNiceness));
   const { target } = workerData as ImageTask;
   // The copy is opened as a draft, because it is not needed after a crash.
   const backend = await SqliteBackend.open(target, { locked: false, isDraft: true });

@@ -104,6 +104,7 @@ export { HAS_ZSTD, hasZstdDictionaries } from './backend/sqlite/zstd.js';
 export {
   COMPRESSION_FEATURE,
   DICTIONARY_FEATURE,
+  findUnreadableCompression,
   followCompression,
   formatForFeatures,
 } from './state/compression.js';

@@ -50,8 +50,20 @@ function removeIfAbandoned(folder: string): void {
   const lockPath = join(folder, LOCK_NAME);
   if (!existsSync(join(folder, CLAIMED_NAME)) || LockFile.isHeldHere(lockPath)) return;
   LockFile.acquire(lockPath).release();
-  // The data goes first, so that the folder is still recognized if this command is killed too.
-  const data = readdirSync(folder).filter((name) => name !== CLAIMED_NAME);
-  for (const name of data) rmSync(join(folder, name), { recursive: true, force: true });
-  rmSync(folder, { recursive: true, force: true });
+  removeScratch(folder);
+}
+
+/**
+ * Removes a scratch folder and ends the claim on it. The data goes first, so that the folder is still recognized if this is interrupted. The
+ * claim ends before the lock file is deleted, because Windows cannot delete that file while it is open.
+ */
+export function removeScratch(folder: string, claimed?: Disposable): void {
+  const options = { recursive: true, force: true, maxRetries: 3 };
+  const data = namesIn(folder).filter((name) => name !== CLAIMED_NAME && name !== LOCK_NAME);
+  try {
+    for (const name of data) rmSync(join(folder, name), options);
+  } finally {
+    claimed?.[Symbol.dispose]();
+  }
+  rmSync(folder, options);
 }

@@ -2,12 +2,13 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { Io } from '@kv/ctl';
 import { LockFile } from '@kv/mvcc';
 import { expect, it, onTestFinished } from 'vitest';
 import { run } from './run.js';
 
-const backup = new URL('../testdata/backup.db', import.meta.url).pathname;
+const backup = fileURLToPath(new URL('../testdata/backup.db', import.meta.url));
 
 async function ask(...words: readonly string[]): Promise<{ code: number; stderr: string }> {
   let stderr = '';

@@ -15,12 +15,13 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { Io } from '@kv/ctl';
 import { etcdPath } from '@kv/harness';
 import { afterAll, expect, test } from 'vitest';
 import { run } from './run.js';
 
-const testdata = new URL('../testdata/', import.meta.url).pathname;
+const testdata = fileURLToPath(new URL('../testdata/', import.meta.url));
 const answersPath = join(testdata, 'answers.json');
 const digestBytes = 32;
 
@@ -148,7 +149,7 @@ interface Answer {
 
 const named = (line: string): string =>
   line.replace(/\{(\w+)\}/g, (_, name: string) => join(scratch, name));
-const words = (line: string): readonly string[] => (line === '' ? [] : named(line).split(' '));
+const words = (line: string): readonly string[] => (line === '' ? [] : line.split(' ').map(named));
 
 /** Without lines of the log and traces, and without the folder's name. */
 const plain = (text: string): string =>

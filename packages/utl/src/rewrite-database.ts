@@ -1,4 +1,5 @@
 /** Rewrites a database of etcd for `defrag` and `migrate`, as an offline operation. The caller holds etcd's lock. */
+import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import {
   BoltReader,
@@ -24,6 +25,8 @@ export async function rewriteDatabase(
   changes: MetaChanges = new Map(),
 ): Promise<void> {
   const real = followLinks(path);
+  const modifiedAt = (): bigint => statSync(real, { bigint: true }).mtimeNs;
+  const before = modifiedAt();
   await runOperation({
     command: 'kvutl defrag or migrate',
     stage: `${real}.rewriting`,
@@ -42,6 +45,9 @@ export async function rewriteDatabase(
       using source = new FileSource(next);
       const problems = checkDatabase(new BoltReader(source));
       if (problems.length > 0) throw failure(problems.join('\n'));
+      // No lock keeps etcd out on Windows, or with --assume-etcd-stopped.
+      if (modifiedAt() !== before)
+        throw failure(`${real} has changed while it was read: stop the etcd that runs there first`);
       return Promise.resolve(true);
     },
     moves: (next) => [{ from: next, to: real, replaces: true }],

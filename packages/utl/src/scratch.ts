@@ -1,10 +1,16 @@
 /** Folders for intermediate files. They are removed when the work ends, also by an error or a signal, or else by the next command. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { system } from '@kv/base/system';
 import { isDiskFullError } from '@kv/mvcc';
 import { checkSpace, followLinks, withSignalListener } from '@kv/mvcc/offline';
-import { claim, removeAbandoned, SCRATCH_PREFIX as PREFIX } from './abandoned-scratch.js';
+import {
+  claim,
+  removeAbandoned,
+  removeScratch,
+  SCRATCH_PREFIX as PREFIX,
+} from './abandoned-scratch.js';
 import { isDecrypting, tellJanitor } from './janitor.js';
 
 /** A command without a target of its own uses the first of these that has room: the temporary folder, the source's, the current one. With keys, only the first. */
@@ -32,7 +38,10 @@ class NoRoom extends Error {
     const need =
       bytes > 0 ? `. Allow about ${Math.ceil(bytes / 2 ** 20)} MiB for the whole command` : '';
     super(
-      [`${problem}: set TMPDIR to a writable folder with free space${need}`, ...details].join('\n'),
+      [
+        `${problem}: set ${system.temporaryVariable} to a writable folder with free space${need}`,
+        ...details,
+      ].join('\n'),
     );
     this.bytes = bytes;
   }
@@ -51,13 +60,18 @@ export function withScratch<T>(
   place: ScratchPlace = { bytes: 0 },
 ): Promise<T> {
   let folder: string | undefined;
-  const remove = (): undefined => {
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  let claimed: Disposable | undefined;
+  const onSignal = (): undefined => {
+    try {
+      if (folder !== undefined) removeScratch(folder, claimed);
+    } catch {
+      // On Windows, the files that the work has open stay. The janitor or the next command removes them.
+    }
   };
-  return withSignalListener(remove, async () => {
+  return withSignalListener(onSignal, async () => {
     folder = typeof place === 'string' ? mkdtempSync(join(place, PREFIX)) : createAnywhere(place);
     // A given place is a staging or scratch folder, which is removed as a whole.
-    using _claim = typeof place === 'string' ? undefined : claim(folder);
+    claimed = typeof place === 'string' ? undefined : claim(folder);
     try {
       await tellJanitor(folder);
       return await work(folder);
@@ -67,7 +81,7 @@ export function withScratch<T>(
       const bytes = Math.max(bytesInAllOf(place), error instanceof NoRoom ? error.bytes : 0);
       throw new NoRoom(`not enough space for intermediate files in ${dirname(folder)}`, bytes);
     } finally {
-      remove();
+      removeScratch(folder, claimed);
     }
   });
 }

@@ -2,6 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { Io } from '@kv/ctl';
 import { findEngine, loadEngine } from '@kv/engine';
 import { afterAll, beforeEach, expect, it, vi } from 'vitest';
@@ -9,7 +10,7 @@ import { run } from './run.js';
 
 vi.mock('@kv/engine', { spy: true });
 
-const backup = new URL('../testdata/backup.db', import.meta.url).pathname;
+const backup = fileURLToPath(new URL('../testdata/backup.db', import.meta.url));
 const scratch = mkdtempSync(join(tmpdir(), 'kvutl-engine-'));
 afterAll(() => {
   rmSync(scratch, { recursive: true });

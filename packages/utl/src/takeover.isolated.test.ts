@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { takeOver } from '@kv/member';
 import { lockEtcdDatabase, SimulatedKill, withStepHook, type Step } from '@kv/mvcc/offline';
 import { loadSnapshots, readSnapshotFile, saveSnapshotFile, Wal } from '@kv/wal';
@@ -130,22 +131,36 @@ it('installs a snapshot that etcd had received, and refuses if its file is missi
   await expectTakeover();
 });
 
-it('holds the lock of etcd, and refuses while another process holds it', async () => {
-  const isFree = (path: string): boolean => spawnSync('flock', ['-n', path, 'true']).status === 0;
-  {
-    using _etcd = lockEtcdDatabase(database);
-    await expectRefusal(/stop the etcd/);
-    expect(await kvutl('defrag', '--data-dir', data, '--timeout=1ms')).toMatchObject({ code: 2 });
+/** Only Linux has a program that takes the lock independently of our code. */
+function isFree(path: string): boolean {
+  if (process.platform === 'linux') return spawnSync('flock', ['-n', path, 'true']).status === 0;
+  try {
+    using _lock = lockEtcdDatabase(path);
+    return true;
+  } catch {
+    return false;
   }
-  const seen: boolean[] = [];
-  await withStepHook(
-    ({ call }) => call === 'verify' && seen.push(isFree(database)),
-    () => expectTakeover(),
-  );
-  expect([seen, isFree(join(data, 'member.etcd/snap/db'))]).toEqual([[false], true]);
-});
+}
 
-it('requires a flag where the lock cannot be taken', async () => {
+it(
+  'holds the lock of etcd, and refuses while another process holds it',
+  needs(need.posix()),
+  async () => {
+    {
+      using _etcd = lockEtcdDatabase(database);
+      await expectRefusal(/stop the etcd/);
+      expect(await kvutl('defrag', '--data-dir', data, '--timeout=1ms')).toMatchObject({ code: 2 });
+    }
+    const seen: boolean[] = [];
+    await withStepHook(
+      ({ call }) => call === 'verify' && seen.push(isFree(database)),
+      () => expectTakeover(),
+    );
+    expect([seen, isFree(join(data, 'member.etcd/snap/db'))]).toEqual([[false], true]);
+  },
+);
+
+it('requires a flag where the lock cannot be taken', needs(need.linux()), async () => {
   vi.stubEnv('PATH', root);
   await expectRefusal(/--assume-etcd-stopped/);
   expect((await kvutl('defrag', '--data-dir', data)).stderr).toContain('--assume-etcd-stopped');

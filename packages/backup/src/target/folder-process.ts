@@ -108,7 +108,7 @@ async function handle(request: FolderRequest): Promise<unknown> {
 const reply = (message: FromHelper): unknown => process.send?.(message, () => undefined);
 
 // systemd and a terminal signal all processes of a service. The member still needs this one then, to write the end of its backup.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'])
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK', 'SIGUSR2'])
   process.on(signal, () => undefined);
 // `process.exit` would wait for a call that hangs.
 const terminate = (): unknown => process.kill(process.pid, 'SIGKILL');

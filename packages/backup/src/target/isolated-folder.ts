@@ -4,18 +4,13 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
+import { flagsAgainstDebugger } from '@kv/base/signals';
 import { decodeError, forkHelper } from '@kv/threads';
 import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
 import type { BackupTarget, StoredFile } from './target.js';
 
 /** The helper only passes bytes on, so it needs neither a large young generation nor compiler threads. */
-const NODE_FLAGS = [
-  '--disable-sigusr1',
-  '--expose-gc',
-  '--max-semi-space-size=1',
-  '--v8-pool-size=1',
-  '--max-opt=1',
-];
+const NODE_FLAGS = ['--expose-gc', '--max-semi-space-size=1', '--v8-pool-size=1', '--max-opt=1'];
 
 /** With these settings, glibc returns the memory of a chunk to the system as soon as it is freed. */
 const ALLOCATOR_ENV = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '8192' };
@@ -111,7 +106,7 @@ export class IsolatedFolder implements BackupTarget {
     // The module is resolved by its package name, because the helper runs compiled code only.
     const module = createRequire(import.meta.url).resolve('@kv/backup/folder-process');
     const helper = forkHelper(module, [this.address], {
-      execArgv: NODE_FLAGS,
+      execArgv: [...flagsAgainstDebugger(), ...NODE_FLAGS],
       env: { ...process.env, ...ALLOCATOR_ENV, NODE_OPTIONS: '' },
       serialization: 'advanced',
       // A helper that hangs must not keep the pipes of the member's output open.

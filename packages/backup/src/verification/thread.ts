@@ -1,5 +1,6 @@
 /** The worker thread that runs one restore verification. `tryOutInThread` starts it, through the entry point `@kv/backup/trial-thread`. */
-import { setPriority } from 'node:os';
+import { getPriority, setPriority } from 'node:os';
+import { system } from '@kv/base/system';
 import { serveJob } from '@kv/threads/worker';
 import { IsolatedFolder } from '../target/isolated-folder.js';
 import { openPlace, type TargetPlace } from '../target/open-target.js';
@@ -20,8 +21,8 @@ export type ThreadAnswer =
 const NICENESS = 10;
 
 serveJob(async (task: ThreadTask): Promise<TrialResult> => {
-  // Only Linux applies a priority to the calling thread alone. Elsewhere it would slow down the whole member.
-  if (process.platform === 'linux') setPriority(NICENESS);
+  // The member may already run at a lower priority, which only root could raise.
+  if (system.hasThreadPriorities) setPriority(Math.max(NICENESS, getPriority()));
   const target = await openPlace(task);
   try {
     return await runTrial(target, task);

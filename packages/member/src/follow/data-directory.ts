@@ -8,7 +8,7 @@
  * ```
  */
 import { existsSync, readdirSync } from 'node:fs';
-import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { mkdir, open, rename, rm, rmdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { syncDirectory } from '@kv/base/files';
 import { importDatabase, readRowsOfFile } from '@kv/snapshot';
@@ -83,7 +83,7 @@ export class FollowerDirectory implements FollowerFiles {
   async recover(): Promise<void> {
     const old = join(this.#staging, 'old');
     if (this.owner === 'nobody' && existsSync(old)) {
-      await rename(old, this.#member);
+      await this.#makeMember(old);
       await syncDirectory(this.#dataDir);
     }
     await removeTree(this.#staging);
@@ -95,9 +95,15 @@ export class FollowerDirectory implements FollowerFiles {
       await rename(this.#member, join(this.#staging, 'old'));
       await syncDirectory(this.#staging);
     }
-    await rename(join(this.#staging, 'member'), this.#member);
+    await this.#makeMember(join(this.#staging, 'member'));
     await syncDirectory(this.#dataDir);
     await removeTree(this.#staging);
+  }
+
+  /** An empty `member` folder is removed first, because on Windows a rename replaces no folder. */
+  async #makeMember(folder: string): Promise<void> {
+    if (existsSync(this.#member)) await rmdir(this.#member);
+    await rename(folder, this.#member);
   }
 
   /** Makes an empty directory that of a promoted member which has lost its data. Such a member neither follows nor founds a cluster. */

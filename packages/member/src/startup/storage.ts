@@ -7,7 +7,7 @@
  */
 import { join } from 'node:path';
 import { hexOf, type Logger } from '@kv/base';
-import { defaultMvccLimits, MvccStore, type Backend } from '@kv/mvcc';
+import { defaultMvccLimits, findUnreadableCompression, MvccStore, type Backend } from '@kv/mvcc';
 import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
 import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
 import { toIndex } from '@kv/raft';
@@ -109,6 +109,12 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
   const dirs = dataDirOf(config.dataDir, config.walDir);
   for (const directory of [dirs.memberDir, dirs.snapDir]) ports.fileSystem.makeDirectory(directory);
   const backend = await ports.openBackend(dirs.databasePath);
+  // Otherwise the member would acknowledge writes, and exit at the first read of such a value.
+  const unreadable = findUnreadableCompression(backend);
+  if (unreadable !== undefined) {
+    await backend.close();
+    throw unreadable;
+  }
   if (config.compression === true && backend.compressValues === undefined) {
     ports.logger.log(
       'warn',

@@ -5,6 +5,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, existsSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
+import { isOpenAnywhere } from '@kv/base/files';
+import { system } from '@kv/base/system';
+import { lockAddon } from '../backend/sqlite/kernel-lock.js';
 import { MvccError } from '../errors.js';
 
 /** The exit code of `flock -n` when another process has the lock. */
@@ -16,25 +19,24 @@ const CONFLICT = 1;
  * etcd is stopped.
  */
 export function lockEtcdDatabase(path: string, assumeStopped = false): Disposable {
+  if (system.pinsOpenFiles) {
+    // A lock would keep the file open, and so forbid our own rename. The same rule makes that rename fail if an etcd starts meanwhile.
+    if (isOpenAnywhere(path)) throw inUseError(path);
+    return { [Symbol.dispose]: () => undefined };
+  }
   const file = openToLock(path);
   try {
-    const { status, stderr, error } = spawnSync('flock', ['-x', '-n', '3'], {
-      stdio: ['ignore', 'ignore', 'pipe', file],
-      encoding: 'utf8',
-    });
-    const problem = error?.message ?? stderr.trim();
-    const isHeld = status === 0;
+    const attempt = tryFlock(file);
+    const isHeld = attempt === true;
     const isInUse = isHeld
       ? // A defragmentation by a running etcd replaces the file, so the lock may be on the old one.
         fstatSync(file).ino !== statSync(path).ino
-      : (status === CONFLICT && problem === '') || isLockedByEtcd(path);
-    if (isInUse) {
-      throw new MvccError('in-use', `${path} is open: stop the etcd that runs there first`);
-    }
-    if (!isHeld && !assumeStopped) {
+      : attempt === false || isLockedByEtcd(path);
+    if (isInUse) throw inUseError(path);
+    if (typeof attempt === 'string' && !assumeStopped) {
       throw new MvccError(
         'io',
-        `cannot lock ${path} (${problem || 'flock was killed'}), so an etcd may still be using it. Install the program flock (util-linux), or make sure that etcd is stopped and pass --assume-etcd-stopped`,
+        `cannot lock ${path} (${attempt}), so an etcd may still be using it. Install the program flock (util-linux), or make sure that etcd is stopped and pass --assume-etcd-stopped`,
       );
     }
   } catch (error) {
@@ -50,6 +52,27 @@ export function lockEtcdDatabase(path: string, assumeStopped = false): Disposabl
       }
     },
   };
+}
+
+const inUseError = (path: string): MvccError =>
+  new MvccError('in-use', `${path} is open: stop the etcd that runs there first`);
+
+/** Returns whether the lock was free, or the reason why it cannot be taken. */
+function tryFlock(file: number): boolean | string {
+  try {
+    // macOS has no such program, but the addon makes the same call there.
+    const addon = system.fileLock === 'flock' ? lockAddon() : undefined;
+    if (addon !== undefined) return addon.tryLock(file);
+  } catch (error) {
+    return String(error);
+  }
+  const { status, stderr, error } = spawnSync('flock', ['-x', '-n', '3'], {
+    stdio: ['ignore', 'ignore', 'pipe', file],
+    encoding: 'utf8',
+  });
+  if (status === 0) return true;
+  const problem = error?.message ?? stderr.trim();
+  return status === CONFLICT && problem === '' ? false : problem || 'flock was killed';
 }
 
 /** NFS grants an exclusive lock only on a file that is open for writing. Local file systems do not care. */

@@ -4,7 +4,8 @@
  */
 import * as fs from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { systemCode } from '@kv/base/files';
+import { syncDirectoryNow, syncFileNow, systemCode } from '@kv/base/files';
+import { system } from '@kv/base/system';
 import { announce } from './steps.js';
 
 const FILE_MODE = 0o600;
@@ -126,15 +127,8 @@ export function removeIfEmpty(path: string): void {
 /** Calls `fsync` on a file to make its contents durable, or on a folder to make its directory entries durable. */
 export function sync(path: string): void {
   announce({ call: 'sync', path });
-  const descriptor = fs.openSync(path, 'r');
-  try {
-    fs.fsyncSync(descriptor);
-  } catch (error) {
-    // Windows cannot sync a folder. Its file systems journal directory entries by themselves.
-    if (process.platform !== 'win32' || systemCode(error) !== 'EPERM') throw error;
-  } finally {
-    fs.closeSync(descriptor);
-  }
+  if (fs.statSync(path).isDirectory()) syncDirectoryNow(path);
+  else syncFileNow(path);
 }
 
 export interface Owner {
@@ -151,7 +145,7 @@ export function seal(path: string, owner?: Owner): void {
   if (owner !== undefined) fs.lchownSync(path, owner.uid, owner.gid);
   if (found.isSymbolicLink()) return;
   const mode = found.isDirectory() ? DIRECTORY_MODE : FILE_MODE;
-  if ((found.mode & 0o777) !== mode) fs.chmodSync(path, mode);
+  if (system.hasFileModes && (found.mode & 0o777) !== mode) fs.chmodSync(path, mode);
   if (found.isDirectory()) for (const name of fs.readdirSync(path)) seal(join(path, name), owner);
   sync(path);
 }

@@ -1,6 +1,7 @@
 /** A private, locked folder on the target's file system, in which an operation builds its result. */
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { system } from '@kv/base/system';
 import { LockFile } from '../backend/sqlite/lock-file.js';
 import { MvccError } from '../errors.js';
 import { exists, makeDirectory, remove, removeIfEmpty, sync } from './files.js';
@@ -12,6 +13,7 @@ export class StagingFolder {
   /** The folders that `open` has created, outermost first. */
   readonly #created: string[] = [];
   #lock: LockFile | undefined;
+  #isReleased = false;
 
   constructor(path: string) {
     this.path = path;
@@ -46,13 +48,26 @@ export class StagingFolder {
   /** Removes the folder. The parent folders that `open` created are removed too, if they are empty. */
   remove(): void {
     if (this.#lock === undefined && this.#created.length === 0) return;
-    remove(this.path);
+    if (system.pinsOpenFiles) this.#removeAroundLock();
+    else remove(this.path);
     for (const folder of this.#created.toReversed()) removeIfEmpty(folder);
     if (exists(dirname(this.path))) sync(dirname(this.path));
   }
 
+  /**
+   * The lock file can be deleted only after the lock is released. Another command may take the folder at that moment, so nothing else is
+   * deleted from then on. That command's lock is safe, because it keeps the file open.
+   */
+  #removeAroundLock(): void {
+    if (!this.#isReleased && exists(this.path)) this.clear();
+    this.unlock();
+    remove(join(this.path, LOCK_NAME));
+    removeIfEmpty(this.path);
+  }
+
   /** Releases the lock on the folder. Idempotent. */
   unlock(): void {
+    this.#isReleased = true;
     this.#lock?.release();
   }
 }

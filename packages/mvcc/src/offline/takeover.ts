@@ -217,7 +217,8 @@ class Takeover {
       staged: { dataDir: stage.path, walDir: log.path, originalSnapDir: this.#snapDir },
       complete: async () => {
         await log.complete?.();
-        if (isLinked) symlinkSync(this.#targetLog, join(member, 'wal'));
+        // Only Windows reads the type. An ordinary user may create a junction there, but no symbolic link.
+        if (isLinked) symlinkSync(this.#targetLog, join(member, 'wal'), 'junction');
       },
       // The `member` folder is renamed into place last, so that no program finds it without its WAL.
       moves: () => [

@@ -10,6 +10,7 @@ vi.mock('./name-resolver.js');
 
 const needsOwnResolver = needs(
   need.that(process.platform === 'linux', 'names are looked up by the C library on this system'),
+  await need.address('127.0.0.2'),
 );
 
 it.each([

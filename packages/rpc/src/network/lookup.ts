@@ -2,6 +2,7 @@
 import type { LookupAddress, SrvRecord } from 'node:dns';
 import type { Resolver } from 'node:dns/promises';
 import type { LookupFunction } from 'node:net';
+import { system } from '@kv/base/system';
 import { searchDns } from '@kv/wire/dns-search';
 import { exchange } from './dns-exchange.js';
 import { HostLookups } from './host-lookups.js';
@@ -24,14 +25,12 @@ const { connect, isIP } = process.getBuiltinModule('node:net');
 const ATTEMPT_MS = 1000;
 /** How long IPv4 addresses wait for the IPv6 ones before the caller is asked whether it needs those. */
 const IPV6_WAIT_MS = 300;
-/** Other systems keep their name servers elsewhere than in /etc, for example one set for each VPN. */
-const IS_LINUX = process.platform === 'linux';
 
 const library = new HostLookups(
   (host) => {
     const { promises, ADDRCONFIG } = process.getBuiltinModule('node:dns');
     // The hint is the one with which Node's sockets look names up.
-    const hints = process.platform === 'win32' ? 0 : ADDRCONFIG;
+    const hints = system.usesAddressHint ? ADDRCONFIG : 0;
     return promises.lookup(host, { all: true, hints });
   },
   { monotonicMs: () => performance.now() },
@@ -53,7 +52,7 @@ const sources: NameSources = {
 
 const forwardLookups = (ipv6WaitMs?: number): SharedLookups<Found> =>
   new SharedLookups(async (host, signal) =>
-    IS_LINUX
+    system.hasResolverFiles
       ? resolveName(host, sources, signal, ipv6WaitMs)
       : { addresses: await sources.askSystem(host) },
   );
@@ -92,7 +91,7 @@ const newResolver = (): Resolver =>
   new (process.getBuiltinModule('node:dns').promises.Resolver)({ timeout: 2000, tries: 3 });
 
 const reverseLookups = new SharedLookups(async (address, signal) => {
-  if (IS_LINUX) return resolveAddress(address, sources, signal);
+  if (system.hasResolverFiles) return resolveAddress(address, sources, signal);
   // Node reads the hosts file too, but leaves out the first name of a line.
   const listed = listedNames(address, sources.read('hosts'));
   return listed.length > 0 ? listed : newResolver().reverse(address);
@@ -104,7 +103,7 @@ export const namesOf = (address: string): Promise<readonly string[]> =>
 
 /** Finds SRV records, and completes a short name with the search domains. */
 export const srvRecordsOf = (name: string): Promise<SrvRecord[]> =>
-  IS_LINUX
+  system.hasResolverFiles
     ? resolveService(name, sources, new AbortController().signal)
     : searchDns(name, sources.read('resolv.conf'), (each) => newResolver().resolveSrv(each));
 

@@ -2,8 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { createServer, rootCertificates } from 'node:tls';
+import { system } from '@kv/base/system';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { selfSigned, signedBy } from '../testing/self-signed.js';
 import type { Endpoint } from '../client/port.js';
@@ -39,9 +40,19 @@ it('reads every directory of SSL_CERT_DIR although there is a bundle', () => {
   writeFileSync(join(directory, 'bundle'), other.cert);
   const all = readAuthorities({
     SSL_CERT_FILE: join(directory, 'bundle'),
-    SSL_CERT_DIR: `${join(directory, 'none')}:${join(directory, 'certs')}`,
+    SSL_CERT_DIR: `${join(directory, 'none')}${delimiter}${join(directory, 'certs')}`,
   });
   expect(all).toEqual([...rootCertificates, other.cert.trimEnd(), company.cert.trimEnd()]);
+});
+
+it('reads the certificate store of Windows, and nothing in /etc there', () => {
+  using _store = vi.spyOn(system, 'hasCertificateStore', 'get').mockReturnValue(true);
+  using _files = vi.spyOn(system, 'hasCertificateFiles', 'get').mockReturnValue(false);
+  using read = vi
+    .spyOn(process.getBuiltinModule('node:tls'), 'getCACertificates')
+    .mockReturnValue([company.cert]);
+  expect(readAuthorities({})).toEqual([...rootCertificates, company.cert.trimEnd()]);
+  expect(read).toHaveBeenCalledWith('system');
 });
 
 it('a client that names no authority reaches a server of the company', async () => {

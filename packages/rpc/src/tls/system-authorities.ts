@@ -3,8 +3,9 @@
  * its own.
  */
 import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import * as tls from 'node:tls';
+import { system } from '@kv/base/system';
 
 /** The bundle files that Go looks for (crypto/x509 root_linux.go). The first one that exists is used. */
 const BUNDLES: readonly string[] = [
@@ -55,12 +56,20 @@ function readDirectory(path: string): string {
   }
 }
 
+/** Returns the CAs in the keychains of macOS or the certificate store of Windows, which Node can read from 22.15 and 23.10 on. */
+function storeText(): string {
+  const { getCACertificates } = process.getBuiltinModule('node:tls') as Partial<typeof tls>;
+  return getCACertificates?.('system').join('\n') ?? '';
+}
+
 /** As in Go, the first bundle that exists and all the directories count. Each variable replaces only its own default. */
 function systemText({ SSL_CERT_FILE: file, SSL_CERT_DIR: listed }: AuthorityPlaces): string {
   let bundle: string | undefined;
-  for (const path of file ? [file] : BUNDLES) bundle ??= read(path);
-  const directories = listed ? listed.split(':') : DIRECTORIES;
-  return [bundle ?? '', ...directories.map(readDirectory)].join('\n');
+  const [bundles, defaults] = system.hasCertificateFiles ? [BUNDLES, DIRECTORIES] : [[], []];
+  for (const path of file ? [file] : bundles) bundle ??= read(path);
+  const directories = listed ? listed.split(delimiter) : defaults;
+  const stored = !file && system.hasCertificateStore ? storeText() : '';
+  return [bundle ?? '', stored, ...directories.map(readDirectory)].join('\n');
 }
 
 /** Returns the certificates in PEM format, without duplicates. */

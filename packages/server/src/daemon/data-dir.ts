@@ -20,6 +20,7 @@ import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Logger } from '@kv/base';
 import { syncDirectoryNow, systemCode } from '@kv/base/files';
+import { system } from '@kv/base/system';
 import { isKeptOriginal } from '@kv/member';
 import { systemText } from '../logging/sink.js';
 import { refuseMisplacedStore } from './misplaced-store.js';
@@ -113,7 +114,7 @@ export function prepareDataDir(dataDir: string, walDir: string, logger: Logger):
   ensureWritable(dataDir, 'cannot access data directory');
   if (walDir !== '') ensureWritable(walDir, 'cannot write to WAL directory');
   const mode = statSync(dataDir).mode & 0o777;
-  if (mode !== PRIVATE) {
+  if (system.hasFileModes && mode !== PRIVATE) {
     logger.log('warn', 'check file permission', {
       error: `directory "${dataDir}" exist, but the permission is "${modeText(mode)}". The recommended permission is "-rwx------" to prevent possible unprivileged access to the data`,
     });

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { isSecure, joinHostPort, listenFailure, type EtcdUrl, type Logger } from '@kv/base';
 import { systemCode } from '@kv/base/files';
+import { system } from '@kv/base/system';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { descriptorsMax } from '../http/process-metrics.js';
 import { ThreadedListener } from '../threads/threaded-listener.js';
@@ -68,6 +69,16 @@ const BUSY_HINTS: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: 'that is not an address of this machine',
 };
 
+function listenHint({ host, port }: EtcdUrl, code = ''): string | undefined {
+  if (port === undefined && !system.hasUnixSockets)
+    return 'Node has no Unix sockets on this system: use an http or https URL';
+  if (code === 'ENOTSUP' && !system.sharesPorts)
+    return 'Node cannot share a port on this system: remove --socket-reuse-port';
+  if (code === 'EADDRNOTAVAIL' && host.startsWith('127.'))
+    return `the loopback interface lacks that address. On macOS, add it with "sudo ifconfig lo0 alias ${host}"`;
+  return BUSY_HINTS[code];
+}
+
 type Common = Omit<ListenerOptions, 'address' | 'tls'>;
 
 /** Listens on one URL. `tls` is used only if the scheme is https or unixs. */
@@ -84,7 +95,7 @@ async function open<T>(
   } catch (error) {
     if (error instanceof TlsError) throw tlsStartError(error);
     const network = url.port === undefined ? 'unix' : 'tcp';
-    const hint = BUSY_HINTS[systemCode(error) ?? ''];
+    const hint = listenHint(url, systemCode(error));
     throw new StartError('discovery failed', listenFailure(network, addressText(url), error), {
       code: 'listen',
       cause: error,

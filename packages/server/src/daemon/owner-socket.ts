@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { errorOf, type Logger } from '@kv/base';
+import { system } from '@kv/base/system';
 import type { Method, Peer, Service } from '@kv/rpc';
 import { Listener } from '../transport/listener.js';
 
@@ -24,6 +25,13 @@ export async function openOwnerSocket(
   dataDir: string,
   logger: Logger,
 ): Promise<OwnerSocket | undefined> {
+  if (!system.hasUnixSockets) {
+    logger.log(
+      'info',
+      'the owner of the data directory gets no socket, because Node has no Unix sockets on this system',
+    );
+    return undefined;
+  }
   const folder = resolve(dataDir, 'member', 'owner');
   let shortcut: string | undefined;
   const removeShortcut = (): void => {

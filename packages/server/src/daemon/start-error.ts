@@ -70,7 +70,8 @@ const HINTS: Readonly<Record<string, string>> = {
   'MvccError.not-a-store':
     'this file is not a kv store: use another data directory; to take over the data of an etcd, let this ' +
     'member join its cluster, or copy them with "etcdctl make-mirror"',
-  'MvccError.old-engine': 'install a newer better-sqlite3, or a newer Node',
+  'MvccError.old-engine':
+    'install the newer version of Node or of better-sqlite3 that the error asks for',
   'MemberError.damaged_data': 'keep a copy of the data directory before you change anything in it',
   'MemberError.unsupported_data': 'start the version that wrote this data directory',
   'MemberError.removed':

@@ -7,6 +7,7 @@ import { createServer } from 'node:net';
 import type { ListenOptions, Server } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
 import type { Logger } from '@kv/base';
+import { system } from '@kv/base/system';
 import { mirrorBudget, type MemoryBudget } from '@kv/load';
 import { CallReceiver, describeServices } from '@kv/rpc';
 import type { Service } from '@kv/rpc';
@@ -66,10 +67,18 @@ export class ThreadedListener {
 
   /**
    * Starts `count` threads that listen on the address. Clients can connect from then on, but wait until `serve` is called. Rejects as
-   * `Listener.open` does, or with `ENOTSUP` if the operating system cannot share an address among several sockets.
+   * `Listener.open` does. It starts only one thread if the operating system cannot share an address among several sockets.
    */
   static async open(options: ListenerOptions, count: number): Promise<ThreadedListener> {
     const { logger, budget, ...listener } = options;
+    if (count > 1 && !system.sharesPorts) {
+      logger.log(
+        'warn',
+        'using one I/O thread, because this system cannot share a port among threads',
+        { 'io-threads': count, hint: 'set --io-threads=1' },
+      );
+      return ThreadedListener.open(options, 1);
+    }
     const connectionsMax = Math.ceil(options.connectionsMax / count);
     const taken = count === 1 ? listener : { ...(await freeAddress(options)), reusePort: true };
     const threads: IoThread[] = [];

@@ -6,6 +6,7 @@ import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { TLSSocket } from 'node:tls';
+import { system } from '@kv/base/system';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { Method, Service, Transport, UnaryCall } from '@kv/rpc';
 import type { HttpHandler } from '../http/exchange.js';
@@ -60,6 +61,7 @@ const owners = new SocketOwners();
 
 /** Node cannot ask who has connected to a Unix socket. But only its owner can if others may not write to it or enter its folder. */
 function isPrivate(path: string): boolean {
+  if (!system.hasFileModes) return false;
   try {
     return (statSync(path).mode & 0o022) === 0 || (statSync(dirname(path)).mode & 0o011) === 0;
   } catch {

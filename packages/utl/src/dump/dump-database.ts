@@ -1,7 +1,8 @@
 /** Writes one prefix of a database as an export. The database is ordered by revision, so it is first loaded into a scratch store. */
-import { appendFileSync, closeSync, openSync, readSync } from 'node:fs';
+import { appendFileSync, closeSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { system } from '@kv/base/system';
 import type { ByteSource } from '@kv/bolt';
 import type { Io } from '@kv/ctl';
 import { spanOfPrefix, writeExport } from '@kv/ctl/grammar';
@@ -37,14 +38,22 @@ export async function dumpDatabase(database: ByteSource, options: DumpOptions): 
   const fd = await withScratch(async (folder) => {
     const path = join(folder, 'export');
     await exportTo(path, join(folder, 'db'), database, options);
-    return openSync(path, 'r');
+    if (!system.pinsOpenFiles) return openSync(path, 'r');
+    // The folder cannot be removed while the export is open, so only the copy of the store goes first.
+    rmSync(join(folder, 'db'));
+    printAndClose(openSync(path, 'r'), options.io);
+    return undefined;
   }, placeToImport(database));
+  if (fd !== undefined) printAndClose(fd, options.io);
+}
+
+function printAndClose(fd: number, io: Io): void {
   try {
     for (;;) {
       const piece = Buffer.allocUnsafe(PIECE_BYTES);
       const length = readSync(fd, piece);
       if (length === 0) return;
-      options.io.stdout(piece.subarray(0, length));
+      io.stdout(piece.subarray(0, length));
     }
   } catch (error) {
     // The error has no cause, so that an enclosing scratch folder is not blamed.

@@ -3,13 +3,15 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { Io } from '@kv/ctl';
+import { fromText } from '@kv/ctl/grammar';
 import { openStore } from '@kv/engine';
 import { defaultMemberConfig, takeOver, tryOpening, type MemberConfig } from '@kv/member';
 import { MvccStore } from '@kv/mvcc';
 import { run } from '../run.js';
 
-export const backup: string = new URL('../../testdata/backup.db', import.meta.url).pathname;
+export const backup: string = fileURLToPath(new URL('../../testdata/backup.db', import.meta.url));
 /** What etcdutl 3.7.1 answers to `hashkv` for that backup. */
 export const BACKUP_STATE = { revision: 15, hash: 290_291_335 } as const;
 export const FIRST_SEGMENT = '0000000000000000-0000000000000000.wal';
@@ -26,7 +28,7 @@ export async function kvutl(...args: readonly string[]): Promise<Answer> {
     stdout: (text: string) => (written.stdout += text),
     stderr: (text: string) => (written.stderr += text),
   } as unknown as Io;
-  return { code: await run(args, io), ...written };
+  return { code: await run(args.map(fromText), io), ...written };
 }
 
 export async function mustRun(...args: readonly string[]): Promise<Answer> {

@@ -8,6 +8,7 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { system } from '@kv/base/system';
 import Database from 'better-sqlite3';
 import type * as FsExtensions from 'fs-native-extensions';
 import { resultCode } from './sqlite-errors.js';
@@ -22,7 +23,7 @@ const CONFLICT = 1;
 
 /** Returns undefined where the addon has no binary, as on Alpine. On Windows, SQLite's lock already belongs to its handle. */
 function loadAddon(): LockAddon | undefined {
-  if (process.platform === 'win32') return undefined;
+  if (system.fileLock === 'handle') return undefined;
   try {
     return createRequire(import.meta.url)('fs-native-extensions') as LockAddon;
   } catch {
@@ -31,6 +32,9 @@ function loadAddon(): LockAddon | undefined {
 }
 
 let addon: { readonly loaded: LockAddon | undefined } | undefined;
+
+/** Loads the addon at the first call. */
+export const lockAddon = (): LockAddon | undefined => (addon ??= { loaded: loadAddon() }).loaded;
 
 const open = (path: string): number => openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644);
 
@@ -44,7 +48,7 @@ function close(descriptor: number): void {
 
 /** Locks the file, and creates it if necessary. Returns undefined if the file is locked already, by this process or another. */
 export function tryLockFile(path: string): Unlock | undefined {
-  const { loaded } = (addon ??= { loaded: loadAddon() });
+  const loaded = lockAddon();
   if (loaded === undefined) return tryLockWithoutAddon(path);
   const descriptor = open(path);
   let isLocked: boolean;
@@ -76,7 +80,7 @@ export function tryLockFile(path: string): Unlock | undefined {
  * program `flock` of BusyBox or util-linux takes the first on a descriptor that it inherits. Without that program, only the second is taken.
  */
 export function tryLockWithoutAddon(path: string): Unlock | undefined {
-  if (process.platform !== 'linux') return tryLockWithSqlite(path);
+  if (system.fileLock !== 'description') return tryLockWithSqlite(path);
   const descriptor = open(path);
   let unlock: Unlock | undefined;
   try {

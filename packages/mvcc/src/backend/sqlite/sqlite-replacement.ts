@@ -13,6 +13,7 @@ import { open as openFile, rename } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncDirectory } from '@kv/base/files';
+import { system } from '@kv/base/system';
 
 const stagedName = (path: string): string => `${path}.next`;
 
@@ -40,7 +41,7 @@ export async function stageReplacement(path: string, by: string): Promise<void> 
  * undefined if the file cannot be opened, and on Windows, which cannot replace an open file.
  */
 export async function holdFile(path: string): Promise<FileHandle | undefined> {
-  if (process.platform === 'win32') return undefined;
+  if (system.pinsOpenFiles) return undefined;
   return openFile(path, 'r').catch(() => undefined);
 }
 

@@ -6,6 +6,7 @@
 import { createRequire } from 'node:module';
 import { getPriority, setPriority } from 'node:os';
 import { workerData } from 'node:worker_threads';
+import { system } from '@kv/base/system';
 import { serveRequests } from '@kv/threads/worker';
 import type { Database } from 'better-sqlite3';
 import type { CopyDatabase, StreamDatabase, VerifyDatabase } from '../image-form.js';
@@ -149,7 +150,7 @@ function* readHeads(
  * Only Linux has per-thread priorities; elsewhere the call would affect the whole process.
  */
 function giveWay(): void {
-  if (process.platform === 'linux') setPriority(copyPriority);
+  if (system.hasThreadPriorities) setPriority(copyPriority);
 }
 
 function copyMore(copy: NonNullable<typeof copying>): WorkerReply {

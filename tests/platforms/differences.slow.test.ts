@@ -1,0 +1,95 @@
+/** Goal: where a system or an old Node lacks something, the programs work without it or name the cause. Method: real processes that lack it. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { imitating, KVCTL, Member, need, needs } from '@kv/harness';
+import { expect, it, onTestFinished } from 'vitest';
+
+/** Makes the member's next process, and each of its threads, run this code first. */
+function preload(member: Member, code: string): void {
+  writeFileSync(member.path('preload.cjs'), code);
+  member.env = { NODE_OPTIONS: `--require=${JSON.stringify(member.path('preload.cjs'))}` };
+}
+
+it(
+  'on Windows, a member uses one I/O thread, ignores modes, and stops when its console closes',
+  needs(need.linux()),
+  async () => {
+    await using member = await Member.create({ env: imitating('win32'), args: ['--io-threads=2'] });
+    mkdirSync(member.dataDir);
+    chmodSync(member.dataDir, 0o777);
+    await member.start();
+    await member.client.put('key', 'value');
+    expect(await member.stop('SIGHUP')).toEqual({ code: 0, signal: null });
+    expect(member.process.stderr).toContain('using one I/O thread');
+    expect(member.process.stderr).not.toContain('check file permission');
+  },
+);
+
+it.each([
+  ['--listen-peer-urls=http://127.0.0.2:0', 'sudo ifconfig lo0 alias 127.0.0.2'],
+  ['--socket-reuse-port', 'remove --socket-reuse-port'],
+])('on macOS, the refusal of %s names the remedy', async (flag, remedy) => {
+  await using member = await Member.create({ env: imitating('darwin') });
+  expect(await member.launch(flag).refusal()).toContain(remedy);
+});
+
+it('a Node without zstd refuses to start only on a store that has a compressed value', async () => {
+  const withoutZstd = "delete require('node:zlib').createZstdCompress;";
+  await using member = await Member.start({ args: ['--compression'] });
+  await member.process.line('raised the data format of the store');
+  await member.client.put('short', 'plain');
+  await member.stop();
+  preload(member, withoutZstd);
+  await member.start();
+  await member.stop();
+  member.env = {};
+  await member.start();
+  await member.kvctl('put', 'long', 'value '.repeat(1000));
+  await member.kvctl('feature', 'disable', 'compression');
+  await member.stop();
+  preload(member, withoutZstd);
+  expect(await member.launch().refusal()).toContain('has compressed values, which need Node 22.15');
+  expect(member.process.stderr).not.toContain('ready to serve');
+});
+
+it(
+  "a password works without a shell for the prompt, and without bcrypt's addon",
+  needs(need.linux(), need.programs('script')),
+  async () => {
+    await using member = await Member.create({ args: ['--bcrypt-cost=4'] });
+    preload(
+      member,
+      `const { dlopen } = process;
+    process.dlopen = (...args) => {
+      if (!args[1].includes('bcrypt')) return dlopen(...args);
+      require('node:fs').writeSync(2, 'no addon\\n');
+      throw new Error('no addon');
+    };`,
+    );
+    await member.start();
+    const type = async (keys: string): Promise<string> => {
+      const kvctl = `PATH=/none "${process.execPath}" "${KVCTL}" ${member.ctlArgs.join(' ')}`;
+      const line = `trap : INT; ${kvctl} user add root; echo $?; stty -a | grep -o -- "-\\?echo "`;
+      const terminal = spawn('script', ['-qec', line, '/dev/null']);
+      onTestFinished(() => void terminal.kill('SIGKILL'));
+      let screen = '';
+      terminal.stdout.on('data', (chunk: Buffer) => {
+        screen += chunk.toString().replaceAll('\r', '');
+        if (screen.endsWith(': ')) terminal.stdin.write(keys);
+      });
+      await once(terminal, 'close');
+      return screen;
+    };
+    expect(await type('half\x03')).toMatch(/^Password of root: \n?130\necho \n$/);
+    expect(await type('grüß\x7fn\r')).toBe(
+      'Password of root: \nType password of root again for confirmation: \nUser root created\n0\necho \n',
+    );
+    await member.kvctl('auth', 'enable');
+    expect(await member.kvctl('--user=root:grün', 'put', 'key', 'value')).toBe('OK\n');
+    await expect(member.kvctl('--user=root:grun', 'get', 'key')).rejects.toThrow(
+      'authentication failed',
+    );
+    expect(member.process.stderr).toContain('no addon');
+  },
+);
