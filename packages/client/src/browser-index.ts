@@ -64,6 +64,7 @@ export type {
   CallMetadata,
   CallSettings,
   MessageStream,
+  RawCallSettings,
   RawClient,
   StreamSettings,
 } from './calls/raw.js';

@@ -85,6 +85,7 @@ export type {
   CallMetadata,
   CallSettings,
   MessageStream,
+  RawCallSettings,
   RawClient,
   StreamSettings,
 } from './calls/raw.js';

@@ -10,6 +10,12 @@ export { proxyAwareTransport, wireTransport } from '@kv/rpc/client';
 
 export type { Denied, KvErrorCode, NeededPermission, Outcome } from './calls/errors.js';
 export type { ClientOptions, FailedAttempt } from './calls/options.js';
-export type { CallMetadata, CallSettings, MessageStream, StreamSettings } from './calls/raw.js';
+export type {
+  CallMetadata,
+  CallSettings,
+  MessageStream,
+  RawCallSettings,
+  StreamSettings,
+} from './calls/raw.js';
 export type { ClientTlsOptions } from './calls/tls-files.js';
 export type { TlsOptions, Transport } from '@kv/rpc/client';

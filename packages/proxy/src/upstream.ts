@@ -1,13 +1,20 @@
 /** Forwards a client's calls to the members, with the client's token and without decoding the messages. */
 import type { MemoryBudget } from '@kv/load';
 import { KvError } from '@kv/client/raw';
-import type { CallMetadata, MessageStream, RawClient } from '@kv/client/raw';
+import type { CallMetadata, MessageStream, RawClient, StreamSettings } from '@kv/client/raw';
 import type { Codec, MethodDescriptor, MethodKind } from '@kv/proto';
 import { provesNoEffect } from '@kv/proto/errors';
-import { IDEMPOTENCY_KEY, IDEMPOTENCY_RETRY, IDEMPOTENCY_SINCE } from '@kv/proto/idempotency';
+import {
+  IDEMPOTENCY_KEY,
+  IDEMPOTENCY_RETRY,
+  IDEMPOTENCY_SINCE,
+  idempotencyService,
+} from '@kv/proto/idempotency';
+import { leaseService } from '@kv/proto/lease';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { Metadata, StreamCall, UnaryCall } from '@kv/rpc';
 import { Relay, SHED, type PartRewriter } from './relay.js';
+import { openRenewalStream } from './renewal-stream.js';
 
 /**
  * The metadata that members read. Everything else is between the caller and this proxy. Without the idempotency metadata, a member would
@@ -51,8 +58,8 @@ export function statusOf(error: unknown): RpcError {
     const known = Object.values(RpcCode).find((code) => code === error.grpcCode);
     const status = new RpcError(known ?? RpcCode.unavailable, error.details, { cause: error });
     if (error.outcome === 'definite' || !provesNoEffect(status)) return status;
-    // The proxy's own client has failed the call, for example because the response exceeds --max-recv-bytes. The caller would take that
-    // status for a refusal by the member.
+    // The proxy's own client has failed the call, for example because the response exceeds --max-recv-bytes, or a member has refused
+    // the proxy's retry. The caller would take that status for proof that nothing was written.
     const text = `the proxy could not receive the response to a write that may have been applied: ${error.details}`;
     return new RpcError(RpcCode.unknown, text, { cause: error });
   }
@@ -82,6 +89,11 @@ const NO_ROOM = new RpcError(
 export class Upstream {
   readonly client: RawClient;
   readonly #budget: MemoryBudget;
+  /**
+   * Whether a caller may have had its connection to the proxy confirmed for idempotency keys. The proxy then owes it the rest of that
+   * protocol, although its next request may go to another endpoint than the one that confirmed.
+   */
+  #hasConfirmedKeys = false;
 
   constructor(client: RawClient, budget: MemoryBudget) {
     this.client = client;
@@ -120,10 +132,12 @@ export class Upstream {
       const response = await this.client.call(method, request, {
         metadata: callerMetadata(call.metadata),
         signal: ended.signal,
+        retryOwnKey: this.#hasConfirmedKeys,
         timeoutMs:
           deadlineMs === undefined ? Infinity : Math.max(1, deadlineMs - performance.now()),
         ...(large === 'collect' ? {} : { onLargeResponse: relayed }),
       });
+      if (method.path === idempotencyService.since.path) this.#hasConfirmedKeys = true;
       if (begun.relay === undefined) return response;
       if (begun.relay.confirm()) return undefined;
       throw new RpcError(RpcCode.unavailable, 'the response from the member was interrupted');
@@ -189,10 +203,7 @@ export class Upstream {
     call.onCancel(end);
     try {
       const { signal } = ended;
-      stream = await this.client.stream(method, {
-        metadata: callerMetadata(call.metadata),
-        signal,
-      });
+      stream = await this.#open(method, { metadata: callerMetadata(call.metadata), signal });
       for (const message of early.splice(0)) stream.send(message);
       if (state.isFinished) stream.finish();
       for await (const answer of stream) {
@@ -214,5 +225,14 @@ export class Upstream {
     } finally {
       account.close();
     }
+  }
+
+  #open(
+    method: RawMethod<'serverStream'> | RawMethod<'bidi'>,
+    settings: StreamSettings,
+  ): Promise<MessageStream<Uint8Array, Uint8Array>> {
+    const { client } = this;
+    if (method.path !== leaseService.leaseKeepAlive.path) return client.stream(method, settings);
+    return openRenewalStream(() => client.stream(method, settings), client.endpoints.length - 1);
   }
 }

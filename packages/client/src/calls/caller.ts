@@ -10,13 +10,14 @@ import { withOutcome } from './errors.js';
 import { hedgedRead } from './hedge.js';
 import type { Hooks } from './hooks.js';
 import { IdempotencySupport, notSent } from './idempotency-support.js';
-import { IdempotencyKeys, KeyedWrite, takesKey } from './keyed-write.js';
+import { IdempotencyKeys, KeyedWrite, hasOwnKeyAndSince, takesKey } from './keyed-write.js';
 import type { CheckedOptions } from './options.js';
 import type { Lent, Pool } from './pool.js';
 import {
   ATTEMPTS_MAX,
   isFollowerRefusal,
   isRead,
+  isRepeatable,
   mayHedge,
   mayRepeat,
   outcomeOf,
@@ -54,6 +55,7 @@ export interface Call {
   readonly hookState: unknown;
   readonly startMs: number;
   readonly onLargeResponse: LargeResponseListener | undefined;
+  readonly retryOwnKey: boolean;
   /** Whether the caller has received a part of the response. */
   isInParts: boolean;
   /** Whether the request may have been sent. */
@@ -97,6 +99,8 @@ export class Caller {
     let renewals = 0;
     if (this.#options.exactlyOnce && takesKey(call.path, call.headers)) {
       call.write = new KeyedWrite(this.#keys);
+    } else if (call.retryOwnKey && hasOwnKeyAndSince(call.path, call.headers)) {
+      call.write = new KeyedWrite(call.headers);
     }
     for (let attempt = 0; ; attempt++) {
       call.attempts = attempt;
@@ -165,7 +169,13 @@ export class Caller {
     const found = call.write && this.#keyMetadata(call, call.write, lent);
     const keyed = found instanceof Promise ? await found : found;
     call.handedOver = true;
-    const limited = keyed !== undefined || isRead(call.path) ? this.#limited(call) : undefined;
+    const limited =
+      keyed !== undefined || isRepeatable(call.path) ? this.#limited(call) : undefined;
+    if (lent.monitored !== undefined) {
+      lent.monitored.onFrozen = (error) => {
+        if (!call.isInParts) limited?.abort(error);
+      };
+    }
     const common = this.#metadata(call, token);
     const metadata = keyed === undefined ? common : [...common, ...keyed];
     const options = callOptions(call.scope, metadata, limited?.signal);
@@ -197,8 +207,11 @@ export class Caller {
     lent: Lent,
   ): Metadata | undefined | Promise<Metadata | undefined> {
     const support = this.#support.of(lent.channel, write.isRetry, call.timeoutMs);
-    if (!(support instanceof Promise) && !write.isRetry) return write.begin(support);
+    if (!(support instanceof Promise) && !write.needsConfirmation) return write.begin(support);
     const limited = this.#limited(call);
+    if (lent.monitored !== undefined) {
+      lent.monitored.onFrozen = (error) => limited?.abort(notSent(error.message));
+    }
     return unlessAborted(Promise.resolve(support), (limited ?? call.scope).signal)
       .then((known) => write.begin(known))
       .catch((error: unknown) => {
@@ -266,13 +279,14 @@ export class Caller {
     return new StatusError(RpcCode.unavailable, message, { cause: error });
   }
 
-  /** The time limit of an attempt that can be repeated at another endpoint. A write without a key gets none, because it cannot be repeated. */
-  #limited({ named, timeoutMs, scope }: Call): CallScope | undefined {
+  /** The scope of an attempt that can be repeated at another endpoint. A write without a key gets none, because it cannot be repeated. */
+  #limited({ named, timeoutMs, scope, startMs }: Call): CallScope | undefined {
     if (named !== undefined || this.#pool.endpointCount < 2) return undefined;
     const partMs = Math.max(READ_ATTEMPT_MS_MIN, timeoutMs * READ_ATTEMPT_PART);
-    const attemptMs = Math.min(READ_ATTEMPT_MS_MAX, partMs);
-    if (scope.remainingMs <= attemptMs) return undefined;
-    return new CallScope(this.#options.clock, attemptMs, scope.signal);
+    const { clock } = this.#options;
+    // The upper bound grows with each attempt that reaches it. Otherwise a request that needs longer would start again and again.
+    const attemptMs = Math.min(READ_ATTEMPT_MS_MAX + clock.monotonicMs() - startMs, partMs);
+    return new CallScope(clock, scope.remainingMs > attemptMs ? attemptMs : Infinity, scope.signal);
   }
 
   /**

@@ -48,6 +48,10 @@ export class CallScope implements Disposable {
     this.#timer?.cancel();
   }
 
+  abort(reason: Error): void {
+    this.#controller.abort(reason);
+  }
+
   #arm(): void {
     // A timer's delay is capped, so it may fire before the deadline.
     this.#timer = this.#clock.after(this.remainingMs, () => {

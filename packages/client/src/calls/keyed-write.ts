@@ -29,7 +29,20 @@ const KEY_PREFIX_BYTES = 12;
 
 /** Returns whether the client attaches a key to this call. A caller who passes a key in the metadata also decides about retries. */
 export function takesKey(methodPath: string, headers: CallMetadata): boolean {
-  return KEYED_METHODS.has(methodPath) && !headers.some(([name]) => name === IDEMPOTENCY_KEY);
+  return KEYED_METHODS.has(methodPath) && !has(headers, IDEMPOTENCY_KEY);
+}
+
+/** Returns whether the caller has passed all that a retry needs. A key alone protects a write only while its result is kept. */
+export function hasOwnKeyAndSince(methodPath: string, headers: CallMetadata): boolean {
+  return (
+    KEYED_METHODS.has(methodPath) &&
+    has(headers, IDEMPOTENCY_KEY) &&
+    has(headers, IDEMPOTENCY_SINCE)
+  );
+}
+
+function has(headers: CallMetadata, wanted: string): boolean {
+  return headers.some(([name]) => name === wanted);
 }
 
 /** Makes the keys of one client: 96 random bits and a counter. */
@@ -49,22 +62,33 @@ export class IdempotencyKeys {
 export class KeyedWrite {
   /** Whether an attempt with a key may have been applied. From then on, every attempt is a retry, and no failure is definite. */
   isRetry = false;
-  readonly #keys: IdempotencyKeys;
+  /** Undefined if the key is the caller's. Only the caller can then start again with a new key or `since`. */
+  readonly #keys: IdempotencyKeys | undefined;
+  readonly #retryMark: CallMetadata = [[IDEMPOTENCY_RETRY, 'true']];
   /** The key and the `since` of the last attempt, or undefined if it had none or has not left. */
   #sent: CallMetadata | undefined;
   #first: CallMetadata = [];
   #refusals = 0;
 
-  constructor(keys: IdempotencyKeys) {
-    this.#keys = keys;
+  /** Takes the source of the client's keys, or the caller's metadata if that has a key and a `since`. */
+  constructor(source: IdempotencyKeys | CallMetadata) {
+    if (source instanceof IdempotencyKeys) this.#keys = source;
+    else if (has(source, IDEMPOTENCY_RETRY)) this.#retryMark = [];
   }
 
-  /** Returns the metadata for the next attempt, or undefined if it has no key. Throws if a retry must not use this connection. */
+  /** Whether the next attempt needs a confirmed connection. A caller with its own key relies on that from the first attempt on. */
+  get needsConfirmation(): boolean {
+    return this.isRetry || this.#keys === undefined;
+  }
+
+  /** Returns the metadata for the next attempt, or undefined if it has no key. Throws if it must not use this connection. */
   begin({ isConfirmed, since }: Support): CallMetadata | undefined {
+    if (this.needsConfirmation && !isConfirmed)
+      throw notSent('the endpoint has not confirmed that it takes idempotency keys');
     if (this.isRetry) {
-      if (!isConfirmed)
-        throw notSent('the endpoint has not confirmed that it takes idempotency keys');
-      this.#sent = [...this.#first, [IDEMPOTENCY_RETRY, 'true']];
+      this.#sent = [...this.#first, ...this.#retryMark];
+    } else if (this.#keys === undefined) {
+      this.#sent = [];
     } else if (since !== '' && this.#refusals < REFUSALS_MAX) {
       this.#sent = this.#first = [
         [IDEMPOTENCY_KEY, this.#keys.next()],
@@ -85,14 +109,14 @@ export class KeyedWrite {
     if (wroteNothing(error.message)) {
       // No attempt with this key has had an effect, and none ever will, so a new write with a new key can get the lost response.
       this.isRetry = false;
-      return 'retry';
+      return this.#keys && 'retry';
     }
     if (outcomeOf(error) === 'unknown') this.isRetry = true;
     if (this.isRetry) return isTemporary(error) ? 'retry' : undefined;
     const { off, expired } = idempotencyErrors;
     if (error.message !== off.message && error.message !== expired.message) return undefined;
     this.#refusals++;
-    return 'renew';
+    return this.#keys && 'renew';
   }
 }
 

@@ -2,6 +2,7 @@
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import type { StreamCall } from '@kv/rpc/client';
 import { KvError } from './errors.js';
+import type { MonitoredCall } from './liveness.js';
 
 /**
  * An open gRPC stream. Iterate over it to read the responses. Read it to its end or call `cancel`, or it stays open.
@@ -16,6 +17,7 @@ export interface MessageStream<Request, Response> extends AsyncIterable<Response
 }
 
 export interface StreamOwner {
+  readonly monitored?: MonitoredCall | undefined;
   /** Converts a failure into the error that the reader gets. */
   explain(error: unknown): unknown;
   /**
@@ -33,6 +35,7 @@ export function decodedStream<Request, Response>(
   return {
     send: (request) => {
       call.send(method.request.encode(request));
+      owner.monitored?.sent();
     },
     finish: () => {
       call.finish();
@@ -43,7 +46,10 @@ export function decodedStream<Request, Response>(
     },
     async *[Symbol.asyncIterator](): AsyncGenerator<Response, void, undefined> {
       try {
-        for await (const bytes of call) yield decoded(method, bytes);
+        for await (const bytes of call) {
+          owner.monitored?.received();
+          yield decoded(method, bytes);
+        }
       } catch (error) {
         const explained = owner.explain(error);
         owner.ended(explained);

@@ -3,13 +3,14 @@
  *
  * An endpoint is healthy if it responded to its last call. One that lost a call or let it time out is skipped for a
  * while, as long as another is available. A member that hangs or has no quorum then fails one call instead of every
- * third.
+ * third. An endpoint that is frozen (`liveness.ts`) is the last choice until it responds again.
  */
 import type { Channel, ChannelOptions, ChannelState, Endpoint, Transport } from '@kv/rpc/client';
 import { ConnectionError, isLasting } from '@kv/rpc/port';
 import { DELAY_MS_MAX, type Clock, type Timer } from './clock.js';
 import { KvError } from './errors.js';
 import type { Spare } from './hedge.js';
+import { openLiveness, type Liveness, type MonitoredCall } from './liveness.js';
 import { OneCluster } from './one-cluster.js';
 import { unlessAborted } from './wait.js';
 
@@ -37,6 +38,8 @@ export interface PoolOptions {
 /** A connection that is lent for one call. The borrower must call `release`. */
 export interface Lent {
   readonly channel: Channel;
+  /** Undefined if the call has no other endpoint to go to. `release` ends it. */
+  readonly monitored?: MonitoredCall | undefined;
   /** A second connection to the endpoint, unless responses to other calls have shown that this one is alive. */
   spare(): Spare | undefined;
   /** Returns the connection to the pool. `lost` means that no response arrived. Only the first call counts. */
@@ -70,6 +73,7 @@ export class Pool {
   /** Callbacks that wake the callers who wait for a connection, so that they check again after a change. */
   readonly #waiting = new Set<() => void>();
   readonly #oneCluster: OneCluster;
+  readonly #liveness: Liveness | undefined;
   #hold: NodeJS.Timeout | undefined;
   #next = 0;
   /** Whether a connection has ever been lent. */
@@ -77,9 +81,11 @@ export class Pool {
 
   constructor(options: PoolOptions, endpoints: readonly Endpoint[]) {
     this.#options = options;
-    this.#oneCluster = new OneCluster(options.clock, () =>
-      this.#slots.map(({ channel }) => channel),
-    );
+    const channels = (): Channel[] => this.#slots.map(({ channel }) => channel);
+    this.#oneCluster = new OneCluster(options.clock, channels);
+    this.#liveness = openLiveness(options.clock, channels, (alive) => {
+      for (const slot of this.#slots) if (slot.channel === alive) slot.answerCount += 1;
+    });
     this.setEndpoints(endpoints);
   }
 
@@ -248,7 +254,7 @@ export class Pool {
     const slots = named === undefined ? this.#slots : [this.#slotOf(named)];
     for (const slot of slots) this.#connect(slot);
     const slot = this.#choose(slots);
-    return slot === undefined ? undefined : this.#lend(slot);
+    return slot === undefined ? undefined : this.#lend(slot, slots.length > 1);
   }
 
   /**
@@ -298,10 +304,15 @@ export class Pool {
   #choose(slots: readonly Slot[]): Slot | undefined {
     const now = this.#options.clock.monotonicMs();
     let unwell: { readonly slot: Slot; readonly at: number } | undefined;
+    let frozen: Slot | undefined;
     for (let i = 0; i < slots.length; i++) {
       const at = (this.#next + i) % slots.length;
       const slot = slots[at];
       if (slot?.channel.isReady !== true) continue;
+      if (slots.length > 1 && this.#liveness?.isFrozen(slot.channel) === true) {
+        frozen ??= slot;
+        continue;
+      }
       if (slot.avoidUntilMs <= now) {
         this.#next = at + 1;
         // Only this call tests whether the endpoint has recovered. Other calls skip it until the result is known.
@@ -311,16 +322,18 @@ export class Pool {
       unwell ??= { slot, at };
     }
     if (unwell !== undefined) this.#next = unwell.at + 1;
-    return unwell?.slot;
+    return unwell?.slot ?? frozen;
   }
 
-  #lend(slot: Slot): Lent {
+  #lend(slot: Slot, hasChoice: boolean): Lent {
     this.wasUsed = true;
     slot.callCount += 1;
     let isReleased = false;
     const { answerCount, doubtCount } = slot;
+    const monitored = hasChoice ? this.#liveness?.monitor(slot.channel) : undefined;
     return {
       channel: slot.channel,
+      monitored,
       spare: () => {
         // Once a read has been repeated, responses may have come over other connections.
         const isAlive = slot.answerCount > answerCount && slot.doubtCount === doubtCount;
@@ -330,6 +343,8 @@ export class Pool {
         if (isReleased) return;
         isReleased = true;
         slot.callCount -= 1;
+        if (outcome === 'answered') monitored?.received();
+        monitored?.end();
         this.#judge(slot, outcome);
         if (slot.isRetired && slot.callCount === 0) slot.channel.close();
       },
@@ -375,6 +390,7 @@ export class Pool {
 
   close(): void {
     this.#lifetime.abort();
+    this.#liveness?.close();
     for (const { channel } of [...this.#slots, ...this.#extra.values()]) channel.close();
     this.#wakeAll();
   }

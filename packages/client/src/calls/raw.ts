@@ -34,13 +34,13 @@ import {
   type ClientOptions,
 } from './options.js';
 import { Pool } from './pool.js';
-import { isRead } from './retry.js';
-import type { CallMetadata, CallSettings, StreamSettings } from './settings.js';
+import { isRead, isResumable } from './retry.js';
+import type { CallMetadata, RawCallSettings, StreamSettings } from './settings.js';
 import { TokenSource, isRenewable } from './token.js';
 import { unlessAborted, WaitScope, type Unfulfilled } from './wait.js';
 
 export type { MessageStream } from './message-stream.js';
-export type { CallMetadata, CallSettings, StreamSettings } from './settings.js';
+export type { CallMetadata, CallSettings, RawCallSettings, StreamSettings } from './settings.js';
 
 /** The parts of a client that watches and lease renewals need in order to reopen their streams. */
 export type StreamClient = Pick<
@@ -245,7 +245,7 @@ export class RawClient implements AsyncDisposable {
   call<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Request,
-    settings: CallSettings = {},
+    settings: RawCallSettings = {},
   ): Promise<Response> {
     return this.#unary(method, request, settings, true);
   }
@@ -253,7 +253,7 @@ export class RawClient implements AsyncDisposable {
   async #unary<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Request,
-    settings: CallSettings,
+    settings: RawCallSettings,
     withToken: boolean,
     closing = this.#closing.signal,
   ): Promise<Response> {
@@ -276,6 +276,7 @@ export class RawClient implements AsyncDisposable {
       hookState,
       startMs,
       onLargeResponse: settings.onLargeResponse,
+      retryOwnKey: settings.retryOwnKey === true,
       isInParts: false,
       handedOver: false,
       write: undefined,
@@ -414,7 +415,16 @@ export class RawClient implements AsyncDisposable {
       release = () => {
         lent.release('abandoned');
       };
+      const { monitored } = lent;
+      if (monitored !== undefined && (settings.resumable ?? isResumable(method.path))) {
+        monitored.onFrozen = (error) => {
+          scope.abort(error);
+        };
+      }
+      // A stream that was aborted may never be read again, and its monitor would keep the process alive.
+      scope.signal.addEventListener('abort', () => monitored?.end(), { once: true });
       const stream = decodedStream(method, lent.channel.stream(method.path, options), {
+        monitored,
         explain: (error) => this.#explain(error, method.path, Infinity, true),
         ended: (error) => {
           lent.release(isLost(error) ? 'lost' : 'abandoned');

@@ -1,6 +1,6 @@
 /** Decides which calls may be retried, and when. For reads, the rules follow etcd's client/v3/retry.go. */
 import { provesNoEffect } from '@kv/proto/errors';
-import { wroteNothing } from '@kv/proto/idempotency';
+import { idempotencyService, wroteNothing } from '@kv/proto/idempotency';
 import type { StatusError } from '@kv/rpc/client';
 import { RpcCode } from '@kv/rpc/port';
 
@@ -42,6 +42,25 @@ export function isRead(methodPath: string): boolean {
   return READS.has(methodPath);
 }
 
+export const HEALTH_CHECK = '/grpc.health.v1.Health/Check';
+
+/** Whether the call may go to another endpoint after an attempt without a response. A proxy also forwards its callers' two probes. */
+export function isRepeatable(methodPath: string): boolean {
+  return (
+    isRead(methodPath) ||
+    methodPath === HEALTH_CHECK ||
+    methodPath === idempotencyService.since.path
+  );
+}
+
+/** Whether the readers of this stream open it again when it breaks, and lose nothing by that. */
+export function isResumable(methodPath: string): boolean {
+  return (
+    methodPath === '/etcdserverpb.Watch/Watch' ||
+    methodPath === '/etcdserverpb.Lease/LeaseKeepAlive'
+  );
+}
+
 /** Reads that hash or scan the store, hash a password, or count traffic: the server should not do that work twice at the same time. */
 const EXPENSIVE_READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Hash',
@@ -62,7 +81,7 @@ export function mayRepeat(methodPath: string, error: StatusError, endpointCount:
   if (error.unprocessed) return true;
   // A learner refuses before it does anything; another endpoint may be a voter.
   if (error.message === 'etcdserver: rpc not supported for learner') return endpointCount > 1;
-  return error.grpcCode === RpcCode.unavailable && isRead(methodPath);
+  return error.grpcCode === RpcCode.unavailable && isRepeatable(methodPath);
 }
 
 /** Whether a follower (`etcd --follow`) has refused a read for now. If that lasts until the deadline, it says more than a timeout would. */

@@ -22,6 +22,15 @@ export interface CallSettings {
   readonly onLargeResponse?: LargeResponseListener;
 }
 
+/** The options of `RawClient.call`. */
+export interface RawCallSettings extends CallSettings {
+  /**
+   * For a proxy. If true, a write whose `metadata` has `idempotency-key` and `idempotency-since` goes only to endpoints that have
+   * confirmed that they take keys, and is retried under that key until its deadline. Default false.
+   */
+  readonly retryOwnKey?: boolean;
+}
+
 /** Pairs of a name and an ASCII value. Names are sent in lower case. */
 export type CallMetadata = readonly (readonly [name: string, value: string])[];
 
@@ -32,5 +41,10 @@ export interface StreamSettings {
   readonly endpoint?: string;
   /** If true, the server ends the stream when its member has no leader. Default false. */
   readonly requireLeader?: boolean;
+  /**
+   * Whether the caller opens the stream again when it breaks. If so, the client ends it with `connectionLost` when its member is frozen
+   * and another one responds. The default is true for watches and lease renewals.
+   */
+  readonly resumable?: boolean;
   readonly metadata?: CallMetadata;
 }

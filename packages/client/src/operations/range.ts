@@ -181,10 +181,10 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
       revision: BigInt(cursor.revision),
     };
     try {
-      const stream = await this.#raw.stream(
-        kvService.rangeStream,
-        signal === undefined ? {} : { signal },
-      );
+      const stream = await this.#raw.stream(kvService.rangeStream, {
+        resumable: true,
+        ...(signal && { signal }),
+      });
       try {
         stream.send(request);
         stream.finish();

@@ -4,6 +4,7 @@
  */
 import { services as api } from '@kv/proto';
 import type { MethodDescriptor } from '@kv/proto';
+import { idempotencyService } from '@kv/proto/idempotency';
 import type { Method, Service, StreamHandler, UnaryCall } from '@kv/rpc';
 import type { Translation } from './namespace.js';
 import { rawMethod, statusOf, type Upstream } from '../upstream.js';
@@ -28,7 +29,7 @@ export interface ProxyServices {
 }
 
 export function proxyServices(parts: ProxyServices): readonly Service[] {
-  return Object.values(api).map((descriptors) => {
+  return [...Object.values(api), idempotencyService].map((descriptors) => {
     const methods = Object.values(descriptors) as readonly MethodDescriptor[];
     return {
       name: methods[0]?.service ?? '',

@@ -95,7 +95,7 @@ async function serve(setup: Setup): Promise<RunningProxy> {
       ? { keepAliveTimeoutMs: options.upstreamKeepAliveTimeoutMs }
       : {}),
   };
-  // The proxy passes each write on once, so its callers see the same errors as from a member.
+  // The proxy invents no idempotency keys. It repeats a write only under the key of its caller.
   const client = await RawClient.open({ ...clientOptions, exactlyOnce: false });
   const registry =
     options.resolverPrefix === ''

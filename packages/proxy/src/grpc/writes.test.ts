@@ -4,8 +4,14 @@ import { createServer, type AddressInfo } from 'node:net';
 import { RawClient } from '@kv/client/raw';
 import { freePort } from '@kv/harness';
 import { KeyValue, kvService, PutRequest, PutResponse } from '@kv/proto';
-import { Http2Transport, type UnaryCall } from '@kv/rpc';
-import { expect, it, onTestFinished } from 'vitest';
+import {
+  appliedError,
+  idempotencyErrors,
+  idempotencyService,
+  IdempotencySinceResponse,
+} from '@kv/proto/idempotency';
+import { Http2Transport, RpcCode, RpcError, type Service, type UnaryCall } from '@kv/rpc';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { runProxy } from '../index.js';
 
 const REQUEST = PutRequest.create({ key: Buffer.from('k') });
@@ -14,9 +20,10 @@ const REQUEST = PutRequest.create({ key: Buffer.from('k') });
 async function clientOf(
   handler: (call: UnaryCall) => void,
   flags: readonly string[] = [],
+  more: readonly Service[] = [],
 ): Promise<RawClient> {
   const transport = new Http2Transport({
-    services: [{ name: 'etcdserverpb.KV', methods: { Put: { type: 'unary', handler } } }],
+    services: [{ name: 'etcdserverpb.KV', methods: { Put: { type: 'unary', handler } } }, ...more],
     limits: {
       receiveMessageBytesMax: 4096,
       bufferedBytesPerCallMax: 4096,
@@ -90,5 +97,89 @@ it('does not report a write as refused whose response is too large for the proxy
   await expect(client.call(kvService.put, REQUEST)).rejects.toMatchObject({
     outcome: 'unknown',
     details: expect.stringContaining('may have been applied') as unknown,
+  });
+});
+
+describe('in front of a member that takes keys', () => {
+  const LOST = { code: RpcCode.unavailable, message: 'etcdserver: request timed out' };
+  const DENIED = { code: RpcCode.permissionDenied, message: 'etcdserver: permission denied' };
+  const KEY = ['idempotency-key', 'mine'] as const;
+  const FULL = [KEY, ['idempotency-since', '7']] as const;
+
+  /** Sends one put, whose first attempts fail with `statuses`. Returns how it ended, and then the metadata of each attempt. */
+  async function put(
+    metadata: readonly (readonly [string, string])[],
+    statuses: readonly Pick<RpcError, 'code' | 'message'>[],
+    confirmations = Infinity,
+  ): Promise<string[]> {
+    const attempts: string[] = [];
+    const { since } = idempotencyService;
+    const confirm = (call: UnaryCall): void => {
+      const receivedKey = confirmations-- > 0 ? (call.metadata.get(KEY[0]) ?? '') : '';
+      call.reply(
+        since.response.encode(IdempotencySinceResponse.create({ receivedKey, since: '9' })),
+      );
+    };
+    const respond = (call: UnaryCall): void => {
+      const status = statuses[attempts.length];
+      attempts.push(
+        ['key', 'since', 'retry'].map((name) => call.metadata.get(`idempotency-${name}`)).join(),
+      );
+      if (status === undefined) call.reply(new Uint8Array(0));
+      else call.fail(new RpcError(status.code, status.message));
+    };
+    const service: Service = {
+      name: since.service,
+      methods: { Since: { type: 'unary', handler: confirm } },
+    };
+    const { endpoints } = await clientOf(respond, [], [service]);
+    await using client = await RawClient.open({
+      endpoints,
+      exactlyOnce: false,
+      timeoutMs: Infinity,
+    });
+    expect(await client.call(since, {}, { metadata: [KEY] })).toMatchObject({
+      receivedKey: 'mine',
+    });
+    const outcome = await client.call(kvService.put, REQUEST, { metadata }).then(
+      () => 'applied',
+      (error: unknown) => (error as { outcome: string }).outcome,
+    );
+    return [outcome, ...attempts];
+  }
+
+  it.each([
+    [
+      'retries under the key and since of the caller',
+      FULL,
+      [LOST],
+      ['applied', 'mine,7,', 'mine,7,true'],
+    ],
+    ['invents no key', [], [LOST], ['unknown', ',,']],
+    ['does not retry with a key alone', [KEY], [LOST], ['unknown', 'mine,,']],
+    [
+      'reports a refused retry as unknown',
+      FULL,
+      [LOST, DENIED],
+      ['unknown', 'mine,7,', 'mine,7,true'],
+    ],
+    [
+      'leaves a new since to the caller',
+      FULL,
+      [idempotencyErrors.expired],
+      ['definite', 'mine,7,'],
+    ],
+    [
+      'leaves a new key to the caller',
+      FULL,
+      [LOST, appliedError(0, false)],
+      ['definite', 'mine,7,', 'mine,7,true'],
+    ],
+  ] as const)('%s', async (_, metadata, statuses, expected) => {
+    expect(await put(metadata, statuses)).toEqual(expected);
+  });
+
+  it('sends no write over a connection that has not confirmed keys', async () => {
+    expect(await put(FULL, [], 1)).toEqual(['unknown']);
   });
 });

@@ -123,6 +123,8 @@ export interface Channel {
   readonly lastError: Error | undefined;
   /** What an attempt to connect is still waiting for, if that explains a timeout better than the endpoint does. */
   readonly delay?: string | undefined;
+  /** Changes whenever bytes arrive, so that a large message on a slow link is not taken for silence. */
+  readonly heardCount?: number;
   /** Connects if necessary, and resolves when the channel is ready. Rejects if the signal aborts or it is closed. */
   whenReady(signal: AbortSignal): Promise<void>;
   /** If `whenReady` is pausing between two attempts, makes the next one now. An attempt that is under way is left alone. */

@@ -109,6 +109,12 @@ class WireChannel implements Channel {
     return this.#newestSocket?.isResolving === true ? 'no response to the name lookup' : undefined;
   }
 
+  get heardCount(): number {
+    let count = 0;
+    for (const link of this.#links) count += link.heardCount;
+    return count;
+  }
+
   whenReady(signal: AbortSignal): Promise<void> {
     if (this.isReady) return Promise.resolve();
     if (signal.aborted) return Promise.reject(signal.reason as Error);
