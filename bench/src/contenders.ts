@@ -31,6 +31,8 @@ export interface Contest<Name extends string> {
   /** The figure that the lines of progress show. */
   readonly headline: Name;
   readonly options: Pick<Options, 'rounds'> & Partial<Pick<Options, 'commitWindow' | 'baseline'>>;
+  /** Leaves etcd out, whose column then has no figures. */
+  readonly withoutEtcd?: boolean;
   readonly say: (line: string) => void;
   /** Starts the contender on a new store, measures it, and stops it. */
   readonly measure: (
@@ -53,6 +55,7 @@ export async function runContest<Name extends string>(
   const [, title = '', unit = ''] = rows.find(([name]) => name === headline) ?? [];
   for (let round = 0; round < options.rounds; round += 1) {
     for (const contender of inOrderOf(round, contendersOf(options))) {
+      if (contender === 'etcd' && contest.withoutEtcd === true) continue;
       const load = loadAverage();
       const figures = await contest.measure(contender, round).catch((cause: unknown) => {
         const message = cause instanceof Error ? cause.message : String(cause);
@@ -71,6 +74,8 @@ export async function runContest<Name extends string>(
     { section: withWindow, ours: window, theirs: etcd },
     { ...besideBaseline(section), ours, theirs: baseline },
   ]
-    .filter((rounds) => rounds.ours.length > 0 && rounds.theirs.length > 0)
+    .filter(
+      (rounds) => rounds.ours.length > 0 && (rounds.theirs === etcd || rounds.theirs.length > 0),
+    )
     .flatMap((rounds) => rowsOf(rows, rounds));
 }

@@ -31,7 +31,16 @@ const reference = await findReference(say).catch((error: unknown) => {
 
 const h2load = isInstalled('h2load');
 // These suites make their own load.
-const ownLoad = ['kubernetes', 'control-plane', 'zookeeper', 'snapshot', 'ready'];
+const ownLoad = [
+  'kubernetes',
+  'control-plane',
+  'zookeeper',
+  'snapshot',
+  'ready',
+  'sick-member',
+  'control-plane-stall',
+  'false-alarms',
+];
 const usesGenerator =
   options.only.length === 0 || options.only.some((word) => !ownLoad.includes(word));
 if (!h2load && usesGenerator) {
@@ -46,7 +55,7 @@ const conditions = [
   ...describeMachine(),
   usesGenerator
     ? `load by ${generator.name}; ${String(options.rounds)} alternating rounds of about ${String(options.seconds)} s each; members on each side: ${String(options.members)}`
-    : `${options.rounds} alternating rounds with --seconds ${options.seconds}; members on each side: ${options.members}`,
+    : `${options.rounds} alternating rounds with --seconds ${options.seconds}; members on each side, unless a suite says otherwise: ${options.members}`,
 ];
 for (const [whose, flags] of [
   ['all', options.flags],

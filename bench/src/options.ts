@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import type { Shape } from './shape.js';
 import { allShapes, clusterShapes, parseShape } from './shape.js';
+import { SCENARIOS } from './sick-member/scenarios.js';
 
 export const SUITE_NAMES = [
   'durability',
@@ -23,6 +24,9 @@ export const SUITE_NAMES = [
   'kubernetes',
   'control-plane',
   'zookeeper',
+  'sick-member',
+  'control-plane-stall',
+  'false-alarms',
 ] as const;
 export type SuiteName = (typeof SUITE_NAMES)[number];
 
@@ -36,6 +40,11 @@ export interface Options {
   /** Keys of the big store. */
   readonly keys: number;
   readonly members: 1 | 3;
+  /** The members of a cluster in which one is sick. */
+  readonly voters: number;
+  /** Words that the names of the chosen scenarios contain; empty: all. */
+  readonly scenarios: readonly string[];
+  readonly withoutEtcd: boolean;
   /** Pods of the Kubernetes workload. */
   readonly pods: number;
   /** Writes per second in its steady phases. */
@@ -64,6 +73,7 @@ const DEFAULTS = {
   seconds: '1.5',
   keys: '1000000',
   members: '1',
+  voters: '3',
   pods: '20000',
   tls: 'off',
   values: 'real',
@@ -79,6 +89,7 @@ type Values = Partial<
   Record<
     | 'only'
     | 'shapes'
+    | 'scenarios'
     | 'markdown'
     | 'json'
     | 'rate'
@@ -89,7 +100,7 @@ type Values = Partial<
     string
   >
 > &
-  Record<keyof typeof DEFAULTS, string>;
+  Record<keyof typeof DEFAULTS, string> & { readonly withoutEtcd?: true };
 
 function benchCommand(): Command {
   const suites = SUITE_NAMES.join(', ');
@@ -114,7 +125,13 @@ function benchCommand(): Command {
       '--rate <number>',
       `kubernetes: writes/s of the steady phases (default: ${RATES.single}, or ${RATES.cluster} with three members)`,
     )
-    .addOption(preset('--tls <off|on|both>', 'tls', 'kubernetes: TLS for clients and peers'))
+    .addOption(
+      preset(
+        '--tls <off|on|both>',
+        'tls',
+        'kubernetes: TLS for clients and peers; sick-member: also users',
+      ),
+    )
     .addOption(
       preset(
         '--values <real|random|both>',
@@ -131,6 +148,12 @@ function benchCommand(): Command {
       '--baseline <program>',
       'shapes, new-shapes, ready, snapshot, kubernetes, control-plane: also measures this bin/etcd of another build',
     )
+    .option(
+      '--scenarios <words>',
+      `sick-member: parts of the names ${Object.keys(SCENARIOS).join(', ')}`,
+    )
+    .addOption(preset('--voters <number>', 'voters', 'sick-member, false-alarms: members, 3 to 7'))
+    .option('--without-etcd', 'sick-member, control-plane-stall: measures only this store')
     .option('--flags <flags>', 'further flags of all members, separated by spaces')
     .option('--our-flags <flags>', 'further flags of our members only')
     .option('--markdown <file>', `writes the report there too: ${markdown}`)
@@ -190,6 +213,9 @@ export function parseOptions(
     seconds: number('seconds', 0.1, 600, false),
     keys: number('keys', 1000, 100_000_000),
     members: members === '3' ? 3 : 1,
+    voters: number('voters', 3, 7),
+    scenarios: scenariosOf(values.scenarios, problems),
+    withoutEtcd: values.withoutEtcd === true,
     pods: number('pods', 1000, 500_000),
     rate: number('rate', 1, 100_000),
     tls: tls ?? 'off',
@@ -211,6 +237,14 @@ const words = (list: string | undefined, separator = ','): string[] =>
     .split(separator)
     .map((word) => word.trim())
     .filter((word) => word !== '');
+
+function scenariosOf(list: string | undefined, problems: string[]): string[] {
+  for (const word of words(list)) {
+    if (!Object.keys(SCENARIOS).some((name) => name.includes(word)))
+      problems.push(`--scenarios: no scenario has ${word} in its name`);
+  }
+  return words(list);
+}
 
 function shapesOf(list: string | undefined, cluster: boolean, problems: string[]): Shape[] {
   if (list === undefined) return [...(cluster ? clusterShapes : allShapes)];

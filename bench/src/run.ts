@@ -1,7 +1,7 @@
 /** One run: the suites in their order, each on servers of its own; what fails is noted and the rest goes on. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { BIN, isInstalled } from '@kv/harness';
+import { BIN, isInstalled, need } from '@kv/harness';
 import { needControlPlane } from '@kv/harness/kubernetes';
 import type { Comparison } from './comparison.js';
 import { contendersOf } from './contenders.js';
@@ -12,20 +12,25 @@ import type { Options } from './options.js';
 import type { Reference } from './reference.js';
 import { compare, compareAll } from './rounds.js';
 import type { Setting, Workload } from './rounds.js';
+import { buildGoLoad } from './sick-member/go-load.js';
+import { SCENARIOS } from './sick-member/scenarios.js';
 import { Side } from './side.js';
 import type { Access } from './side.js';
 import { accessWorkloads } from './suites/access.js';
 import { compareControlPlanes } from './suites/control-plane.js';
 import type { ControlPlaneSetting } from './suites/control-plane.js';
+import { compareStalledControlPlanes } from './suites/control-plane-stall.js';
 import { compareDisturbances } from './suites/disturbance.js';
 import { checkDurability } from './suites/durability.js';
 import { compareFairness } from './suites/fairness.js';
+import { checkFalseAlarms } from './suites/false-alarms.js';
 import { compareFirstSeconds } from './suites/first-second.js';
 import { compareIdleCosts } from './suites/idle.js';
 import { compareKubernetes } from './suites/kubernetes.js';
 import { compareReadiness } from './suites/ready.js';
 import { requestWorkloads } from './suites/requests.js';
 import { compareOnNewProcesses, shapeWorkloads, warmUp } from './suites/shapes.js';
+import { compareSickMembers } from './suites/sick-member.js';
 import { compareSnapshots } from './suites/snapshot.js';
 import { compareStores } from './suites/store.js';
 import { toolWorkloads } from './suites/tool.js';
@@ -48,6 +53,7 @@ export interface RunOptions {
 const PORTS_PER_SIDE = 8;
 /** Ours with a commit window takes our ports, because the two never run at the same time. */
 const PORT_RANGES = { ours: 0, window: 0, etcd: 1, baseline: 2 };
+const TLS_MODES = { off: [false], on: [true], both: [false, true] };
 
 export class Run {
   readonly rows: Comparison[] = [];
@@ -84,6 +90,10 @@ export class Run {
     await this.#kubernetes();
     // This suite always has three members, so a run on one member includes it only by name.
     if (members > 1 || options.only.includes('control-plane')) await this.#controlPlane();
+    // These suites take long and have clusters of their own, so they run only by name.
+    if (options.only.includes('sick-member')) await this.#sickMember();
+    if (options.only.includes('control-plane-stall')) await this.#controlPlaneStall();
+    if (options.only.includes('false-alarms')) await this.#falseAlarms();
     if (members > 1) {
       if (options.only.includes('zookeeper'))
         this.notes.push('zookeeper: not measured, the suite needs --members 1');
@@ -256,6 +266,66 @@ export class Run {
     });
   }
 
+  /** The setting of the suites about sick members. `--our-flags=--step-aside=false` measures the default instead. */
+  #steppingAside(): ControlPlaneSetting {
+    const daemonOf: ControlPlaneSetting['daemonOf'] = (name) => {
+      const { executable, flags } = this.#daemonOf(name);
+      const isOurs = name === 'ours' || name === 'window';
+      return { executable, flags: isOurs ? ['--step-aside', ...flags] : flags };
+    };
+    return { ...this.#context, daemonOf };
+  }
+
+  async #sickMember(): Promise<void> {
+    const { scenarios, tls } = this.#context.options;
+    const chosen = Object.entries(SCENARIOS).filter(
+      ([name]) => scenarios.length === 0 || scenarios.some((word) => name.includes(word)),
+    );
+    await this.#guarded('sick-member', async () => {
+      const missing = need.programs('go') ?? need.diskFaults();
+      if (missing !== undefined) throw new Error(missing);
+      await buildGoLoad();
+      this.notes.push(
+        "sick-member: ours with --step-aside; etcd's Go client sends 100 requests a second, and begins a watch and four sessions on each member",
+      );
+      for (const isSecure of TLS_MODES[tls]) {
+        for (const scenario of chosen) {
+          await this.#guarded(scenario[0], async () => {
+            this.rows.push(
+              ...(await compareSickMembers(scenario, isSecure, this.#steppingAside())),
+            );
+          });
+        }
+      }
+    });
+  }
+
+  #controlPlaneStall(): Promise<void> {
+    return this.#guarded('control-plane-stall', async () => {
+      const missing = needControlPlane() ?? need.diskFaults();
+      if (missing !== undefined) throw new Error(missing);
+      this.rows.push(...(await compareStalledControlPlanes(this.#steppingAside())));
+      this.notes.push(
+        'control-plane-stall: three members as in control-plane, ours with --step-aside',
+      );
+    });
+  }
+
+  #falseAlarms(): Promise<void> {
+    const { options, daemonOf, say } = this.#steppingAside();
+    const { voters: members, firstPort, keys } = options;
+    return this.#guarded('false-alarms', async () => {
+      await using side = new Side({ name: 'ours', ...daemonOf('ours'), members, firstPort });
+      this.#sides.add(side);
+      await side.start();
+      this.notes.push(`false-alarms: one round on ${members} of our members with --step-aside`);
+      await checkFalseAlarms(side, keys, (line) => {
+        say(line);
+        this.notes.push(line);
+      });
+    });
+  }
+
   async #durability(): Promise<void> {
     if (!isChosen(this.#context.options, 'durability') || !this.#hasH2load('durability')) return;
     await this.#onBoth('durability', async (setting) => {
@@ -313,7 +383,7 @@ export class Run {
     if (!isChosen(options, 'kubernetes')) return;
     const kinds = options.values === 'both' ? (['real', 'random'] as const) : [options.values];
     for (const values of kinds) {
-      for (const isTls of { off: [false], on: [true], both: [false, true] }[options.tls]) {
+      for (const isTls of TLS_MODES[options.tls]) {
         await this.#guarded(
           `kubernetes with ${values} pods${isTls ? ' and TLS' : ''}`,
           async () => {

@@ -16,7 +16,7 @@ function positive(text: string): number {
 }
 
 type Options = Record<'limit' | 'period' | 'rate' | 'seconds' | 'rounds' | 'port', number> &
-  Partial<Record<'baseline' | 'only' | 'logs', string>>;
+  Partial<Record<'baseline' | 'only' | 'logs', string>> & { readonly stepAside?: true };
 
 const options = new Command('pnpm --filter @kv/bench starved')
   .description('Counts elections and failed requests of three members under a CPU limit.')
@@ -27,6 +27,10 @@ const options = new Command('pnpm --filter @kv/bench starved')
   .option('--rounds <number>', 'alternating runs of each side', positive, 3)
   .option('--baseline <program>', 'also measures this bin/etcd of another build')
   .option('--only <sides>', 'some of ours, etcd and baseline, with commas between them')
+  .option(
+    '--step-aside',
+    'gives our members that flag, and fails if one hands over or sends its clients away',
+  )
   .option('--logs <folder>', "keeps the members' logs there")
   .option('--port <number>', 'the first of six', positive, 21_730)
   .parse()
@@ -38,7 +42,11 @@ const say = (line: string): void => {
 
 const { baseline, only, logs } = options;
 const contestants: Contestant[] = [
-  { name: 'ours', executable: join(BIN, 'etcd'), flags: ['--autopilot'] },
+  {
+    name: 'ours',
+    executable: join(BIN, 'etcd'),
+    flags: ['--autopilot', ...(options.stepAside ? ['--step-aside'] : [])],
+  },
   { name: 'etcd', executable: (await findReference(say)).etcd, flags: [] },
   ...(baseline === undefined
     ? []
@@ -61,6 +69,9 @@ const HEADER = [
   'run',
   'elections',
   'leader lost',
+  'handovers',
+  'suspicions',
+  'stepped aside',
   'failed',
   'requests',
   'p50 ms',
@@ -75,7 +86,16 @@ function rowOf(name: string, round: number, run: StarvedRun): string[] {
   const latencies = [quantile(latenciesMs, 0.5), quantile(latenciesMs, 0.99)];
   return [
     name,
-    ...[round, elections, run.leadersLost, failedOf(run), requests].map(String),
+    ...[
+      round,
+      elections,
+      run.leadersLost,
+      run.handovers,
+      run.replacements,
+      run.stepsAside,
+      failedOf(run),
+      requests,
+    ].map(String),
     ...[...latencies, millicores, 100 * throttledShare, longestStopMs].map(figure),
   ];
 }
@@ -123,6 +143,10 @@ const total = (side: string, of: (run: StarvedRun) => number): number =>
 const isWorse = [failedOf, ({ elections }: StarvedRun): number => elections].some(
   (of) => total('ours', of) > total('etcd', of),
 );
+if (options.stepAside && total('ours', (run) => run.handovers + run.stepsAside) > 0) {
+  say('a member took the CPU limit for sickness');
+  process.exitCode = 1;
+}
 if (isWorse && contestants.some(({ name }) => name === 'etcd')) {
   say('ours had more elections or more failed requests than etcd');
   process.exitCode = 1;

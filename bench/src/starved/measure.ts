@@ -1,9 +1,7 @@
 /** One run of the starvation benchmark: a new cluster of three members, a warm-up, and then the traffic under a CPU limit. */
-import type { IncomingMessage } from 'node:http';
-import { get } from 'node:https';
-import { text } from 'node:stream/consumers';
 import { StatusRequest, maintenanceService } from '@kv/proto';
 import { runJob } from '@kv/threads';
+import { countReactions, type Reactions } from '../member-metrics.js';
 import { Side } from '../side.js';
 import type { LimiterResult, LimiterTask } from './limiter-thread.js';
 import { Traffic, type TrafficResult } from './traffic.js';
@@ -22,7 +20,7 @@ export interface Contestant {
   readonly flags: readonly string[];
 }
 
-export interface StarvedRun extends TrafficResult, LimiterResult {
+export interface StarvedRun extends TrafficResult, LimiterResult, Omit<Reactions, 'leaderChanges'> {
   /** By how much Raft's term has risen. */
   readonly elections: number;
   /** How often a member has found a leader after it had lost one, added up for all members. It may be the same leader again. */
@@ -53,7 +51,7 @@ export async function measureStarved(
   await traffic.run(perSecond, WARM_UP_MS, signal);
 
   const termBefore = await termOf(side);
-  const changesBefore = await leaderChangesOf(side);
+  const reactions = await countReactions(side.members);
   const microsBefore = side.processorMicros();
   const task: LimiterTask = {
     pids: side.members.map(({ process }) => process.pid),
@@ -77,19 +75,8 @@ export async function measureStarved(
   const sent = await sending;
   await traffic.verify(RECOVERY_MS_MAX);
   const elections = (await termOf(side)) - termBefore;
-  const leadersLost = (await leaderChangesOf(side)) - changesBefore;
-  return { ...limited, ...sent, elections, leadersLost };
-}
-
-async function leaderChangesOf(side: Side): Promise<number> {
-  let sum = 0;
-  for (const url of side.urls) {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      get(`${url}/metrics`, { rejectUnauthorized: false }, resolve).once('error', reject);
-    });
-    sum += Number(/^etcd_server_leader_changes_seen_total (\d+)/m.exec(await text(response))?.[1]);
-  }
-  return sum;
+  const { leaderChanges: leadersLost, ...actions } = await reactions();
+  return { ...limited, ...sent, ...actions, elections, leadersLost };
 }
 
 /** Returns the term once the cluster has a leader, so that an election that is still due is counted. */
