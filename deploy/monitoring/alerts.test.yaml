@@ -84,6 +84,31 @@ tests:
             exp_annotations:
               summary: A member has no leader.
               runbook_url: docs/reference/alerts.md#etcdnoleader
+  - name: EtcdMemberUnhealthy is silent
+    interval: 1m
+    input_series:
+      - series: kv_server_health_cause{job="etcd",instance="a",cause="disk-stalled"}
+        values: 0+0x90
+      - series: kv_server_health_cause{job="etcd",instance="a",cause="isolated"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberUnhealthy
+  - name: EtcdMemberUnhealthy fires
+    interval: 1m
+    input_series:
+      - series: kv_server_health_cause{job="etcd",instance="a",cause="disk-stalled"}
+        values: 1+0x90
+      - series: kv_server_health_cause{job="etcd",instance="a",cause="isolated"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a, cause: disk-stalled }
+            exp_annotations:
+              summary: A member makes too little progress. The label "cause" says why.
+              runbook_url: docs/reference/alerts.md#etcdmemberunhealthy
   - name: EtcdMemberWaiting is silent
     interval: 1m
     input_series:

@@ -36,6 +36,8 @@ const ACCEPTED = [
   ...[
     'even-voters',
     'frequent-elections',
+    'member-unhealthy',
+    'member-recovering',
     'slow-disk',
     'slow-leader',
     'slow-watchers',

@@ -21,6 +21,7 @@ export {
   statusOf,
   textOf,
 } from './doctor/gather/responses.js';
+export { healthText } from './doctor/judge/health.js';
 export { diagnose } from './doctor/judge/released-ids.js';
 export { durationText, printable, shellWord } from './doctor/judge/text.js';
 export { hasCode, RpcStore } from './rpc-store.js';

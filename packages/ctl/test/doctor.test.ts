@@ -128,6 +128,59 @@ it.each<[string, Change]>([
   ]);
 });
 
+describe('a member that makes no progress', () => {
+  const judged = (state: string, cause?: string, more: Change['state'] = {}): Change => ({
+    state: { health: { state, cause, isAside: false }, recentSyncMs: 2, ...more },
+  });
+
+  it('is named with its cause, and no restart is proposed meanwhile', () => {
+    const { findings } = judge(
+      {},
+      judged('sick', 'disk-stalled', { pendingSyncMs: 9000, quotaBytes: -1 }),
+    );
+    expect(findings.map(({ id }) => id)).toEqual([
+      'no-fault-tolerance',
+      'member-unhealthy',
+      'slow-disk',
+      'quota-differs',
+    ]);
+    expect(findings[1]?.summary).toBe('Member b (b) is sick: its disk has stalled.');
+    expect(findings.flatMap(({ restarts }) => restarts)).toEqual([]);
+  });
+
+  it.each<[Change, string, string]>([
+    [judged('sick', 'leader-unreachable'), 'member-unhealthy', 'cannot exchange messages'],
+    [judged('sick', 'isolated', { hasLeader: false }), 'member-cut-off', 'reaches no other member'],
+    [judged('degraded', 'a-later-cause'), 'member-unhealthy', 'is degraded: a-later-cause'],
+    [judged('recovering'), 'member-recovering', 'is recovering'],
+    [{ endpoint: { read: failed } }, 'member-unhealthy', 'serves no linearizable read'],
+  ])('has one finding for %j', (change, id, text) => {
+    const found = judge({}, change).findings.filter(({ check }) => check === 'members');
+    expect(found).toMatchObject([{ id }]);
+    expect(JSON.stringify(found)).toContain(text);
+  });
+});
+
+describe('slow-disk', () => {
+  const syncs = (count: number, syncCount: number): Partial<Metrics> => ({
+    syncBuckets: [{ upToMs: 128, count }],
+    syncCount,
+  });
+  const sampled = (earlier: Partial<Metrics>, state: Partial<Metrics>): Change => {
+    const value = { connectedPeers: [], committedIndex: 0, ...earlier } as Metrics;
+    return { state, endpoint: { before: { status: failed, clock: failed, metrics: { value } } } };
+  };
+
+  it.each<[string, Change, string[]]>([
+    ['has just become slow', { state: { recentSyncMs: 300 } }, ['slow-disk']],
+    ['has healed', { state: { ...syncs(500, 1000), recentSyncMs: 2 } }, []],
+    ['of etcd has just become slow', sampled(syncs(1000, 1000), syncs(1000, 1003)), ['slow-disk']],
+    ['of etcd has healed', sampled(syncs(500, 1000), syncs(550, 1050)), []],
+  ])('follows recent figures if the disk %s', (_, change, ids) => {
+    expect(idsOf(judge({}, change))).toEqual(ids);
+  });
+});
+
 describe('a link between two followers', () => {
   const cut: Change = { state: { connectedPeers: ['a'] } };
 

@@ -1,5 +1,5 @@
 /** The first view: the state of the cluster at a glance. */
-import { printable } from '@kv/ctl/browser';
+import { healthText, printable } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { latencyText, rateText, sizeText } from '../../data/format.js';
@@ -39,6 +39,7 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
   const { observation, diagnosis, points } = report;
   const { status, metrics } = observation.sample;
   const members = roster.result?.value.members ?? [];
+  const health = metrics.value?.health;
   const self = observation.members.value?.find(({ id }) => id === status.value?.id);
   return (
     <>
@@ -51,6 +52,12 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
           </>
         }
       />
+      {health !== undefined && health.state !== 'healthy' && (
+        <Notice tone="warning">
+          This member {printable(healthText(health))}.
+          {health.isAside && ' It sends its clients to the other members.'}
+        </Notice>
+      )}
       <Tiles report={report} members={members} />
       <div class="columns">
         <Members roster={roster} />

@@ -51,6 +51,26 @@ function prefixQuotasOf(families: Families): readonly PrefixQuota[] {
   }));
 }
 
+function healthOf(families: Families): Pick<Metrics, 'health' | 'recentSyncMs' | 'pendingSyncMs'> {
+  const one = (name: string): number => families.get(name)?.[0]?.value ?? 0;
+  const current = (name: string, label: string): string | undefined =>
+    labelOf(
+      families.get(name)?.find(({ value }) => value > 0),
+      label,
+    );
+  const state = current('kv_server_health_state', 'state');
+  if (state === undefined) return {};
+  return {
+    health: {
+      state,
+      cause: current('kv_server_health_cause', 'cause'),
+      isAside: one('kv_server_stepped_aside') === 1,
+    },
+    recentSyncMs: Math.round(1000 * one('kv_disk_wal_sync_recent_seconds')),
+    pendingSyncMs: Math.round(1000 * one('kv_disk_wal_sync_pending_seconds')),
+  };
+}
+
 export function metricsOf(families: Families): Observed<Metrics> {
   const all = (name: string): readonly Series[] => families.get(name) ?? [];
   const one = (name: string): number | undefined => all(name)[0]?.value;
@@ -110,6 +130,7 @@ export function metricsOf(families: Families): Observed<Metrics> {
       .filter(({ upToMs }) => Number.isFinite(upToMs))
       .sort((a, b) => a.upToMs - b.upToMs),
     syncCount: one(`${SYNCS}_count`),
+    ...healthOf(families),
     keys: one('etcd_debugging_mvcc_keys_total'),
     compactRevision: one('etcd_debugging_mvcc_compact_revision'),
     compactedAtMs: ms('etcd_debugging_mvcc_db_compaction_last'),

@@ -193,6 +193,12 @@ export function everyMetrics(
   });
 }
 
+/** Whether the member can acknowledge the leader's entries. One with a slow disk still can. */
+export function takesPart({ state, endpoint }: Responder): boolean {
+  const health = endpoint.now.metrics.value?.health;
+  return state.hasLeader && (health?.state !== 'sick' || health.cause === 'disk-slow');
+}
+
 export const hasAutopilot = ({ endpoint }: Responder): boolean =>
   endpoint.now.metrics.value?.hasAutopilot === true;
 
@@ -232,7 +238,7 @@ export function restartsOf(
 ): readonly Restart[] {
   const { hasQuorum, absent, responders, repairing } = cluster;
   const isComplete = cluster.members !== undefined && absent.length === 0;
-  const isSteady = hasQuorum && repairing.size === 0 && responders.every((m) => m.state.hasLeader);
+  const isSteady = hasQuorum && repairing.size === 0 && responders.every(takesPart);
   if (!isComplete || !isSteady) return [];
   return members
     .toSorted((a, b) => Number(a.state.isLeader) - Number(b.state.isLeader))

@@ -167,6 +167,11 @@ export interface Metrics extends MemberState {
   /** The histogram of WAL syncs since the process started: cumulative counts, by rising bound. */
   readonly syncBuckets: readonly { readonly upToMs: number; readonly count: number }[];
   readonly syncCount: number | undefined;
+  /** The median of the last few WAL syncs, and the age of the one in progress. Each is 0 if there is none, and absent for etcd. */
+  readonly recentSyncMs?: number;
+  readonly pendingSyncMs?: number;
+  /** Absent if the member does not judge its own health. */
+  readonly health?: Health;
   readonly keys: number | undefined;
   /** Zero or less if the history was never compacted. */
   readonly compactRevision: number | undefined;
@@ -196,6 +201,15 @@ export interface Metrics extends MemberState {
   readonly isOpenCopy?: boolean;
   /** Absent if the cluster has none. */
   readonly prefixQuotas?: readonly PrefixQuota[];
+}
+
+export interface Health {
+  /** `healthy`, `degraded`, `sick` or `recovering`. */
+  readonly state: string;
+  /** For example `disk-stalled` or `isolated`. */
+  readonly cause: string | undefined;
+  /** Whether the member sends its clients away. */
+  readonly isAside: boolean;
 }
 
 export interface Following {

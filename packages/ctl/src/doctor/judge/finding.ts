@@ -19,6 +19,8 @@ export const SEVERITIES = {
   'member-waiting': 'warning',
   'wal-deleted': 'critical',
   'member-cut-off': 'warning',
+  'member-unhealthy': 'warning',
+  'member-recovering': 'info',
   'peer-link-down': 'warning',
   'member-lagging': 'warning',
   'learner-not-promoted': 'info',

@@ -13,6 +13,7 @@ import {
 } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
+import { checkHealth, ownJudgement } from './health.js';
 import { mustBeReplaced } from './integrity.js';
 import { checkLinks } from './links.js';
 import { isConnectedToLeader } from './quorum.js';
@@ -38,6 +39,7 @@ export function checkMembers(cluster: Cluster, notes: Notes): void {
     const { id } = responder.state;
     if (cluster.repairing.has(id) || isWaiting(cluster, id)) continue;
     if (conflictReporters(cluster, id).length > 0) continue;
+    checkHealth(cluster, responder, notes);
     checkResponder(cluster, responder, committed, notes);
   }
   checkLinks(cluster, notes);
@@ -91,10 +93,11 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
 
 function checkResponder(
   cluster: Cluster,
-  { label, state }: Responder,
+  responder: Responder,
   committed: number,
   notes: Notes,
 ): void {
+  const { label, state } = responder;
   const progress = `it has applied entry ${state.appliedIndex}, and the cluster had committed entry ${committed}`;
   if (!cluster.hasQuorum) {
     notes.gap('no member confirmed a quorum, so there is no leader to compare the members with');
@@ -102,7 +105,7 @@ function checkResponder(
     notes.find({
       id: 'member-cut-off',
       summary: `${capitalized(label)} runs, but knows no leader although the cluster has one.`,
-      evidence: [progress],
+      evidence: [progress, ...ownJudgement(responder)],
       advice:
         'Look in its log for "prober detected unhealthy status", which names the problem with the network or the peer certificates.',
     });

@@ -1,7 +1,15 @@
 /** Checks that the cluster has a quorum, and how many more voters may fail. */
-import { conflictReporters, isWaiting, labelOf, listedMembers, type Cluster } from './cluster.js';
+import {
+  conflictReporters,
+  isWaiting,
+  labelOf,
+  listedMembers,
+  takesPart,
+  type Cluster,
+} from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
+import { ownJudgement } from './health.js';
 import { counted } from './text.js';
 
 const SEE_WAITERS = 'The findings about the members that wait say what to do.';
@@ -17,7 +25,7 @@ export function isConnectedToLeader({ leader }: Cluster, { id }: Member): boolea
 function isWorking(cluster: Cluster, member: Member): boolean | undefined {
   if (conflictReporters(cluster, member.id).length > 0) return false;
   const responder = cluster.responders.find(({ state }) => state.id === member.id);
-  if (responder !== undefined) return responder.state.hasLeader;
+  if (responder !== undefined) return takesPart(responder);
   return member.name !== '' && isConnectedToLeader(cluster, member);
 }
 
@@ -41,6 +49,7 @@ export function checkQuorum(cluster: Cluster, notes: Notes): void {
         ? [`a quorum is ${majority} of ${counted(voters.length, 'voter')}`]
         : []),
       ...asked.map(({ label, endpoint }) => `${label}: ${endpoint.read.failure?.reason ?? ''}`),
+      ...asked.flatMap(ownJudgement),
       ...cluster.absent.map(
         (member) =>
           `${labelOf(member)} ${isWaiting(cluster, member.id) ? 'runs, but waits' : 'does not respond'}`,

@@ -15,6 +15,8 @@ type LaterId =
   | 'wal-deleted'
   | 'repair-disabled'
   | 'member-waiting'
+  | 'member-unhealthy'
+  | 'member-recovering'
   | 'peer-link-down'
   | 'takeover-refused'
   | 'takeover-risk'
@@ -40,6 +42,8 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'promotion-risk': 'single-voter',
   'wal-deleted': 'store-damaged',
   'repair-disabled': 'autopilot-partial',
+  'member-unhealthy': 'member-lagging',
+  'member-recovering': 'member-lagging',
   'peer-link-down': 'member-cut-off',
   'takeover-refused': 'mixed-versions',
   'takeover-risk': 'mixed-versions',

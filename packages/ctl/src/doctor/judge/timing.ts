@@ -4,19 +4,16 @@ import {
   memberStep,
   memberTimeMs,
   restartsOf,
+  takesPart,
   type Cluster,
   type Responder,
 } from './cluster.js';
-import type { Metrics } from './facts.js';
 import type { Notes, Restart } from './finding.js';
+import { slownessOf, type Measured } from './syncs.js';
 import { counted, durationText, HOUR_MS } from './text.js';
 
 const ELECTIONS_PER_HOUR_MAX = 4;
 const HEARTBEAT_MS_DEFAULT = 100;
-/** A disk is slow if more than this fraction of its syncs outlast a heartbeat interval. */
-const SLOW_SYNC_FRACTION = 0.01;
-/** A few slow syncs are normal while a member starts, and would be a large fraction on an idle cluster. */
-const SLOW_SYNCS_MIN = 10;
 /** With a longer heartbeat interval, a failover would take so long that only a faster disk is a remedy. */
 const PROPOSED_HEARTBEAT_MS_MAX = 1100;
 
@@ -52,16 +49,15 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
   for (const member of members) {
     const { label, metrics, state } = member;
     const configuredMs = heartbeatOf(member);
-    const syncs = syncsBeyond(metrics, configuredMs ?? HEARTBEAT_MS_DEFAULT);
-    if (syncs === undefined) {
+    if (metrics.syncBuckets.length === 0 || (metrics.syncCount ?? 0) === 0) {
       notes.gap(`${label} has not measured its WAL syncs`);
       continue;
     }
-    if (!isSlow(syncs)) {
-      fast.push(member);
+    const measured = slownessOf(member, configuredMs ?? HEARTBEAT_MS_DEFAULT)?.evidence;
+    if (measured === undefined) {
+      if (takesPart(member)) fast.push(member);
       continue;
     }
-    const measured = `${syncs.slow} of its ${syncs.total} WAL syncs since it started took longer than ${syncs.boundMs} ms`;
     if (state.id === cluster.leader?.state.id) leaderEvidence = measured;
     // A follower refuses --wal-dir, and has no elections.
     const remedy = metrics.following
@@ -95,29 +91,15 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
   });
 }
 
-type Measured = Responder & { readonly metrics: Metrics };
-
-interface Syncs {
-  readonly slow: number;
-  readonly total: number;
-  readonly boundMs: number;
-}
-
 const heartbeatOf = ({ metrics, endpoint }: Measured): number | undefined =>
   metrics.heartbeatMs ?? endpoint.heartbeatFlagMs;
-
-const isSlow = ({ slow, total }: Syncs): boolean =>
-  slow >= SLOW_SYNCS_MIN && slow > SLOW_SYNC_FRACTION * total;
 
 /** Proposes one heartbeat interval for all members that is long enough for the slowest disk, and etcd's usual election timeout of ten intervals. */
 function slowerHeartbeats(cluster: Cluster, members: readonly Measured[]): readonly Restart[] {
   const neededMs = members.map((member) => {
     const configuredMs = heartbeatOf(member) ?? HEARTBEAT_MS_DEFAULT;
-    const { syncBuckets, syncCount: total = 0 } = member.metrics;
-    const syncs = syncsBeyond(member.metrics, configuredMs);
-    if (syncs === undefined || !isSlow(syncs)) return configuredMs;
-    const enough = syncBuckets.find(({ count }) => total - count <= SLOW_SYNC_FRACTION * total);
-    return 100 * Math.ceil((enough?.upToMs ?? Infinity) / 100);
+    const slowness = slownessOf(member, configuredMs);
+    return slowness === undefined ? configuredMs : 100 * Math.ceil(slowness.neededMs / 100);
   });
   const heartbeatMs = Math.max(...neededMs);
   if (heartbeatMs > PROPOSED_HEARTBEAT_MS_MAX) return [];
@@ -126,11 +108,4 @@ function slowerHeartbeats(cluster: Cluster, members: readonly Measured[]): reado
     members.filter((member) => heartbeatOf(member) !== heartbeatMs),
     [`--heartbeat-interval=${heartbeatMs}`, `--election-timeout=${10 * heartbeatMs}`],
   );
-}
-
-/** Counts the syncs that certainly took longer than `limitMs`: those above the first bucket bound that is at least as large. */
-function syncsBeyond({ syncBuckets, syncCount }: Metrics, limitMs: number): Syncs | undefined {
-  const bucket = syncBuckets.find(({ upToMs }) => upToMs >= limitMs) ?? syncBuckets.at(-1);
-  if (bucket === undefined || syncCount === undefined || syncCount === 0) return undefined;
-  return { slow: syncCount - bucket.count, total: syncCount, boundMs: bucket.upToMs };
 }
