@@ -87,6 +87,18 @@ it.each([
   expect(other.puts).toEqual([[undefined, undefined, undefined]]);
 });
 
+it('repeats a write without a key that a member has returned unproposed', async () => {
+  await using member = await server('off', [
+    { code: 14, message: 'there is no connection available' },
+    DENIED,
+  ]);
+  await using client = await open([member]);
+  await expect(client.kv.put('k', 'v')).rejects.toMatchObject({
+    code: 'permissionDenied',
+    outcome: 'definite',
+  });
+});
+
 it('never sends a retry to an endpoint that has not confirmed support', async () => {
   await using member = await server('member', [LOST]);
   await using etcd = await server('etcd', []);

@@ -76,9 +76,14 @@ export function mayHedge(methodPath: string): boolean {
   return READS.has(methodPath) && !EXPENSIVE_READS.has(methodPath);
 }
 
+/** A member that steps aside returns the writes that it has not proposed with this status, after which etcd's client repeats them too. */
+function wasReturned({ grpcCode, message }: StatusError): boolean {
+  return grpcCode === RpcCode.unavailable && message === 'there is no connection available';
+}
+
 /** Whether the call may be sent again after this failure. */
 export function mayRepeat(methodPath: string, error: StatusError, endpointCount: number): boolean {
-  if (error.unprocessed) return true;
+  if (error.unprocessed || wasReturned(error)) return true;
   // A learner refuses before it does anything; another endpoint may be a voter.
   if (error.message === 'etcdserver: rpc not supported for learner') return endpointCount > 1;
   return error.grpcCode === RpcCode.unavailable && isRepeatable(methodPath);
@@ -106,7 +111,7 @@ export function pauseBeforeRetryMs(attempt: number, endpointCount: number, rando
 
 /** Returns whether a request that failed with this status may have taken effect. */
 export function outcomeOf(error: StatusError): 'definite' | 'unknown' {
-  if (error.unprocessed || wroteNothing(error.message)) return 'definite';
+  if (error.unprocessed || wasReturned(error) || wroteNothing(error.message)) return 'definite';
   const status = { code: error.grpcCode, message: error.message };
   return !error.isLocal && provesNoEffect(status) ? 'definite' : 'unknown';
 }

@@ -40,7 +40,10 @@ export function exchangeUnary(parts: ExchangeParts, request: UnaryRequest): Prom
         });
       },
     });
-    exchange.expectAnswer();
+    // No test awaits the client's own check of a silent member, which has no deadline, so time must not advance for it.
+    const isCheck =
+      request.method === '/grpc.health.v1.Health/Check' && request.start.deadlineMs === undefined;
+    if (!isCheck) exchange.expectAnswer();
     exchange.toMember(() => {
       serve(parts.inside, request.method, call);
     });

@@ -4,7 +4,6 @@ import {
   memberStep,
   memberTimeMs,
   restartsOf,
-  takesPart,
   type Cluster,
   type Responder,
 } from './cluster.js';
@@ -55,7 +54,7 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
     }
     const measured = slownessOf(member, configuredMs ?? HEARTBEAT_MS_DEFAULT)?.evidence;
     if (measured === undefined) {
-      if (takesPart(member)) fast.push(member);
+      if (metrics.health?.cause === undefined) fast.push(member);
       continue;
     }
     if (state.id === cluster.leader?.state.id) leaderEvidence = measured;
