@@ -112,7 +112,7 @@ export function withDefaults(ports: MemberPorts): ResolvedPorts {
     commitBatchesMax: ports.commitBatchesMax ?? defaultMvccLimits.commitBatchesMax,
     lockLog: ports.lockLog ?? (ports.fileSystem === undefined ? lockLog : () => noLock),
     openBackend: ports.openBackend ?? ((path) => SqliteBackend.open(path)),
-    openImage: ports.openImage ?? ((path) => SqliteBackend.open(path, { locked: false })),
+    openImage: ports.openImage ?? ((path) => SqliteBackend.openImage(path)),
     peers: ports.peers ?? noPeers,
     bootstrap: ports.bootstrap ?? noNetwork,
     passwords: ports.passwords ?? noPasswords,

@@ -276,6 +276,18 @@ export class MvccStore {
     return this.#core.backend.gate();
   }
 
+  /**
+   * From now on, reads and batches never wait for a sync, provided that the caller respects `gate`. On SQLite, that costs a thread. Call it
+   * between batches.
+   */
+  writeInThread(): void {
+    const core = this.#core;
+    core.guard();
+    if (core.backend.writeInThread === undefined) return;
+    core.commitGroup();
+    core.backend.writeInThread();
+  }
+
   bucket(name: BucketName): BucketReader {
     this.#core.guard();
     return new Bucket(this.#core, name);
@@ -593,6 +605,19 @@ export class MvccStore {
     }
   }
 
+  /** Like `reclaimSlice`, if the backend has a thread for it. */
+  #reclaimInThread(): Promise<'more' | 'done'> | undefined {
+    const core = this.#core;
+    core.guard();
+    if (core.inTransaction || core.backend.reclaimInThread === undefined) return undefined;
+    if (this.#installing !== undefined) return this.#installing.then(() => 'more');
+    core.commitGroup();
+    return core.backend.reclaimInThread(core.limits.reclaimPagesMax)?.catch((error: unknown) => {
+      if (!(error instanceof MvccError && error.code === 'disk-full')) core.poison(error);
+      throw error;
+    });
+  }
+
   /**
    * Returns all free pages to the file system, one slice per event-loop iteration, and ends with a checkpoint, so that
    * the file is smaller afterwards. Reads and writes continue between the slices. Each page that moves goes through the
@@ -601,7 +626,9 @@ export class MvccStore {
   async defragment(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     await this.#inBackground(async () => {
-      while (this.reclaimSlice() === 'more') {
+      for (;;) {
+        const inThread = this.#reclaimInThread();
+        if ((inThread === undefined ? this.reclaimSlice() : await inThread) === 'done') break;
         if (this.size().logBytes >= DEFRAGMENT_LOG_BYTES_MAX) await this.checkpoint();
         await nextTurn(undefined, { signal });
       }

@@ -116,6 +116,7 @@ export class Replica {
   readonly #peerStates: PeerStates;
   readonly #node: RawNode;
   readonly #log: Storage['log'];
+  readonly #store: Pick<Storage['store'], 'writeInThread'>;
   readonly #loop: ReplicaLoop;
   readonly retention: LogRetention;
   readonly #snapshots: SnapshotExchange;
@@ -199,6 +200,7 @@ export class Replica {
     const { index, term } = state.store.consistentIndex;
     this.appliedIndex = new AppliedIndex(toIndex(index), toTerm(term));
     this.#log = storage.log;
+    this.#store = storage.store;
     this.#node = new RawNode(raftConfigOf(config, storage, logger), storage.log, random);
 
     const metrics = new ReplicaMetrics(ports.metrics, ports.logger);
@@ -714,6 +716,8 @@ export class Replica {
       ({ id }) => !isKnown && membership.find(id) === undefined && !membership.isRemoved(id),
     );
     this.#peers.setPeers([...known, ...introduced]);
+    // A member with peers must go on responding to them while its store waits for the disk.
+    if (known.length + introduced.length > 0) this.#store.writeInThread();
   }
 
   #advanceElection(ticks: number): void {

@@ -168,6 +168,11 @@ export interface Backend {
    * safe, but lets SQLite's WAL grow. The promise never rejects.
    */
   gate(): Promise<void> | undefined;
+  /**
+   * Leaves the later transactions to another thread, also after `replace`. A caller that respects `gate` then waits for a sync only in
+   * `reclaim`, `verify` and `close`. A backend that never writes on the calling thread omits this method.
+   */
+  writeInThread?(): void;
   size(): BackendSize;
   /** Frees the memory that the load since the previous call has not needed. It may be called at any time, also in a transaction. */
   trimMemory?(): void;
@@ -175,6 +180,8 @@ export interface Backend {
   isGone?(): boolean;
   /** Returns up to `pagesMax` free pages to the file system. The result is `done` when no free pages are left. */
   reclaim(pagesMax: number): 'more' | 'done';
+  /** Like `reclaim`, without blocking. Returns undefined if the backend writes on the calling thread. */
+  reclaimInThread?(pagesMax: number): Promise<'more' | 'done'> | undefined;
   /**
    * Rewrites the backend's files without deleted data. This takes long and runs concurrently with transactions. A
    * backend omits this method if `reclaim` frees all space. Rejects with MvccError `disk-full`, after which the store

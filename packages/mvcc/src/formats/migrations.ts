@@ -4,14 +4,14 @@
  * changes all rows has to read both the old and the new form, and rewrite the rows later in small batches.
  */
 import { invariant } from '@kv/wire';
-import type { Database } from 'better-sqlite3';
 import { releaseOf } from './formats.js';
 
 export interface Migration {
   readonly from: number;
   readonly to: number;
   readonly what: string;
-  readonly run: (database: Database) => void;
+  /** Plain SQL, so that the writer thread can run it. */
+  readonly sql: string;
 }
 
 export const migrations: readonly Migration[] = [
@@ -19,44 +19,43 @@ export const migrations: readonly Migration[] = [
     from: 1,
     to: 2,
     what: 'adds the table of revision times',
-    run(database) {
-      database.exec(`
+    sql: `
         CREATE TABLE revision_time (
           time_ms INTEGER PRIMARY KEY, revision INTEGER NOT NULL, checksum INTEGER NOT NULL
-        ) STRICT`);
-    },
+        ) STRICT;`,
   },
   {
     from: 2,
     to: 3,
     what: 'has rows of users and roles, in buckets that every format has: nothing to make',
-    run: () => undefined,
+    sql: '',
   },
   {
     from: 3,
     to: 4,
     what: 'has the set of features, a row in a bucket that every format has: nothing to make',
-    run: () => undefined,
+    sql: '',
   },
   {
     from: 4,
     to: 5,
     what: 'has values that are compressed with the dictionary, which comes with the program: nothing to make',
-    run: () => undefined,
+    sql: '',
   },
 ];
 
 /**
- * Runs all migrations between the two data formats, and records the new format in the database. The caller has opened a
- * transaction.
+ * Returns the statements that run all migrations between the two data formats, and record the new format in the database. They must run
+ * in a transaction.
  */
-export function migrate(database: Database, from: number, to: number): void {
+export function migrationSql(from: number, to: number): string {
+  let sql = '';
   for (let format = from; format < to; format++) {
     const step = migrations.find((migration) => migration.from === format);
     invariant(step?.to === format + 1, 'a step leads from each format to the next', { format });
-    step.run(database);
+    sql += step.sql;
   }
-  recordFormat(database, to);
+  return sql + recordingSql(to);
 }
 
 /**
@@ -64,9 +63,9 @@ export function migrate(database: Database, from: number, to: number): void {
  * The schema's text is on the first page of the file, so `identity.ts` can read both without opening the database.
  * Every later format must keep this view.
  */
-function recordFormat(database: Database, format: number): void {
-  database.exec(`
+function recordingSql(format: number): string {
+  return `
     DROP VIEW IF EXISTS oldest_release;
     CREATE VIEW oldest_release AS SELECT '${releaseOf(format)}' AS release;
-    PRAGMA user_version = ${format}`);
+    PRAGMA user_version = ${format}`;
 }

@@ -59,11 +59,18 @@ interface Rise {
 
 /**
  * Applies all entries to one store and saves its files at each stage. With `startsOver`, the entry that raises the
- * format is the first in a restarted WAL.
+ * format is the first in a restarted WAL. With `inThread`, the writer thread writes it, as in a cluster.
  */
-async function rise(from: number, to: number, startsOver: boolean): Promise<Rise> {
+async function rise(
+  from: number,
+  to: number,
+  startsOver: boolean,
+  inThread: boolean,
+): Promise<Rise> {
   const database = path();
   const store = await open(database);
+  if (inThread) store.writeInThread();
+  await store.gate();
   if (from > 1) {
     const txn = store.begin();
     store.raiseFormat(from);
@@ -153,14 +160,16 @@ const steps = DATA_FORMATS.slice(1).map(({ number }) => [number - 1, number] as 
 
 describe.each(steps)('power fails while the data format rises from %i to %i', (from, to) => {
   it.each([
-    ['goes on', false],
-    ['starts over', true],
+    ['goes on', false, false],
+    ['starts over', true, false],
+    // Only the first step changes the tables.
+    ...(from === 1 ? [['starts over in the writer thread', true, true] as const] : []),
   ])(
     'and the log %s: the old store or the new one, complete',
-    async (_, startsOver) => {
+    async (_, startsOver, inThread) => {
       const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
       console.log(`power loss: SEED=${seed}`);
-      const risen = await rise(from, to, startsOver);
+      const risen = await rise(from, to, startsOver, inThread);
       expect(risen.old).not.toBe(risen.risen);
       const garbage = Buffer.alloc(32_768, 'garbage');
       const shared = [Buffer.alloc(0), risen.before.shared, risen.committed.shared, garbage];

@@ -1,6 +1,7 @@
 /** Holds the changes of one transaction in memory until the writer thread has written them to the database. */
 import { Buffer } from 'node:buffer';
 import type { RevisionTime } from '../format-port.js';
+import { Ranges, type Range } from './ranges.js';
 import type { RecordBlock, SharedRecords } from './record-block.js';
 import { SpareBlocks } from './spare-blocks.js';
 
@@ -19,6 +20,12 @@ export interface RowChange {
   readonly value: Uint8Array | undefined;
 }
 
+export interface FormatRaise {
+  readonly from: number;
+  readonly to: number;
+  readonly sql: string;
+}
+
 /**
  * A transaction as it is sent to the writer thread. The bytes of the records are in shared memory and are not copied.
  */
@@ -26,7 +33,12 @@ export interface SharedChanges {
   /** The changes to records, in the order in which they were made. */
   readonly steps: readonly RecordStep[];
   readonly rows: readonly RowChange[];
+  readonly raises?: readonly FormatRaise[];
+  /** These are deleted before `times` are written. */
+  readonly deletedTimes?: readonly Range[];
   readonly times: readonly RevisionTime[];
+  /** Whether the transaction continues in the next message. */
+  readonly isPartial?: boolean;
   /** Whether the values of the records are to be stored compressed. */
   readonly compresses?: boolean;
   /** Whether that compression may use the dictionary. */
@@ -35,16 +47,17 @@ export interface SharedChanges {
 
 export class Changes {
   readonly blocks: RecordBlock[] = [];
-  readonly times: RevisionTime[] = [];
+  readonly deletedRecords: Ranges = new Ranges();
+  readonly raises: FormatRaise[] = [];
+  readonly deletedTimes: Ranges = new Ranges();
+  times: RevisionTime[] = [];
   /** The total size of the appended records and the changed rows. */
   bytes = 0;
   compresses = false;
   usesDictionary = false;
-  /** `#deletedFrom` and `#deletedTo` are the lowest and the highest sequence number that this transaction deletes. */
-  #deletedFrom = Infinity;
-  #deletedTo = -1;
   readonly #steps: RecordStep[] = [];
-  readonly #rows = new Map<string, RowChange>();
+  /** By bucket, and then by `textOfKey`. */
+  readonly rows: Map<string, Map<string, RowChange>> = new Map();
   readonly #spare: SpareBlocks;
 
   constructor(spare: SpareBlocks = new SpareBlocks(0)) {
@@ -67,45 +80,38 @@ export class Changes {
   }
 
   deleteRecords(first: number, last: number): void {
-    this.#deletedFrom = Math.min(this.#deletedFrom, first);
-    this.#deletedTo = Math.max(this.#deletedTo, last);
+    this.deletedRecords.add(first, last);
     this.#steps.push({ type: 'delete', first, last });
   }
 
-  /** Whether the transaction deletes the record with this sequence number. */
-  deletes(seq: number): boolean {
-    if (seq < this.#deletedFrom || seq > this.#deletedTo) return false;
-    return this.#steps.some(
-      (step) => step.type === 'delete' && seq >= step.first && seq <= step.last,
-    );
+  writeTime(row: RevisionTime): void {
+    this.times.push(row);
   }
 
-  /** Whether the transaction deletes any record with a sequence number of `seq` or higher. */
-  deletesFrom(seq: number): boolean {
-    return seq <= this.#deletedTo;
+  deleteTimes(first: number, last: number): void {
+    this.deletedTimes.add(first, last);
+    this.times = this.times.filter(({ timeMs }) => timeMs < first || timeMs > last);
   }
 
   /** Records a write of the row, or its deletion if `value` is undefined. Key and value are copied. */
   changeRow(bucket: string, key: Uint8Array, value: Uint8Array | undefined): void {
     const row = { bucket, key: copyOf(key), value: value && copyOf(value) };
-    this.#rows.set(placeOf(bucket, key), row);
+    const rows = this.rows.get(bucket) ?? new Map<string, RowChange>();
+    this.rows.set(bucket, rows.set(textOfKey(key), row));
     this.bytes += key.length + (value?.length ?? 0);
   }
 
   findRow(bucket: string, key: Uint8Array): RowChange | undefined {
-    return this.#rows.size === 0 ? undefined : this.#rows.get(placeOf(bucket, key));
-  }
-
-  hasRowsOf(bucket: string): boolean {
-    for (const row of this.#rows.values()) if (row.bucket === bucket) return true;
-    return false;
+    return this.rows.get(bucket)?.get(textOfKey(key));
   }
 
   share(): SharedChanges {
     const { times, compresses, usesDictionary } = this;
     return {
       steps: this.#steps,
-      rows: [...this.#rows.values()],
+      rows: [...this.rows.values()].flatMap((rows) => [...rows.values()]),
+      raises: this.raises,
+      deletedTimes: this.deletedTimes.all,
       times,
       compresses,
       usesDictionary,
@@ -118,7 +124,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-function placeOf(bucket: string, key: Uint8Array): string {
-  const bytes = Buffer.from(key.buffer, key.byteOffset, key.length);
-  return `${bucket}\0${bytes.toString('latin1')}`;
+/** These strings sort in the byte order of their keys. */
+export function textOfKey(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

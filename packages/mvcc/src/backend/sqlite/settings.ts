@@ -7,6 +7,12 @@ import { MvccError } from '../../errors.js';
  * on an existing file.
  */
 export function configureNewFile(database: Database, pageBytes: number): void {
+  // In an existing file, `auto_vacuum` would rewrite the first page, and so sync the header of a new WAL.
+  if (
+    database.pragma('page_count', { simple: true }) !== 0 &&
+    database.pragma('auto_vacuum', { simple: true }) === 2
+  )
+    return;
   database.pragma(`page_size = ${pageBytes}`);
   database.pragma('auto_vacuum = INCREMENTAL');
 }

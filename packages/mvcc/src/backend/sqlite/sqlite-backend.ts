@@ -32,6 +32,7 @@ import { SqliteConnection } from './sqlite-connection.js';
 import { SqliteContents } from './sqlite-contents.js';
 import { removeLeftoverCopies, SqliteCopies } from './sqlite-copies.js';
 import { prepareStatements } from './statements.js';
+import { WorkerHost } from './worker-host.js';
 import { TailCompressor } from './zstd.js';
 
 export interface SqliteBackendOptions {
@@ -153,6 +154,22 @@ export class SqliteBackend extends SqliteContents implements Backend {
     }
   }
 
+  /** Opens a snapshot beside an open database. SQLite syncs a file when it gives it a WAL, so a worker thread does that first. */
+  static async openImage(path: string): Promise<SqliteBackend> {
+    try {
+      checkIdentity(path);
+    } catch (error) {
+      throw engineError(error, path, 'opening');
+    }
+    const worker = new WorkerHost(path);
+    try {
+      await worker.ask({ type: 'use-log' });
+    } finally {
+      await worker.close();
+    }
+    return SqliteBackend.open(path, { locked: false });
+  }
+
   /** Creates an empty database in memory. It has no file, so it can be neither exported nor replaced. */
   static inMemory(): SqliteBackend {
     const name = ':memory:';
@@ -247,19 +264,20 @@ export class SqliteBackend extends SqliteContents implements Backend {
   }
 
   gate(): Promise<void> | undefined {
-    return this.#checkpointer.gate() ?? this.writer?.gate();
+    return this.writerStart ?? this.#checkpointer.gate() ?? this.writer?.gate();
   }
 
   reclaim(pagesMax: number): 'more' | 'done' {
     const connection = this.here();
     this.lookAgain();
-    return connection.attempt('reclaiming space', () => {
-      const freePages = (): number =>
-        Number(connection.database.pragma('freelist_count', { simple: true }));
-      const before = freePages();
-      if (before > 0) connection.database.pragma(`incremental_vacuum(${pagesMax})`);
-      const after = freePages();
-      return after > 0 && after < before ? 'more' : 'done';
+    return connection.reclaim(pagesMax);
+  }
+
+  reclaimInThread(pagesMax: number): Promise<'more' | 'done'> | undefined {
+    if (this.writer?.isReady !== true) return this.writerStart?.then(() => 'more');
+    this.lookAgain();
+    return this.writer.reclaim(pagesMax).finally(() => {
+      if (this.connection.database.open) this.lookAgain();
     });
   }
 
@@ -322,6 +340,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
       this.#closing = Promise.resolve();
       const next = SqliteBackend.#connect(this.name, lock, this.#options, copies);
       next.#freeing = this.#freeing;
+      if (this.keepsWriter) next.writeInThread();
       copies.resume();
       return next;
     });

@@ -87,7 +87,9 @@ export class SqliteConnection {
   }
 
   /** Applies changes that were collected in memory to the open transaction. */
-  write({ steps, rows, times, compresses = false, usesDictionary = false }: SharedChanges): void {
+  write(changes: SharedChanges): void {
+    const { steps, rows, times, compresses = false, usesDictionary = false } = changes;
+    this.#writeFormatChanges(changes);
     this.compresses = compresses;
     this.usesDictionary = usesDictionary;
     for (const step of steps) {
@@ -163,6 +165,17 @@ export class SqliteConnection {
     return Math.max(0, frames - moved);
   }
 
+  /** See `Backend.reclaim`. */
+  reclaim(pagesMax: number): 'more' | 'done' {
+    return this.attempt('reclaiming space', () => {
+      const freePages = (): number => Number(this.#statements.freePages.get());
+      const before = freePages();
+      if (before > 0) this.database.pragma(`incremental_vacuum(${pagesMax})`);
+      const after = freePages();
+      return after > 0 && after < before ? 'more' : 'done';
+    });
+  }
+
   /** Rewrites the whole database. SQLite keeps the page size of a database that has a WAL or is in memory. */
   changePageSize(pageBytes: number): void {
     this.attempt('changing the page size', () => {
@@ -182,6 +195,17 @@ export class SqliteConnection {
 
   close(): void {
     this.attempt('close', () => this.database.close());
+  }
+
+  #writeFormatChanges({ raises = [], deletedTimes = [] }: SharedChanges): void {
+    for (const { to, sql } of raises) {
+      this.attempt(`raising its data format to ${to}`, () => this.database.exec(sql));
+    }
+    for (const range of deletedTimes) {
+      this.attempt('deleting revision times', () =>
+        this.#statements.prepareDeleteTimes().run(...range),
+      );
+    }
   }
 
   #appendRecords({ records, from, to }: Extract<RecordStep, { type: 'append' }>): void {

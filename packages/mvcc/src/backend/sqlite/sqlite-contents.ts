@@ -1,9 +1,8 @@
 /**
  * Reads and writes the records, rows and revision times of an SQLite database.
  *
- * At first the main thread writes each transaction itself. Under load (`write-load.ts`), a writer thread takes
- * over: `commit` hands the transaction to it, and reads are served from memory until it has written them. If a
- * transaction needs an operation that the writer thread does not support, the main thread takes that transaction back.
+ * At first the main thread writes each transaction itself. Under load (`write-load.ts`) or after `writeInThread`, a writer thread takes
+ * over: `commit` hands the transaction to it, and reads merge the database with the changes in memory until it has written them.
  */
 import { Buffer } from 'node:buffer';
 import { featureSetFormat } from '../../formats/formats.js';
@@ -11,12 +10,14 @@ import type { BackendRow, BackendSize } from '../backend.js';
 import { listBuckets } from './bucket-names.js';
 import type { Changes } from './changes.js';
 import { expandRecords, STORED_PART } from './expand-records.js';
+import { MergedFormats } from './merged-formats.js';
 import type { SqliteConnection } from './sqlite-connection.js';
 import { SqliteFormats } from './sqlite-formats.js';
 import { WriteLoad } from './write-load.js';
 import { WriterHost } from './writer-host.js';
 
 const NOTHING = new Uint8Array(0);
+const PAGE_ROWS_MAX = 1024;
 
 export interface WriterPlan {
   /** The writer thread is not started before the main thread has written this many bytes of records. */
@@ -27,9 +28,13 @@ export interface WriterPlan {
 
 export class SqliteContents {
   readonly name: string;
-  readonly formats: SqliteFormats;
+  readonly formats: MergedFormats;
   protected readonly connection: SqliteConnection;
   protected writer: WriterHost | undefined;
+  /** Whether `writeInThread` was called. */
+  protected keepsWriter = false;
+  /** Set while the writer thread of `writeInThread` starts. */
+  protected writerStart: Promise<void> | undefined;
   readonly #plan: WriterPlan;
   /**
    * The changes of the open transaction, collected for the writer thread. Undefined if the main thread writes them
@@ -41,7 +46,7 @@ export class SqliteContents {
    * ended its read transaction to see the newest commit.
    */
   #seenForgotten = 0;
-  /** What has been written since the last writer thread stopped. Undefined if the operating system has refused a thread. */
+  /** What has been written since the last writer thread stopped. Undefined if the load no longer starts or stops one. */
   #load: WriteLoad | undefined;
   /** Whether the writer thread should stop as soon as it has written everything. */
   #isWriterSpare = false;
@@ -64,17 +69,31 @@ export class SqliteContents {
     this.connection = connection;
     this.#plan = plan;
     this.#load = new WriteLoad(plan.bytesMin);
-    this.formats = new SqliteFormats(connection.database, {
+    const storedFormats = new SqliteFormats(connection.database, {
       prepareRead: () => {
-        this.here().prepareRead();
-      },
-      takeTime: (row) => {
-        this.#changes?.times.push(row);
-        return this.#changes !== undefined;
+        connection.prepareRead();
       },
       attempt: (doing, work) => connection.attempt(doing, work),
     });
+    this.formats = new MergedFormats(storedFormats, {
+      open: () => this.#changes,
+      unwritten: () => {
+        this.stored();
+        return this.writer?.unwritten.all ?? [];
+      },
+    });
     if (plan.bytesMin === 0) this.#startWriter();
+  }
+
+  writeInThread(): void {
+    if (this.#load === undefined || this.#plan.bytesMin === Infinity) return;
+    this.keepsWriter = true;
+    this.#load = undefined;
+    this.#isWriterSpare = false;
+    if (this.writer === undefined) this.#startWriter();
+    this.writerStart = this.writer?.started.then(() => {
+      this.writerStart = undefined;
+    });
   }
 
   begin(): void {
@@ -122,12 +141,13 @@ export class SqliteContents {
 
   deleteRecords(first: number, last: number): void {
     if (this.#changes === undefined) this.connection.change('deleteRecords', first, last);
-    else this.#changes.deleteRecords(first, last);
+    // The range must not hide the records that are appended later.
+    else this.#changes.deleteRecords(first, Math.min(last, this.#lastSeq()));
   }
 
   readRecord(seq: number): Uint8Array | undefined {
-    const isHere = this.writer?.unwritten.deletes(seq) === true;
-    const connection = isHere ? this.here() : this.stored();
+    const connection = this.stored();
+    if (this.writer?.unwritten.deletes(seq) === true) return undefined;
     const unwritten = this.writer?.unwritten.readRecord(seq);
     if (unwritten !== undefined) return unwritten;
     const found = connection.query('readRecord', seq) as Uint8Array | undefined;
@@ -180,8 +200,39 @@ export class SqliteContents {
   }
 
   scanRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[] {
-    const isHere = this.writer?.unwritten.hasRowsOf(bucket) === true;
-    const connection = isHere ? this.here() : this.stored();
+    this.stored();
+    const unwritten = this.writer?.unwritten;
+    if (unwritten?.hasRowsOf(bucket) !== true) return this.#queryRows(bucket, after, countMax);
+    let rows: BackendRow[] = [];
+    // The pages grow, because a long stretch of the stored rows may be deleted.
+    for (
+      let from = after, count = countMax;
+      rows.length < countMax;
+      count = Math.min(2 * count, PAGE_ROWS_MAX)
+    ) {
+      const stored = this.#queryRows(bucket, from, count);
+      // The caller reports a damaged key.
+      if (
+        !stored.every(
+          ({ key }) => key instanceof Uint8Array && (!from || Buffer.compare(key, from) > 0),
+        )
+      )
+        return stored;
+      const last = stored[count - 1]?.key;
+      rows = rows.concat(unwritten.mergeRows(bucket, stored, from, last));
+      if (last === undefined) break;
+      from = last;
+    }
+    return rows
+      .slice(0, countMax)
+      .map(({ key, value }) => ({
+        key: key.slice(),
+        value: value instanceof Uint8Array ? value.slice() : value,
+      }));
+  }
+
+  #queryRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[] {
+    const { connection } = this;
     const rows = (
       after === undefined
         ? connection.queryAll('scanRowsFromStart', bucket, countMax)
@@ -191,8 +242,12 @@ export class SqliteContents {
   }
 
   bucketNames(): string[] {
-    const connection = this.here();
-    return listBuckets(this.name, (after) => connection.query('nextBucket', after));
+    const connection = this.stored();
+    const stored = listBuckets(this.name, (after) => connection.query('nextBucket', after));
+    const changed = new Set(this.writer?.unwritten.all.flatMap(({ rows }) => [...rows.keys()]));
+    return [...new Set([...stored, ...changed])]
+      .filter((name) => !changed.has(name) || this.scanRows(name, undefined, 1).length > 0)
+      .sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   }
 
   size(): BackendSize {
@@ -253,8 +308,8 @@ export class SqliteContents {
 
   /**
    * Returns the connection, after making sure that it sees every change. It blocks until the writer thread has caught
-   * up, and moves the open transaction to the main thread. Operations that the writer thread does not support need
-   * this. They are rare, and the wait is short unless the disk is saturated.
+   * up, and moves the open transaction to the main thread. A serving member must not call it, because that thread
+   * may be waiting for the disk.
    */
   protected here(): SqliteConnection {
     const connection = this.connection;
@@ -278,19 +333,28 @@ export class SqliteContents {
   }
 
   #scan(part: 'heads' | 'records', from: number, countMax: number, bytesMax: number): Uint8Array {
-    const isHere = this.writer?.unwritten.deletesFrom(from) === true;
-    const connection = isHere ? this.here() : this.stored();
-    // Halve the number of records, starting at `countMax`, until they fit into `bytesMax`.
-    const size = part === 'heads' ? 'headBytes' : 'recordBytes';
+    const connection = this.stored();
+    const unwritten = this.writer?.unwritten;
+    const isPartial = unwritten?.deletesFrom(from) === true;
+    const size =
+      `${part === 'heads' ? 'headBytes' : 'recordBytes'}${isPartial ? 'In' : ''}` as const;
+    const read =
+      `${part === 'heads' ? 'scanHeads' : 'scanRecords'}${isPartial ? 'In' : ''}` as const;
     const storedMax =
       part === 'records' && this.#mayBeCompressed ? STORED_PART * bytesMax : bytesMax;
-    let count = countMax;
-    while (count > 1 && Number(connection.query(size, from, count)) > storedMax) count >>= 1;
-    const found = connection.query(part === 'heads' ? 'scanHeads' : 'scanRecords', from, count);
-    if (found !== undefined) {
-      return part === 'heads' ? (found as Uint8Array) : this.#expand(found as Uint8Array, bytesMax);
+    for (const wanted of isPartial ? unwritten.keptFrom(from, countMax) : [from]) {
+      const where = typeof wanted === 'number' ? wanted : JSON.stringify(wanted);
+      // Halve the number of records, starting at `countMax`, until they fit into `bytesMax`.
+      let count = countMax;
+      while (count > 1 && Number(connection.query(size, where, count)) > storedMax) count >>= 1;
+      const found = connection.query(read, where, count) as Uint8Array | undefined;
+      if (found !== undefined) return part === 'heads' ? found : this.#expand(found, bytesMax);
     }
-    return this.writer?.unwritten.scan(from, countMax, bytesMax, part) ?? NOTHING;
+    return unwritten?.scan(from, countMax, bytesMax, part) ?? NOTHING;
+  }
+
+  #lastSeq(): number {
+    return this.writer?.unwritten.lastSeq ?? Number(this.stored().query('lastSeq') ?? -1);
   }
 
   get #mayBeCompressed(): boolean {

@@ -3,16 +3,16 @@
  */
 import type { Database, Statement } from 'better-sqlite3';
 import { newestFormat } from '../../formats/formats.js';
-import { migrate } from '../../formats/migrations.js';
+import { migrationSql } from '../../formats/migrations.js';
 import type { BackendFormats, RevisionTime } from '../format-port.js';
-import { WRITE_TIME_SQL } from './statements.js';
+import { DELETE_TIMES_SQL, WRITE_TIME_SQL } from './statements.js';
 
 /** The SQL statements for the table of revision times. None of them may scan the whole table. */
 export const TIME_SQL: Readonly<Record<'write' | 'find' | 'scan' | 'delete', string>> = {
   write: WRITE_TIME_SQL,
   find: 'SELECT * FROM revision_time WHERE time_ms <= ? ORDER BY time_ms DESC LIMIT 1',
   scan: 'SELECT * FROM revision_time WHERE time_ms > ? ORDER BY time_ms LIMIT ?',
-  delete: 'DELETE FROM revision_time WHERE time_ms BETWEEN ? AND ?',
+  delete: DELETE_TIMES_SQL,
 };
 
 type TimeStatements = Readonly<Record<keyof typeof TIME_SQL, Statement>>;
@@ -24,11 +24,6 @@ type TimeStatements = Readonly<Record<keyof typeof TIME_SQL, Statement>>;
 export interface ConnectionUse {
   /** Called before every read, and before every change that runs directly on the connection. */
   prepareRead(): void;
-  /**
-   * Offers a row of the table of revision times for the writer thread to write with the rest of the transaction.
-   * Returns false if the caller must write it.
-   */
-  takeTime?(row: RevisionTime): boolean;
   /** Runs `work`, and converts its errors to `MvccError`. */
   attempt<T>(doing: string, work: () => T): T;
 }
@@ -62,13 +57,12 @@ export class SqliteFormats implements BackendFormats {
     const from = this.current;
     this.#use.prepareRead();
     this.#use.attempt(`raising its data format to ${to}`, () => {
-      migrate(this.#database, from, to);
+      this.#database.exec(migrationSql(from, to));
     });
     this.#known = to;
   }
 
   writeTime(row: RevisionTime): void {
-    if (this.#use.takeTime?.(row) === true) return;
     const { timeMs, revision, checksum } = row;
     this.#run('writing a revision time', ({ write }) => write.run(timeMs, revision, checksum));
   }

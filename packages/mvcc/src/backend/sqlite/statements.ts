@@ -11,6 +11,9 @@ export const INSERT_RECORDS_MAX = 8;
 // SQLite concatenates blobs as text, but changes no byte: the database's encoding is UTF-8, so nothing is converted.
 // The limit is an expression, because SQLite compiles a statement again each time that a bare parameter of LIMIT is bound.
 const WINDOW = 'FROM record WHERE seq >= ? ORDER BY seq LIMIT ? + 0';
+/** Like `WINDOW`, but only within the ranges of a JSON array, which are in ascending order. */
+const RANGES =
+  'FROM json_each(?) AS wanted CROSS JOIN record ON seq BETWEEN wanted.value ->> 0 AND wanted.value ->> 1 LIMIT ? + 0';
 const concat = (parts: string, from: string): string =>
   `SELECT CAST(group_concat(run, '') AS BLOB) FROM (SELECT ${parts} AS run ${from})`;
 
@@ -26,6 +29,11 @@ export type StatementName =
   | 'scanRecords'
   | 'headBytes'
   | 'recordBytes'
+  | 'scanHeadsIn'
+  | 'scanRecordsIn'
+  | 'headBytesIn'
+  | 'recordBytesIn'
+  | 'lastSeq'
   | 'readRow'
   | 'writeRow'
   | 'deleteRow'
@@ -44,6 +52,8 @@ export const WRITE_TIME_SQL: string =
   'INSERT INTO revision_time VALUES (?, ?, ?) ' +
   'ON CONFLICT DO UPDATE SET revision = excluded.revision, checksum = excluded.checksum';
 
+export const DELETE_TIMES_SQL = 'DELETE FROM revision_time WHERE time_ms BETWEEN ? AND ?';
+
 /** The text of each statement. A test checks SQLite's query plans: no statement may scan a whole table. */
 export const sql: Readonly<Record<StatementName, string>> = {
   begin: 'BEGIN IMMEDIATE',
@@ -60,6 +70,11 @@ export const sql: Readonly<Record<StatementName, string>> = {
   scanRecords: concat('head || tail', WINDOW),
   headBytes: `SELECT total(size) FROM (SELECT length(head) AS size ${WINDOW})`,
   recordBytes: `SELECT total(size) FROM (SELECT length(head) + length(tail) AS size ${WINDOW})`,
+  scanHeadsIn: concat('head', RANGES),
+  scanRecordsIn: concat('head || tail', RANGES),
+  headBytesIn: `SELECT total(size) FROM (SELECT length(head) AS size ${RANGES})`,
+  recordBytesIn: `SELECT total(size) FROM (SELECT length(head) + length(tail) AS size ${RANGES})`,
+  lastSeq: 'SELECT max(seq) FROM record',
   readRow: 'SELECT value FROM row WHERE bucket = ? AND key = ?',
   writeRow: 'INSERT INTO row VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET value = excluded.value',
   deleteRow: 'DELETE FROM row WHERE bucket = ? AND key = ?',
@@ -78,6 +93,7 @@ export type Statements = Readonly<Record<StatementName, Statement>> & {
   readonly insertRecords: readonly Statement[];
   /** Prepares the statement that writes a revision time. Call it only once that table exists. */
   readonly prepareWriteTime: () => Statement;
+  readonly prepareDeleteTimes: () => Statement;
 };
 
 /**
@@ -110,5 +126,11 @@ export function prepareStatements(database: Database): Statements {
     ),
   );
   const prepareWriteTime = (): Statement => database.prepare(WRITE_TIME_SQL);
-  return { ...(prepared as Record<StatementName, Statement>), insertRecords, prepareWriteTime };
+  const prepareDeleteTimes = (): Statement => database.prepare(DELETE_TIMES_SQL);
+  return {
+    ...(prepared as Record<StatementName, Statement>),
+    insertRecords,
+    prepareWriteTime,
+    prepareDeleteTimes,
+  };
 }

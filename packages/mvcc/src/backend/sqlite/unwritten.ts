@@ -3,11 +3,23 @@
  * database.
  */
 import { Buffer } from 'node:buffer';
-import type { Changes, RowChange } from './changes.js';
+import type { BackendRow } from '../backend.js';
+import { textOfKey, type Changes, type RowChange } from './changes.js';
+import { gapsOf, type Range } from './ranges.js';
 import type { RecordBlock } from './record-block.js';
 
 export class Unwritten {
   readonly #list: Changes[] = [];
+
+  get all(): readonly Changes[] {
+    return this.#list;
+  }
+
+  /** The sequence number of the last record that these transactions append. */
+  get lastSeq(): number | undefined {
+    const block = this.#list.findLast(({ blocks }) => blocks.length > 0)?.blocks.at(-1);
+    return block?.seqs[block.count - 1];
+  }
 
   get isEmpty(): boolean {
     return this.#list.length === 0;
@@ -37,12 +49,29 @@ export class Unwritten {
    * Whether an unwritten transaction deletes a record numbered `seq` or higher. A scan would still find such a record.
    */
   deletesFrom(seq: number): boolean {
-    return this.#list.some((changes) => changes.deletesFrom(seq));
+    return this.#list.some(({ deletedRecords }) => deletedRecords.next(seq) !== undefined);
+  }
+
+  /**
+   * Yields the ranges of sequence numbers from `seq` on that are not deleted, `countMax` of them at a time. They end before the unwritten
+   * records: those may reach the database between two queries, and a scan would then skip the ones in the earlier ranges.
+   */
+  *keptFrom(seq: number, countMax: number): Generator<readonly Range[], void> {
+    const ranges: Range[] = [];
+    const end = this.#firstSeq;
+    for (const [first, last] of gapsOf(
+      this.#list.map(({ deletedRecords }) => deletedRecords),
+      seq,
+    )) {
+      if (first >= end) break;
+      if (ranges.push([first, Math.min(last, end - 1)]) === countMax) yield ranges.splice(0);
+    }
+    yield ranges;
   }
 
   /** Whether an unwritten transaction deletes the record with this sequence number. */
   deletes(seq: number): boolean {
-    return this.#list.some((changes) => changes.deletes(seq));
+    return this.#list.some(({ deletedRecords }) => deletedRecords.find(seq) !== undefined);
   }
 
   /**
@@ -50,13 +79,35 @@ export class Unwritten {
    * result.
    */
   changes(seq: number): boolean {
-    const first =
-      this.#list.find(({ blocks }) => blocks.length > 0)?.blocks[0]?.seqs[0] ?? Infinity;
-    return seq >= first || this.deletes(seq);
+    return seq >= this.#firstSeq || this.deletes(seq);
+  }
+
+  get #firstSeq(): number {
+    return this.#list.find(({ blocks }) => blocks.length > 0)?.blocks[0]?.seqs[0] ?? Infinity;
   }
 
   hasRowsOf(bucket: string): boolean {
-    return this.#list.some((changes) => changes.hasRowsOf(bucket));
+    return this.#list.some(({ rows }) => rows.has(bucket));
+  }
+
+  /** Applies the changes of a bucket to `stored`, the database's rows after the key `after`, up to and including the key `last`. */
+  mergeRows(
+    bucket: string,
+    stored: readonly BackendRow[],
+    after: Uint8Array | undefined,
+    last: Uint8Array | undefined,
+  ): BackendRow[] {
+    const low = after && textOfKey(after);
+    const high = last && textOfKey(last);
+    const merged = new Map(stored.map((row) => [textOfKey(row.key), row]));
+    for (const { rows } of this.#list) {
+      for (const [text, { key, value }] of rows.get(bucket) ?? []) {
+        if ((low !== undefined && text <= low) || (high !== undefined && text > high)) continue;
+        if (value === undefined) merged.delete(text);
+        else merged.set(text, { key, value });
+      }
+    }
+    return [...merged].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row);
   }
 
   findRow(bucket: string, key: Uint8Array): RowChange | undefined {
@@ -83,6 +134,7 @@ export class Unwritten {
     const parts: Uint8Array[] = [];
     let bytes = 0;
     for (const { block, place } of this.#from(from)) {
+      if (this.deletes(block.seqs[place] ?? 0)) continue;
       const start = block.startOf(place);
       const end = part === 'heads' ? block.headEndOf(place) : block.startOf(place + 1);
       bytes += end - start;

@@ -22,6 +22,8 @@ interface WorkerRowAddress {
 
 export type WorkerRequest =
   | { readonly type: 'checkpoint' }
+  /** Switches the database to WAL mode. */
+  | { readonly type: 'use-log' }
   /** Starts writing a compact copy of the database into the empty file `target`. */
   | {
       readonly type: 'export';
@@ -72,6 +74,7 @@ export type WorkerReply =
   /** No damage was found so far, and there is more to verify. */
   | { readonly type: 'verifying' }
   | { readonly type: 'verified' }
+  | { readonly type: 'uses-log' }
   /** The next batch of record heads (records without their values), or undefined after the last one. */
   | { readonly type: 'heads'; readonly heads: Uint8Array | undefined }
   | { readonly type: 'closed' };

@@ -71,6 +71,9 @@ async function handle(database: Database, request: WorkerRequest): Promise<Worke
         movedFrames: row?.checkpointed ?? -1,
       };
     }
+    case 'use-log':
+      database.pragma('journal_mode = WAL');
+      return { type: 'uses-log' };
     case 'export':
       giveWay();
       copying =

@@ -13,10 +13,14 @@ import { SpareBlocks } from './spare-blocks.js';
 import { engineError } from './sqlite-errors.js';
 import { Unwritten } from './unwritten.js';
 import { FAILED_LEFT } from './writer-protocol.js';
-import type { WriterInput, WriterRequest } from './writer-protocol.js';
+import type { WriterInput, WriterReply, WriterRequest } from './writer-protocol.js';
 
 /** When this many bytes are waiting for the writer thread, `gate` asks the store to pause its writes. */
 const UNWRITTEN_BYTES_MAX = 8 * 1024 * 1024;
+/** The same limit for their number, because a transaction that only deletes has almost no bytes. */
+const UNWRITTEN_TRANSACTIONS_MAX = 256;
+/** Rows are copied into the writer thread's small heap, so a transaction with more than this is sent in several messages. */
+const MESSAGE_ROWS_MAX = 4096;
 /** Enough for all records that can be waiting to be written, even if their blocks are half empty, and for the batch that passes the limit. */
 const SPARE_BYTES_MAX = 3 * UNWRITTEN_BYTES_MAX;
 /** The limit of the writer thread's JavaScript heap. The shared records and SQLite's page cache are not included. */
@@ -39,7 +43,7 @@ export class WriterHost {
   /** Resolves when the writer thread is ready, or has failed to start. */
   readonly started: Promise<void>;
   readonly #path: string;
-  readonly #thread: RequestThread<WriterRequest, undefined>;
+  readonly #thread: RequestThread<WriterRequest, WriterReply>;
   readonly #left = new Int32Array(new SharedArrayBuffer(4));
   readonly #failures: MessagePort;
   readonly #spare = new SpareBlocks(SPARE_BYTES_MAX);
@@ -114,7 +118,27 @@ export class WriterHost {
     this.#open = undefined;
     this.#handedOver++;
     Atomics.add(this.#left, 0, 1);
-    this.#thread.send(open.share());
+    const changes = open.share();
+    let from = 0;
+    for (; changes.rows.length - from > MESSAGE_ROWS_MAX; from += MESSAGE_ROWS_MAX) {
+      const rows = changes.rows.slice(from, from + MESSAGE_ROWS_MAX);
+      this.#thread.send({ steps: [], rows, times: [], isPartial: true });
+    }
+    this.#thread.send({ ...changes, rows: changes.rows.slice(from) });
+  }
+
+  /** Whether the writer thread takes transactions. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  /** Runs `Backend.reclaim` after the committed transactions. Its failure changes nothing, so the thread goes on. */
+  async reclaim(pagesMax: number): Promise<'more' | 'done'> {
+    try {
+      return (await this.#thread.request({ reclaimedPagesMax: pagesMax })) ?? 'done';
+    } catch (error) {
+      throw engineError(error, this.#path, 'reclaiming space');
+    }
   }
 
   /** Discards the open transaction. */
@@ -165,9 +189,9 @@ export class WriterHost {
 
   /** Backpressure: returns a promise while too many bytes are waiting to be written. See `Backend.gate`. */
   gate(): Promise<void> | undefined {
-    if (this.unwritten.bytes < UNWRITTEN_BYTES_MAX) return undefined;
+    if (!this.#isFull) return undefined;
     this.forget();
-    if (this.#failure !== undefined || this.unwritten.bytes < UNWRITTEN_BYTES_MAX) return undefined;
+    if (this.#failure !== undefined || !this.#isFull) return undefined;
     this.#pause ??= this.#whenWritten(this.#written + 1).finally(() => {
       this.#pause = undefined;
     });
@@ -188,6 +212,13 @@ export class WriterHost {
     }
     await this.#thread.terminate();
     this.#failures.close();
+  }
+
+  get #isFull(): boolean {
+    const { bytes, all } = this.unwritten;
+    // Waiting does not shrink the open transaction.
+    if (all.length === 1 && this.#open !== undefined) return false;
+    return bytes >= UNWRITTEN_BYTES_MAX || all.length >= UNWRITTEN_TRANSACTIONS_MAX;
   }
 
   get #written(): number {

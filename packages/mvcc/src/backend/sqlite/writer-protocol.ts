@@ -26,10 +26,14 @@ export interface WriterInput {
 }
 
 /**
- * A transaction to write, or the request to close the connection. `ping` does nothing; its reply shows that the thread has opened the
+ * A transaction to write, a step of a defragmentation, or the request to close the connection. `ping` does nothing; its reply shows that the thread has opened the
  * database.
  */
-export type WriterRequest = SharedChanges | 'ping' | 'close';
+export type WriterRequest =
+  SharedChanges | { readonly reclaimedPagesMax: number } | 'ping' | 'close';
+
+/** Only a step of a defragmentation has a result. */
+export type WriterReply = 'more' | 'done' | undefined;
 
 /**
  * The value that the shared counter of unwritten transactions (`left`) gets after a failed write. It is so far below

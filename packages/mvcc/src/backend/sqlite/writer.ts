@@ -10,7 +10,7 @@ import type { Database } from 'better-sqlite3';
 import type { SharedChanges } from './changes.js';
 import type * as connections from './sqlite-connection.js';
 import type * as sql from './statements.js';
-import type { WriterInput, WriterRequest } from './writer-protocol.js';
+import type { WriterInput, WriterReply, WriterRequest } from './writer-protocol.js';
 import type * as zstd from './zstd.js';
 
 type Engine = new (
@@ -38,8 +38,9 @@ let hasFailed = false;
 function write(changes: SharedChanges): void {
   if (hasFailed) return;
   try {
-    connection.begin();
+    if (!connection.isWriting) connection.begin();
     connection.write(changes);
+    if (changes.isPartial === true) return;
     connection.commit();
     Atomics.sub(left, 0, 1);
   } catch (error) {
@@ -60,9 +61,12 @@ function giveUp(): void {
   }
 }
 
-serveRequests((request: WriterRequest) => {
+serveRequests((request: WriterRequest): WriterReply => {
+  if (request === 'ping') return undefined;
   if (request === 'close') {
     database.close();
     failures.close();
-  } else if (request !== 'ping') write(request);
+  } else if ('steps' in request) write(request);
+  else if (!hasFailed) return connection.reclaim(request.reclaimedPagesMax);
+  return undefined;
 });
