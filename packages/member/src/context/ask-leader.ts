@@ -41,9 +41,9 @@ export interface LeaderQuestion {
   readonly isRepeatable?: boolean;
   /**
    * If this member is the leader, serves the request locally and returns a function that cancels it. Otherwise returns
-   * undefined.
+   * undefined. If it loses the leadership later, it may call `askAgain` instead of responding.
    */
-  readonly here: () => (() => void) | undefined;
+  readonly here: (askAgain: () => void) => (() => void) | undefined;
   /**
    * Handles the leader's response. If it returns false, or throws because the response is malformed, the request is
    * retried.
@@ -82,7 +82,9 @@ class LeaderRequest {
 
   #ask(): void {
     if (this.#isDone) return;
-    const stop = this.#question.here();
+    const stop = this.#question.here(() => {
+      this.#retry();
+    });
     if (stop !== undefined) {
       this.#stop = stop;
       return;

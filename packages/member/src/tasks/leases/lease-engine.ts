@@ -13,6 +13,7 @@ import { memberItself } from '../../pipeline/caller.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { Waiter } from '../../requests/proposal.js';
+import { LeaseClock, type RenewalStage } from './lease-clock.js';
 
 /**
  * The interval between scans for expired leases. A scan returns at most 500 leases, so at most 1000 expire per second.
@@ -55,6 +56,9 @@ export class LeaseEngine {
   readonly #expired: Counter;
   readonly #renewed: Counter;
   readonly #task: PeriodicTask;
+  readonly #clock: LeaseClock;
+  /** The renewals that wait for a quorum or for the log. */
+  readonly #waiting = new Set<(hasPassed: boolean) => void>();
   /** The expired leases whose revocation has not been proposed yet. */
   #due: LeaseId[] = [];
   #pendingRevokes = 0;
@@ -72,6 +76,11 @@ export class LeaseEngine {
   constructor(parts: LeaseEngineParts) {
     this.#parts = parts;
     this.#task = new PeriodicTask(parts.clock);
+    this.#clock = new LeaseClock({
+      monotonicMs: () => parts.clock.monotonicMs(),
+      periodMs: SCAN_INTERVAL_MS,
+      graceMs: parts.electionTimeoutMs / 2,
+    });
     this.#primary = new Primary(parts.lessor, {
       checkpoints: parts.checkpoint,
       checkpointIntervalMs: parts.checkpointIntervalMs,
@@ -104,13 +113,14 @@ export class LeaseEngine {
   }
 
   /**
-   * Called when this member loses leadership. Leases no longer expire here, and renewals that wait for an expired
-   * lease's revocation are woken.
+   * Called when this member loses leadership. Leases no longer expire here, and all waiting renewals
+   * are woken: a member with a stalled disk would otherwise hold them until it has applied its successor's entries.
    */
   demote(): void {
     this.#due = [];
     this.#term = undefined;
     this.#primary.demote();
+    for (const end of [...this.#waiting]) end(false);
   }
 
   /** Called after a batch of entries was applied. Starts the countdown of the leases that the batch granted. */
@@ -129,7 +139,7 @@ export class LeaseEngine {
    * resume from that checkpoint, and expire the lease early although it was renewed.
    */
   clearCheckpoint(checkpoint: LeaseCheckpoint, done: (applied: boolean) => void): void {
-    this.#propose([checkpoint], done);
+    this.#propose([checkpoint], this.#wait('checkpoint', done));
   }
 
   onceGone(id: LeaseId, gone: () => void): () => void {
@@ -174,14 +184,27 @@ export class LeaseEngine {
    * share one read-index round.
    */
   confirmLeadership(then: (leads: boolean) => void): void {
+    const end = this.#wait('confirmation', then);
     this.#parts.readIndex.join({
       ready: () => {
-        then(this.isPrimary);
+        end(this.isPrimary);
       },
       failed: () => {
-        then(false);
+        end(false);
       },
     });
+  }
+
+  /** Returns the function that ends a renewal's wait, unless the loss of leadership has ended it. */
+  #wait(stage: RenewalStage, then: (hasPassed: boolean) => void): (hasPassed: boolean) => void {
+    const waited = this.#clock.wait(stage);
+    const end = (hasPassed: boolean): void => {
+      if (!this.#waiting.delete(end)) return;
+      waited(hasPassed);
+      then(hasPassed);
+    };
+    this.#waiting.add(end);
+    return end;
   }
 
   close(): void {
@@ -208,8 +231,9 @@ export class LeaseEngine {
    * leadership.
    */
   #confirmAfterPause(then: (leads: boolean) => void): void {
-    const { lastTickMs, heartbeatIntervalMs } = this.#parts;
-    const ticks = this.#now() - lastTickMs() <= CONFIRM_AFTER_HEARTBEATS * heartbeatIntervalMs;
+    const { clock, lastTickMs, heartbeatIntervalMs } = this.#parts;
+    const ticks =
+      clock.monotonicMs() - lastTickMs() <= CONFIRM_AFTER_HEARTBEATS * heartbeatIntervalMs;
     if (ticks) then(this.isPrimary);
     else this.confirmLeadership(then);
   }
@@ -271,6 +295,6 @@ export class LeaseEngine {
   }
 
   #now(): number {
-    return this.#parts.isFrozen?.() === true ? 0 : this.#parts.clock.monotonicMs();
+    return this.#parts.isFrozen?.() === true ? 0 : this.#clock.nowMs();
   }
 }

@@ -33,7 +33,7 @@ export interface LeaseQuestionsParts extends AskLeaderParts {
 
 /** One lease request: how to serve it locally on the leader, and how to forward it and decode the leader's response. */
 interface LeaderRequest<T> {
-  readonly here: () => Cancel;
+  readonly here: (askAgain: () => void) => Cancel;
   readonly path: string;
   readonly body: Uint8Array;
   readonly read: (body: Uint8Array) => T;
@@ -47,8 +47,14 @@ export class LeaseQuestions {
   }
 
   renew(id: LeaseId, listener: LeaseListener<Renewal>): Cancel {
+    const { primary } = this.#parts;
     const request: LeaderRequest<Renewal> = {
-      here: () => this.#parts.primary.renew(id, listener),
+      here: (askAgain) =>
+        primary.renew(id, (result) => {
+          // This member has lost the leadership meanwhile, so its successor must renew the lease.
+          if (result.type === 'failed' && !primary.isPrimary) askAgain();
+          else listener(result);
+        }),
       path: RENEW_PATH,
       body: LeaseKeepAliveRequest.encode({ ID: id }).finish(),
       read: (body) => {
@@ -77,7 +83,7 @@ export class LeaseQuestions {
       path,
       body,
       isRepeatable: true,
-      here: () => (primary.isPrimary ? here() : undefined),
+      here: (askAgain) => (primary.isPrimary ? here(askAgain) : undefined),
       heard: (response) => {
         if (response.status === STATUS_OK) listener({ type: 'known', value: read(response.body) });
         else if (isNotFound(response)) listener({ type: 'notFound' });

@@ -175,7 +175,7 @@ class Renewing {
   #clear(checkpoint: LeaseCheckpoint): void {
     this.#parts.engine.clearCheckpoint(checkpoint, (applied) => {
       if (applied) this.#renew(true);
-      else this.#fail('timedOut');
+      else this.#fail(this.#parts.engine.isPrimary ? 'timedOut' : 'notPrimaryLessor');
     });
   }
 
