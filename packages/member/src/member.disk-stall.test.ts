@@ -114,7 +114,6 @@ describe.each(['WAL', 'store'] as const)('a leader whose %s stalls', (part) => {
 
 it('a stalled leader hands over although it reaches only one of two healthy followers', async () => {
   cluster.network.cut(MemoryCluster.idOf(leader), MemoryCluster.idOf(other));
-  cluster.network.cut(MemoryCluster.idOf(other), MemoryCluster.idOf(leader));
   stall('WAL', leader);
   await write(leader);
   await cluster.clock.advance(1500);

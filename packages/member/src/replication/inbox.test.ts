@@ -64,3 +64,13 @@ it('what waits is bounded in number, too', () => {
   for (let n = 0; n < INBOX_MESSAGES_MAX; n++) expect(inbox.addMessage(append(0))).toBe(true);
   expect(inbox.addMessage(append(0))).toBe(false);
 });
+
+it('heartbeats overtake the entries that fill it while the disk hangs', () => {
+  const inbox = new Inbox();
+  const heartbeat = { type: 'MsgHeartbeat' } as Message;
+  inbox.addMessage(append(INBOX_MESSAGE_BYTES_MAX));
+  expect(inbox.takeDiskFreeMessages()).toHaveLength(0);
+  expect([inbox.addMessage(append(1)), inbox.addMessage(heartbeat)]).toEqual([false, true]);
+  expect(inbox.takeDiskFreeMessages()).toEqual([heartbeat]);
+  expect(inbox.takeMessages().map(({ type }) => type)).toEqual(['MsgApp']);
+});
