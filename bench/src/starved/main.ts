@@ -3,17 +3,13 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Authority, BIN, tlsArgs } from '@kv/harness';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 import { describeMachine } from '../machine.js';
+import { positive } from '../positive.js';
 import { findReference } from '../reference.js';
 import { figure, markdownTable } from '../report.js';
 import { quantile } from '../statistics.js';
 import { measureStarved, type Contestant, type StarvedRun } from './measure.js';
-
-function positive(text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Not a whole number above 0.');
-  return Number(text);
-}
 
 type Options = Record<'limit' | 'period' | 'rate' | 'seconds' | 'rounds' | 'port', number> &
   Partial<Record<'baseline' | 'only' | 'logs', string>> & { readonly stepAside?: true };

@@ -5,6 +5,7 @@ import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
 
 /** What one part of a listing has at most. */
 const PART_PAIRS_MAX = 256;
+const ALL_KEYS = [Uint8Array.of(0), new Uint8Array(16).fill(0xff)] as const;
 
 /** See `EngineModule`. */
 export async function open(path: string): Promise<StorageEngine> {
@@ -54,8 +55,14 @@ class LevelEngine implements StorageEngine {
     return { next: () => found.nextv(PART_PAIRS_MAX), close: () => found.close() };
   }
 
-  async compact(): Promise<void> {
-    await this.#database.compactRange(Uint8Array.of(0), new Uint8Array(16).fill(0xff));
+  async compact([from, to]: readonly [Uint8Array, Uint8Array] = ALL_KEYS): Promise<void> {
+    await this.#database.compactRange(from, to);
+  }
+
+  fileBytes(): number {
+    // The row of a level begins with its number, the number of its files, and their size in MiB.
+    const rows = this.#database.getProperty('leveldb.stats').matchAll(/^ *\d+ +\d+ +(\d+)/gm);
+    return [...rows].reduce((sum, [, size]) => sum + Number(size) * 1024 * 1024, 0);
   }
 
   async close(): Promise<void> {

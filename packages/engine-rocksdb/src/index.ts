@@ -47,6 +47,9 @@ const keyEncoder = {
 const FAMILY_NAMES = ['default', 'heads', 'tails'] as const;
 const KIND_AT = 4;
 
+/** The binding keeps values of 2 KiB or more in blob files beside the tables. */
+const SIZE_PROPERTIES = ['rocksdb.live-sst-files-size', 'rocksdb.live-blob-file-size'];
+
 class RocksEngine implements StorageEngine {
   readonly #families: readonly RocksDatabase[];
   /** Of the rest. What is not about pairs concerns all families, whichever is asked. */
@@ -100,8 +103,16 @@ class RocksEngine implements StorageEngine {
     return inParts(found, (key) => key);
   }
 
-  async compact(): Promise<void> {
-    for (const family of this.#families) await family.compact({ bottommost: true });
+  async compact(range?: readonly [Uint8Array, Uint8Array]): Promise<void> {
+    const bounds = range && { start: range[0], end: range[1] };
+    for (const family of this.#families) await family.compact({ ...bounds, bottommost: true });
+  }
+
+  fileBytes(): number {
+    const sizes = this.#families.flatMap((family) =>
+      SIZE_PROPERTIES.map((name) => family.getDBIntProperty(name) ?? 0),
+    );
+    return sizes.reduce((sum, size) => sum + size, 0);
   }
 
   close(): Promise<void> {

@@ -19,7 +19,7 @@ import { storeError } from './errors.js';
 import { TIMES_BUCKET, type EngineFormats } from './formats.js';
 import { findGeneration, namesToRemove, useGeneration } from './generations.js';
 import { importStore } from './import-store.js';
-import { textOf } from './keys.js';
+import { CURRENT_KEY, Names, textOf } from './keys.js';
 import type { StorageEngine } from './port.js';
 import { scan } from './scan.js';
 import { verifyContents } from './verify.js';
@@ -30,6 +30,8 @@ import { closeSnapshot, openSnapshot } from './snapshot.js';
 const CHANGED_BYTES_MAX = 4 * 1024 * 1024;
 /** Once this many bytes are waiting to be written, `gate` applies backpressure. */
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
+/** One part of a compaction covers about this much of the files. Smaller parts would rewrite the same table of RocksDB several times. */
+const COMPACTED_PART_BYTES = 64 * 1024 * 1024;
 
 /** The parts that are kept when the store is replaced. */
 export interface EngineParts {
@@ -52,6 +54,8 @@ export class EngineBackend implements Backend {
   readonly #waiting: (() => void)[] = [];
   #next: Contents | undefined;
   #removing: Promise<void> | undefined;
+  /** Resolves when the running part of a compaction has ended. Never rejects. */
+  #compacting: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
 
   /**
@@ -185,9 +189,45 @@ export class EngineBackend implements Backend {
     return 'done';
   }
 
-  async compact(): Promise<void> {
+  fileBytes(): number {
+    return this.#read(() => this.#parts.engine.fileBytes?.() ?? this.size().bytes);
+  }
+
+  compact(): Promise<void> {
+    return this.#compact();
+  }
+
+  async *compactInParts(): AsyncGenerator<void, void> {
+    await this.#removing;
+    if (this.#closing !== undefined) return;
+    const { names, records } = this.#contents;
+    const ids = records.boundaries(Math.ceil(this.fileBytes() / COMPACTED_PART_BYTES));
+    const ends = [
+      ...ids.map((id) => names.run('heads', id)),
+      ...ids.map((id) => names.run('tails', id)),
+      // The parts also cover the remains of earlier stores, and of a later one that was not received completely.
+      new Names(names.generation + 1).range[1],
+    ];
+    for (const [n, end] of ends.entries()) {
+      // After a compaction has found the disk full, both engines refuse all writes.
+      await this.assertRoom(Math.min(COMPACTED_PART_BYTES, this.size().bytes));
+      if (!(await this.#compactPart(ends[n - 1] ?? CURRENT_KEY, end))) return;
+      yield;
+    }
+  }
+
+  /** Returns false if the store has been closed, or is being replaced. */
+  async #compactPart(from: Uint8Array, to: Uint8Array): Promise<boolean> {
+    if (this.#closing !== undefined || this.#next !== undefined) return false;
+    const compacting = this.#compact([from, to]);
+    this.#compacting = Promise.allSettled([compacting]);
+    await compacting;
+    return true;
+  }
+
+  async #compact(range?: readonly [Uint8Array, Uint8Array]): Promise<void> {
     try {
-      await this.#parts.engine.compact();
+      await this.#parts.engine.compact(range);
     } catch (error) {
       throw storeError(error, this.name, 'reclaiming space');
     }
@@ -236,6 +276,7 @@ export class EngineBackend implements Backend {
       await this.#removeOthers();
       using file = copies.read(path);
       this.#next = await importStore(engine, this.name, this.#contents.names.generation + 1, file);
+      if (this.#compacting !== undefined) await this.#compacting;
       await useGeneration(engine, this.#next.names.generation);
     } catch (error) {
       throw storeError(error, this.name, `taking over ${path}`);
@@ -269,6 +310,7 @@ export class EngineBackend implements Backend {
       // This write is optional, but leaves the next start less of the WAL to replay.
       await this.#write().catch(() => undefined);
       await this.#queue.idle();
+      if (this.#compacting !== undefined) await this.#compacting;
       await engine.close();
     } catch (error) {
       throw storeError(error, this.name, 'closing');

@@ -38,8 +38,10 @@ export interface StorageEngine {
   pairs(from: Uint8Array, to: Uint8Array): Listing<Pair>;
   /** Like `pairs`, without reading the values. */
   keys(from: Uint8Array, to: Uint8Array): Listing<Uint8Array>;
-  /** Rewrites the files to free the space of deleted and replaced pairs. */
-  compact(): Promise<void>;
+  /** Rewrites the files to free the space of deleted and replaced pairs: of all, or at least of those in `range`. */
+  compact(range?: readonly [from: Uint8Array, to: Uint8Array]): Promise<void>;
+  /** Returns the approximate size of the engine's tables, without I/O. A member never compacts an engine by itself that omits this method. */
+  fileBytes?(): number;
   /** Releases all resources. It is called once. */
   close(): Promise<void>;
 }

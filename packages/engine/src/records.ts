@@ -135,6 +135,16 @@ export class Records {
     return run.seqAt(index) === seq ? { run, index } : undefined;
   }
 
+  /** Returns ascending IDs that divide the runs into at most `parts` groups of the same length. */
+  boundaries(parts: number): number[] {
+    const ids = this.#ids;
+    const count = Math.min(parts, ids.length);
+    return Array.from(
+      { length: count },
+      (_, n) => ids[Math.floor((n * ids.length) / count)] ?? 0,
+    ).slice(1);
+  }
+
   /** Yields the runs in order, starting with the one that contains `seq`, or would contain it. */
   *from(seq: number): Generator<Run, void> {
     for (let at = Math.max(0, this.#runBefore(seq)); at < this.#ids.length; at++) {

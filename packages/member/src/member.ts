@@ -390,6 +390,7 @@ export class Member implements MemberHandle, RevisionSource {
     if (this.#housekeeping.take(nowMs)) {
       this.#parts.quota.tick();
       this.#parts.space.tick(nowMs);
+      this.#parts.compaction.reclaimer.tick(nowMs);
       this.#parts.repair.tick(nowMs);
       this.#parts.snapshotter.tick();
     }

@@ -47,6 +47,7 @@ import { NewestView, PastView, RevisionPin } from './reads/read-view.js';
 import { raiseFormat } from './writes/raise-format.js';
 import { visitRecordSizes, type SizeVisitor } from './reads/record-sizes.js';
 import { recover, hasRecords } from './recovery/recovery.js';
+import { shrinkInSteps } from './maintenance/shrink.js';
 import { StoreScrub, type ScrubPass } from './maintenance/scrub.js';
 import { confStateKey, StoreCore } from './core/store-core.js';
 import { StoreContents } from './state/store-contents.js';
@@ -586,6 +587,36 @@ export class MvccStore {
   size(): BackendSize {
     this.#core.guard();
     return this.#core.backend.size();
+  }
+
+  /** The size of the database's files, without a write-ahead log. Unlike `size().bytes`, it includes the garbage of RocksDB and LevelDB. */
+  fileBytes(): number {
+    this.#core.guard();
+    return this.#core.backend.fileBytes?.() ?? this.size().bytes;
+  }
+
+  /**
+   * Frees some of the memory that compactions have left unused in the key index. Call it between batches for as long as it returns `more`.
+   * It returns `done` at once if there is little to gain.
+   */
+  packIndexSlice(): 'more' | 'done' {
+    this.#core.guard();
+    return this.#core.isPaused ? 'more' : this.#core.index.packSlice();
+  }
+
+  /**
+   * Returns free space to the file system, in short steps between which the caller must let the event loop run, and may stop. SQLite keeps
+   * `spareBytes` of free pages for later writes. The steps wait while the write-ahead log is long, so the caller's usual checkpoints must go on.
+   *
+   * Throws MvccError `disk-full` if the disk has no room for the work, and `replaced` after a snapshot. The store stays usable unless it
+   * has a `failure`.
+   */
+  shrink(spareBytes = 0): AsyncIterable<void> {
+    const isInstalling = (): boolean => this.#installing !== undefined;
+    return shrinkInSteps(
+      { core: this.#core, isInstalling, checkpoint: () => this.checkpoint() },
+      spareBytes,
+    );
   }
 
   /**

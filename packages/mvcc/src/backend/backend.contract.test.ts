@@ -5,6 +5,7 @@ import { backendContract } from '../testing/backend-contract.js';
 import { formatContract } from '../testing/format-contract.js';
 import type { BackendHarness } from '../testing/backend-harness.js';
 import { MemoryBackend } from '../testing/memory-backend.js';
+import { shrinkThroughCrashes } from '../testing/shrink-contract.js';
 import { copyDatabase, inMemory, scratch } from '../../test/scratch.js';
 import { SqliteBackend } from './sqlite/sqlite-backend.js';
 import type { SqliteBackendOptions } from './sqlite/sqlite-backend.js';
@@ -62,3 +63,10 @@ describe.each([
   for (const example of [...backendContract, ...formatContract])
     it(example.name, () => example.run(harness));
 });
+
+it.each([Infinity, 0])(
+  'SQLite shrinks through crashes, with a writer thread from %d bytes on',
+  (threadBytesMin) =>
+    shrinkThroughCrashes(sqlite({ threadBytesMin }), Number(process.env['KV_RUN_SEED'])),
+  60_000,
+);

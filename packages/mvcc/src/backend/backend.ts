@@ -183,6 +183,17 @@ export interface Backend {
   /** Like `reclaim`, without blocking. Returns undefined if the backend writes on the calling thread. */
   reclaimInThread?(pagesMax: number): Promise<'more' | 'done'> | undefined;
   /**
+   * Like `reclaim`, but as a part of the open transaction, so that it waits for no other thread and needs no commit of its own. If that
+   * transaction is the first after a checkpoint, it also shortens the file of the write-ahead log.
+   */
+  releaseSpace?(bytesMax: number): void;
+  /** Whether the file of the write-ahead log is larger than `releaseSpace` would leave it. */
+  hasLargeLog?(): boolean;
+  /** The size of the files with their garbage. A backend omits this method if that is `size().bytes`. */
+  fileBytes?(): number;
+  /** Does the work of `compact` in parts, one for each step of the iterator. */
+  compactInParts?(): AsyncIterable<void>;
+  /**
    * Rewrites the backend's files without deleted data. This takes long and runs concurrently with transactions. A
    * backend omits this method if `reclaim` frees all space. Rejects with MvccError `disk-full`, after which the store
    * remains usable and unchanged.

@@ -6,6 +6,9 @@
  * A block is identified by its *address*: its position in units of 8 bytes. 0 is the null address. Blocks of one size
  * share buffers (*slabs*), so a released block is reused for the next block of its size, and an empty slab is returned
  * to the system. Growing the pool copies nothing.
+ *
+ * A few surviving blocks can keep every slab alive. The pool does not know who refers to a block, so it only *drains* sparse
+ * slabs: it allocates nothing more from them, and the owner of the blocks passes each address through `relocate`.
  */
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
@@ -30,6 +33,14 @@ const SLABS_MAX = 2 ** (32 - SLAB_BITS);
 const EXACT_UNITS_MAX = 64;
 /** A block of more 8-byte units than this gets a slab (a buffer) of its own. */
 const SHARED_UNITS_MAX = SLAB_UNITS / 8;
+/** A slab is sparse if more than this part of what it has ever handed out is free again. */
+const SPARSE_PART = 1 / 4;
+/** Draining costs a visit of every block, so it must free at least 2 MiB, and this part of the pool. */
+const GAIN_UNITS_MIN = 2 * SLAB_UNITS;
+const GAIN_PART_MIN = 1 / 8;
+/** Moved blocks exist twice until their slab is empty, and memory may be short. So one round moves at most 4 MiB or this part of the pool. */
+const MOVED_UNITS_MAX = 4 * SLAB_UNITS;
+const MOVED_PART_MAX = 1 / 16;
 
 /** One buffer that holds blocks of a single size, with views of it as bytes, 32-bit words and doubles. */
 export class Slab {
@@ -51,6 +62,7 @@ export class Slab {
    * The slab's position in the pool's list of slabs of this size class that have room, or -1 if it is not in that list.
    */
   openPosition = -1;
+  isDraining = false;
   readonly index: number;
   readonly #buffer: ArrayBuffer;
 
@@ -69,6 +81,10 @@ export class Slab {
     this.#buffer.transfer(0);
   }
 
+  get usedUnits(): number {
+    return this.used * this.blockUnits;
+  }
+
   get isFull(): boolean {
     return this.released === 0 && this.top + this.blockUnits > this.numbers.length;
   }
@@ -80,13 +96,15 @@ export const wordOf = (address: number): number => (address & UNIT_MASK) * 2;
 export const byteOf = (address: number): number => (address & UNIT_MASK) * 8;
 
 export class BlockPool {
+  /** The total size of the blocks that have been moved. While it stays the same, so does every address. */
+  relocatedBytes = 0;
   /** All slabs by index. Index 0 stays unused, so that no block has the address 0. */
   readonly #slabs: (Slab | undefined)[] = [undefined];
   /** The indexes in `slabs` whose slab has been freed, and which can be reused. */
   readonly #vacant: number[] = [];
   /** The slabs that have room for another block, by size class. */
   readonly #open: Slab[][] = [];
-  /** The units of all slabs, by the size of their blocks. */
+  /** The units of all slabs that are not being drained, by the size of their blocks. */
   readonly #unitsByBlock = new Map<number, number>();
   #units = 0;
 
@@ -134,8 +152,8 @@ export class BlockPool {
     slab.words[unit * 2] = slab.released;
     slab.released = unit + 1;
     slab.used--;
-    if (slab.blockUnits > SHARED_UNITS_MAX) {
-      this.#dropSlab(slab);
+    if (slab.isDraining || slab.blockUnits > SHARED_UNITS_MAX) {
+      if (slab.used === 0) this.#dropSlab(slab);
       return;
     }
     const open = this.#open[sizeOf(slab.blockUnits)] ?? [];
@@ -143,12 +161,60 @@ export class BlockPool {
     // Keep an empty slab if it is the only one of its size class with room, because the next allocation would need it
     // again.
     if (slab.used > 0 || open.length === 1) return;
+    this.#closeSlab(slab);
+    this.#dropSlab(slab);
+  }
+
+  /** Begins to drain the sparsest slabs, and returns true, if that frees enough memory. */
+  drainSparseSlabs(): boolean {
+    if (this.#units < GAIN_UNITS_MIN) return false;
+    const sparse = this.#open
+      .flat()
+      .filter((slab) => slab.usedUnits < (1 - SPARSE_PART) * slab.top);
+    const gain = sparse.reduce((sum, slab) => sum + slab.top - slab.usedUnits, 0);
+    if (gain < Math.max(GAIN_UNITS_MIN, GAIN_PART_MIN * this.#units)) return false;
+    let allowance = Math.max(MOVED_UNITS_MAX, MOVED_PART_MAX * this.#units);
+    for (const slab of sparse.sort((a, b) => a.usedUnits / a.top - b.usedUnits / b.top)) {
+      allowance -= slab.usedUnits;
+      if (allowance < 0) break;
+      this.#closeSlab(slab);
+      // New slabs are sized by what remains of their class.
+      this.#countInClass(slab.blockUnits, -slab.numbers.length);
+      slab.isDraining = true;
+      if (slab.used === 0) this.#dropSlab(slab);
+    }
+    return true;
+  }
+
+  /** Moves the block if its slab is being drained. Returns its address, which the caller must store in place of the old one. */
+  relocate(address: number): number {
+    const { isDraining, blockUnits, bytes } = this.slab(address);
+    if (!isDraining) return address;
+    const moved = this.take(blockUnits * 8);
+    const start = byteOf(address);
+    bytes.copy(this.slab(moved).bytes, byteOf(moved), start, start + blockUnits * 8);
+    this.release(address);
+    this.relocatedBytes += blockUnits * 8;
+    return moved;
+  }
+
+  /** Relocates the block whose address is stored in word `word` of the block `owner`, if there is one. Returns its address. */
+  relocateAt(owner: number, word: number): number {
+    const { words } = this.slab(owner);
+    const at = wordOf(owner) + word;
+    const address = words[at] ?? 0;
+    return address === 0 ? 0 : (words[at] = this.relocate(address));
+  }
+
+  /** Takes a slab out of the list of those with room. */
+  #closeSlab(slab: Slab): void {
+    const open = this.#open[sizeOf(slab.blockUnits)] ?? [];
     const last = open.pop();
     if (last !== undefined && last !== slab) {
       open[slab.openPosition] = last;
       last.openPosition = slab.openPosition;
     }
-    this.#dropSlab(slab);
+    slab.openPosition = -1;
   }
 
   #takeFrom(slab: Slab): number {
@@ -167,12 +233,12 @@ export class BlockPool {
     invariant(index < SLABS_MAX, 'the index of keys fits into 32 GiB');
     const slab = new Slab(index, units, blockUnits);
     this.#slabs[index] = slab;
-    this.#count(blockUnits, units);
+    this.#units += units;
+    this.#countInClass(blockUnits, units);
     return slab;
   }
 
-  #count(blockUnits: number, units: number): void {
-    this.#units += units;
+  #countInClass(blockUnits: number, units: number): void {
     if (blockUnits > SHARED_UNITS_MAX) return;
     this.#unitsByBlock.set(blockUnits, (this.#unitsByBlock.get(blockUnits) ?? 0) + units);
   }
@@ -180,7 +246,8 @@ export class BlockPool {
   #dropSlab(slab: Slab): void {
     this.#slabs[slab.index] = undefined;
     this.#vacant.push(slab.index);
-    this.#count(slab.blockUnits, -slab.numbers.length);
+    this.#units -= slab.numbers.length;
+    if (!slab.isDraining) this.#countInClass(slab.blockUnits, -slab.numbers.length);
     slab.free();
   }
 }

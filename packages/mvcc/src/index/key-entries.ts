@@ -1,6 +1,6 @@
 /**
- * The index's data for each key. It is one off-heap block, whose address (the *entry*) identifies the key for as long
- * as the key is in the index. The layout, with sizes in bytes:
+ * The index's data for each key. It is one off-heap block, whose address (the *entry*) identifies the key until
+ * the key leaves the index, or the index is packed. The layout, with sizes in bytes:
  *
  * ```
  * main revision (8), sequence number (8; negative for a tombstone)     both of the newest record

@@ -211,6 +211,13 @@ export class KeyHistories {
     return released;
   }
 
+  /** Moves a key's blocks out of slabs that are being drained, and returns the address of the first. */
+  relocate(history: number): number {
+    const first = this.#pool.relocate(history);
+    for (let block = first; block !== 0;) block = this.#pool.relocateAt(block, OLDER_WORD);
+    return first;
+  }
+
   /** Calls `visit` for each of a key's older revisions, from the newest to the oldest. */
   forEach(history: number, visit: (main: number, signedSeq: number) => void): void {
     for (let block = history; block !== 0; block = this.#older(block)) {

@@ -3,7 +3,7 @@
  * bytes, and lives entirely in memory outside the JavaScript heap, so its size does not burden the garbage collector.
  * It knows nothing of values, transactions or disks.
  *
- * A key is identified by its *entry*, a positive number that stays valid while the key is in the index. A *signed*
+ * A key is identified by its *entry*, a positive number that stays valid until the key leaves the index or `packSlice` runs. A *signed*
  * sequence number is negative for a tombstone. A key is *live* if it exists at the newest revision. Invariants:
  * - K1 Along the revisions of a key, main revisions never fall, and the absolute sequence numbers rise.
  * - K2 The tree counts a key as live if and only if its newest signed sequence number is positive.
@@ -17,6 +17,10 @@ import { BlockPool } from './block-pool.js';
 import { KeyEntries } from './key-entries.js';
 import { KeyHistories } from './key-history.js';
 import { KeyTree } from './key-tree.js';
+
+/** One slice of packing visits at most this many keys, and moves about this many bytes. Either takes less than a millisecond. */
+const PACK_VISITS_MAX = 4096;
+const PACK_BYTES_MAX = 128 * 1024;
 
 /** Receives a key and its index entry, just before the entry changes. */
 export type Replacing = (key: Key, entry: number) => void;
@@ -37,6 +41,13 @@ export class KeyIndex {
   readonly #histories = new KeyHistories(this.#pool);
   readonly #tree = new KeyTree(this.#pool, this.#entries);
   #revisionsHeld = 0;
+  /** The key at which packing continues, or undefined between its passes. */
+  #packFrom: Key | undefined;
+
+  /** A number that changes whenever entries may have moved. */
+  get layout(): number {
+    return this.#pool.relocatedBytes;
+  }
 
   /** The number of keys in the index, including deleted keys whose tombstone has not been compacted yet. */
   get keys(): number {
@@ -289,6 +300,25 @@ export class KeyIndex {
     }
     if (history !== 0) this.#forgetOlder(entry, history);
     return this.isNewest(entry, seq);
+  }
+
+  /** Moves some blocks out of sparse buffers, so that those are freed. Returns `done`, without moving any, if there is too little to gain. */
+  packSlice(): 'more' | 'done' {
+    const pool = this.#pool;
+    const entries = this.#entries;
+    if (this.#packFrom === undefined && !pool.drainSparseSlabs()) return 'done';
+    const start = this.#packFrom ?? ('' as Key);
+    const bytesMax = pool.relocatedBytes + PACK_BYTES_MAX;
+    let visits = 0;
+    this.#packFrom = undefined;
+    this.#tree.relocate(start, (entry) => {
+      const history = entries.history(entry);
+      if (history !== 0) entries.setHistory(entry, this.#histories.relocate(history));
+      if (++visits < PACK_VISITS_MAX && pool.relocatedBytes < bytesMax) return true;
+      this.#packFrom = entries.key(entry);
+      return false;
+    });
+    return 'more';
   }
 
   /** Counts the keys in the range that exist at the newest revision, in O(log n). */

@@ -157,6 +157,41 @@ export class KeyTree {
     this.#walkNode(this.#root, this.#height, true, end !== undefined, visit);
   }
 
+  /**
+   * Like a `walk` to the end, but first moves each node, separator and entry on its way out of slabs that are being drained.
+   *
+   * The tree may change between the calls of one pass. An entry keeps its key, so it cannot get behind the position of the pass. A node or
+   * separator that was not visited yet can only come to lie behind it through a merge or a removal; the next pass then moves it.
+   */
+  relocate(start: Key, visit: (entry: number) => boolean): void {
+    this.probe.set(start);
+    this.#descend(this.#walkStart);
+    // The remembered path has the old addresses.
+    this.#path.isAtEnd = false;
+    this.#root = this.#pool.relocate(this.#root);
+    this.#relocateBelow(this.#root, this.#height, true, visit);
+  }
+
+  #relocateBelow(
+    node: number,
+    level: number,
+    isFirst: boolean,
+    visit: (entry: number) => boolean,
+  ): boolean {
+    const nodes = this.#nodes;
+    if (level > 0) nodes.relocateSeparators(node);
+    const from = isFirst ? (this.#walkStart.positions[level] ?? 0) : 0;
+    for (let i = from; i < nodes.count(node); i++) {
+      const child = nodes.relocateChild(node, i);
+      const goesOn =
+        level === 0
+          ? visit(child)
+          : this.#relocateBelow(child, level - 1, isFirst && i === from, visit);
+      if (!goesOn) return false;
+    }
+    return true;
+  }
+
   /** Checks the tree's invariants T1 to T6 (see the file header). It takes O(n). */
   verify(): void {
     const seen = { previous: undefined as Key | undefined, keys: 0 };

@@ -79,6 +79,15 @@ export class TreeNodes {
     return this.#pool.slab(node).words[wordOf(node) + CHILD_AT + position] ?? 0;
   }
 
+  /** Like `child`, but first moves the child out of a slab that is being drained. */
+  relocateChild(node: number, position: number): number {
+    return this.#pool.relocateAt(node, CHILD_AT + position);
+  }
+
+  relocateSeparators(node: number): void {
+    for (let i = 1; i < this.count(node); i++) this.#pool.relocateAt(node, SEPARATOR_AT + i);
+  }
+
   live(node: number, position: number): number {
     return this.#pool.slab(node).words[wordOf(node) + LIVE_AT + position] ?? 0;
   }

@@ -12,7 +12,7 @@ import type { Key, KeyRange, Revision, StoredKeyValue } from '../model.js';
 import type { RangeCount } from '../core/range-counts.js';
 import { keyOnly, RevisionPin } from './read-view.js';
 import { StoredRun } from './stored-run.js';
-import type { StoreCore } from '../core/store-core.js';
+import { keyOf, type StoreCore } from '../core/store-core.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
 
 /** The numeric fields of a key-value pair that the in-memory index holds: version, create revision and mod revision. */
@@ -20,7 +20,8 @@ export type Counter = 'version' | 'create' | 'mod';
 
 /**
  * Reads a state of the store that later writes do not change. Its methods identify a record by its key's entry in the
- * key index and by its sequence number. Pinning the view keeps compaction from invalidating either.
+ * key index and by its sequence number. Pinning the view keeps compaction from invalidating either, but an entry is
+ * valid only while `layout` stays the same.
  */
 export class FixedView {
   /** The newest revision that the view shows completely. */
@@ -165,6 +166,21 @@ export class FixedView {
     });
     meter.spend(visits * COST_US.visit);
     return resume;
+  }
+
+  /** A number that changes whenever `MvccStore.packIndexSlice` has moved entries. */
+  get layout(): number {
+    return this.#core.index.layout;
+  }
+
+  /** Finds the current entry of a record's key, which takes a read of the record. */
+  entryOf(seq: number): number {
+    this.#assertUsable();
+    const core = this.#core;
+    const bytes = core.backend.readRecords([seq]);
+    const run = core.records(bytes, seq - 1);
+    if (!run.next() || run.seq !== seq) throw core.corruptRecord(seq, 'it is missing');
+    return core.index.find(keyOf(run.head, bytes));
   }
 
   /** Whether the store has any record of 16 KiB or more. */

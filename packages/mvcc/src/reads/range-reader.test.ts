@@ -70,3 +70,39 @@ it.each([10, 3000, 20_000])('reads ranges of values of up to %i bytes', async (v
     expect(pairs.map((kv) => [Number(kv.key), kv.modRevision])).toEqual(expected);
   }
 });
+
+it.each(['mod', 'value'] as const)(
+  'finishes a sort by %s although the index is packed meanwhile',
+  async (sortTarget) => {
+    const store = await MvccStore.open(new MemoryBackend());
+    const long = (n: number) => key(name(n).padEnd(4000, 'x'));
+    const txn = store.begin();
+    for (let n = 0; n < 2000; n++) {
+      request(txn, () => txn.put(long(n), Uint8Array.of(n >> 8, n & 255), NO_LEASE));
+      if (n % 10 !== 9) request(txn, () => txn.deleteRange({ type: 'single', key: long(n) }));
+    }
+    txn.compact(store.revision);
+    txn.end();
+    while (store.compactSlice() === 'more');
+    const view = store.fixView();
+    const query = {
+      ...PLAIN,
+      range: { type: 'all' },
+      limit: 0,
+      sortTarget,
+      sortOrder: 'descend',
+    } as const;
+    const reader = new RangeReader(view, query, {
+      reserve: () => true,
+      keep: () => false,
+      drop: () => undefined,
+    });
+    const meter = new WorkMeter(1);
+    for (const steps = reader.measure(meter); steps.next().done !== true;) store.packIndexSlice();
+    expect(view.layout).toBeGreaterThan(0);
+    const found: number[] = [];
+    while (!reader.done)
+      found.push(...reader.next(meter, Infinity).map((kv) => Number.parseInt(kv.key, 10)));
+    expect(found).toEqual(Array.from({ length: 200 }, (_, n) => 1999 - 10 * n));
+  },
+);

@@ -34,6 +34,8 @@ export class SortedReferences {
    */
   readonly #wanted: number;
   #added = 0;
+  /** The layout of the index to which `#entries` refers. */
+  readonly #layout: number;
   /** The sort order, as a permutation of the slots of the other arrays. The first `length` elements are in use. */
   #order = new Uint32Array(0);
   #scratch = new Uint32Array(0);
@@ -49,6 +51,7 @@ export class SortedReferences {
   /** `reserve` is called before memory is allocated, and can refuse it. */
   constructor(view: FixedView, query: RangeQuery, reserve: (bytes: number) => boolean) {
     this.#view = view;
+    this.#layout = view.layout;
     this.#query = query;
     this.#reserve = reserve;
     this.#sign = query.sortOrder === 'descend' ? -1 : 1;
@@ -115,9 +118,17 @@ export class SortedReferences {
     let at = from;
     for (; at < to; at++) {
       const slot = this.#order[at] ?? 0;
-      if (!group.add(this.#entries[slot] ?? 0, this.#seqs[slot] ?? 0)) break;
+      if (!group.add(this.#entryAt(slot), this.#seqs[slot] ?? 0)) break;
     }
     return at;
+  }
+
+  /** Only a sort keeps entries from one step to the next. It looks them up again, so that a slow client cannot keep the index from being packed. */
+  #entryAt(slot: number): number {
+    const view = this.#view;
+    return view.layout === this.#layout
+      ? (this.#entries[slot] ?? 0)
+      : view.entryOf(this.#seqs[slot] ?? 0);
   }
 
   #sortByRank(from: number, to: number, meter: WorkMeter): Steps<void> {
@@ -165,7 +176,7 @@ export class SortedReferences {
    */
   #rankGroup(pivotSlot: number, from: number, to: number, meter: WorkMeter): number {
     const view = this.#view;
-    const pivot = view.load(this.#entries[pivotSlot] ?? 0, this.#seqs[pivotSlot] ?? 0, meter);
+    const pivot = view.load(this.#entryAt(pivotSlot), this.#seqs[pivotSlot] ?? 0, meter);
     const pivotValue = valueOf(pivot);
     const group = new RecordGroup(view, Infinity, LARGE_RECORD_BYTES / 4);
     this.fill(group, from, to);

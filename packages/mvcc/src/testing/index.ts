@@ -14,3 +14,4 @@ export { MemoryBackend } from './memory-backend.js';
 export type { BackendOperation, MemoryBackendOptions } from './memory-backend.js';
 export { NaiveModel } from './naive-model.js';
 export type { ModelEvent, ModelPair } from './naive-model.js';
+export { shrinkThroughCrashes } from './shrink-contract.js';

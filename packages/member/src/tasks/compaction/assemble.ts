@@ -1,13 +1,15 @@
-/** Builds the tasks that decide when to compact the store's history, and that remove what a compaction has made obsolete. */
+/** Builds the tasks that decide when to compact the store's history, that remove what a compaction has made obsolete, and that return its space. */
 import type { MemberContext } from '../../context/context.js';
 import { compactionPace } from '../../startup/compaction-pace.js';
 import { autoCompactor } from './auto-compactor.js';
 import type { AutoCompactor } from './compactor.js';
 import { CompactionDriver } from './driver.js';
+import { Reclaimer } from './reclaimer.js';
 
 export interface CompactionTasks {
   readonly driver: CompactionDriver;
   readonly autoCompactor: AutoCompactor;
+  readonly reclaimer: Reclaimer;
 }
 
 export function assembleCompaction(context: MemberContext): CompactionTasks {
@@ -23,6 +25,15 @@ export function assembleCompaction(context: MemberContext): CompactionTasks {
         replica.busyWindow.countStep();
       },
       onError: context.fail,
+    }),
+    reclaimer: new Reclaimer({
+      store,
+      clock,
+      logger,
+      signal: context.signal,
+      isCorrupt: () => context.state.alarms.inForce('corrupt'),
+      collectGarbage: ports.collectGarbage,
+      fail: context.fail,
     }),
     autoCompactor: autoCompactor(config.autoCompaction, {
       clock,

@@ -43,6 +43,8 @@ export interface SharedChanges {
   readonly compresses?: boolean;
   /** Whether that compression may use the dictionary. */
   readonly usesDictionary?: boolean;
+  /** How many free pages to return to the file system. Undefined if the transaction releases no space. */
+  readonly releasedPages?: number | undefined;
 }
 
 export class Changes {
@@ -55,6 +57,7 @@ export class Changes {
   bytes = 0;
   compresses = false;
   usesDictionary = false;
+  releasedPages: number | undefined;
   readonly #steps: RecordStep[] = [];
   /** By bucket, and then by `textOfKey`. */
   readonly rows: Map<string, Map<string, RowChange>> = new Map();
@@ -115,6 +118,7 @@ export class Changes {
       times,
       compresses,
       usesDictionary,
+      releasedPages: this.releasedPages,
     };
   }
 }

@@ -1,11 +1,15 @@
 /**
  * One connection to the database, with its reads and its transactions on records, rows and revision times. This file
- * imports only types, because the writer thread loads it under Node's type stripping.
+ * imports only types from this package, because the writer thread loads it under Node's type stripping.
  */
+import { realpathSync, statSync } from 'node:fs';
 import type { Database, Statement } from 'better-sqlite3';
 import type { RecordStep, SharedChanges } from './changes.js';
 import type { StatementName, Statements } from './statements.js';
 import type { TailCompressor } from './zstd.js';
+
+/** The WAL's file is shortened down to this size, and by this much at a time, because truncating takes about a millisecond per megabyte. */
+const LOG_STEP_BYTES = 4 * 1024 * 1024;
 
 export class SqliteConnection {
   readonly name: string;
@@ -34,6 +38,8 @@ export class SqliteConnection {
    * cost more.
    */
   #isReading = false;
+  /** The usual `journal_size_limit`, while a lower one is in force for the next commit. */
+  #usualLogLimit: number | undefined;
 
   constructor(
     database: Database,
@@ -62,6 +68,9 @@ export class SqliteConnection {
       this.#flush();
       this.#statements.commit.run();
       this.isWriting = false;
+      if (this.#usualLogLimit === undefined) return;
+      this.database.pragma(`journal_size_limit = ${this.#usualLogLimit}`);
+      this.#usualLogLimit = undefined;
     });
   }
 
@@ -100,11 +109,40 @@ export class SqliteConnection {
       if (value === undefined) this.change('deleteRow', bucket, key);
       else this.change('writeRow', bucket, key, value);
     }
+    if (changes.releasedPages !== undefined) this.releasePages(changes.releasedPages);
     if (times.length === 0) return;
     this.attempt('writing revision times', () => {
       this.#writeTime ??= this.#statements.prepareWriteTime();
       for (const row of times) this.#writeTime.run(row.timeMs, row.revision, row.checksum);
     });
+  }
+
+  /** Removes up to `count` free pages from the database in the open transaction. If its commit restarts the WAL, that file shrinks too. */
+  releasePages(count: number): void {
+    const { database } = this;
+    this.attempt('releasing space', () => {
+      // To SQLite, 0 means all pages.
+      if (count > 0) database.exec(`PRAGMA incremental_vacuum(${count})`);
+      if (this.#usualLogLimit !== undefined) return;
+      const excess = this.excessLogBytes();
+      if (excess === 0) return;
+      this.#usualLogLimit = Number(database.pragma('journal_size_limit', { simple: true }));
+      database.pragma(`journal_size_limit = ${Math.max(LOG_STEP_BYTES, excess)}`);
+      // SQLite skips a commit that changes no page. This rewrites the first page as it is.
+      database.pragma(
+        `application_id = ${Number(database.pragma('application_id', { simple: true }))}`,
+      );
+    });
+  }
+
+  /** Returns by how much the WAL's file could be shortened. */
+  excessLogBytes(): number {
+    try {
+      return Math.max(0, statSync(`${realpathSync.native(this.name)}-wal`).size - LOG_STEP_BYTES);
+    } catch {
+      // The database has no WAL, or it was deleted and must stay readable.
+      return 0;
+    }
   }
 
   /** Returns the first row of a query: a single value, or an array if the statement has several columns. */

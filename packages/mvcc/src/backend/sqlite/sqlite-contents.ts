@@ -145,6 +145,16 @@ export class SqliteContents {
     else this.#changes.deleteRecords(first, Math.min(last, this.#lastSeq()));
   }
 
+  releaseSpace(bytesMax: number): void {
+    const pages = Math.ceil(bytesMax / this.connection.pageBytes);
+    if (this.#changes === undefined) this.connection.releasePages(pages);
+    else this.#changes.releasedPages = (this.#changes.releasedPages ?? 0) + pages;
+  }
+
+  hasLargeLog(): boolean {
+    return this.connection.excessLogBytes() > 0;
+  }
+
   readRecord(seq: number): Uint8Array | undefined {
     const connection = this.stored();
     if (this.writer?.unwritten.deletes(seq) === true) return undefined;

@@ -1,0 +1,79 @@
+// Goal: reclaiming is paced, stops when it must, and tells a full disk from a failed store. Method: a scripted store on a fake clock.
+import type { Logger } from '@kv/base';
+import { MvccError } from '@kv/mvcc';
+import { expect, it, vi } from 'vitest';
+import { FakeClock } from '../../testing/time/fake-clock.js';
+import { Reclaimer, type ReclaimerParts } from './reclaimer.js';
+
+function setUp() {
+  const clock = new FakeClock();
+  const [step, fail, log] = [vi.fn(() => Promise.resolve()), vi.fn(), vi.fn<Logger['log']>()];
+  const closing = new AbortController();
+  const isCorrupt = vi.fn(() => false);
+  const revision = 1 as ReclaimerParts['store']['compactRevision'];
+  const store = {
+    failure: undefined as MvccError | undefined,
+    compactRevision: revision,
+    finishedCompactRevision: revision,
+    work: { putBytes: 0, removedRecords: 0 },
+    packIndexSlice: vi.fn((): 'more' | 'done' => 'done'),
+    size: () => ({ bytes: 1e9, inUseBytes: 1e6, logBytes: 0 }),
+    fileBytes: () => 1e9,
+    isFileGone: () => false,
+    async *shrink() {
+      for (;;) {
+        await step();
+        yield;
+      }
+    },
+  };
+  const logger = { log } as unknown as Logger;
+  const reclaimer = new Reclaimer({
+    store,
+    clock,
+    logger,
+    signal: closing.signal,
+    isCorrupt,
+    collectGarbage: undefined,
+    fail,
+  });
+  clock.every(1000, () => {
+    if (!closing.signal.aborted) reclaimer.tick(clock.monotonicMs());
+  });
+  return { clock, store, step, fail, log, closing, isCorrupt };
+}
+
+it('packs the index once after records have been removed', async () => {
+  const { clock, store } = setUp();
+  store.fileBytes = () => 1e6;
+  await clock.advance(2000);
+  expect(store.packIndexSlice).not.toHaveBeenCalled();
+  store.work.removedRecords++;
+  store.packIndexSlice.mockReturnValueOnce('more').mockReturnValueOnce('more');
+  await clock.advance(5000);
+  expect(store.packIndexSlice).toHaveBeenCalledTimes(3);
+});
+
+it.each(['closes', 'is corrupt'])(
+  'pauses between steps, and stops when the member %s',
+  async (event) => {
+    const { clock, step, closing, isCorrupt } = setUp();
+    await clock.advance(3022);
+    expect(step).toHaveBeenCalledTimes(5);
+    if (event === 'closes') closing.abort();
+    else isCorrupt.mockReturnValue(true);
+    await clock.advance(10_000);
+    expect(step).toHaveBeenCalledTimes(5);
+  },
+);
+
+it('tries again a minute after a full disk, and stops the member only if the store has failed', async () => {
+  const { clock, store, step, fail, log } = setUp();
+  step.mockRejectedValue(new MvccError('disk-full', 'no room'));
+  await clock.advance(60_000);
+  expect(log).toHaveBeenLastCalledWith('warn', 'failed to shrink the store', { error: 'no room' });
+  expect([step.mock.calls.length, fail.mock.calls.length]).toEqual([1, 0]);
+  step.mockImplementation(() => Promise.reject((store.failure = new MvccError('io', 'sync'))));
+  await clock.advance(10_000);
+  expect(fail).toHaveBeenCalledExactlyOnceWith(store.failure);
+});

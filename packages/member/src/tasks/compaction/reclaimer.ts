@@ -1,0 +1,132 @@
+/** Returns the memory and the disk space that compactions have freed. It runs on the member's tick, and has a timer only while it works. */
+import { errorOf, PeriodicTask, sleep, type Clock, type Logger } from '@kv/base';
+import { MvccError, type MvccStore } from '@kv/mvcc';
+import { ShrinkPolicy } from './shrink-policy.js';
+
+/** A little less than the interval of a quiet member's housekeeping, so that none of its ticks is skipped. */
+const CHECK_MS = 900;
+/** Under constant compactions, the index is packed after this time anyway. */
+const PACK_DELAY_MS_MAX = 60_000;
+/** After each step, the work pauses this many times as long as the step took, within these bounds. */
+const PAUSE_FACTOR = 9;
+const PAUSE_MS_MIN = 5;
+const PAUSE_MS_MAX = 5000;
+const RETRY_MS = 60_000;
+
+export interface ReclaimerParts {
+  readonly store: Pick<
+    MvccStore,
+    | 'packIndexSlice'
+    | 'shrink'
+    | 'size'
+    | 'fileBytes'
+    | 'failure'
+    | 'compactRevision'
+    | 'finishedCompactRevision'
+    | 'work'
+    | 'isFileGone'
+  >;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Aborted when the member starts to close. */
+  readonly signal: AbortSignal;
+  /** Whether the alarm CORRUPT is raised. The files are evidence then, and must stay as they are. */
+  readonly isCorrupt: () => boolean;
+  readonly collectGarbage: (() => void) | undefined;
+  /** Called if the store has failed. The member must stop. */
+  readonly fail: (error: unknown) => void;
+}
+
+export class Reclaimer {
+  readonly #parts: ReclaimerParts;
+  readonly #policy = new ShrinkPolicy();
+  readonly #packing: PeriodicTask;
+  readonly #shrinking: PeriodicTask;
+  /** The store's count of removed records when the index was last found to be packed, and the time of that. */
+  #packed = { removedRecords: 0, atMs: 0 };
+
+  constructor(parts: ReclaimerParts) {
+    this.#parts = parts;
+    this.#packing = new PeriodicTask(parts.clock);
+    this.#shrinking = new PeriodicTask(parts.clock);
+  }
+
+  tick(nowMs: number): void {
+    const { store, isCorrupt } = this.#parts;
+    if (store.failure !== undefined) return;
+    const isCompacting = store.finishedCompactRevision < store.compactRevision;
+    if (this.#packing.isDue) this.#packIfDue(nowMs, isCompacting);
+    if (!this.#shrinking.isDue || isCorrupt()) return;
+    this.#shrinking.postponeBy(CHECK_MS);
+    const sample = {
+      nowMs,
+      isCompacting,
+      fileBytes: store.fileBytes(),
+      usedBytes: store.size().inUseBytes,
+    };
+    const spareBytes = this.#policy.observe(sample);
+    if (spareBytes !== undefined) void this.#shrinking.run(() => this.#shrink(spareBytes));
+  }
+
+  #packIfDue(nowMs: number, isCompacting: boolean): void {
+    const { removedRecords } = this.#parts.store.work;
+    const hasRemoved = removedRecords !== this.#packed.removedRecords;
+    if (hasRemoved && isCompacting && nowMs - this.#packed.atMs < PACK_DELAY_MS_MAX) return;
+    this.#packed = { removedRecords, atMs: nowMs };
+    if (hasRemoved) void this.#packing.run(() => this.#pack());
+  }
+
+  /** Never rejects. */
+  async #pack(): Promise<void> {
+    const { store, clock, signal, fail } = this.#parts;
+    try {
+      while (!signal.aborted && store.packIndexSlice() === 'more') await sleep(clock, PAUSE_MS_MIN);
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  /** Never rejects. */
+  async #shrink(spareBytes: number): Promise<void> {
+    const { store, clock, logger, signal, isCorrupt, collectGarbage } = this.#parts;
+    try {
+      const [beforeBytes, usedBytes] = [store.fileBytes(), store.size().inUseBytes];
+      logger.log('info', 'shrinking the store', {
+        'file-bytes': beforeBytes,
+        'used-bytes': usedBytes,
+      });
+      const startedMs = clock.monotonicMs();
+      let stepMs = startedMs;
+      for await (const _ of store.shrink(spareBytes)) {
+        const pauseMs = PAUSE_FACTOR * (clock.monotonicMs() - stepMs);
+        await sleep(clock, Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, pauseMs)));
+        if (signal.aborted || isCorrupt() || store.isFileGone()) return;
+        stepMs = clock.monotonicMs();
+      }
+      const fileBytes = store.fileBytes();
+      this.#policy.finished(
+        clock.monotonicMs(),
+        fileBytes - Math.max(usedBytes + spareBytes, store.size().inUseBytes),
+      );
+      logger.log('info', 'finished shrinking the store', {
+        'file-bytes': fileBytes,
+        'returned-bytes': Math.max(0, beforeBytes - fileBytes),
+        'took-ms': Math.round(clock.monotonicMs() - startedMs),
+      });
+      // Deleting that much has left garbage in V8's old generation, which a quiet member may not collect for hours.
+      collectGarbage?.();
+    } catch (error) {
+      if (!signal.aborted) this.#failed(error);
+    }
+  }
+
+  #failed(error: unknown): void {
+    const { store, clock, logger, fail } = this.#parts;
+    this.#policy.finished(clock.monotonicMs(), 0);
+    if (store.failure !== undefined) fail(error);
+    else if (!(error instanceof MvccError && error.code === 'replaced')) {
+      logger.log('warn', 'failed to shrink the store', { error: errorOf(error).message });
+      this.#shrinking.postponeBy(RETRY_MS);
+    }
+  }
+}
