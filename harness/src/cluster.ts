@@ -1,6 +1,7 @@
 /** A cluster of real processes, in any mix of our daemon, our releases and etcd. */
 import { deepStrictEqual } from 'node:assert';
 import { join } from 'node:path';
+import { ageStores, type StoreAge } from './aged-store.js';
 import { Authority } from './certificates.js';
 import { succeed } from './commands.js';
 import { ctlArgs, type Credentials } from './credentials.js';
@@ -17,6 +18,8 @@ import { enableAuthentication, type User } from './users.js';
 export interface ClusterOptions extends DaemonOptions {
   /** The number of founding members, or the options of each. The default is three. Their default names are a, b, c and so on. */
   readonly members?: number | readonly MemberOptions[] | undefined;
+  /** Starts the founders on old stores: with high revisions and Raft indexes, many former members, and holes. `{}` takes the defaults. */
+  readonly aged?: StoreAge | undefined;
   /** Turns on TLS on both ports, with certificates from `authority`. With `mutual`, clients need a certificate too. */
   readonly tls?: 'server' | 'mutual' | undefined;
   /** Enables authentication with these users, who must include `root`. The harness then acts as `root`. */
@@ -80,6 +83,7 @@ export class Cluster implements AsyncDisposable {
   /** Starts the members that do not run, waits until all serve, and creates the users at the first start. */
   async start(): Promise<void> {
     const isFirst = this.members.every(({ id }) => id === 0n);
+    if (isFirst && this.#options.aged) await ageStores(this.members, this.#options.aged);
     for (const member of this.members) if (!member.isRunning) member.launch();
     await Promise.all(this.members.map((member) => member.ready()));
     for (const member of this.members) member.id = member.process.memberId;

@@ -1,4 +1,5 @@
 /** The test harness. It starts real processes and imports no product code. */
+export { ageStores, type StoreAge } from './aged-store.js';
 export { Authority, type TlsFiles, type IssueOptions, type KeyType } from './certificates.js';
 export { ageBackup, type BackupAge } from './aged-backup.js';
 export { BucketServer } from './bucket-server.js';

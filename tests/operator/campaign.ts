@@ -63,6 +63,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Out
   await using _clients = new Clients(site.machines, site.ledger);
   let begun = 0;
   try {
+    for (const feature of features) await FEATURES[feature].beforeFounding?.(site);
     await found(site);
     for (const feature of features) site.count(`feature: ${feature}`);
     for (const step of steps) {

@@ -25,7 +25,9 @@ test.for(DEFECT_NAMES)(
       // No defect shows after the cluster has been replaced.
       const end = plan.steps.findIndex((step) => ACTIONS[step.action].endsPlan === true);
       const steps = end < 0 ? plan.steps : plan.steps.slice(0, end);
-      outcome = await runPlan({ ...plan, steps }, { defect, signal });
+      // The founders of an aged cluster are restored, and one defect needs a real founder.
+      const features = plan.features.filter((name) => name !== 'aged');
+      outcome = await runPlan({ features, steps }, { defect, signal });
       if (outcome.failure !== undefined) break;
     }
     expect(outcome?.failure instanceof Violation && outcome.failure.promise, outcome?.report).toBe(

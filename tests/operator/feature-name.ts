@@ -14,4 +14,5 @@ export type FeatureName =
   | 'etcd-member'
   | 'previous-release'
   | 'quotas'
-  | 'encryption';
+  | 'encryption'
+  | 'aged';

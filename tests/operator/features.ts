@@ -1,5 +1,6 @@
 /** The features that a seed can choose. To add one, add a row here and its name to `FeatureName`: the plans, the command line and the table of counts follow from it. */
 import { join } from 'node:path';
+import { ageFirstBackup, ageFounders } from './aged.js';
 import { recipientFlags } from './backup-keys.js';
 import type { FeatureName } from './feature-name.js';
 import { ROOT } from './gateway.js';
@@ -14,10 +15,14 @@ export interface Feature {
   readonly excludes?: readonly FeatureName[];
   /** Whether the seed decides about it after the steps. No action may depend on it, and adding it changes no other part of a plan. */
   readonly isChosenLast?: boolean;
+  /** Whether it is drawn like a feature with `needs`, which leaves the rest of each plan as it is. */
+  readonly isDrawnApart?: boolean;
   /** A feature in an earlier row without which this one makes no sense. */
   readonly needs?: FeatureName;
   /** The flags that it adds on a machine. */
   readonly flags?: (site: Site, machine: Machine) => readonly string[];
+  /** Runs once, before the first member starts. */
+  readonly beforeFounding?: (site: Site) => Promise<void>;
   /** Runs whenever a cluster has been founded and serves. */
   readonly afterFounding?: (site: Site) => Promise<void> | void;
   /** Runs after each recovery, and throws a `Violation` if the feature has broken its promise. */
@@ -101,6 +106,14 @@ export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
     needs: 'backup',
     excludes: ['previous-release'],
     flags: (_, machine) => ours(machine, ...recipientFlags(machine)),
+  },
+  aged: {
+    chance: 0.35,
+    excludes: ['etcd-member', 'previous-release'],
+    isDrawnApart: true,
+    flags: (site) => (site.has('backup') ? ['--backup-keep=400'] : []),
+    beforeFounding: ageFounders,
+    afterFounding: ageFirstBackup,
   },
 };
 

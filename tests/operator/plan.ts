@@ -30,10 +30,17 @@ export function planOf(seed: number): Plan {
   const has = (name: string): boolean => features.some((feature) => feature === name);
   const chooseFeatures = (isLast: boolean): void => {
     for (const name of FEATURE_NAMES) {
-      const { chance, needs, excludes = [], isChosenLast = false } = FEATURES[name];
+      const {
+        chance,
+        needs,
+        excludes = [],
+        isChosenLast = false,
+        isDrawnApart = needs !== undefined,
+      } = FEATURES[name];
       if (isChosenLast !== isLast) continue;
       const isDrawn =
-        needs === undefined ? random.next() < chance : has(needs) && forDependents.next() < chance;
+        (needs === undefined || has(needs)) &&
+        (isDrawnApart ? forDependents : random).next() < chance;
       if (isDrawn && !excludes.some(has)) features.push(name);
     }
   };
