@@ -8,6 +8,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Io } from '@kv/ctl';
+import { fromText } from '@kv/ctl/grammar';
 import { engineNames, openStore, type EngineName } from '@kv/engine';
 import { need, needs } from '@kv/harness';
 import { seededRandom } from '@kv/member/testing';
@@ -41,7 +42,7 @@ async function kvutl(...args: readonly string[]): Promise<Answer> {
     stdout: (text: string) => (written.stdout += text),
     stderr: (text: string) => (written.stderr += text),
   } as unknown as Io;
-  return { code: await run(args, io), ...written };
+  return { code: await run(args.map(fromText), io), ...written };
 }
 
 const restore = (source: string, dataDir: string, ...flags: readonly string[]): Promise<Answer> =>

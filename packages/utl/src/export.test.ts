@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Io } from '@kv/ctl';
+import { fromText } from '@kv/ctl/grammar';
 import { LockFile } from '@kv/mvcc';
 import { expect, it, onTestFinished } from 'vitest';
 import { run } from './run.js';
@@ -18,7 +19,7 @@ async function ask(...words: readonly string[]): Promise<{ code: number; stderr:
       stderr += text;
     },
   } as unknown as Io;
-  return { code: await run(words, io), stderr };
+  return { code: await run(words.map(fromText), io), stderr };
 }
 
 it('exports a member that is stopped, and none that runs', async () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Io } from '@kv/ctl';
+import { fromText } from '@kv/ctl/grammar';
 import { findEngine, loadEngine } from '@kv/engine';
 import { afterAll, beforeEach, expect, it, vi } from 'vitest';
 import { run } from './run.js';
@@ -27,7 +28,7 @@ interface Answer {
   readonly stderr: string;
 }
 
-/** `onLine`: called with each line of the log. */
+/** BACKUP stands for the path of the backup, which may have spaces. `onLine` is called with each line of the log. */
 async function ask(line: string, onLine = (_: string): void => undefined): Promise<Answer> {
   const written = { stdout: '', stderr: '' };
   const io = {
@@ -37,16 +38,22 @@ async function ask(line: string, onLine = (_: string): void => undefined): Promi
       onLine(text);
     },
   } as unknown as Io;
-  return { code: await run(line.split(' '), io), ...written };
+  return {
+    code: await run(
+      line.split(' ').map((word) => (word === 'BACKUP' ? fromText(backup) : word)),
+      io,
+    ),
+    ...written,
+  };
 }
-const restore = `snapshot restore ${backup} --data-dir ${dataDir}`;
+const restore = `snapshot restore BACKUP --data-dir ${dataDir}`;
 
 it.each(['sqlite', 'rocksdb', 'leveldb'])('a backup is restored on %s', async (engine) => {
   const { code, stderr } = await ask(`${restore} --storage-engine=${engine}`);
   expect(code, stderr).toBe(0);
   expect(findEngine(store)).toBe(engine);
   expect(existsSync(join(dataDir, 'member/wal'))).toBe(true);
-  const hash = await ask(`hashkv ${backup} -w json`);
+  const hash = await ask('hashkv BACKUP -w json');
   expect(await ask(`hashkv ${store} -w json`)).toEqual(hash);
   expect(hash.code).toBe(0);
 });
