@@ -3,19 +3,24 @@
 import { parse } from 'yaml';
 
 /**
- * For each locked package that has binaries, returns the package with the binary for `platform`, or undefined if that is not locked.
+ * For each locked package that has binaries, returns the package with the binary for each platform, or undefined if that is not locked.
  * @param {string} lockfile The text of the file.
- * @param {import('./platforms.mjs').Platform} platform
- * @returns {{ owner: string, binary: string | undefined }[]} Both have the form NAME@VERSION.
+ * @param {readonly import('./platforms.mjs').Platform[]} platforms
+ * @returns {{ owner: string, platform: string, binary: string | undefined }[]} Packages have the form NAME@VERSION.
  */
-export function lockedBinaries(lockfile, platform) {
+export function lockedBinaries(lockfile, platforms) {
   const { packages, snapshots } = parse(lockfile);
-  const fits = (id) =>
+  const fits = (platform) => (id) =>
     ['os', 'cpu', 'libc'].every((key) => packages[id][key]?.includes(platform[key]) ?? true);
   return Object.entries(snapshots).flatMap(([owner, { optionalDependencies = {} }]) => {
     const binaries = Object.entries(optionalDependencies)
       .map((entry) => entry.join('@'))
       .filter((id) => packages[id]?.cpu !== undefined);
-    return binaries.length === 0 ? [] : [{ owner, binary: binaries.find(fits) }];
+    if (binaries.length === 0) return [];
+    return platforms.map((each) => ({
+      owner,
+      platform: each.name,
+      binary: binaries.find(fits(each)),
+    }));
   });
 }

@@ -39,6 +39,9 @@ const FLOORS = {
   tools: { text: 'Node 24.4 or newer', isMet: major > 24 || (major === 24 && minor >= 4) },
 };
 
+/** A Node that crashes may wait for a debugger or a dialog instead of exiting. */
+const PROBE_MS_MAX = 60_000;
+
 function checkFloor({ text, isMet }) {
   if (isMet) return;
   throw new Error(
@@ -54,6 +57,7 @@ function installPinnedNode() {
   // `--version` would succeed without starting V8.
   const { status, signal, error, stderr } = spawnSync(nodeBin, ['--eval', '0'], {
     encoding: 'utf8',
+    timeout: PROBE_MS_MAX,
   });
   if (status === 0) return undefined;
   return error?.message ?? /\w.*/.exec(stderr)?.[0] ?? `it exited with ${signal ?? status}`;

@@ -17,6 +17,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
-      # The check of the image needs a user namespace, which Ubuntu forbids by default.
+      # The check of the image is skipped without a user namespace, which Ubuntu forbids by default.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: ${{ matrix.command }}

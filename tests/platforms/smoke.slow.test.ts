@@ -1,0 +1,42 @@
+/**
+ * Goal: the packed packages work on the versions of Node that most users have. Method: an ordinary user runs smoke.mjs in a folder whose
+ * name has a space and an umlaut. The jobs for macOS and Windows run this file too.
+ */
+import { execFile } from 'node:child_process';
+import { chmodSync, chownSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, test } from 'vitest';
+import { installNode } from '../../scripts/npm.mjs';
+import { installPacked } from './packed.js';
+
+const timeout = 15 * 60_000;
+/** Root hands the test over to the user `nobody`. */
+const user = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined;
+const work = mkdtempSync(join(tmpdir(), 'kv-smoke-'));
+const project = join(work, 'grüne Wiese');
+
+beforeAll(async () => {
+  await installPacked(project);
+  copyFileSync(join(import.meta.dirname, 'smoke.mjs'), join(project, 'smoke.mjs'));
+  chmodSync(work, 0o755);
+  if (user !== undefined) chownSync(project, user.uid, user.gid);
+}, timeout);
+
+afterAll(() => {
+  rmSync(work, { recursive: true, force: true, maxRetries: 5 });
+}, timeout);
+
+test.for(['22.14.0', '24.23.0'])(
+  'the smoke test passes on Node %s',
+  { timeout },
+  async (version, { expect, signal, skip }) => {
+    const node =
+      installNode(join(work, `nöde ${version}`), version) ??
+      skip('npm has no Node for this platform');
+    const options = { ...user, cwd: project, env: { HOME: project }, signal };
+    const { stdout } = await promisify(execFile)(node, ['smoke.mjs'], options);
+    expect(stdout).toContain(`passed on ${process.platform} with Node ${version}`);
+  },
+);
