@@ -35,6 +35,8 @@ export interface Options {
   readonly following?: true;
   /** Runs the members with `--autopilot`, damages their disks often, and adds the careless operator. */
   readonly autopilot?: true;
+  /** Makes members sick, and checks that the cluster stays available. */
+  readonly sickness?: true;
   /** A defect of the simulation that is run. */
   readonly defect?: Pick<Defect, 'name'>;
   /** Mean milliseconds between two faults of a kind, in every seed. */
@@ -128,6 +130,12 @@ export function simulatorCommand(): Command {
         'autopilot',
         'following',
       ]),
+    )
+    .addOption(
+      new Option(
+        '--sickness',
+        'stalls disks and breaks links, and checks that the cluster stays available',
+      ).conflicts(['lifecycle', 'retries', 'outcomes', 'autopilot', 'following', 'quotas']),
     )
     .option('--all', 'goes on after a seed that fails')
     .option('--verbose', 'prints what happens, line by line')

@@ -19,6 +19,7 @@ export async function runClusters(seeds: Iterable<number>, options: Options): Pr
       ...(options.engine && { openStore: engineStores(options.engine) }),
       ...(defect && { defect }),
       ...(options.autopilot && { autopilot: true }),
+      ...(options.sickness && { sickness: true }),
       ...(options.verbose && { print: (line: string) => stdout.write(`${line}\n`) }),
     });
     count += 1;
@@ -48,5 +49,8 @@ function printFailure(
   const defect = options.defect === undefined ? '' : ` --defect ${options.defect.name}`;
   const engine = options.engine === undefined ? '' : ` --engine ${options.engine.join(',')}`;
   const autopilot = options.autopilot === true ? ' --autopilot' : '';
-  stdout.write(`again: pnpm sim -- --seed ${seed}${autopilot}${faults}${defect}${engine}\n`);
+  const sickness = options.sickness === true ? ' --sickness' : '';
+  stdout.write(
+    `again: pnpm sim -- --seed ${seed}${autopilot}${sickness}${faults}${defect}${engine}\n`,
+  );
 }

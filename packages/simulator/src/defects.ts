@@ -29,7 +29,12 @@ import {
 import { eagerSync } from './planted-disk.js';
 import { cutsInMemoryOnly, featuresForAll, useInMemoryOnly } from './planted-feature.js';
 import { oneLine, waitingForOneOnly } from './planted-lock.js';
-import { forgottenVotes, reusedReadIds, updatesThatMakeVoters } from './planted-raft.js';
+import {
+  forgottenVotes,
+  reusedReadIds,
+  unconfirmedReadsInHandover,
+  updatesThatMakeVoters,
+} from './planted-raft.js';
 import {
   foundingAfterRemoval,
   placeByAddress,
@@ -569,6 +574,22 @@ export const defects: readonly Defect[] = [
     foundBySeed: 2,
     overrides: carelessly('stranger'),
     install: () => ({ remove: placeByAddress() }),
+  },
+  {
+    name: 'stale-read-in-handover',
+    row: '+',
+    caughtBy: ['linearizability'],
+    seedsMax: 40,
+    overrides: {
+      machines: 3,
+      clients: 5,
+      thinkMs: 15,
+      network: { ...CALM_NETWORK, straggling: 0.02 },
+      faultEveryMs: new Map([['transfer', 300]]),
+      outbreakEveryMs: 5000,
+      config: { stepAside: true },
+    },
+    install: () => ({ remove: unconfirmedReadsInHandover() }),
   },
 ];
 

@@ -47,6 +47,9 @@ export const WAL_SEGMENT_BYTES: number = 16 * 1024;
 /** The scrub runs often, so that it meets the other faults. */
 const SCRUB_INTERVAL_MS = 2500;
 
+/** How often a hindered sync checks whether it may end. */
+const HINDERED_POLL_MS = 50;
+
 /** Receives the events of a machine. */
 export interface MachineListener {
   /** Adds a line to the simulation's trace. */
@@ -173,6 +176,7 @@ export class Machine {
   readonly #parts: MachineParts;
   /** For each error that carries a granted repair, the withdrawn process that has asked for it. */
   readonly #grantees = new WeakMap<Error, Process>();
+  readonly #hindrances = new Set<{ readonly syncMs: number }>();
   #lives = 0;
   /** The in-memory store, used unless the simulation keeps stores on the simulated disk. */
   #memory: MemoryBackend;
@@ -309,12 +313,12 @@ export class Machine {
 
   /** Deletes the data directory under the running process, which can go on using the files that it has open. */
   deleteDirectory(): void {
-    const { chance, timeline, listener } = this.#parts;
+    const { chance, listener } = this.#parts;
     const actor = this.process?.actor;
     if (actor === undefined) return;
     this.disk.forgiveAll();
     this.disk = new FaultyDisk(chance.below);
-    this.disk.delaySyncs(() => timeline.wait(chance.between(...this.syncMs), actor));
+    this.disk.delaySyncs(() => this.#sync(actor));
     this.hasLostDirectory = true;
     listener.note(`the data directory of ${this.name} is deleted`);
   }
@@ -333,9 +337,8 @@ export class Machine {
 
   /** Gives the running process other files, while it has no member open. */
   install({ disk, memory }: MachineImage, { actor }: Process): void {
-    const { chance, timeline } = this.#parts;
     this.disk = disk;
-    this.disk.delaySyncs(() => timeline.wait(chance.between(...this.syncMs), actor));
+    this.disk.delaySyncs(() => this.#sync(actor));
     this.#memory = memory;
     this.#opened = undefined;
   }
@@ -379,6 +382,21 @@ export class Machine {
     this.process.actor.resume();
   }
 
+  /** Makes each sync take at least this long, until the returned function is called. With Infinity, the disk stalls. */
+  hinderSyncs(syncMs: number): () => void {
+    const hindrance = { syncMs };
+    this.#hindrances.add(hindrance);
+    return () => this.#hindrances.delete(hindrance);
+  }
+
+  async #sync(actor: Actor): Promise<void> {
+    const { timeline, chance } = this.#parts;
+    const startedMs = timeline.nowMs;
+    await timeline.wait(chance.between(...this.syncMs), actor);
+    while ([...this.#hindrances].some(({ syncMs }) => timeline.nowMs < startedMs + syncMs))
+      await timeline.wait(HINDERED_POLL_MS, actor);
+  }
+
   /** Cancels all disk faults and scheduled power failures. */
   forgive(): void {
     this.disk.forgiveAll();
@@ -410,9 +428,7 @@ export class Machine {
   #open(process: Process): Promise<Member> {
     const { actor } = process;
     const { timeline, chance, listener, sabotage } = this.#parts;
-    const latency = (): Promise<void> => {
-      return timeline.wait(chance.between(...this.syncMs), actor);
-    };
+    const latency = (): Promise<void> => this.#sync(actor);
     this.disk.delaySyncs(latency);
     const power: PowerListener = {
       powerFailed: () => {

@@ -100,6 +100,8 @@ export interface SimulationOptions {
   readonly featureSwitchEveryMs?: number;
   /** The mean time between two changes of quotas by prefix. If absent or 0, there are no quotas. */
   readonly quotaEveryMs?: number;
+  /** The mean time between two ailments of members (`sickness/`). If present, the simulation begins with a trial of availability. */
+  readonly outbreakEveryMs?: number;
   readonly watchers: number;
   /** The mean pause between a client's requests. */
   readonly thinkMs: number;
@@ -168,6 +170,18 @@ export function withAutopilot(options: SimulationOptions, chance: Chance): Simul
       foundsAlone: chance.happens(0.3),
       hasBackup: chance.happens(0.3),
     },
+  };
+}
+
+/** Turns a seed's options into those of a cluster with sick members. Most have `--step-aside`, and half of them have no other faults. */
+export function withSickness(options: SimulationOptions, chance: Chance): SimulationOptions {
+  return {
+    ...options,
+    machines: Math.max(3, options.machines),
+    safetyMs: chance.between(5000, 12_000),
+    outbreakEveryMs: chance.between(1000, 4000),
+    ...(chance.happens(0.5) && { faultEveryMs: new Map() }),
+    config: { ...options.config, stepAside: chance.happens(0.8) },
   };
 }
 

@@ -1,8 +1,8 @@
 /**
- * Planted defects in consensus: reused read index contexts, forgotten votes, and learners that become voters by
+ * Planted defects in consensus: stale reads, forgotten votes, and learners that become voters by
  * mistake.
  */
-import { NONE, RawNode } from '@kv/raft';
+import { NONE, RawNode, type ReadState } from '@kv/raft';
 import { Wal } from '@kv/wal';
 import { Membership, ReadIndexRounds } from '@kv/member/internals';
 import { all, replaced } from './sabotage.js';
@@ -73,5 +73,32 @@ export function updatesThatMakeVoters(): () => void {
           apply.call(this, 'addNode', id, { member, isPromotion: false }, bucket);
         }
       },
+  );
+}
+
+/** A defect: a leader that is handing over serves reads without asking a quorum, although its successor may already be committing writes. */
+export function unconfirmedReadsInHandover(): () => void {
+  const unconfirmed = new WeakMap<RawNode, ReadState[]>();
+  return all(
+    replaced(
+      RawNode.prototype,
+      'readIndex',
+      (readIndex) =>
+        function (this: RawNode, context) {
+          readIndex.call(this, context);
+          if (this.transferee !== NONE) unconfirmed.set(this, [{ context, index: this.commit }]);
+        },
+    ),
+    replaced(
+      RawNode.prototype,
+      'ready',
+      (ready) =>
+        function (this: RawNode) {
+          const next = ready.call(this);
+          const readStates = [...next.readStates, ...(unconfirmed.get(this) ?? [])];
+          unconfirmed.delete(this);
+          return { ...next, readStates };
+        },
+    ),
   );
 }

@@ -42,6 +42,7 @@ import {
   drawOptions,
   withAutopilot,
   withFaults,
+  withSickness,
   type DamageKind,
   type FaultKind,
   type SimulationOptions,
@@ -51,6 +52,8 @@ import { QuotaOperator } from './quota-operator.js';
 import { Recovery, type RecoveryEnd } from './recovery.js';
 import { Repairs } from './repairs.js';
 import type { Sabotage } from './sabotage.js';
+import { AvailabilityTrial } from './sickness/availability.js';
+import { Outbreaks } from './sickness/outbreaks.js';
 import { Statistics } from './statistics.js';
 import type { OpenSimulatedStore } from './stores.js';
 import { Timeline } from './timeline.js';
@@ -68,6 +71,8 @@ export interface SimulationSettings {
   readonly defect?: Defect;
   /** Runs the members with `--autopilot`, damages their disks often, and adds the careless operator. It needs the in-memory backend. */
   readonly autopilot?: boolean;
+  /** Gives members slow and stalled disks and broken links, and checks that the cluster stays available. */
+  readonly sickness?: boolean;
   /** Faults to add to those drawn from the seed, each with the mean time between two occurrences. */
   readonly always?: ReadonlyMap<FaultKind | DamageKind, number>;
   /** Opens the store of each member. By default, the in-memory backend is used. */
@@ -154,7 +159,8 @@ class Simulation {
     };
     const undamaged = asked.faultEveryMs && { damageEveryMs: new Map<DamageKind, number>() };
     const usual = drawOptions(seed, chance.fork());
-    const drawn = settings.autopilot === true ? withAutopilot(usual, chance.fork()) : usual;
+    const sick = settings.sickness === true ? withSickness(usual, chance.fork()) : usual;
+    const drawn = settings.autopilot === true ? withAutopilot(sick, chance.fork()) : sick;
     this.#options = withFaults({ ...drawn, ...undamaged, ...asked }, always);
     const { network } = this.#options;
     this.#network = new Network(this.#timeline, chance.fork(), this.#trace, network, sabotage);
@@ -267,6 +273,7 @@ class Simulation {
   async #phases(): Promise<void> {
     const { safetyMs } = this.#options;
     for (const machine of this.#fleet.members) machine.start();
+    const outbreaks = await this.#beginSickness();
     for (const client of this.#clients) void client.run();
     for (const watcher of this.#watchers) watcher.start();
     for (const locker of this.#lockers) void locker.run();
@@ -275,7 +282,9 @@ class Simulation {
     this.#featureOperator?.start();
     this.#quotaOperator?.start();
     this.#operator?.start();
-    await this.#timeline.run(safetyMs);
+    await this.#timeline.run(this.#timeline.nowMs + safetyMs);
+    outbreaks?.stop();
+    this.#statistics.outbreaks = outbreaks?.count ?? 0;
     this.#calmDown();
     await this.#damage.settle();
     this.#operator?.leave();
@@ -283,6 +292,29 @@ class Simulation {
     if (end === 'quorumLost') this.#statistics.quorumsLost += 1;
     this.#judge(end);
     await this.#damageMajority();
+  }
+
+  /** Runs the trial of availability, on a calm network with fast disks, and then lets members fall sick at random. */
+  async #beginSickness(): Promise<Outbreaks | undefined> {
+    const { outbreakEveryMs, config, network, syncMs } = this.#options;
+    const [client] = this.#clients;
+    if (outbreakEveryMs === undefined || client === undefined) return undefined;
+    const parts = {
+      timeline: this.#timeline,
+      chance: this.#chance.fork(),
+      network: this.#network,
+      fleet: this.#fleet,
+      note: this.#note,
+    };
+    const { stepAside: stepsAside = false, preVote: hasPreVote = true } = config;
+    this.#network.conditions = CALM_NETWORK;
+    for (const machine of this.#fleet.members) machine.syncMs = [1, 3];
+    await new AvailabilityTrial({ ...parts, client, stepsAside, hasPreVote }).run();
+    this.#network.conditions = network;
+    for (const machine of this.#fleet.members) machine.syncMs = syncMs;
+    const outbreaks = new Outbreaks(parts);
+    outbreaks.start(outbreakEveryMs);
+    return outbreaks;
   }
 
   async #damageMajority(): Promise<void> {

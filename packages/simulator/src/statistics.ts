@@ -83,6 +83,8 @@ export class Statistics {
   majoritiesDamaged = 0;
   /** The number of members without data that gave their ID a second log, because nothing could show them that they had run. */
   foundedAgain = 0;
+  /** The number of times that a member was made sick. */
+  outbreaks = 0;
 
   acted(action: OperatorAction, count = 1): void {
     this.actions.set(action, (this.actions.get(action) ?? 0) + count);
