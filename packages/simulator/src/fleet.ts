@@ -84,7 +84,7 @@ export class Fleet {
 
   /** Returns the leader's machine according to the member on the machine `witness`. */
   leader(witness: Machine): Machine | undefined {
-    const id = witness.member?.view().leaderId;
+    const id = witness.member?.context().replica.leadership.leaderId;
     const leader = id === undefined ? undefined : this.find(id);
     return leader?.standing === 'member' ? leader : undefined;
   }

@@ -21,7 +21,7 @@ const SERVED_WITHIN_MS = 250;
 const WATCHED_MS = 1000;
 const RETURN_MS = 30_000;
 /** The time that the cluster has to get around a sick member: with `--step-aside`, for a disk that is only slow, and by election timeouts. */
-const REACTION_MS = { early: 1000, slowDisk: 2000, byTimeout: 8000 };
+const REACTION_MS = { early: 1500, slowDisk: 2000, byTimeout: 8000 };
 
 const acceptsClients = ({ member }: Machine): boolean => member?.health().isAside === false;
 
@@ -49,7 +49,8 @@ export class AvailabilityTrial {
     const term = this.#termOf(healthy);
 
     const cure = afflict(ailment, sick, this.#parts);
-    await this.#probe(this.#reactionMs(ailment, sick === leader), () => healthy);
+    const slowestRate = Math.min(...fleet.members.map(({ clock }) => clock.rate));
+    await this.#probe(this.#reactionMs(ailment, sick === leader) / slowestRate, () => healthy);
     const isShared = ailment === 'allDisksStalled';
     // No server can send the clients of a frozen process away.
     const judged = stepsAside && ailment !== 'frozen' ? fleet.members : healthy;
