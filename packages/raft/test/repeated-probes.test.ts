@@ -29,3 +29,19 @@ it.each([
     expect(cluster.member(3).applied).toEqual(leader.applied);
   },
 );
+
+it('a member that responds to no commit announcement catches up after a lost probe', () => {
+  const cluster = new TestCluster(3);
+  const leader = cluster.elect(1);
+  leader.node.reportUnreachable(id(3));
+  cluster.propose(1, 'x'.repeat(MISSED_BYTES));
+  cluster.settle(({ to }) => to === id(3));
+  leader.tick(1);
+  cluster.settle(
+    (message) =>
+      message.type === 'MsgApp' &&
+      message.entries.length === 0 &&
+      message.commit > cluster.member(3).node.commit,
+  );
+  expect(cluster.member(3).applied).toEqual(leader.applied);
+});

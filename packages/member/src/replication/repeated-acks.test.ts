@@ -32,6 +32,13 @@ it('responds to a probe that announces nothing', () => {
   expect(after(empty(5, 4)).filter([ack(5)])).toHaveLength(1);
 });
 
+it('responds to a repeated probe of a leader whose commit index is beyond this log', () => {
+  const acks = after(empty(5, 9));
+  acks.filter([ack(5)]);
+  acks.received(empty(5, 9), toIndex(5));
+  expect(acks.filter([ack(5)])).toHaveLength(1);
+});
+
 it.each([{ term: 3 }, { to: 7n }, { reject: true }])('responds with %o', (more) => {
   expect(after(empty(5, 5)).filter([ack(5, more)])).toHaveLength(1);
 });

@@ -18,7 +18,8 @@ export class RepeatedAcks {
   /** Call this before Raft gets the message. `commit` is this member's commit index. */
   received(message: Message, commit: LogIndex): void {
     if (message.type !== 'MsgApp' || message.entries.length > 0) return;
-    this.#announcedIndex = message.commit > commit ? message.index : undefined;
+    const raisesCommit = Math.min(message.commit, message.index) > commit;
+    this.#announcedIndex = raisesCommit ? message.index : undefined;
   }
 
   /** Returns the messages that must be sent. */
