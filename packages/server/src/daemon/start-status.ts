@@ -70,7 +70,12 @@ export class StartStatus implements WaitingSource, HealthSource {
       // The reason may name a key, and health checks need no login.
       return Promise.reject(new Error('the follower has stopped following; kvctl trial says why'));
     }
-    return this.#member.linearizableRead(signal);
+    // A read that began just before the member noticed its trouble would outlast the probe.
+    const unready = new AbortController();
+    const stop = this.#member.onHealthChange(({ isReady, cause = '', reason }) => {
+      if (!isReady) unready.abort(new Error(`${cause}: ${reason}`));
+    });
+    return this.#member.linearizableRead(AbortSignal.any([signal, unready.signal])).finally(stop);
   }
 
   health(): MemberHealth | undefined {

@@ -7,6 +7,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/base';
+import type { MemberHealth } from '@kv/member';
 import { RpcCode, RpcError } from '@kv/rpc';
 import { formatNumber } from './exposition.js';
 import { grpcMetrics } from './grpc-metrics.js';
@@ -45,9 +46,14 @@ async function serve(
 async function member(
   view: Partial<HealthView>,
   read: () => Promise<void> = () => Promise.resolve(),
+  judged?: MemberHealth,
 ): Promise<(path: string) => Promise<{ readonly status: number; readonly body: string }>> {
   const metrics = new PrometheusMetrics();
-  const source = { view: () => ({ ...well, ...view }), linearizableRead: read };
+  const source = {
+    view: () => ({ ...well, ...view }),
+    linearizableRead: read,
+    health: () => judged,
+  };
   const health = healthRoutes(source, metrics, silentLogger);
   const get = await serve(clientRoutes({ member: source, health, metrics, gateway: false }));
   return async (path) => {
@@ -188,6 +194,25 @@ describe('/livez and /readyz', () => {
     });
     expect((await failing('/livez')).status).toBe(200);
   });
+
+  it.each([false, true])(
+    "show the member's judgement without a read (aside: %s)",
+    async (isAside) => {
+      const judged = {
+        state: 'sick',
+        cause: 'isolated',
+        reason: 'why',
+        isReady: false,
+        isAside,
+      } as const;
+      const get = await member({}, () => new Promise(() => undefined), judged);
+      expect((await get('/readyz')).body).toContain('[-]progress failed: isolated: why');
+      expect((await get('/health')).body).toContain('isolated: why');
+      expect((await get('/readyz?exclude=linearizable_read')).status).toBe(isAside ? 503 : 200);
+      expect((await get('/livez')).status).toBe(200);
+      expect((await get('/health?serializable=true')).status).toBe(200);
+    },
+  );
 
   it('take exclusions on the root and single checks below it', async () => {
     const get = await member({ isLearner: true });

@@ -25,7 +25,7 @@ export class MemoryNetwork {
   readonly #network: MemberNetwork<MemoryHost>;
   /** The members that are partitioned from all others. */
   readonly #isolated = new Set<MemberId>();
-  /** The pairs of members whose link is cut, as keys made by `pairOf`. */
+  /** The directions of links that are cut, as keys made by `pairOf`. */
   readonly #cut = new Set<string>();
 
   constructor(clock: FakeClock) {
@@ -47,7 +47,13 @@ export class MemoryNetwork {
 
   /** Cuts the link between two members. All other members can still reach both. */
   cut(a: MemberId, b: MemberId): void {
-    this.#cut.add(pairOf(a, b));
+    this.cutOneWay(a, b);
+    this.cutOneWay(b, a);
+  }
+
+  /** Drops what `from` sends to `to`, but not the reverse. */
+  cutOneWay(from: MemberId, to: MemberId): void {
+    this.#cut.add(pairOf(from, to));
   }
 
   /** Notifies `from` that the peer `to` refuses connections. Tests may do this although the peer is alive. */
@@ -82,5 +88,5 @@ export class MemoryNetwork {
 }
 
 function pairOf(a: MemberId, b: MemberId): string {
-  return a < b ? `${a} ${b}` : `${b} ${a}`;
+  return `${a} ${b}`;
 }

@@ -1,0 +1,157 @@
+/** Goal: with `stepAside`, one sick member costs the clients little, and nothing else makes a member act. Method: clusters in memory. */
+import {
+  HealthCheckResponse_ServingStatus as Status,
+  healthService,
+  kvService,
+  leaseService,
+  watchService,
+} from '@kv/proto';
+import { afterEach, describe, expect, it } from 'vitest';
+import { MemoryCluster, type MemoryMember } from './testing/index.js';
+import { pairs, put, range } from './testing/requests.js';
+
+let cluster: MemoryCluster;
+let leader: MemoryMember;
+let follower: MemoryMember;
+let other: MemoryMember;
+const cures: (() => void)[] = [];
+
+const id = (member: MemoryMember) => MemoryCluster.idOf(member);
+const term = () => other.member.raftStatus().term;
+const aside = () => cluster.members.filter(({ member }) => member.health().isAside).map(id);
+const beginPut = (member: MemoryMember, key: string) =>
+  member.begin(kvService.put, kvService.put.request.encode(put(key, 'v')));
+const unavailable = (message: string) => ({ type: 'failed', error: { code: 14, message } });
+const STEPPED_ASIDE = unavailable(
+  'etcdserver: this member has stepped aside; use another endpoint',
+);
+
+async function open(size: number, stepAside = true): Promise<void> {
+  cluster = await MemoryCluster.open(size, { stepAside });
+  leader = await cluster.leader();
+  [follower = leader, other = leader] = cluster.others(leader);
+  await cluster.clock.advance(1000);
+}
+
+function stall({ disk }: MemoryMember): void {
+  const stalled = new Promise<void>((resolve) => cures.push(resolve));
+  disk.delaySyncs(() => stalled);
+}
+
+function isolate(member: MemoryMember): void {
+  cluster.network.isolate(id(member));
+}
+
+function cutFromLeader(member: MemoryMember): void {
+  cluster.network.cut(id(member), id(leader));
+}
+
+function mute(member: MemoryMember): void {
+  cluster.network.cutOneWay(id(member), id(leader));
+}
+
+function heal(): void {
+  cluster.network.heal();
+  for (const cure of cures.splice(0)) cure();
+}
+
+afterEach(async () => {
+  heal();
+  await cluster.stop();
+});
+
+describe.each([3, 5])('%i members', (size) => {
+  it.each([
+    ['leader', 'disk-stalled', stall],
+    ['leader', 'isolated', isolate],
+    ['follower', 'disk-stalled', stall],
+    ['follower', 'isolated', isolate],
+    ['follower', 'leader-unreachable', cutFromLeader],
+    ['follower', 'leader-unreachable', mute],
+  ])('a %s sends its clients away for %s, and takes them back', async (role, cause, fault) => {
+    await open(size);
+    const sick = role === 'leader' ? leader : follower;
+    const before = term();
+    const streams = [sick.stream(watchService.watch), sick.stream(leaseService.leaseKeepAlive)];
+    fault(sick);
+    const passedOn = beginPut(sick, 'passed on');
+    await cluster.clock.advance(550);
+    const held = beginPut(sick, 'held');
+    const read = sick.begin(kvService.range, kvService.range.request.encode(range('k')));
+    const elsewhere = beginPut(other, 'k');
+    await cluster.clock.advance(50);
+    expect(elsewhere.response).toBeDefined();
+    await cluster.clock.advance(600);
+
+    expect(aside()).toEqual([id(sick)]);
+    expect(sick.member.health()).toMatchObject({ state: 'sick', cause });
+    streams.push(sick.stream(watchService.watch));
+    for (const end of [read.end, ...streams.map(({ call }) => call.finished)])
+      expect(end).toMatchObject(STEPPED_ASIDE);
+    for (const { end } of [held, beginPut(sick, 'held')])
+      expect(end).toMatchObject(unavailable('there is no connection available'));
+    expect(passedOn.end).toBeUndefined();
+    await cluster.clock.advance(3000);
+    expect(aside()).toEqual([id(sick)]);
+
+    heal();
+    await cluster.until(() => aside().length === 0, 'it takes its clients back');
+    await sick.call(kvService.put, put('l', '2'));
+    expect(pairs((await sick.call(kvService.range, range('a', 'm'))).kvs)).toEqual(['k=v', 'l=2']);
+    expect(term() - before).toBe(role === 'leader' ? 1 : 0);
+  });
+});
+
+it('an idle follower notices that its leader does not receive from it', async () => {
+  await open(3);
+  mute(follower);
+  await cluster.clock.advance(2300);
+  expect(aside()).toEqual([id(follower)]);
+});
+
+it('no member acts while all disks stall', async () => {
+  await open(3);
+  const before = term();
+  const streams = cluster.members.map((member) => member.stream(watchService.watch));
+  cluster.members.forEach(stall);
+  const write = beginPut(follower, 'k');
+  await cluster.clock.advance(4000);
+  for (const { member } of cluster.members)
+    expect(member.health()).toMatchObject({ state: 'degraded', cause: 'disk-stalled' });
+  heal();
+  await cluster.clock.advance(1000);
+  expect(write.response).toBeDefined();
+  for (const { call } of streams) expect(call.finished).toBeUndefined();
+  expect(term()).toBe(before);
+});
+
+it('members that were all cut off do not wait for each other', async () => {
+  await open(3);
+  cluster.members.forEach(isolate);
+  await cluster.clock.advance(3000);
+  expect(aside()).toHaveLength(3);
+  heal();
+  await cluster.clock.advance(1600);
+  expect(aside().length).toBeLessThan(3);
+});
+
+it('without the setting, gRPC health shows the judgement and the clients stay', async () => {
+  await open(3, false);
+  const watch = follower.stream(watchService.watch);
+  const health = follower.stream(healthService.watch);
+  await health.send({ service: '' });
+  isolate(follower);
+  await cluster.clock.advance(1600);
+  expect(await follower.call(healthService.check, { service: '' })).toEqual({
+    status: Status.NOT_SERVING,
+  });
+  await follower.call(kvService.range, range('k', '', { serializable: true }));
+  heal();
+  await cluster.clock.advance(200);
+  expect((await health.received()).map(({ status }) => status)).toEqual([
+    Status.SERVING,
+    Status.NOT_SERVING,
+    Status.SERVING,
+  ]);
+  expect(watch.call.finished).toBeUndefined();
+});

@@ -1,0 +1,72 @@
+/**
+ * Goal: a daemon with `--step-aside` sends its clients away and takes them back, while probes and an operator still reach it. Method: three
+ * daemons with TLS and users, one of them with I/O threads.
+ */
+import { once } from 'node:events';
+import { readFileSync, statSync } from 'node:fs';
+import { connect } from 'node:tls';
+import { Cluster, eventually, need, needs, type Member } from '@kv/harness';
+import { expect, test } from 'vitest';
+
+/** Offers both versions of HTTP, as the kubelet and Prometheus do. */
+async function probe({ clientUrl, tls }: Member, path: string): Promise<string> {
+  const { hostname: host, port } = new URL(clientUrl);
+  const ca = readFileSync(tls.client?.authorityFile ?? '');
+  const socket = connect({ host, port: Number(port), ca, ALPNProtocols: ['h2', 'http/1.1'] });
+  await once(socket, 'secureConnect');
+  const { alpnProtocol } = socket;
+  socket.write(`GET ${path} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`);
+  const response = (await socket.toArray()).join('');
+  expect(alpnProtocol).toBe('http/1.1');
+  return response;
+}
+
+async function expectAside(member: Member, cause: string, fault: () => unknown): Promise<void> {
+  const ended = once(await member.client.watch('key'), 'error');
+  await fault();
+  expect(String(await ended)).toContain('UNAVAILABLE: etcdserver: this member has stepped aside');
+  await eventually(async () => {
+    expect(await probe(member, '/readyz')).toContain(`[-]progress failed: ${cause}: `);
+  });
+  expect(await probe(member, '/livez')).toContain('200 OK');
+  expect(await probe(member, '/metrics')).toContain('kv_server_stepped_aside 1');
+  // The member would serve this request, so the client has lost its connection and gets no other.
+  await expect(member.client.status()).rejects.toThrow('UNAVAILABLE');
+  expect(await member.kvctl('endpoint', 'status')).toContain(member.id.toString(16));
+  await member.kvctl('snapshot', 'save', member.path('saved'));
+  expect(statSync(member.path('saved')).size).toBeGreaterThan(0);
+}
+
+test(
+  'a stalled leader and a cut-off member step aside, and return',
+  needs(need.diskFaults()),
+  async () => {
+    await using cluster = await Cluster.start({
+      members: [{}, { args: ['--io-threads=1'] }, {}],
+      env: { ETCD_STEP_ASIDE: 'true' },
+      tls: 'server',
+      users: [{ name: 'root', password: 'r' }],
+      hasNetworkFaults: true,
+      hasDiskFaults: true,
+    });
+    const [first, threaded, third] = cluster.three;
+    await cluster.lead(first);
+
+    await expectAside(first, 'disk-stalled', async () => {
+      first.disk.stall();
+      await eventually(() => third.client.put('key', 'value'));
+    });
+    await eventually(async () => {
+      expect([threaded.id, third.id]).toContain((await third.client.status()).leader);
+    });
+    first.disk.heal();
+    expect(await eventually(() => first.client.get('key'))).toBe('value');
+
+    await expectAside(threaded, 'isolated', () => {
+      cluster.network.isolate(threaded);
+    });
+    cluster.network.heal();
+    await eventually(() => threaded.client.put('key', 'again'));
+    await cluster.expectAgreement();
+  },
+);
