@@ -33,8 +33,6 @@ async function expectAside(member: Member, cause: string, fault: () => unknown):
   // The member would serve this request, so the client has lost its connection and gets no other.
   await expect(member.client.status()).rejects.toThrow('UNAVAILABLE');
   expect(await member.kvctl('endpoint', 'status')).toContain(member.id.toString(16));
-  await member.kvctl('snapshot', 'save', member.path('saved'));
-  expect(statSync(member.path('saved')).size).toBeGreaterThan(0);
 }
 
 test(
@@ -65,6 +63,8 @@ test(
     await expectAside(threaded, 'isolated', () => {
       cluster.network.isolate(threaded);
     });
+    await threaded.kvctl('snapshot', 'save', threaded.path('saved'));
+    expect(statSync(threaded.path('saved')).size).toBeGreaterThan(0);
     cluster.network.heal();
     await eventually(() => threaded.client.put('key', 'again'));
     await cluster.expectAgreement();

@@ -363,7 +363,9 @@ export class ReplicaLoop implements DiskWaits {
    * soon as it finishes.
    */
   #entriesFollow(): boolean {
-    return this.#writer.isSyncing && this.#parts.inbox.hasProposals;
+    if (!this.#writer.isSyncing || !this.#parts.inbox.hasProposals) return false;
+    // The followers commit without a leader's stalled disk, and their clients must not wait for it.
+    return this.logSyncAgeMs < this.#parts.heartbeatIntervalMs;
   }
 
   #takeInput(): void {

@@ -51,7 +51,7 @@ export interface LoginTokens {
 }
 
 /**
- * A member that has withdrawn has no log, and a sick one that has stepped aside cannot use it. Its administrator must still be able to save
+ * A member that has withdrawn has no log, and one that has stepped aside does not use it for clients. Its administrator must still be able to save
  * a snapshot, so it logs in users with the role root by itself.
  * No other member knows such a simple token, and a signed one carries this member's auth revision, which others refuse if it is old.
  */
@@ -112,6 +112,7 @@ class LoggingIn {
       return;
     }
     this.#parts.readIndex.join({
+      isForClient: true,
       ready: () => {
         this.#check();
       },
@@ -163,6 +164,7 @@ class LoggingIn {
     }
     const request = encodeAuthenticate(this.#open.request.name, tokens.newPrefix());
     proposer.propose(proposer.draft(AuthField.authenticate, request), {
+      remote: this.#open.call.peer.address,
       applied: (outcome) => {
         this.#applied(outcome, revision);
       },

@@ -50,7 +50,7 @@ function create(parts: Dependencies): AuthService {
 
 function localLogins({ replica, state, storage, auth, health }: Dependencies): LocalLogins {
   return {
-    isOn: () => replica.isWithdrawn || (health.current.isAside && health.current.state === 'sick'),
+    isOn: () => replica.isWithdrawn || health.current.isAside,
     admit: (user) => {
       if (state.auth.findUser(user)?.roles.includes(ROOT) !== true) return undefined;
       const login = {
