@@ -580,12 +580,19 @@ export const defects: readonly Defect[] = [
     row: '+',
     caughtBy: ['linearizability'],
     seedsMax: 40,
+    foundBySeed: 10,
     overrides: {
       machines: 3,
-      clients: 5,
-      thinkMs: 15,
-      network: { ...CALM_NETWORK, straggling: 0.02 },
-      faultEveryMs: new Map([['transfer', 300]]),
+      // A client whose write is held sends no reads, so there are many clients with long pauses.
+      clients: 60,
+      thinkMs: 400,
+      safetyMs: 8000,
+      syncMs: [1, 2],
+      network: { ...CALM_NETWORK, straggling: 0.005 },
+      faultEveryMs: new Map([
+        ['transfer', 150],
+        ['oneWay', 2000],
+      ]),
       outbreakEveryMs: 5000,
       config: { stepAside: true },
     },

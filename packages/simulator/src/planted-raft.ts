@@ -76,9 +76,10 @@ export function updatesThatMakeVoters(): () => void {
   );
 }
 
-/** A defect: a leader that is handing over serves reads without asking a quorum, although its successor may already be committing writes. */
+/** A defect: a leader that hands over serves reads by itself until it hears from its successor, which may already be committing writes. */
 export function unconfirmedReadsInHandover(): () => void {
   const unconfirmed = new WeakMap<RawNode, ReadState[]>();
+  const handingOver = new WeakSet<RawNode>();
   return all(
     replaced(
       RawNode.prototype,
@@ -86,7 +87,7 @@ export function unconfirmedReadsInHandover(): () => void {
       (readIndex) =>
         function (this: RawNode, context) {
           readIndex.call(this, context);
-          if (this.transferee !== NONE) unconfirmed.set(this, [{ context, index: this.commit }]);
+          if (handingOver.has(this)) unconfirmed.set(this, [{ context, index: this.commit }]);
         },
     ),
     replaced(
@@ -94,6 +95,8 @@ export function unconfirmedReadsInHandover(): () => void {
       'ready',
       (ready) =>
         function (this: RawNode) {
+          if (this.transferee !== NONE) handingOver.add(this);
+          else if (this.leader !== NONE) handingOver.delete(this);
           const next = ready.call(this);
           const readStates = [...next.readStates, ...(unconfirmed.get(this) ?? [])];
           unconfirmed.delete(this);

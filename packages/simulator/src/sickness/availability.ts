@@ -50,7 +50,9 @@ export class AvailabilityTrial {
 
     const cure = afflict(ailment, sick, this.#parts);
     const slowestRate = Math.min(...fleet.members.map(({ clock }) => clock.rate));
-    await this.#probe(this.#reactionMs(ailment, sick === leader) / slowestRate, () => healthy);
+    await this.#probe(this.#reactionMs(ailment, sick === leader) / slowestRate, () =>
+      fleet.members.filter(acceptsClients),
+    );
     const isShared = ailment === 'allDisksStalled';
     // No server can send the clients of a frozen process away.
     const judged = stepsAside && ailment !== 'frozen' ? fleet.members : healthy;
