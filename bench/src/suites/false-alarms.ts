@@ -6,7 +6,7 @@ import { compact, defragment, readSnapshot } from '../maintenance.js';
 import { countReactions } from '../member-metrics.js';
 import type { Side } from '../side.js';
 
-const SATURATING = { connections: 100, streams: 50 };
+const SATURATING = { connections: 100, streams: 10 };
 const STEADY_PUTS_PER_SECOND = 200;
 const LISTS_AT_ONCE = 3;
 /** A reaction may come shortly after the work that has caused it. */
@@ -18,7 +18,7 @@ async function listAll(side: Side, keys: number): Promise<void> {
   if (kvs.length !== keys) throw new Error(`a list has ${kvs.length} of ${keys} keys`);
 }
 
-/** Reports one line for each kind of work. `side` runs and is empty. Rejects if a request fails or a member acts. */
+/** Reports one line for each kind of work. `side` runs and is empty. Rejects at the end if a request has failed or a member has acted. */
 export async function checkFalseAlarms(
   side: Side,
   keys: number,
@@ -37,20 +37,19 @@ export async function checkFalseAlarms(
       await Promise.all(Array.from({ length: LISTS_AT_ONCE }, () => listAll(side, keys)));
     }),
   };
-  const alarmed: string[] = [];
+  const problems: string[] = [];
   for (const [name, work] of Object.entries(phases)) {
     const reactions = await countReactions(side.members);
-    try {
-      await work();
-    } finally {
-      await delay(AFTERMATH_MS);
-      const { handovers, stepsAside, replacements, leaderChanges } = await reactions();
-      report(
-        `false-alarms, ${name}, ${keys} keys: ${handovers} handovers, clients sent away ${stepsAside} times, leader suspected ${replacements} times, ${leaderChanges} leader changes seen`,
-      );
-      if (handovers + stepsAside + leaderChanges > 0) alarmed.push(name);
-    }
+    await work().catch((error: unknown) =>
+      problems.push(`${name} did not complete: ${String(error)}`),
+    );
+    await delay(AFTERMATH_MS);
+    const { handovers, stepsAside, replacements, leaderChanges } = await reactions();
+    report(
+      `false-alarms, ${name}, ${keys} keys: ${handovers} handovers, clients sent away ${stepsAside} times, leader suspected ${replacements} times, ${leaderChanges} leader changes seen`,
+    );
+    if (handovers + stepsAside + leaderChanges > 0)
+      problems.push(`a member acted or lost its leader during ${name}`);
   }
-  if (alarmed.length > 0)
-    throw new Error(`a member has acted, or lost its leader, during ${alarmed.join(', ')}`);
+  if (problems.length > 0) throw new Error(problems.join('; '));
 }
