@@ -16,7 +16,7 @@ export class BucketServer implements AsyncDisposable {
   /** The value for `--backup-dir`. */
   readonly address: string;
   /** Every request so far: `LIST` or its method, and the name that its sender has passed to `envOf`. */
-  readonly requests: { readonly kind: string; readonly user: string; readonly atMs: number }[] = [];
+  readonly requests: { readonly kind: string; readonly user: string }[] = [];
   readonly #server: Server;
   /** All keys, sorted. The contents of made-up files are computed when they are read. */
   #keys: string[] = [];
@@ -46,7 +46,7 @@ export class BucketServer implements AsyncDisposable {
       const key = decodeURIComponent(pathname.slice('/bucket/'.length));
       const kind = key === '' ? 'LIST' : (request.method ?? '');
       const [, user = ''] = /Credential=([^/]*)/.exec(request.headers.authorization ?? '') ?? [];
-      this.requests.push({ kind, user, atMs: performance.now() });
+      this.requests.push({ kind, user });
       buffer(request).then(
         (body) => {
           if (kind === 'LIST') response.end(this.#list(searchParams));

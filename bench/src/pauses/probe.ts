@@ -33,7 +33,9 @@ function observe(port: number): void {
     );
     before = at;
   };
-  setInterval(look, 1).unref();
+  // Each connection moves on to the next period. A long one costs an idle member little, but adds up the turns within it.
+  const periodsMs = (process.env['KV_PROBE_PERIODS_MS'] ?? '1').split(',').map(Number);
+  let timer = setInterval(look, periodsMs.shift()).unref();
   new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) {
       longest.collectionMs = Math.max(longest.collectionMs, duration);
@@ -43,6 +45,9 @@ function observe(port: number): void {
     look();
     socket.end(JSON.stringify(longest));
     longest = none();
+    if (periodsMs.length === 0) return;
+    clearInterval(timer);
+    timer = setInterval(look, periodsMs.shift()).unref();
   });
   server.listen(port, '127.0.0.1').unref();
 }

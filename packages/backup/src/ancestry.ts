@@ -8,6 +8,7 @@ import { errorOf, type Logger } from '@kv/base';
 import type { EntryId, Moment } from './file-name.js';
 import type { BackupHistory, Origin } from './history.js';
 import type { Lineage, LineageStore, PendingFork } from './lineage.js';
+import type { Listing } from './listing/listing.js';
 import type { OwnLog } from './own-log.js';
 
 /**
@@ -126,7 +127,7 @@ export class Ancestry {
    * Returns the origin to record for a backup history that begins now: why it begins, and from which history and entry
    * it forks.
    */
-  originAmong(histories: readonly BackupHistory[], nowMs: number): Origin {
+  async originAmong(listing: Listing, nowMs: number): Promise<Origin> {
     const fork = this.#fork;
     if (fork?.cause === 'restore') {
       const { cause, parent } = fork;
@@ -135,8 +136,12 @@ export class Ancestry {
       return { cause, parent: { id, at: { ...point, checksum: 0, timeMs: nowMs } } };
     }
     let shared: { readonly history: BackupHistory; readonly at: Moment } | undefined;
-    for (const history of histories) {
-      const at = history.files.findLast((file) => this.#log.relationTo(file) === 'same');
+    for (const history of listing.histories) {
+      const at = await listing.findLast(
+        history,
+        this.#log.comparable,
+        (file) => this.#log.relationTo(file) === 'same',
+      );
       if (at !== undefined && at.index >= (shared?.at.index ?? 0)) shared = { history, at };
     }
     if (shared === undefined) return { cause: fork?.cause ?? 'new', parent: undefined };

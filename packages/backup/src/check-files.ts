@@ -11,6 +11,7 @@ import { allNotesOf } from './encryption-state.js';
 import { DamagedFile, LockedFile } from './errors.js';
 import {
   digestNamesOf,
+  indexText,
   isBackupFile,
   storedNamesOf,
   type BackupFile,
@@ -18,6 +19,7 @@ import {
 } from './file-name.js';
 import type { BackupHistory, Gap, Span } from './history.js';
 import { readLogFile } from './log-file.js';
+import { scan } from './target/scan.js';
 import type { BackupTarget } from './target/target.js';
 
 /**
@@ -46,12 +48,22 @@ export async function checkFiles(
   return Array.from((await findErrors(target, files)).damaged.values(), ({ message }) => message);
 }
 
+export interface CheckOptions {
+  /** Which files are read. The default is all. Gaps are found in the whole history, because the names show them. */
+  readonly includes?: ((file: BackupFile | AnyNote) => boolean) | undefined;
+  /** Receives the number of files to read, and then a step for each. */
+  readonly progress?: { begin(what: string, total: number): void; add(count: number): void };
+}
+
 export async function checkHistory(
   target: BackupTarget,
   history: BackupHistory,
+  { includes = () => true, progress }: CheckOptions = {},
 ): Promise<HistoryCheck> {
   const notes = allNotesOf(history).filter(({ kind }) => kind !== 'unfinished');
-  const { damaged, unopened } = await findErrors(target, [...history.files, ...notes]);
+  const files = [...history.files, ...notes].filter(includes);
+  progress?.begin(`checking the history ${history.id}`, files.length);
+  const { damaged, unopened } = await findErrors(target, files, progress);
   // An error such as a missing permission or a lost connection is thrown, and not reported as damage. An operator might
   // delete an intact backup history that is reported as damaged.
   const unread = [...damaged.values()].find((error) => !isDamage(error));
@@ -74,22 +86,32 @@ const isDamage = (error: Error): boolean =>
 async function findErrors(
   target: BackupTarget,
   files: readonly (BackupFile | AnyNote)[],
+  progress?: CheckOptions['progress'],
 ): Promise<{ readonly damaged: ReadonlyMap<string, Error>; readonly unopened: readonly string[] }> {
   const errors: { readonly name: string; readonly listedAs: string; readonly error: Error }[] = [];
   const unopened: string[] = [];
+  /** The lowest index with an error in each folder. */
+  const failedFrom = new Map<string, number>();
   for (const file of files) {
     const [listedAs = file.name] = storedNamesOf(file);
     const record = (name: string) => (error: unknown) => {
       errors.push({ name, listedAs, error: errorOf(error) });
+      failedFrom.set(file.chain, Math.min(file.index, failedFrom.get(file.chain) ?? Infinity));
     };
     if ((await readWhole(target, file).catch(record(file.name))) === 'unopened') {
       unopened.push(file.name);
     }
     for (const name of digestNamesOf(file)) await readMarker(target, name).catch(record(name));
+    progress?.add(1);
   }
   // Ignore the errors of files that no longer exist: the leader may have expired or replaced them during the check.
-  const present = new Set(errors.length === 0 ? [] : (await target.list()).map(({ name }) => name));
-  const lasting = errors.filter(({ listedAs }) => present.has(listedAs));
+  const gone = new Set(errors.map(({ listedAs }) => listedAs));
+  for (const [folder, index] of failedFrom) {
+    for await (const page of scan(target, { folder, after: indexText(index) })) {
+      for (const { name } of page) gone.delete(name);
+    }
+  }
+  const lasting = errors.filter(({ listedAs }) => !gone.has(listedAs));
   return { damaged: new Map(lasting.map(({ name, error }) => [name, error])), unopened };
 }
 

@@ -2,7 +2,7 @@
  * Keeps the continuous backup of a cluster up to date. This code runs on every member, but only the leader writes. It
  * adds to one backup history: a sequence of Raft log entries with a random id, like a timeline in PostgreSQL.
  *
- * The work is done in rounds. Each round begins by listing the backup target, so a leader needs no state from its
+ * The work is done in rounds. Each round begins by listing the newest files, so a leader needs no state from its
  * predecessor. If two members both believe that they lead, they write the same entries twice. That is harmless, because
  * both write only committed entries. Followers list the target too: they retain the log entries that the backup still
  * lacks, and they report a backup that has stopped advancing.
@@ -23,18 +23,12 @@ import type { BackupSource } from '@kv/member';
 import { randomInt } from 'node:crypto';
 import { Ancestry } from './ancestry.js';
 import { AppliedMarks } from './applied-marks.js';
-import {
-  hasEncryptedFiles,
-  isWrittenFor,
-  lastCheckOf,
-  lastKeyedVerificationOf,
-  plainFilesOf,
-} from './encryption-state.js';
+import { isWrittenFor, lastCheckOf, lastKeyedVerificationOf } from './encryption-state.js';
 import { FullBackupSchedule, type Due } from './full-backup-schedule.js';
 import type { BackupHistory } from './history.js';
 import { HistoryWriter, LOG_FILE_BYTES } from './history-writer.js';
 import { noLineage, type LineageStore } from './lineage.js';
-import { Listing } from './listing.js';
+import { Listing, type ListingParts } from './listing/listing.js';
 import { OwnLog } from './own-log.js';
 import { BackupReports, restorePointStatus, type BackupStatus } from './status.js';
 import type { BackupTarget } from './target/target.js';
@@ -58,7 +52,10 @@ export interface BackupSettings {
   readonly allowsPlaintext?: boolean;
 }
 
-export interface BackupParts {
+export interface BackupParts extends Pick<
+  ListingParts,
+  'runListingJob' | 'outlines' | 'recentFiles'
+> {
   readonly source: BackupSource;
   readonly target: BackupTarget;
   readonly settings: BackupSettings;
@@ -140,7 +137,7 @@ export class ContinuousBackup {
   #closing: Promise<void> | undefined;
 
   constructor(parts: BackupParts) {
-    const { clock, logger, metrics, source, target, settings } = parts;
+    const { clock, logger, metrics, source, settings } = parts;
     const {
       lineage = noLineage,
       isForced = false,
@@ -152,7 +149,7 @@ export class ContinuousBackup {
     this.#ownLog = new OwnLog(source);
     this.#marks = new AppliedMarks(source, this.#ownLog, clock);
     this.#ancestry = new Ancestry(this.#ownLog, lineage, logger, isForced);
-    this.#listing = new Listing(target);
+    this.#listing = new Listing({ ...parts, signal });
     this.#writer = new HistoryWriter({
       ...parts,
       random,
@@ -166,6 +163,7 @@ export class ContinuousBackup {
       ...parts,
       signal,
       reports: this.#reports,
+      listing: this.#listing,
       intervalMs: settings.verifyIntervalMs,
       onBadBackup: (history, code) => {
         // If a restore verification gives a different HashKV than the member has, it is unknown which of the two is
@@ -196,7 +194,7 @@ export class ContinuousBackup {
   status(): BackupStatus {
     const history = this.#history;
     const newest = history?.runs[0];
-    const { histories } = this.#listing.catalogue;
+    const { plainFiles, encryptedFiles } = this.#listing.total();
     return {
       target: this.#parts.target.address,
       isWriter: this.#parts.source.isLeader(),
@@ -206,8 +204,8 @@ export class ContinuousBackup {
       history: history?.id ?? null,
       encryption: {
         recipients: this.#parts.recipients?.id ?? null,
-        isInUse: histories.some(hasEncryptedFiles),
-        plainFiles: plainFilesOf(histories).length,
+        isInUse: encryptedFiles > 0,
+        plainFiles,
         check: restorePointStatus(history && lastCheckOf(history)),
       },
     };
@@ -241,6 +239,7 @@ export class ContinuousBackup {
       }
     };
     this.#isFinishing = true;
+    this.#listing.review(this.#history);
     this.#timer?.cancel();
     await this.#within(limitMs, write());
     await this.close();
@@ -256,7 +255,13 @@ export class ContinuousBackup {
       await this.#within(graceMs, last);
     }
     this.#ending.abort(new Error('the member is closing'));
-    const tasks = [this.#samples, this.#rounds, this.#fullBackups, this.#verifications];
+    const tasks = [
+      this.#samples,
+      this.#rounds,
+      this.#fullBackups,
+      this.#verifications,
+      this.#listing,
+    ];
     await this.#within(CLOSE_MS, Promise.all(tasks.map(async ({ running }) => running)));
     this.#parts.source.keepFrom(undefined);
     this.#parts.target.close();
@@ -294,6 +299,8 @@ export class ContinuousBackup {
       isLeader !== this.#wasLeader;
     if (this.#rounds.isBusy || !(this.#rounds.isDue || isUrgent)) return;
     if (isLeader !== this.#wasLeader) this.#isAdvancing = false;
+    // A full backup whose upload took long is not among the newest files, so a follower may not have seen it yet.
+    if (isLeader && !this.#wasLeader) this.#listing.review(this.#history);
     this.#wasLeader = isLeader;
     this.#lastRound = { atMs, logBytes, logBytesBefore: last.logBytes };
     // A backup round starts every half backup interval. The other half leaves time for the writing itself, and for one
@@ -327,12 +334,13 @@ export class ContinuousBackup {
       // Check for a running full backup before listing the target, because one that completes during the listing may be
       // missing from it.
       const wasUploading = this.#fullBackups.isBusy;
-      const { histories } = await this.#refreshListing();
+      const histories = await this.#refreshListing();
       // Confirm leadership after listing the target. A confirmed leader has every entry that was committed before, so a
       // listed entry that it lacks comes from a different backup history. In the opposite order, a successor could have
       // written that entry in between.
       const isConfirmed = source.isLeader() && (await this.#sample().then(() => source.isLeader()));
       this.#recognize(histories);
+      this.#listing.pace(this.#history, isConfirmed);
       if (isConfirmed) await this.#write(wasUploading);
       else this.#follow();
       await this.#ancestry.save();
@@ -342,8 +350,8 @@ export class ContinuousBackup {
   }
 
   #refreshListing(): ReturnType<Listing['refresh']> {
-    // If this member's backup history has stopped advancing, the leader may be writing another one, so the whole target
-    // is listed.
+    // If this member's backup history has stopped advancing, the leader may be writing another one, so all histories
+    // are listed.
     return this.#listing.refresh(this.#isAdvancing ? this.#history : undefined);
   }
 
@@ -353,7 +361,7 @@ export class ContinuousBackup {
     this.#schedule.observe(this.#history);
     if (this.#parts.recipients !== undefined) {
       this.#reports.listedEncrypted(
-        plainFilesOf(histories).length,
+        this.#listing.total().plainFiles,
         (this.#history && lastKeyedVerificationOf(this.#history))?.timeMs ?? 0,
         (this.#history && lastCheckOf(this.#history))?.timeMs ?? 0,
       );
@@ -393,7 +401,7 @@ export class ContinuousBackup {
     const { recipients, settings, source } = this.#parts;
     if (recipients !== undefined || settings.allowsPlaintext === true) return;
     // A restore with a new token gives the cluster a new and empty folder, so the listing alone would not protect its data.
-    const isListed = this.#listing.catalogue.histories.some(hasEncryptedFiles);
+    const isListed = this.#listing.total().encryptedFiles > 0;
     if (!isListed && !this.#ancestry.isRestoredFromEncrypted) return;
     const tip = this.#history && this.#writer.tipOf(this.#history);
     this.#writer.keepFrom(tip?.entry.index ?? source.position().index);
@@ -424,7 +432,7 @@ export class ContinuousBackup {
       return;
     }
     await this.#writer.appendLog(tip, own);
-    const { histories } = await this.#listing.refresh(own);
+    const histories = await this.#listing.refresh(own);
     this.#recognize(histories);
     const history = this.#history;
     this.#isAdvancing = history !== undefined;
@@ -432,7 +440,8 @@ export class ContinuousBackup {
     // Warn about other backup histories only if none was just marked as contained in this one. The listing predates
     // that `contains` note, so the warning could be wrong.
     if (!(await this.#writer.noteContained(history, histories)) && history.reachesEnd) {
-      this.#reports.otherHistories(history, histories, this.#parts.target.address);
+      const { bytes } = this.#listing.total(history);
+      this.#reports.otherHistories(history, histories, bytes, this.#parts.target.address);
     }
     if (history.reachesEnd) this.#reports.succeeded('backup', clock.wallMs());
     if (wasUploading || this.#fullBackups.isBusy || this.#closing !== undefined) return;

@@ -12,14 +12,6 @@ export const allNotesOf = ({
   lagNotes = [],
 }: BackupHistory): readonly AnyNote[] => [...notes, ...lagNotes, ...encryptionNotes];
 
-/** Returns the full backups and log files that anybody can read who can read the target. */
-export const plainFilesOf = (histories: readonly BackupHistory[]): readonly BackupFile[] =>
-  histories.flatMap(({ files }) => files.filter((file) => holdsData(file) && !file.encryption));
-
-export const hasEncryptedFiles = ({ files, encryptionNotes = [] }: BackupHistory): boolean =>
-  files.some(({ encryption }) => encryption !== undefined) ||
-  encryptionNotes.some(({ kind }) => kind === 'unfinished');
-
 /** Whether a restore of this run needs a key. */
 export const isEncrypted = ({ image, logs }: Run): boolean =>
   [image, ...logs].some(({ encryption }) => encryption !== undefined);

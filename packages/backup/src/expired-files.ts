@@ -3,7 +3,7 @@
  * expire by their number and their log indexes. A date can only keep a file longer.
  */
 import { allNotesOf, lastCheckOf, lastKeyedVerificationOf } from './encryption-state.js';
-import { storedNamesOf, type BackupFile } from './file-name.js';
+import type { AnyNote, BackupFile } from './file-name.js';
 import type { BackupHistory } from './history.js';
 
 /**
@@ -21,16 +21,19 @@ export interface Retention {
   readonly isDueByDate: boolean;
 }
 
-/** Returns the earliest date of the files that follow a full backup, or Infinity if there are none. */
-function earliestAfter(files: readonly BackupFile[], { index }: BackupFile): number {
-  return files.reduce(
-    (ms, file) => (file.index > index ? Math.min(ms, file.timeMs) : ms),
-    Infinity,
-  );
+/** Returns for the index of each file the earliest date of the files with higher indexes, or Infinity if there are none. */
+function earliestDatesAfter(files: readonly BackupFile[]): ReadonlyMap<number, number> {
+  const dates = new Map<number, number>();
+  let earliestMs = Infinity;
+  for (const { index, timeMs } of files.toReversed()) {
+    if (!dates.has(index)) dates.set(index, earliestMs);
+    earliestMs = Math.min(earliestMs, timeMs);
+  }
+  return dates;
 }
 
 /**
- * Returns the names of the files that precede the newest `keep` full backups. `written` names the full backup that was
+ * Returns the files that precede the newest `keep` full backups. `written` names the full backup that was
  * just written; if several end at the same entry, it counts as the newest. Full backups come first in the result, so an
  * interrupted removal leaves only log files without a full backup, which the next removal deletes.
  *
@@ -41,19 +44,20 @@ export function expiredFiles(
   history: BackupHistory,
   { keep, isDueByDate }: Retention,
   written: string,
-): readonly string[] {
+): readonly (BackupFile | AnyNote)[] {
   const { files } = history;
   const notes = allNotesOf(history);
   const fullBackups = files
     .filter(({ kind }) => kind === 'db')
     .reverse()
     .sort((a, b) => b.index - a.index || Number(b.name === written) - Number(a.name === written));
+  const earliestAfter = earliestDatesAfter(files);
   let kept = Math.max(1, keep);
   const keptMax = kept + UNCOUNTED_MAX;
   for (const [n, file] of fullBackups.entries()) {
     if (n >= kept || kept === keptMax) break;
     const isMisdated =
-      file.timeMs > earliestAfter(files, file) + DATE_TOLERANCE_MS ||
+      file.timeMs > (earliestAfter.get(file.index) ?? Infinity) + DATE_TOLERANCE_MS ||
       file.timeMs < (fullBackups[n + 1]?.timeMs ?? 0) - DATE_TOLERANCE_MS;
     if (isMisdated || (isDueByDate && file.name === written)) kept += 1;
   }
@@ -75,5 +79,5 @@ export function expiredFiles(
   );
   // The last of the earlier notes says whether a follower lagged when it wrote the oldest full backup.
   const lags = (history.lagNotes ?? []).filter(({ index }) => index < oldest.index).slice(0, -1);
-  return [...fullBackups.slice(kept), ...others, ...unfinished, ...lags].flatMap(storedNamesOf);
+  return [...fullBackups.slice(kept), ...others, ...unfinished, ...lags];
 }

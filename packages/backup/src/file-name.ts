@@ -64,6 +64,8 @@ export interface BackupFile extends Moment, Place {
   readonly sinceMs?: number;
   /** Absent for a plain file. */
   readonly encryption?: Encryption;
+  /** Only in a member's outline: the number of consecutive log files that this one stands for. It has the name of the last. */
+  readonly folded?: number;
 }
 
 /** What the digest files of an encrypted file say about it. */
@@ -130,9 +132,11 @@ const ID = String.raw`[\da-f]{8}|legacy-${TIME}`;
 const NO_PARENT = 'none';
 const ENCRYPTED = '.age';
 
-const placePattern = new RegExp(
-  String.raw`^(?<chain>(?:(?<cluster>.*)/)?(?:history-${TIME}-[\da-f]{8}|${TIME}-[\da-f]+))/` +
-    String.raw`(?<index>\d{16})-(?<term>\d+)(?:-(?<since>${TIME}))?-(?<checksum>[\da-f]{8})-(?<revision>\d+)-(?<time>${TIME})(?<rest>[^/]*)$`,
+const chainPattern = new RegExp(
+  String.raw`^(?:(.*)/)?(?:history-${TIME}-[\da-f]{8}|${TIME}-[\da-f]+)$`,
+);
+const filePattern = new RegExp(
+  String.raw`^(\d{16})-(\d+)(?:-(${TIME}))?-([\da-f]{8})-(\d+)-(${TIME})(?:-(\d{16})\.log|([^/]*))$`,
 );
 const originPattern = new RegExp(
   String.raw`^-(${FORK_CAUSES.join('|')})-(${ID}|${NO_PARENT})\.origin$`,
@@ -148,8 +152,30 @@ const hexText = (value: number): string => value.toString(16).padStart(8, '0');
 /** Formats a time as `20300131T120000123Z`, so that file names sort in time order. */
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:.]/g, '');
 
-const timeOf = (text: string): number =>
-  Date.parse(text.replace(/^(....)(..)(..)T(..)(..)(..)(...)Z$/, '$1-$2-$3T$4:$5:$6.$7Z'));
+/** A backup can have a million names. Neighbours share their folder and their hour, which are therefore parsed and stored only once. */
+function rememberingLast<T>(parse: (text: string) => T): (text: string) => T {
+  let last: { readonly text: string; readonly value: T } | undefined;
+  return (text) => {
+    if (last?.text !== text) last = { text, value: parse(text) };
+    return last.value;
+  };
+}
+
+const hourOf = rememberingLast((text) =>
+  Date.parse(text.replace(/^(....)(..)(..)T(..)$/, '$1-$2-$3T$4:00:00Z')),
+);
+
+function timeOf(text: string): number {
+  const [minutes, ms] = [Number(text.slice(11, 13)), Number(text.slice(13, 18))];
+  return minutes < 60 && ms < 60_000 ? hourOf(text.slice(0, 11)) + minutes * 60_000 + ms : NaN;
+}
+
+const placeOf = rememberingLast((chain) => {
+  const parts = chainPattern.exec(chain);
+  return parts && { chain, cluster: parts[1] ?? '' };
+});
+
+export const isHistoryFolder = (folder: string): boolean => chainPattern.test(folder);
 
 /** Returns the folder name for a new backup history. `id` is a random 32-bit number. */
 export const historyFolder = (timeMs: number, id: number): string =>
@@ -213,48 +239,45 @@ export function noteName(
 /** Parses the names of a listing, and joins each encrypted file with its digest files. Other names are left out. */
 export function parseNames(stored: readonly StoredFile[]): readonly (BackupFile | AnyNote)[] {
   const parsed: (BackupFile | AnyNote | undefined)[] = [];
-  const encrypted = new Map<string, BackupFile | AnyNote | undefined>();
-  const digested = new Map<string, Omit<Encryption, 'isMissing'>>();
-  for (const file of stored) {
-    const meaning = meaningOf(file);
-    if (meaning.type === 'digest') {
-      const { subject, recipients, sha256 } = meaning;
-      const digests = [...(digested.get(subject)?.digests ?? []), { name: file.name, sha256 }];
-      digested.set(subject, { recipients, digests });
-    } else if (meaning.type === 'encrypted') encrypted.set(file.name, meaning.file);
-    else parsed.push(meaning.file);
+  // In sorted order, digest files follow their encrypted file. A listing is sorted already, which makes this cheap.
+  const sorted = stored.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  let open: EncryptedFile | undefined;
+  for (const { name, bytes } of sorted) {
+    const [, subject, recipients = '', sha256 = ''] =
+      (name.endsWith('.digest') ? DIGEST.exec(name) : null) ?? [];
+    if (subject === undefined && !name.endsWith(ENCRYPTED)) {
+      parsed.push(parseName(name, bytes));
+      continue;
+    }
+    if (open === undefined || open.name !== subject) {
+      if (open !== undefined) parsed.push(parseEncrypted(open));
+      open = subject === undefined ? { name, bytes } : { name: subject, bytes: undefined };
+    }
+    if (subject === undefined) continue;
+    const digests = (open.encryption?.digests ?? []).concat({ name, sha256 });
+    open.encryption = { recipients, digests, isMissing: open.bytes === undefined };
   }
-  for (const name of new Set([...encrypted.keys(), ...digested.keys()])) {
-    const file = encrypted.get(name) ?? parseName(name.slice(0, -ENCRYPTED.length), 0);
-    if (file?.kind !== 'db' && file?.kind !== 'log') continue;
-    const digest = digested.get(name);
-    parsed.push(
-      digest === undefined
-        ? { ...file, name, kind: 'unfinished' }
-        : { ...file, name, encryption: { ...digest, isMissing: !encrypted.has(name) } },
-    );
-  }
+  if (open !== undefined) parsed.push(parseEncrypted(open));
   return parsed.filter((each) => each !== undefined);
 }
 
-type Meaning =
-  | { readonly type: 'plain' | 'encrypted'; readonly file: BackupFile | AnyNote | undefined }
-  | ({ readonly type: 'digest' } & Record<'subject' | 'recipients' | 'sha256', string>);
+interface EncryptedFile {
+  readonly name: string;
+  /** Undefined if only digest files are listed. */
+  readonly bytes: number | undefined;
+  encryption?: Encryption;
+}
 
-/** A member lists its backup twice a minute. Parsing the names of a week each time would stall it for a fifth of a second. */
-const meanings = new WeakMap<StoredFile, Meaning>();
-
-function meaningOf(stored: StoredFile): Meaning {
-  let meaning = meanings.get(stored);
-  if (meaning !== undefined) return meaning;
-  const { name, bytes } = stored;
-  const [, subject, recipients = '', sha256 = ''] = DIGEST.exec(name) ?? [];
-  if (subject !== undefined) meaning = { type: 'digest', subject, recipients, sha256 };
-  else if (name.endsWith(ENCRYPTED)) {
-    meaning = { type: 'encrypted', file: parseName(name.slice(0, -ENCRYPTED.length), bytes) };
-  } else meaning = { type: 'plain', file: parseName(name, bytes) };
-  meanings.set(stored, meaning);
-  return meaning;
+function parseEncrypted({
+  name,
+  bytes = 0,
+  encryption,
+}: EncryptedFile): BackupFile | AnyNote | undefined {
+  const file = parseName(name.slice(0, -ENCRYPTED.length), bytes);
+  if (file?.kind !== 'db' && file?.kind !== 'log') return undefined;
+  return encryption === undefined
+    ? { ...file, name, kind: 'unfinished' }
+    : Object.assign(file, { name, encryption });
 }
 
 /** Returns the names to delete for a file, in this order. An interruption then leaves an unfinished file, which is no sign of a loss. */
@@ -268,26 +291,41 @@ export const digestNamesOf = (file: BackupFile | AnyNote): readonly string[] =>
 
 /** Parses the name of a plain backup file or of a note. Returns undefined for any other name. */
 export function parseName(name: string, bytes: number): BackupFile | AnyNote | undefined {
-  const parts = placePattern.exec(name)?.groups;
-  if (parts === undefined) return undefined;
-  const { chain = '', cluster = '', since, checksum = '', time = '', rest = '' } = parts;
-  const common = {
-    name,
-    bytes,
-    chain,
-    cluster,
-    index: Number(parts['index']),
-    term: Number(parts['term']),
-    checksum: parseInt(checksum, 16),
-    revision: Number(parts['revision']),
-    timeMs: timeOf(time),
-  };
-  const times = since === undefined ? {} : { sinceMs: timeOf(since) };
-  if (Number.isNaN(common.timeMs) || Number.isNaN(times.sinceMs)) return undefined;
-  const [, first] = /^-(\d{16})\.log$/.exec(rest) ?? [];
-  const counters = [common.index, common.term, common.revision, Number(first ?? 0)];
-  if (!counters.every(Number.isSafeInteger)) return undefined;
-  if (first !== undefined) return { ...common, ...times, kind: 'log', first: Number(first) };
+  const slash = name.lastIndexOf('/');
+  const place = placeOf(name.slice(0, Math.max(0, slash)));
+  const parts = filePattern.exec(name.slice(slash + 1));
+  if (place === null || parts === null) return undefined;
+  const { chain, cluster } = place;
+  const { 3: since, 4: checksumText = '', 6: time = '', 7: firstText, 8: rest = '' } = parts;
+  const [index, term, revision] = [Number(parts[1]), Number(parts[2]), Number(parts[5])];
+  const [checksum, timeMs, first] = [
+    parseInt(checksumText, 16),
+    timeOf(time),
+    Number(firstText ?? 0),
+  ];
+  const sinceMs = since === undefined ? undefined : timeOf(since);
+  if (![index, term, revision, first, timeMs, sinceMs ?? 0].every(Number.isSafeInteger))
+    return undefined;
+  // Nearly all files take this path. One literal is several times faster and smaller than the spreads below.
+  if (firstText !== undefined && sinceMs !== undefined) {
+    return {
+      name,
+      bytes,
+      chain,
+      cluster,
+      index,
+      term,
+      checksum,
+      revision,
+      timeMs,
+      sinceMs,
+      kind: 'log',
+      first,
+    };
+  }
+  const common = { name, bytes, chain, cluster, index, term, checksum, revision, timeMs };
+  const times = sinceMs === undefined ? {} : { sinceMs };
+  if (firstText !== undefined) return { ...common, kind: 'log', first };
   if (rest === '.db' || rest === '.ok' || rest === '.idle') {
     return { ...common, ...times, kind: rest.slice(1) as FileKind, first: common.index };
   }

@@ -9,7 +9,7 @@ import type { Ancestry } from './ancestry.js';
 import type { AppliedMarks } from './applied-marks.js';
 import { describeOrigin } from './describe.js';
 import { writeData, writeEmpty, type DataWriterParts } from './encrypted-files.js';
-import { expiredFiles, type Retention } from './expired-files.js';
+import type { Retention } from './expired-files.js';
 import {
   historyFolder,
   historyIdOf,
@@ -22,7 +22,7 @@ import {
   type NoteSubject,
 } from './file-name.js';
 import type { BackupHistory } from './history.js';
-import type { Listing } from './listing.js';
+import type { Listing } from './listing/listing.js';
 import type { OwnLog } from './own-log.js';
 import { writeLog } from './write-files.js';
 
@@ -174,6 +174,7 @@ export class HistoryWriter {
       if (isOpening) this.#opening = { folder, entry: state };
       const name = fullBackupName(folder, state);
       written = await writeData(this.#parts, name, fullBackup.chunks, signal, fullBackup.bytes);
+      this.#parts.listing.changed(name);
     } finally {
       this.#opening = undefined;
       await fullBackup.close();
@@ -198,18 +199,18 @@ export class HistoryWriter {
 
   async #beginHistory(state: Moment): Promise<string> {
     const { ancestry, listing, random, logger, target } = this.#parts;
-    const { histories } = await listing.refresh();
+    const histories = await listing.refresh();
     const unused = histories.find(({ folder, end }) => folder === this.#unused && !end);
     if (unused !== undefined) return unused.folder;
     const folder = historyFolder(state.timeMs, random(0x10000) * 0x10000 + random(0x10000));
-    const { cause, parent } = ancestry.originAmong(histories, state.timeMs);
+    const { cause, parent } = await ancestry.originAmong(listing, state.timeMs);
     await this.#writeNote(folder, parent?.at ?? state, {
       kind: 'origin',
       cause,
       parent: parent?.id,
     });
     this.#unused = folder;
-    const begun = (await listing.refresh()).histories.find((each) => each.folder === folder);
+    const begun = (await listing.refresh()).find((each) => each.folder === folder);
     logger.log('info', 'began a new history in the backup', {
       target: target.address,
       history: historyIdOf(folder),
@@ -261,27 +262,32 @@ export class HistoryWriter {
       await writeEmpty(target, name, signal);
     }
     this.#idleFiles = names;
-    for (const name of before.filter((each) => !names.includes(each))) await listing.remove(name);
+    for (const name of before.filter((each) => !names.includes(each))) {
+      await target.remove(name);
+      listing.changed(name);
+    }
   }
 
   async #writeNote(folder: string, state: Moment, subject: NoteSubject | LagChange): Promise<void> {
     const { target, listing, signal } = this.#parts;
     const name = noteName(folder, state, subject);
     await writeEmpty(target, name, signal);
-    listing.added(name);
+    listing.changed(name);
   }
 
   async #removeExpired(folder: string, retention: Retention, written: string): Promise<void> {
-    const { listing, ancestry, source, target, clock, signal } = this.#parts;
-    const history = (await listing.refresh()).histories.find((each) => each.folder === folder);
-    // Confirm again that this member leads and that the backup history is its own, because the upload took time. If
-    // another cluster has written into the history meanwhile, this member must not expire its files.
-    await source.confirmLeader(signal);
-    if (history === undefined || !ancestry.descendsFrom(history)) return;
-    for (const name of expiredFiles(history, retention, written)) await listing.remove(name);
-    // A clock that is ahead would make the running uploads of other clusters look abandoned. The date of the previous
-    // full backup is a second opinion.
-    const previous = history.files.findLast(({ kind, name }) => kind === 'db' && name !== written);
-    await target.sweep(Math.min(clock.wallMs() - ABANDONED_AFTER_MS, previous?.timeMs ?? 0));
+    const { listing, ancestry, source, clock, signal } = this.#parts;
+    await listing.expire(folder, { ...retention, written }, async (history) => {
+      // Confirm again that this member leads and that the backup history is its own, because the upload took time. If
+      // another cluster has written into the history meanwhile, this member must not expire its files.
+      await source.confirmLeader(signal);
+      if (!ancestry.descendsFrom(history)) return undefined;
+      // A clock that is ahead would make the running uploads of other clusters look abandoned. The date of the previous
+      // full backup is a second opinion.
+      const previous = history.files.findLast(
+        ({ kind, name }) => kind === 'db' && name !== written,
+      );
+      return Math.min(clock.wallMs() - ABANDONED_AFTER_MS, previous?.timeMs ?? 0);
+    });
   }
 }

@@ -3,6 +3,7 @@
  * a revision always denotes the same state. This file works out from file names alone which histories a backup has, and
  * what each can restore.
  */
+import { bisect } from './bisect.js';
 import {
   historyIdOf,
   isEncryptionNote,
@@ -17,6 +18,7 @@ import {
   type Moment,
   type Note,
 } from './file-name.js';
+import { groupBy } from './group-by.js';
 import { runsOf, type Run } from './runs.js';
 
 /**
@@ -138,6 +140,7 @@ export class BackupHistory {
 
   /** Returns a view of this backup history without the named files, for example because they are damaged. */
   without(names: ReadonlySet<string>): BackupHistory {
+    if (names.size === 0) return this;
     const files = this.files.filter(({ name }) => !names.has(name));
     const { notes, encryptionNotes = [], lagNotes = [] } = this;
     return new BackupHistory(this.folder, files, [...notes, ...encryptionNotes, ...lagNotes]);
@@ -184,12 +187,14 @@ export class BackupHistory {
     const isResumed = this.notes.some(
       ({ kind, index }) => kind === 'resumed' && after < index && index <= before,
     );
-    const folder = this.files.findLast(({ index }) => index <= after)?.chain;
-    const wentOn = this.files.some(
-      ({ kind, index, chain }) =>
-        (kind === 'log' || kind === 'idle') && index > after && chain === folder,
-    );
-    return wentOn && !isResumed;
+    if (isResumed) return false;
+    const { files } = this;
+    const next = bisect(files.length, (n) => (files[n]?.index ?? 0) <= after);
+    for (let n = next; n < files.length; n++) {
+      const { kind, chain } = files[n] ?? {};
+      if ((kind === 'log' || kind === 'idle') && chain === files[next - 1]?.chain) return true;
+    }
+    return false;
   }
 }
 
@@ -198,8 +203,8 @@ export function historiesOf(
   files: readonly BackupFile[],
   notes: readonly AnyNote[],
 ): readonly BackupHistory[] {
-  const filesIn = byFolder(files);
-  const notesIn = byFolder(notes);
+  const filesIn = groupBy(files, ({ chain }) => chain);
+  const notesIn = groupBy(notes, ({ chain }) => chain);
   const histories: BackupHistory[] = [];
   for (const folder of [...new Set([...filesIn.keys(), ...notesIn.keys()])].sort()) {
     const history = new BackupHistory(folder, filesIn.get(folder) ?? [], notesIn.get(folder) ?? []);
@@ -213,16 +218,6 @@ export function historiesOf(
     } else histories.push(history);
   }
   return histories;
-}
-
-function byFolder<T extends BackupFile | AnyNote>(all: readonly T[]): ReadonlyMap<string, T[]> {
-  const folders = new Map<string, T[]>();
-  for (const each of all) {
-    const folder = folders.get(each.chain);
-    if (folder === undefined) folders.set(each.chain, [each]);
-    else folder.push(each);
-  }
-  return folders;
 }
 
 /**

@@ -18,6 +18,7 @@ export type { FoundingRestore, RestoredForFounding } from './founding/restore-fo
 export { restoreInThread } from './founding/run-in-thread.js';
 export type { BackupHistory } from './history.js';
 export { lineageFile, lineageOfRestore } from './lineage.js';
+export { outlineFile } from './listing/saved-outlines.js';
 export { restoreMoment, storeIn } from './replay-run.js';
 export {
   checkFounderUrls,
@@ -32,10 +33,10 @@ export type { RestorePoint, RestoreRequest } from './restore-point.js';
 export type { Run } from './runs.js';
 export type { BackupStatus, MomentStatus } from './status.js';
 export { openPlace, openTarget } from './target/open-target.js';
-export type { BackupTarget, StoredFile } from './target/target.js';
+export type { BackupTarget, ScanRange, StoredFile } from './target/target.js';
 export { recordVerification } from './verification/record.js';
 export { runTrial } from './verification/restore-and-hash.js';
 export type { TrialResult, TrialTask } from './verification/restore-and-hash.js';
-export { tryOutInThread } from './verification/run-in-thread.js';
+export { listInThread, tryOutInThread } from './verification/run-in-thread.js';
 export type { TrialPlace } from './verification/run-in-thread.js';
 export { checkFiles, checkHistory } from './check-files.js';

@@ -11,7 +11,9 @@ import type { LagNote } from './file-name.js';
 export function assertNoLagAt(notes: readonly LagNote[], timeMs: number): void {
   for (const [n, note] of notes.entries()) {
     if (note.kind !== 'lagging' || timeMs < note.timeMs) continue;
-    const end = notes.find(({ kind }, at) => at > n && kind === 'current');
+    let at = n;
+    while (notes[at]?.kind === 'lagging') at += 1;
+    const end = notes[at];
     if (end !== undefined && end.timeMs <= timeMs) continue;
     const period = `from ${isoTime(note.timeMs)} ${end === undefined ? 'on' : `to ${isoTime(end.timeMs)}`}`;
     throw new BackupError(

@@ -69,7 +69,7 @@ export function lineageFile(dataDir: string, isEmbedded: boolean = false): Linea
  * The file changes in every round of the backup. A temporary name would vanish as often, and make `cp -r` of the data directory fail, which
  * `kubeadm upgrade` runs. So one write replaces the text in place, with spaces over the rest of a longer one, and a kill leaves it whole.
  */
-async function overwrite(path: string, text: string): Promise<void> {
+export async function overwrite(path: string, text: string): Promise<void> {
   await using file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
   await file.writeFile(text.padEnd((await file.stat()).size));
 }

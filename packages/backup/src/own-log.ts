@@ -2,6 +2,7 @@
 import type { BackupSource } from '@kv/member';
 import type { Entry } from '@kv/raft';
 import { crc32c } from '@kv/wire/crc32c';
+import { bisect } from './bisect.js';
 import type { EntryId } from './file-name.js';
 
 /**
@@ -88,6 +89,13 @@ export class OwnLog {
     const own = this.checksumAt(index);
     if (own === 0 || checksum === 0) return 'unknown';
     return own === checksum ? 'same' : 'different';
+  }
+
+  /** The lowest and the highest index for which `relationTo` can return `same`. */
+  get comparable(): { readonly from: number; readonly to: number } {
+    const to = this.#source.position().index;
+    const first = 1 + bisect(to, (n) => this.#source.termOf(n + 1) === undefined);
+    return { from: Math.min(first, ...this.remembered.map(({ index }) => index)), to };
   }
 
   termAt(index: number): number | undefined {

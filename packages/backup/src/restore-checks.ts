@@ -16,9 +16,10 @@ const CHANGES_NAMED = 10;
 
 /** A restore gives a cluster a new ID but the same clients, so the histories of all clusters count. */
 export function highestRevision(histories: readonly BackupHistory[]): number {
-  return histories
-    .flatMap(({ files }) => files)
-    .reduce((most, { revision }) => Math.max(most, revision), 0);
+  let most = 0;
+  for (const { files } of histories)
+    for (const { revision } of files) most = Math.max(most, revision);
+  return most;
 }
 
 /**

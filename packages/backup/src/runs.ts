@@ -8,7 +8,9 @@
  *                            full backup 200 ───────── log 241..300 ──▶ the same end
  * ```
  */
+import { bisect } from './bisect.js';
 import { isSameEntry, type BackupFile } from './file-name.js';
+import { groupBy } from './group-by.js';
 
 /**
  * A full backup, and the log files to apply to it, in order. `image` is the full backup, and `end` is the last file of
@@ -33,20 +35,34 @@ export interface Run {
  */
 export function runsOf(files: readonly BackupFile[]): readonly Run[] {
   const present = files.filter(({ encryption }) => encryption?.isMissing !== true);
-  const logs = present.filter(({ kind }) => kind === 'log').sort((a, b) => a.first - b.first);
-  const idle = files.filter(({ kind }) => kind === 'idle');
+  const logs = groupBy(
+    present.filter(({ kind }) => kind === 'log'),
+    ({ chain }) => chain,
+  );
+  const links = new Map(Array.from(logs, ([chain, each]) => [chain, new LinkedLogs(each)]));
+  const idle = groupBy(
+    files.filter(({ kind }) => kind === 'idle'),
+    ({ index }) => index,
+  );
   return present
     .filter(({ kind }) => kind === 'db')
-    .map((fullBackup): Run => {
-      const path = longestPath(
-        fullBackup,
-        logs.filter(({ chain }) => chain === fullBackup.chain),
-      );
-      const end = path.at(-1) ?? fullBackup;
-      const untilMs = idle
+    .map((image): Run => {
+      const linked = links.get(image.chain);
+      const end = linked?.endAfter(image) ?? image;
+      const untilMs = (idle.get(end.index) ?? [])
         .filter((file) => file.chain === end.chain && isSameEntry(file, end))
         .reduce((newest, { timeMs }) => Math.max(newest, timeMs), end.timeMs);
-      return { image: fullBackup, logs: path, end, untilMs, files };
+      let path: readonly BackupFile[] | undefined;
+      return {
+        image,
+        // Every run has all later log files, so the lists of all runs together would grow with the square of the age.
+        get logs() {
+          return (path ??= linked?.pathAfter(image) ?? []);
+        },
+        end,
+        untilMs,
+        files,
+      };
     })
     .sort(
       (a, b) =>
@@ -56,22 +72,37 @@ export function runsOf(files: readonly BackupFile[]): readonly Run[] {
     );
 }
 
-/**
- * Returns the longest gapless sequence of log files after a full backup. `logs` must be sorted by their first entry.
- * Where several files could come next, the one that reaches the highest index is taken.
- */
-function longestPath(fullBackup: BackupFile, logs: readonly BackupFile[]): readonly BackupFile[] {
-  const path: BackupFile[] = [];
-  let last = fullBackup;
-  let next = fullBackup;
-  for (const log of logs) {
-    if (log.first > last.index + 1) {
-      if (log.first > next.index + 1) break;
-      path.push(next);
-      last = next;
+/** The log files of one folder. Where several could come next, the one that reaches the highest index is taken. */
+class LinkedLogs {
+  /** Both `first` and `index` ascend, because a file that reaches no further than an earlier one is never taken. */
+  readonly #logs: BackupFile[] = [];
+  /** The files that no other continues. */
+  readonly #ends: readonly BackupFile[];
+
+  constructor(logs: readonly BackupFile[]) {
+    for (const log of logs.toSorted((a, b) => a.first - b.first)) {
+      if (log.index > (this.#logs.at(-1)?.index ?? -1)) this.#logs.push(log);
     }
-    if (log.index > next.index) next = log;
+    this.#ends = this.#logs.filter(
+      ({ index }, n) => (this.#logs[n + 1]?.first ?? Infinity) > index + 1,
+    );
   }
-  if (next !== last) path.push(next);
-  return path;
+
+  endAfter(file: BackupFile): BackupFile | undefined {
+    const ends = this.#ends;
+    const next = this.#next(file);
+    return next && ends[bisect(ends.length, (n) => (ends[n]?.index ?? 0) < next.index)];
+  }
+
+  pathAfter(file: BackupFile): readonly BackupFile[] {
+    const path: BackupFile[] = [];
+    for (let log = this.#next(file); log !== undefined; log = this.#next(log)) path.push(log);
+    return path;
+  }
+
+  #next({ index }: BackupFile): BackupFile | undefined {
+    const logs = this.#logs;
+    const log = logs[bisect(logs.length, (n) => (logs[n]?.first ?? 0) <= index + 1) - 1];
+    return log !== undefined && log.index > index ? log : undefined;
+  }
 }

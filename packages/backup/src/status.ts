@@ -67,6 +67,7 @@ export class BackupReports {
   readonly #failures: ReturnType<Metrics['counter']>;
   readonly #succeeded: ReturnType<Metrics['gauge']>;
   readonly #otherCount: ReturnType<Metrics['gauge']>;
+  readonly #otherBytes: ReturnType<Metrics['gauge']>;
   readonly #plainFiles: ReturnType<Metrics['gauge']> | undefined;
   #outdated = '';
   #others = '';
@@ -90,6 +91,11 @@ export class BackupReports {
     this.#otherCount = metrics.gauge(
       'kv_backup_other_histories',
       'Histories in the backup that this cluster does not write and that never expire, as of when this member last led.',
+      [],
+    );
+    this.#otherBytes = metrics.gauge(
+      'kv_backup_other_histories_bytes',
+      'Size of the histories in the backup that this cluster does not write, as of when this member last led.',
       [],
     );
     this.#plainFiles = encrypts
@@ -135,10 +141,16 @@ export class BackupReports {
   }
 
   /** Logs a warning whenever the set of backup histories other than the cluster's own changes. */
-  otherHistories(own: BackupHistory, all: readonly BackupHistory[], target: string): void {
+  otherHistories(
+    own: BackupHistory,
+    all: readonly BackupHistory[],
+    bytes: number,
+    target: string,
+  ): void {
     const others = all.filter(({ id, end }) => id !== own.id && end !== undefined);
     const ids = others.map(({ id }) => id).join(',');
     this.#otherCount.set(others.length);
+    this.#otherBytes.set(bytes);
     if (ids === this.#others) return;
     this.#others = ids;
     if (ids === '') return;
@@ -149,6 +161,7 @@ export class BackupReports {
       target,
       history: own.id,
       'other-histories': ids,
+      'other-bytes': bytes,
       hint: `${advice}. \`kvutl snapshot list\` shows them, and \`kvutl snapshot delete\` removes one`,
     });
   }

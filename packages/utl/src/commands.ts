@@ -187,6 +187,9 @@ const snapshot: CommandSpec<UtilityCommand> = {
       short:
         'Lists the histories of a continuous backup, with what each can restore, gaps and damage',
       group: BEYOND,
+      flags: [
+        yes('skip-hash-check', 'Read only the names of the files, which show gaps but no damage'),
+      ],
       checkArgs: exactlyOne,
       load: async () => (await import('./commands/histories.js')).list,
     },

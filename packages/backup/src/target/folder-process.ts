@@ -3,8 +3,8 @@ import { encodeError } from '@kv/threads/worker';
 import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
 import { FolderTarget } from './folder.js';
 
-const target = new FolderTarget(process.argv[2] ?? '', { remembersSizes: true });
-const readers = new Map<number, AsyncIterator<Uint8Array, undefined>>();
+const target = new FolderTarget(process.argv[2] ?? '', { mayBlock: true });
+const readers = new Map<number, AsyncIterator<unknown, undefined>>();
 const uploads = new Map<number, Upload>();
 
 /** One file that is being written, from chunks that arrive in separate requests. */
@@ -63,8 +63,8 @@ function collectFrom(bytes: number): void {
   globalThis.gc?.();
 }
 
-function counted<T extends Uint8Array | undefined>(chunk: T): T {
-  uncollectedBytes += chunk?.length ?? 0;
+function counted<T>(chunk: T): T {
+  if (chunk instanceof Uint8Array) uncollectedBytes += chunk.length;
   collectFrom(COLLECT_EVERY_BYTES);
   return chunk;
 }
@@ -77,9 +77,13 @@ async function handle(request: FolderRequest): Promise<unknown> {
       return target.remove(request.name);
     case 'sweep':
       return target.sweep(request.beforeMs);
+    case 'folders':
+      return target.folders();
+    case 'scan':
     case 'read': {
-      const file = target.read(request.name) as AsyncIterable<Uint8Array, undefined>;
-      const reader = file[Symbol.asyncIterator]();
+      const chunks =
+        request.type === 'scan' ? target.scan(request.range) : target.read(request.name);
+      const reader = (chunks as AsyncIterable<unknown, undefined>)[Symbol.asyncIterator]();
       readers.set(request.transfer, reader);
       return (await reader.next()).value;
     }

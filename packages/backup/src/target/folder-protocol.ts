@@ -1,9 +1,13 @@
 /** The messages between `IsolatedFolder` and its helper process. Each request gets one reply with the same `id`. */
 import type { EncodedError } from '@kv/threads';
+import type { ScanRange } from './target.js';
 
 /** `transfer` identifies one file that is being read or written. */
 export type FolderRequest =
   | { readonly type: 'list'; readonly after: string }
+  | { readonly type: 'folders' }
+  /** Starts a transfer like `read`, whose chunks are pages of a listing. */
+  | { readonly type: 'scan'; readonly transfer: number; readonly range: ScanRange }
   | { readonly type: 'remove'; readonly name: string }
   | { readonly type: 'sweep'; readonly beforeMs: number }
   /** The first two start a transfer. `write` and `chunk` are answered when the next chunk is wanted. */

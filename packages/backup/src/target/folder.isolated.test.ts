@@ -1,6 +1,6 @@
 /**
  * Goal: a large file is synced in steps while it is written. One large sync at the end would delay other writers on the
- * same disk. A member's listing does not cost a `stat` for each file.
+ * same disk.
  */
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import type * as promises from 'node:fs/promises';
@@ -12,7 +12,6 @@ import { FolderTarget } from './folder.js';
 import { openPlace } from './open-target.js';
 
 const sizesAtSync = vi.hoisted((): number[] => []);
-const statted = vi.hoisted((): string[] => []);
 vi.mock('node:fs/promises', async (importOriginal) => {
   const real = await importOriginal<typeof promises>();
   const open = async (path: string, flags: string, mode?: number) => {
@@ -23,8 +22,7 @@ vi.mock('node:fs/promises', async (importOriginal) => {
     };
     return file;
   };
-  const stat = (path: string) => (statted.push(path), real.stat(path));
-  return { ...real, open, stat };
+  return { ...real, open };
 });
 
 const folder = mkdtempSync(join(tmpdir(), 'kv-backup-folder-'));
@@ -50,26 +48,6 @@ it('does not look into lost+found, which a member may not read', async () => {
     writeFileSync(join(volume, name, 'file'), '');
   }
   expect(await new FolderTarget(volume).list()).toEqual([{ name: 'cluster/file', bytes: 0 }]);
-});
-
-it('asks for the size of a file once, and still notices files that come, go or are replaced', async () => {
-  const root = join(folder, 'remembered');
-  const target = new FolderTarget(root, { remembersSizes: true });
-  const write = (name: string, mebibytes: number) =>
-    target.write(name, chunks(mebibytes), new AbortController().signal);
-  for (const name of ['a/1', 'b/1', 'b/2', 'b/3']) await write(name, 0);
-  await target.list();
-  rmSync(join(root, 'b/2'));
-  writeFileSync(join(root, 'b/4'), 'new');
-  await write('b/3', 1);
-  statted.length = 0;
-  expect(await target.list()).toEqual([
-    { name: 'a/1', bytes: 0 },
-    { name: 'b/1', bytes: 0 },
-    { name: 'b/3', bytes: MIB },
-    { name: 'b/4', bytes: 3 },
-  ]);
-  expect(statted.sort()).toEqual([root, join(root, 'b/3'), join(root, 'b/4')]);
 });
 
 it('lists exactly the names after any given one, at any depth', async () => {

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import { flagsAgainstDebugger } from '@kv/base/signals';
 import { decodeError, forkHelper } from '@kv/threads';
 import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
-import type { BackupTarget, StoredFile } from './target.js';
+import type { BackupTarget, ScanRange, StoredFile } from './target.js';
 
 /** The helper only passes bytes on, so it needs neither a large young generation nor compiler threads. */
 const NODE_FLAGS = ['--expose-gc', '--max-semi-space-size=1', '--v8-pool-size=1', '--max-opt=1'];
@@ -37,10 +37,22 @@ export class IsolatedFolder implements BackupTarget {
     return this.#request({ type: 'list', after });
   }
 
-  async *read(name: string): AsyncGenerator<Uint8Array> {
-    const transfer = this.#nextId++;
+  scan(range: ScanRange): AsyncGenerator<readonly StoredFile[]> {
+    return this.#receive({ type: 'scan', transfer: this.#nextId++, range });
+  }
+
+  folders(): Promise<readonly string[]> {
+    return this.#request({ type: 'folders' });
+  }
+
+  read(name: string): AsyncGenerator<Uint8Array> {
+    return this.#receive({ type: 'read', transfer: this.#nextId++, name });
+  }
+
+  async *#receive<T>(first: FolderRequest & { readonly transfer: number }): AsyncGenerator<T> {
+    const { transfer } = first;
     try {
-      let chunk = await this.#request<Uint8Array | undefined>({ type: 'read', transfer, name });
+      let chunk = await this.#request<T | undefined>(first);
       while (chunk !== undefined) {
         yield chunk;
         chunk = await this.#request({ type: 'next', transfer });

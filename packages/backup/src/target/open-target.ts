@@ -29,7 +29,7 @@ export async function openTarget(
       `${redactUrls(address)} is neither a folder nor s3://bucket/prefix`,
     );
   }
-  return new FolderTarget(join(address, below));
+  return new FolderTarget(join(address, below), { mayBlock: true });
 }
 
 /** Where a member keeps its backup. */

@@ -9,6 +9,7 @@ import { importPackage } from './import-package.js';
 /** The fields that this package reads from S3 responses, merged over all commands. */
 export interface S3Response {
   readonly Contents?: readonly { readonly Key?: string; readonly Size?: number }[];
+  readonly CommonPrefixes?: readonly { readonly Prefix?: string }[];
   readonly NextContinuationToken?: string;
   readonly IsTruncated?: boolean;
   readonly NextKeyMarker?: string;
@@ -41,10 +42,7 @@ type Command = new (input: Readonly<Record<string, unknown>>) => object;
 
 export interface S3Package {
   readonly S3Client: new (settings: Readonly<Record<string, unknown>>) => S3Client;
-  readonly paginateListObjectsV2: (
-    config: { readonly client: S3Client },
-    input: Record<string, unknown>,
-  ) => AsyncIterable<S3Response>;
+  readonly ListObjectsV2Command: Command;
   readonly GetObjectCommand: Command;
   readonly PutObjectCommand: Command;
   readonly DeleteObjectCommand: Command;

@@ -8,7 +8,7 @@ import { BackupError } from '../errors.js';
 import type { S3Response, S3Client, S3CommandName, S3Package } from './s3-client.js';
 import { S3Connection } from './s3-connection.js';
 import { partsOf, type Part } from './s3-parts.js';
-import type { BackupTarget, StoredFile } from './target.js';
+import type { BackupTarget, ScanRange, StoredFile } from './target.js';
 
 /** A download is given up after this many responses in a row that break off before their first byte. */
 const FRUITLESS_DOWNLOADS_MAX = 5;
@@ -75,29 +75,48 @@ export class S3Target implements BackupTarget {
     this.#connection = new S3Connection(sdk, endpoint, isPathStyle);
   }
 
-  list(after: string = ''): Promise<readonly StoredFile[]> {
-    return this.#run(async (client) => {
-      const pages = this.#sdk.paginateListObjectsV2(
-        { client },
-        {
-          ...this.#bucket,
-          Prefix: this.#prefix,
-          ...(after === '' ? {} : { StartAfter: this.#prefix + after }),
-        },
+  async list(after: string = ''): Promise<readonly StoredFile[]> {
+    const found: StoredFile[] = [];
+    for await (const page of this.#pages('', after)) {
+      for (const file of this.#filesOf(page)) found.push(file);
+    }
+    return found;
+  }
+
+  async *scan({
+    folder,
+    after = '',
+    before,
+    limit = Infinity,
+    pageFiles,
+  }: ScanRange): AsyncGenerator<readonly StoredFile[]> {
+    let left = limit;
+    for await (const page of this.#pages(`${folder}/`, after, { MaxKeys: pageFiles })) {
+      const files = this.#filesOf(page);
+      const wanted = files.filter(
+        ({ name }) => before === undefined || name < `${folder}/${before}`,
       );
-      const found: StoredFile[] = [];
-      const tokens = new Set<string>();
-      for await (const { Contents = [], IsTruncated, NextContinuationToken = '' } of pages) {
-        for (const { Key = '', Size = 0 } of Contents) {
-          found.push({ name: Key.slice(this.#prefix.length), bytes: Size });
-        }
-        if (IsTruncated === false) break;
-        if (IsTruncated === true || NextContinuationToken !== '') {
-          checkContinuation(NextContinuationToken, tokens);
-        }
+      yield wanted.slice(0, left);
+      left -= wanted.length;
+      if (left <= 0 || wanted.length < files.length) return;
+    }
+  }
+
+  async folders(): Promise<readonly string[]> {
+    const found = new Set<string>();
+    for await (const { CommonPrefixes = [], Contents = [] } of this.#pages('', '', {
+      Delimiter: '/',
+    })) {
+      // A server that ignores the delimiter sends all keys instead.
+      for (const key of [
+        ...CommonPrefixes.map(({ Prefix = '' }) => Prefix),
+        ...Contents.map(({ Key = '' }) => Key),
+      ]) {
+        const end = key.indexOf('/', this.#prefix.length);
+        if (end > 0) found.add(key.slice(this.#prefix.length, end));
       }
-      return found;
-    });
+    }
+    return [...found];
   }
 
   /**
@@ -195,10 +214,7 @@ export class S3Target implements BackupTarget {
     await this.#send('DeleteObjectCommand', this.#key(name));
   }
 
-  /**
-   * Aborts the multipart uploads that began before `beforeMs`. The pages are requested by hand, because the SDK has no
-   * paginator for this listing.
-   */
+  /** Aborts the multipart uploads that began before `beforeMs`. */
   async sweep(beforeMs: number): Promise<void> {
     const markers = new Set<string>();
     for (let from = {}; ;) {
@@ -220,6 +236,33 @@ export class S3Target implements BackupTarget {
 
   close(): void {
     this.#connection.close();
+  }
+
+  /** Throws if a truncated listing has no new continuation token. A partial listing would hide the newest files from a restore. */
+  async *#pages(below: string, after: string, more: object = {}): AsyncGenerator<S3Response> {
+    const Prefix = this.#prefix + below;
+    const input = { ...more, Prefix, ...(after === '' ? {} : { StartAfter: Prefix + after }) };
+    const tokens = new Set(['']);
+    for (let from = {}; ;) {
+      const page = await this.#send('ListObjectsV2Command', { ...input, ...from });
+      yield page;
+      const { IsTruncated, NextContinuationToken: token = '' } = page;
+      if (!(IsTruncated ?? token !== '')) return;
+      if (tokens.has(token)) {
+        throw new Error(
+          `${this.address}: the server cut the listing short without a new continuation token`,
+        );
+      }
+      tokens.add(copyOf(token));
+      from = { ContinuationToken: token };
+    }
+  }
+
+  #filesOf({ Contents = [] }: S3Response): readonly StoredFile[] {
+    return Contents.map(({ Key = '', Size = 0 }) => ({
+      name: copyOf(Key.slice(this.#prefix.length)),
+      bytes: Size,
+    }));
   }
 
   #key(name: string): { readonly Key: string } {
@@ -251,13 +294,5 @@ export class S3Target implements BackupTarget {
   }
 }
 
-/**
- * Throws if a truncated listing has no new continuation token. A partial listing would hide the newest files from a
- * restore.
- */
-function checkContinuation(token: string, used: Set<string>): void {
-  if (token === '' || used.has(token)) {
-    throw new Error('the server cut the listing short without a new continuation token');
-  }
-  used.add(token);
-}
+/** A string from the XML parser is a slice of the response, and would keep all of that in memory. */
+const copyOf = (text: string): string => Buffer.from(text).toString();

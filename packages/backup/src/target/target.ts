@@ -10,6 +10,19 @@ export interface StoredFile {
   readonly bytes: number;
 }
 
+/** A part of one folder of a target. `after`, `before` and `floor` are compared with the names inside that folder. */
+export interface ScanRange {
+  readonly folder: string;
+  readonly after?: string;
+  readonly before?: string;
+  /** Asks only for this many files, which need not be the first. */
+  readonly limit?: number;
+  /** The most files that a page should have. */
+  readonly pageFiles?: number;
+  /** Announces that the caller will often ask for names after this one, so the target may cache them. It must not sort after `after`. */
+  readonly floor?: string;
+}
+
 export interface BackupTarget {
   /** The path or URL of the target, for use in messages. */
   readonly address: string;
@@ -20,6 +33,10 @@ export interface BackupTarget {
    * files.
    */
   list(after?: string): Promise<readonly StoredFile[]>;
+  /** Lists a range in byte order, in pages. Without this method and `folders`, the cost of a round grows with the age of the backup. */
+  scan?(range: ScanRange): AsyncIterable<readonly StoredFile[]>;
+  /** Returns the names of the folders directly below the target. */
+  folders?(): Promise<readonly string[]>;
   /** Streams the contents of a file. The stream fails if there is no such file. */
   read(name: string): AsyncIterable<Uint8Array>;
   /**

@@ -2,7 +2,8 @@
  * The test suite that every `BackupTarget` must pass. The caller passes in vitest's functions, because shipped code
  * must not import vitest.
  */
-import type { BackupTarget } from '../target/target.js';
+import { foldersOf, scan } from '../target/scan.js';
+import type { BackupTarget, ScanRange } from '../target/target.js';
 
 interface Expectation {
   toEqual(expected: unknown): void;
@@ -43,6 +44,25 @@ export function targetContract(
     ]);
     expect((await target.list('b/10')).map(({ name }) => name)).toEqual(['b/2']);
     expect(await contentOf(target, 'b/10')).toEqual('xb/10');
+    target.close();
+  });
+
+  it('lists its folders, and ranges of one', async () => {
+    const target = await open();
+    const namesIn = async (range: Partial<ScanRange>): Promise<readonly string[]> => {
+      const names: string[] = [];
+      for await (const page of scan(target, { folder: 'b', pageFiles: 2, ...range })) {
+        names.push(...page.map(({ name }) => name));
+      }
+      return names;
+    };
+    expect([await foldersOf(target), await namesIn({})]).toEqual([[], []]);
+    for (const name of ['b/3', 'b/1', 'a/1', 'b/4', 'b/2', 'b0/1', 'c'])
+      await target.write(name, chunksOf('x'), signal);
+    expect(await foldersOf(target)).toEqual(['a', 'b', 'b0']);
+    expect(await namesIn({ after: '1', floor: '' })).toEqual(['b/2', 'b/3', 'b/4']);
+    expect(await namesIn({ before: '4' })).toEqual(['b/1', 'b/2', 'b/3']);
+    expect((await namesIn({ limit: 3 })).length).toEqual(3);
     target.close();
   });
 

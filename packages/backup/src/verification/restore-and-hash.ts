@@ -12,7 +12,8 @@ import type { BackupHistory } from '../history.js';
 import { restoreMoment } from '../replay-run.js';
 import { historyFor } from '../restore-point.js';
 import type { BackupTarget } from '../target/target.js';
-import { checkHistory } from '../check-files.js';
+import { checkHistory, type HistoryCheck } from '../check-files.js';
+import { portionOf, type PortionRequest } from './portion.js';
 
 export interface TrialTask {
   /** The id of the history to restore from. It is needed if the backup has several. */
@@ -27,23 +28,47 @@ export interface TrialTask {
   readonly folder: string;
   /** Whether the files are only checked against their digests, because a restore would need a key. The resulting hash is then 0. */
   readonly isKeyless?: boolean;
+  /** Limits the check of the older files of `history`. Without it, all are read. */
+  readonly portion?: PortionRequest;
 }
 
 export interface TrialResult extends BackedUpHash {
   /** One message for each damaged file or lost range of log entries in the backup that did not prevent this restore. */
   readonly problems: readonly string[];
+  /** The log index at which the next portion should begin. One with a damaged file is repeated, so that the report stays. */
+  readonly nextPortion?: number | undefined;
 }
 
 /**
- * Restores the requested revision, computes its HashKV, and checks all other files of its backup history (the sequence
+ * Restores the requested revision, computes its HashKV, and checks the other files of its backup history (the sequence
  * of log entries that it belongs to). Throws BackupError `damaged` or `missing` if the revision cannot be restored.
  * This blocks the event loop for a long time, so a member runs it in a worker thread.
  */
 export async function runTrial(target: BackupTarget, task: TrialTask): Promise<TrialResult> {
-  const catalogue = new Catalogue(await target.list());
+  const { history: id, revision } = task;
+  const at = { revision };
+  const portion =
+    id === undefined
+      ? undefined
+      : task.portion && (await portionOf(target, id, revision, task.portion));
+  const history =
+    portion?.history ?? historyFor(target, new Catalogue(await target.list()), { history: id, at });
+  const hash =
+    task.isKeyless === true
+      ? { hash: 0, compactRevision: task.compactRevision }
+      : await restoreAndHash(target, history, task);
+  const check = await checkHistory(target, history, { includes: portion?.includes });
+  if (task.isKeyless === true) assertUsable(history, check, revision);
+  const next = portion && { nextPortion: check.damage.length > 0 ? portion.from : portion.next };
+  return { ...hash, problems: check.problems, ...next };
+}
+
+async function restoreAndHash(
+  target: BackupTarget,
+  history: BackupHistory,
+  task: TrialTask,
+): Promise<BackedUpHash> {
   const at = { revision: task.revision };
-  const history = historyFor(target, catalogue, { history: task.history, at });
-  if (task.isKeyless === true) return checkWithoutKey(target, history, task);
   const run = history.runTo(at);
   if (run === undefined) throw notInHistory(history, at);
   // Unlike an operator's restore, a verification does not work around damaged files. It must fail, so that the leader
@@ -51,16 +76,14 @@ export async function runTrial(target: BackupTarget, task: TrialTask): Promise<T
   await using replay = await restoreMoment(target, run, task.folder, at);
   const { store } = replay;
   if (task.compactRevision > store.compactRevision) compact(store, task.compactRevision);
-  const { problems } = await checkHistory(target, history);
-  return { ...hashOf(store, task.revision), problems };
+  return hashOf(store, task.revision);
 }
 
-async function checkWithoutKey(
-  target: BackupTarget,
+function assertUsable(
   history: BackupHistory,
-  { revision, compactRevision }: TrialTask,
-): Promise<TrialResult> {
-  const { problems, spans } = await checkHistory(target, history);
+  { problems, spans }: HistoryCheck,
+  revision: number,
+): void {
   const newest = history.runs[0];
   const isHit = ({ name }: BackupFile): boolean => problems.some((text) => text.startsWith(name));
   // As in a restore verification, damage to the newest run is an error, so that the leader writes a new full backup.
@@ -69,7 +92,6 @@ async function checkWithoutKey(
     ![newest.image, ...newest.logs].some(isHit) &&
     spans.some(({ to }) => to.revision >= revision);
   if (problems.length > 0 && !isUsable) throw new BackupError('damaged', problems.join('; '));
-  return { hash: 0, compactRevision, problems };
 }
 
 function compact(store: MvccStore, revision: number): void {

@@ -1,14 +1,15 @@
-/** Runs restore verifications in a worker thread, with a scratch store on the member's disk, so that the member goes on serving. */
+/** Runs restore verifications and long listings in worker threads, so that the member goes on serving. */
 import { createRequire } from 'node:module';
 import { mkdir } from 'node:fs/promises';
 import type { BackupSource } from '@kv/member';
 import { runJob } from '@kv/threads';
 import type { BackupParts } from '../continuous-backup.js';
 import { BackupError } from '../errors.js';
+import type { RunListingJob } from '../listing/jobs.js';
 import { emptyScratch } from '../replay-run.js';
 import type { TargetPlace } from '../target/open-target.js';
 import type { TrialResult } from './restore-and-hash.js';
-import type { ThreadTask } from './thread.js';
+import type { ListingTask, ThreadTask } from './thread.js';
 
 /** The disk space needed, as a multiple of the full backup's size: the downloaded backup, the scratch store and SQLite's auxiliary files. */
 const SCRATCH_PER_BACKUP_BYTE = 3;
@@ -38,5 +39,18 @@ export function tryOutInThread(
     } finally {
       await emptyScratch(folder);
     }
+  };
+}
+
+/** A listing makes only short-lived garbage, for which V8 would otherwise grow the young generation by tens of mebibytes. */
+const LISTING_LIMITS = { maxYoungGenerationSizeMb: 12 };
+
+/** Returns the function for `BackupParts.runListingJob`, which runs each job in a new worker thread. */
+export function listInThread({ address, below, isIsolated }: TargetPlace): RunListingJob {
+  return (job, signal) => {
+    const task: ListingTask = { job, address, below, isIsolated };
+    const module = createRequire(import.meta.url).resolve('@kv/backup/trial-thread');
+    const name = 'the thread that lists the backup';
+    return runJob({ module, name, resourceLimits: LISTING_LIMITS, signal }, task);
   };
 }

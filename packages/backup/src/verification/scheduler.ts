@@ -11,6 +11,7 @@ import { isEncrypted, lastCheckOf, lastKeyedVerificationOf } from '../encryption
 import { BackupError } from '../errors.js';
 import { noteName, verifiedName, type Moment } from '../file-name.js';
 import type { BackupHistory } from '../history.js';
+import type { Listing } from '../listing/listing.js';
 import type { Run } from '../runs.js';
 import type { BackupReports } from '../status.js';
 import type { BackupTarget } from '../target/target.js';
@@ -18,6 +19,8 @@ import type { TrialResult, TrialTask } from './restore-and-hash.js';
 
 /** A verification that failed or was inconclusive is repeated after this fraction of the verification interval. */
 const RETRY_FRACTION: number = 1 / 24;
+/** A verification reads about this many files besides the newest two runs. That is all of a backup with the default settings. */
+const PORTION_FILES = 25_000;
 
 /**
  * Runs a restore verification (`runTrial`) off the main thread. `fullBackupBytes` is the size of the full backup, from
@@ -35,6 +38,7 @@ export interface VerificationParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly reports: BackupReports;
+  readonly listing: Pick<Listing, 'changed'>;
   readonly tryOut: RunVerification;
   /** The time between two verifications, in milliseconds. 0 turns verification off. */
   readonly intervalMs: number;
@@ -64,6 +68,7 @@ export class VerificationScheduler {
    * lasting failure would otherwise cause an endless cycle of full backups and verifications.
    */
   #wasEarly = false;
+  #nextPortion: number | undefined;
 
   constructor(parts: VerificationParts) {
     this.#parts = parts;
@@ -106,18 +111,36 @@ export class VerificationScheduler {
     });
   }
 
-  /** Checks all files of the history against their digests. Returns the minimum delay before the next attempt, in milliseconds. */
+  async #tryOut(task: Omit<TrialTask, 'folder'>, fullBackupBytes: number): Promise<TrialResult> {
+    const { tryOut, clock, signal } = this.#parts;
+    const portion = {
+      from: this.#nextPortion,
+      seed: Math.floor(clock.wallMs()),
+      files: PORTION_FILES,
+    };
+    const result = await tryOut({ ...task, portion }, fullBackupBytes, signal);
+    this.#nextPortion = result.nextPortion;
+    return result;
+  }
+
+  async #record(name: string): Promise<void> {
+    const { target, listing, signal } = this.#parts;
+    await writeEmpty(target, name, signal);
+    listing.changed(name);
+  }
+
+  /** Checks the files of the history against their digests. Returns the minimum delay before the next attempt, in milliseconds. */
   async #check({ id, folder }: BackupHistory, { end }: Run): Promise<number> {
-    const { target, tryOut, intervalMs, clock, logger, reports, signal } = this.#parts;
+    const { target, intervalMs, clock, logger, reports } = this.#parts;
     const { revision } = end;
     const task = { history: id, revision, compactRevision: 0, isKeyless: true };
-    const { problems } = await tryOut(task, 0, signal);
+    const { problems } = await this.#tryOut(task, 0);
     if (problems.length > 0) {
       reports.failed('check', new BackupError('damaged', problems.join('; ')));
       return intervalMs;
     }
     const state = { ...end, timeMs: clock.wallMs() };
-    await writeEmpty(target, noteName(folder, state, { kind: 'checked' }), signal);
+    await this.#record(noteName(folder, state, { kind: 'checked' }));
     reports.succeeded('check', state.timeMs);
     logger.log('info', 'checked the encrypted files of the backup against their digests', {
       target: target.address,
@@ -131,14 +154,14 @@ export class VerificationScheduler {
    * delay before the next attempt, in milliseconds.
    */
   async #verify({ id, folder }: BackupHistory, { image, end }: Run): Promise<number> {
-    const { source, target, tryOut, intervalMs, clock, logger, reports, signal } = this.#parts;
+    const { source, target, intervalMs, clock, logger, reports } = this.#parts;
     const { revision } = end;
     const soon = intervalMs * RETRY_FRACTION;
     const own = await source.hashAt(revision);
     // The member has compacted this revision meanwhile, so there is no hash to compare with.
     if (own === undefined) return soon;
     const task = { history: id, revision, compactRevision: own.compactRevision };
-    const found = await tryOut(task, image.bytes, signal);
+    const found = await this.#tryOut(task, image.bytes);
     // The restored store and the member's store are compacted to different revisions, so their hashes cannot be
     // compared.
     if (found.compactRevision !== own.compactRevision) return soon;
@@ -152,7 +175,7 @@ export class VerificationScheduler {
       reports.failed('trial', new BackupError('damaged', found.problems.join('; ')));
       return intervalMs;
     }
-    await writeEmpty(target, verifiedName(folder, { ...end, timeMs: clock.wallMs() }), signal);
+    await this.#record(verifiedName(folder, { ...end, timeMs: clock.wallMs() }));
     reports.succeeded('trial', clock.wallMs());
     logger.log('info', 'verified a restore of the backup', { target: target.address, revision });
     return soon;

@@ -1,9 +1,11 @@
-/** The worker thread that runs one restore verification. `tryOutInThread` starts it, through the entry point `@kv/backup/trial-thread`. */
+/** The worker thread that runs one restore verification or listing job. `run-in-thread.ts` starts it, through the entry point `@kv/backup/trial-thread`. */
 import { getPriority, setPriority } from 'node:os';
 import { system } from '@kv/base/system';
 import { serveJob } from '@kv/threads/worker';
+import { runListingJob, type ListingJob } from '../listing/jobs.js';
 import { IsolatedFolder } from '../target/isolated-folder.js';
 import { openPlace, type TargetPlace } from '../target/open-target.js';
+import { PAGE_FILES } from '../target/scan.js';
 import { runTrial, type TrialResult, type TrialTask } from './restore-and-hash.js';
 
 /**
@@ -12,20 +14,26 @@ import { runTrial, type TrialResult, type TrialTask } from './restore-and-hash.j
  */
 export interface ThreadTask extends TrialTask, TargetPlace {}
 
+export interface ListingTask extends TargetPlace {
+  readonly job: ListingJob;
+}
+
 /** @deprecated The thread reports its result and its errors through `@kv/threads`. */
 export type ThreadAnswer =
   | { readonly result: TrialResult }
   | { readonly message: string; readonly code: string | undefined };
 
-/** The thread runs at a low priority, because no client waits for a verification. */
+/** A verification runs at a low priority, because nothing waits for it. The backup itself may wait for a listing. */
 const NICENESS = 10;
 
-serveJob(async (task: ThreadTask): Promise<TrialResult> => {
+serveJob(async (task: ThreadTask | ListingTask): Promise<unknown> => {
   // The member may already run at a lower priority, which only root could raise.
-  if (system.hasThreadPriorities) setPriority(Math.max(NICENESS, getPriority()));
+  if (system.hasThreadPriorities && !('job' in task)) setPriority(Math.max(NICENESS, getPriority()));
   const target = await openPlace(task);
   try {
-    return await runTrial(target, task);
+    return await ('job' in task
+      ? runListingJob(target, task.job, PAGE_FILES)
+      : runTrial(target, task));
   } finally {
     target.close();
     if (target instanceof IsolatedFolder) await target.exited;

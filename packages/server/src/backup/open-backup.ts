@@ -6,7 +6,9 @@ import { join, resolve, sep } from 'node:path';
 import {
   ContinuousBackup,
   lineageFile,
+  listInThread,
   openPlace,
+  outlineFile,
   parseRecipients,
   tryOutInThread,
 } from '@kv/backup';
@@ -56,6 +58,8 @@ export async function openBackup(
     target: await openPlace(place),
     settings,
     lineage: lineageFile(dataDir, isEmbedded),
+    outlines: outlineFile(dataDir, `${address} ${below}`),
+    runListingJob: listInThread(place),
     tryOut: tryOutInThread(place, source),
   });
   backup.start();

@@ -11,7 +11,7 @@ import {
   type Moment,
 } from '@kv/backup';
 import { ExitCode, ExitError } from '@kv/ctl';
-import { fromText } from '@kv/ctl/grammar';
+import { fromText, Progress } from '@kv/ctl/grammar';
 import { assertContinuous, historyOf, withBackup } from '../continuous-backup.js';
 import { failure, type UtilityCommand } from '../utility.js';
 
@@ -20,6 +20,7 @@ const BAD_FEATURE = 4;
 interface Listed {
   readonly history: BackupHistory;
   readonly check: Awaited<ReturnType<typeof checkHistory>>;
+  readonly isChecked: boolean;
   /** A history that includes all of this one. */
   readonly continuedBy: string | undefined;
 }
@@ -34,7 +35,7 @@ function encryptionOf(history: BackupHistory): ReturnType<typeof encryptionSpans
   return spans.some(({ recipients }) => recipients !== undefined) ? spans : [];
 }
 
-/** Reads every file, and needs no key. Damage is part of the listing and does not change the exit code; `snapshot verify` is the command that fails on it. */
+/** Reads every file unless it is told not to, and needs no key. Damage is part of the listing and does not change the exit code; `snapshot verify` is the command that fails on it. */
 export const list: UtilityCommand = async ({ args, flags, io }) => {
   const place = args[0] ?? '';
   const format = flags.string('write-out');
@@ -43,10 +44,13 @@ export const list: UtilityCommand = async ({ args, flags, io }) => {
   }
   assertContinuous(place, 'snapshot list');
   const listed = await withBackup(place, async ({ target, catalogue: { histories } }) => {
+    using progress = new Progress(io);
+    const isChecked = !flags.bool('skip-hash-check');
     const found: Listed[] = [];
     for (const history of histories) {
       const continuedBy = histories.find((other) => other.contains(history))?.id;
-      found.push({ history, check: await checkHistory(target, history), continuedBy });
+      const check = await checkHistory(target, history, { includes: () => isChecked, progress });
+      found.push({ history, check, isChecked, continuedBy });
     }
     return found;
   });
@@ -58,7 +62,7 @@ export const list: UtilityCommand = async ({ args, flags, io }) => {
   return ExitCode.success;
 };
 
-function textOf({ history, check, continuedBy }: Listed): string {
+function textOf({ history, check, isChecked, continuedBy }: Listed): string {
   const { id, cluster, end, files, untilMs } = history;
   const line = (label: string, text: string): string => `  ${`${label}:`.padEnd(14)}${text}`;
   const lines = [
@@ -80,11 +84,12 @@ function textOf({ history, check, continuedBy }: Listed): string {
     }),
     ...check.gaps.map((gap) => line('gap', describeGap(gap, end))),
     ...check.damage.map((problem) => line('damage', problem)),
+    ...(isChecked ? [] : [line('not checked', 'the files were not read, so some may be damaged')]),
   ].join('\n');
 }
 
 /** Revisions and indexes are strings, as they are in the JSON of the API. */
-function jsonOf({ history, check, continuedBy }: Listed): object {
+function jsonOf({ history, check, isChecked, continuedBy }: Listed): object {
   const stateOf = (moment: Moment | undefined): object | null =>
     moment === undefined
       ? null
@@ -115,7 +120,7 @@ function jsonOf({ history, check, continuedBy }: Listed): object {
       before: stateOf(before),
       isLoss,
     })),
-    damage: check.damage,
+    damage: isChecked ? check.damage : null,
     ...(encryption.length > 0 && { encryption }),
   };
 }

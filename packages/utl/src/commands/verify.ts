@@ -63,7 +63,8 @@ async function checkBackup(io: Io, backup: OpenBackup, id: string | undefined): 
   const problems: string[] = [];
   let unopened = 0;
   for (const each of id === undefined ? catalogue.histories : [history]) {
-    const check = await checkHistory(target, each);
+    using progress = new Progress(io);
+    const check = await checkHistory(target, each, { progress });
     problems.push(...check.problems);
     unopened += check.unopened?.length ?? 0;
     if (check.problems.length === 0) continue;

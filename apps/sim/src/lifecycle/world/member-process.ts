@@ -149,6 +149,8 @@ export class MemberProcess implements Host {
       source,
       target: defect?.target?.(target) ?? target,
       settings: settings.backup,
+      // Every other process treats nearly all files as a member treats those of an old backup.
+      recentFiles: this.#id % 2 === 0 ? 4 : undefined,
       clock: this.clock,
       logger: this.#logger(),
       metrics: noMetrics,

@@ -144,6 +144,7 @@ export function metricsOf(families: Families): Observed<Metrics> {
       (one('kv_client_memory_limit_bytes') ?? 0) / 2,
     ),
     otherBackupHistories: one('kv_backup_other_histories'),
+    otherBackupBytes: one('kv_backup_other_histories_bytes'),
     hasAutopilot: isOn('kv_autopilot_enabled'),
     repairsInProgress: flaggedMembers('kv_repair_in_progress'),
     repairsRefused: flaggedMembers('kv_repair_refused'),

@@ -15,7 +15,7 @@ import {
   type Responder,
 } from './cluster.js';
 import type { Finding, Limits, Notes } from './finding.js';
-import { DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
+import { bytesText, DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
 
 /** How a member's `error` begins to describe a failed restore verification. */
 const VERIFICATION_FAILED = 'the last restore verification failed';
@@ -62,10 +62,12 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
   checkEncryption(keepers, notes);
   const others = keeper.endpoint.now.metrics.value?.otherBackupHistories ?? 0;
   if (others === 0) return;
+  const bytes = keeper.endpoint.now.metrics.value?.otherBackupBytes;
+  const size = bytes === undefined ? '' : `, with ${bytesText(bytes)}`;
   notes.find({
     id: 'backup-other-histories',
     summary: 'The backup holds histories that this cluster does not write.',
-    evidence: [`${keeper.backup.target} holds ${others} of them`],
+    evidence: [`${keeper.backup.target} holds ${others} of them${size}`],
     advice:
       'This is expected after a restore. Otherwise the cluster may have started without its data, or two clusters share the target. Compare them with `kvutl snapshot list`.',
   });

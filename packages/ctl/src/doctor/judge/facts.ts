@@ -185,6 +185,7 @@ export interface Metrics extends MemberState {
   /** The memory that connections, streams and watchers hold, and the part of the budget that they may take. */
   readonly clientMemory: Usage | undefined;
   readonly otherBackupHistories: number | undefined;
+  readonly otherBackupBytes?: number | undefined;
   /** Undefined for etcd, and for a release without `--autopilot`. */
   readonly hasAutopilot: boolean | undefined;
   /** The old and, if it gets one, the new ID of the member that the cluster is repairing. Either may be missing from the member list. */
