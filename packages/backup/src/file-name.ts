@@ -15,7 +15,7 @@
  *
  *     NAME.db.age, NAME.log.age                            the file NAME.db or NAME.log, encrypted
  *     NAME.age.RECIPIENTS-SHA256.digest                    NAME.age is complete, has this SHA-256, and is for the recipients with this id
- *     INDEX-TERM-CHECKSUM-REVISION-TIME.checked            at TIME, all encrypted files matched their digests
+ *     INDEX-TERM-CHECKSUM-REVISION-TIME.checked            at TIME, the encrypted files that were read matched their digests
  *     INDEX-TERM-CHECKSUM-REVISION-TIME-RECIPIENTS.verified   a restore verification with a key succeeded at TIME
  * ```
  *
@@ -236,7 +236,7 @@ export function noteName(
   }
 }
 
-/** Parses the names of a listing, and joins each encrypted file with its digest files. Other names are left out. */
+/** Parses the names of a listing in their byte order, and joins each encrypted file with its digest files. Other names are left out. */
 export function parseNames(stored: readonly StoredFile[]): readonly (BackupFile | AnyNote)[] {
   const parsed: (BackupFile | AnyNote | undefined)[] = [];
   // In sorted order, digest files follow their encrypted file. A listing is sorted already, which makes this cheap.
@@ -245,15 +245,18 @@ export function parseNames(stored: readonly StoredFile[]): readonly (BackupFile 
   for (const { name, bytes } of sorted) {
     const [, subject, recipients = '', sha256 = ''] =
       (name.endsWith('.digest') ? DIGEST.exec(name) : null) ?? [];
-    if (subject === undefined && !name.endsWith(ENCRYPTED)) {
-      parsed.push(parseName(name, bytes));
+    if (open !== undefined && open.name !== subject) {
+      // A stray copy such as `NAME.age.1` can sort between a file and its digest file.
+      if (name.startsWith(`${open.name}.`) && !name.includes('/', open.name.length)) continue;
+      parsed.push(parseEncrypted(open));
+      open = undefined;
+    }
+    if (subject === undefined) {
+      if (name.endsWith(ENCRYPTED)) open = { name, bytes };
+      else parsed.push(parseName(name, bytes));
       continue;
     }
-    if (open === undefined || open.name !== subject) {
-      if (open !== undefined) parsed.push(parseEncrypted(open));
-      open = subject === undefined ? { name, bytes } : { name: subject, bytes: undefined };
-    }
-    if (subject === undefined) continue;
+    open ??= { name: subject, bytes: undefined };
     const digests = (open.encryption?.digests ?? []).concat({ name, sha256 });
     open.encryption = { recipients, digests, isMissing: open.bytes === undefined };
   }

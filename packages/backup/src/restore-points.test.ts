@@ -36,11 +36,19 @@ beforeAll(async () => {
     historyWriter(() => memory),
     random,
   );
-  backup = backUp(memory, target, memory.clock, {
-    keep: 10,
-    intervalMs: 20_000,
-    fullIntervalMs: 100_000,
-  });
+  backup = backUp(
+    memory,
+    target,
+    memory.clock,
+    {
+      keep: 10,
+      intervalMs: 20_000,
+      fullIntervalMs: 100_000,
+    },
+    undefined,
+    // The member then folds its listing, as it does with an old backup.
+    { recentFiles: 3 },
+  );
   await until(memory.clock, () => backup.status().backup !== null, 'a first full backup');
   for (let n = 0; n < 60; n++) {
     await history.write(15);

@@ -95,9 +95,7 @@ export async function* itemsIn(
   range: ScanRange,
 ): AsyncGenerator<readonly Item[]> {
   const parsed = (files: readonly StoredFile[]): readonly Item[] =>
-    parseNames(files)
-      .filter(({ chain }) => chain === range.folder)
-      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    parseNames(files).filter(({ chain }) => chain === range.folder);
   const stemLength = `${range.folder}/${indexText(0)}`.length;
   let held: readonly StoredFile[] = [];
   for await (const page of scan(target, range)) {
