@@ -58,7 +58,7 @@ export class Site implements AsyncDisposable {
       formerMembers: 0,
       deletedMebibytes: 0,
     };
-    const cluster = await Cluster.create();
+    const cluster = await Cluster.create({ lineTimeoutMs: PATIENT.timeoutMs });
     await ageStores(cluster.members, aged);
     return new Site(plan, cluster, plan.target === 's3' ? await BucketServer.start() : undefined);
   }
@@ -114,7 +114,7 @@ export class Site implements AsyncDisposable {
     this.#record('start with a survey, peak MiB', peakBytes / MIB);
     for (const member of others) copyFileSync(outlineOf(first), outlineOf(member));
     await this.#cluster.start();
-    await this.#cluster.lead(first);
+    await eventually(() => this.#cluster.lead(first), PATIENT);
     await this.#backedUp(first);
   }
 
@@ -130,7 +130,10 @@ export class Site implements AsyncDisposable {
     this.#bucket?.requests.splice(0);
     const bytes: number[] = [];
     for (let round = 0; round < (minutes * 60_000) / ROUND_MS; round++) {
-      await Promise.all([eventually(() => leader.client.put('key', 'value')), sleep(ROUND_MS)]);
+      await Promise.all([
+        eventually(() => leader.client.put('key', 'value'), PATIENT),
+        sleep(ROUND_MS),
+      ]);
       bytes.push(total(familyAnonymousBytesOf));
     }
     this.#record(
@@ -149,7 +152,7 @@ export class Site implements AsyncDisposable {
 
   async changeLeader(): Promise<void> {
     const next = this.#cluster.member(1);
-    await this.#cluster.lead(next);
+    await eventually(() => this.#cluster.lead(next), PATIENT);
     await this.#backedUp(next);
     this.#record('longest iteration with a new leader, CPU ms', await this.#longestIterationMs());
   }
@@ -185,7 +188,7 @@ export class Site implements AsyncDisposable {
 
   /** Waits until a new write is in the backup. */
   async #backedUp({ client, clientUrl }: Member): Promise<void> {
-    const revision = await eventually(() => client.put('key', 'value'));
+    const revision = await eventually(() => client.put('key', 'value'), PATIENT);
     for (let attempt = 0; attempt < 300; attempt++) {
       const { backup } = (await (await fetch(`${clientUrl}/backup`)).json()) as {
         backup: { revision: string } | null;
