@@ -279,14 +279,14 @@ export class MvccStore {
 
   /**
    * From now on, reads and batches never wait for a sync, provided that the caller respects `gate`. On SQLite, that costs a thread. Call it
-   * between batches.
+   * between batches. While the thread starts, this method and `gate` return the same promise.
    */
-  writeInThread(): void {
+  writeInThread(): Promise<void> | undefined {
     const core = this.#core;
     core.guard();
-    if (core.backend.writeInThread === undefined) return;
+    if (core.backend.writeInThread === undefined) return undefined;
     core.commitGroup();
-    core.backend.writeInThread();
+    return core.backend.writeInThread();
   }
 
   bucket(name: BucketName): BucketReader {

@@ -52,6 +52,8 @@ export class ApplyQueue {
   /** The time from which the current wait for the store's backpressure counts. */
   #heldFromMs: number | undefined;
   #graceEndMs = -Infinity;
+  /** The store's gate while its writer thread starts. That takes long under a CPU limit, but says nothing about the disk. */
+  threadStart: Promise<void> | undefined;
 
   constructor(ports: ApplyQueuePorts) {
     this.#ports = ports;
@@ -109,7 +111,8 @@ export class ApplyQueue {
     // Waiting for the store here, and not in the Raft loop, keeps Raft running.
     const gate = this.#long === undefined && this.#queue.length > 0 ? store.gate() : undefined;
     if (gate !== undefined) {
-      this.#heldFromMs = Math.max(clock.monotonicMs(), this.#graceEndMs);
+      if (gate !== this.threadStart)
+        this.#heldFromMs = Math.max(clock.monotonicMs(), this.#graceEndMs);
       this.#stepLater(gate);
       return;
     }

@@ -45,7 +45,7 @@ export interface LoopParts extends CommitWindowParts {
   /**
    * The store, for its backpressure: while `gate()` returns a promise, no further entries are applied.
    */
-  readonly store: Pick<MvccStore, 'gate' | 'isDiskBusy'>;
+  readonly store: Pick<MvccStore, 'gate' | 'isDiskBusy' | 'writeInThread'>;
   /** Whether this is the only member of its cluster. */
   readonly isAlone: () => boolean;
 }

@@ -172,6 +172,10 @@ export class ReplicaLoop implements DiskWaits {
     return this.#writer.recentSyncs;
   }
 
+  writeStoreInThread(): void {
+    this.#applying.threadStart = this.#parts.store.writeInThread();
+  }
+
   /** Schedules an iteration of the loop, unless one is already scheduled or the loop is not running. */
   wake(): void {
     if (this.#scheduled || this.#state !== 'running') return;

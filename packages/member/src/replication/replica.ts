@@ -116,7 +116,6 @@ export class Replica {
   readonly #peerStates: PeerStates;
   readonly #node: RawNode;
   readonly #log: Storage['log'];
-  readonly #store: Pick<Storage['store'], 'writeInThread'>;
   readonly #loop: ReplicaLoop;
   readonly retention: LogRetention;
   readonly #snapshots: SnapshotExchange;
@@ -200,7 +199,6 @@ export class Replica {
     const { index, term } = state.store.consistentIndex;
     this.appliedIndex = new AppliedIndex(toIndex(index), toTerm(term));
     this.#log = storage.log;
-    this.#store = storage.store;
     this.#node = new RawNode(raftConfigOf(config, storage, logger), storage.log, random);
 
     const metrics = new ReplicaMetrics(ports.metrics, ports.logger);
@@ -717,7 +715,7 @@ export class Replica {
     );
     this.#peers.setPeers([...known, ...introduced]);
     // A member with peers must go on responding to them while its store waits for the disk.
-    if (known.length + introduced.length > 0) this.#store.writeInThread();
+    if (known.length + introduced.length > 0) this.#loop.writeStoreInThread();
   }
 
   #advanceElection(ticks: number): void {

@@ -170,9 +170,10 @@ export interface Backend {
   gate(): Promise<void> | undefined;
   /**
    * Leaves the later transactions to another thread, also after `replace`. A caller that respects `gate` then waits for a sync only in
-   * `reclaim`, `verify` and `close`. A backend that never writes on the calling thread omits this method.
+   * `reclaim`, `verify` and `close`. A backend that never writes on the calling thread omits this method. While the thread starts,
+   * this method and `gate` return the same promise.
    */
-  writeInThread?(): void;
+  writeInThread?(): Promise<void> | undefined;
   size(): BackendSize;
   /** Frees the memory that the load since the previous call has not needed. It may be called at any time, also in a transaction. */
   trimMemory?(): void;

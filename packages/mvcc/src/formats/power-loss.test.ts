@@ -69,8 +69,7 @@ async function rise(
 ): Promise<Rise> {
   const database = path();
   const store = await open(database);
-  if (inThread) store.writeInThread();
-  await store.gate();
+  if (inThread) await store.writeInThread();
   if (from > 1) {
     const txn = store.begin();
     store.raiseFormat(from);
@@ -159,7 +158,7 @@ async function judge(rise: Rise, to: number, left: Left, shared: Buffer): Promis
 const steps = DATA_FORMATS.slice(1).map(({ number }) => [number - 1, number] as const);
 
 describe.each(steps)('power fails while the data format rises from %i to %i', (from, to) => {
-  it.each([
+  it.each<readonly [string, boolean, boolean]>([
     ['goes on', false, false],
     ['starts over', true, false],
     // Only the first step changes the tables.

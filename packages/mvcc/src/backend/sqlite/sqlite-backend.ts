@@ -340,7 +340,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
       this.#closing = Promise.resolve();
       const next = SqliteBackend.#connect(this.name, lock, this.#options, copies);
       next.#freeing = this.#freeing;
-      if (this.keepsWriter) next.writeInThread();
+      if (this.keepsWriter) void next.writeInThread();
       copies.resume();
       return next;
     });

@@ -85,8 +85,8 @@ export class SqliteContents {
     if (plan.bytesMin === 0) this.#startWriter();
   }
 
-  writeInThread(): void {
-    if (this.#load === undefined || this.#plan.bytesMin === Infinity) return;
+  writeInThread(): Promise<void> | undefined {
+    if (this.#load === undefined || this.#plan.bytesMin === Infinity) return this.writerStart;
     this.keepsWriter = true;
     this.#load = undefined;
     this.#isWriterSpare = false;
@@ -94,6 +94,7 @@ export class SqliteContents {
     this.writerStart = this.writer?.started.then(() => {
       this.writerStart = undefined;
     });
+    return this.writerStart;
   }
 
   begin(): void {
@@ -233,12 +234,10 @@ export class SqliteContents {
       if (last === undefined) break;
       from = last;
     }
-    return rows
-      .slice(0, countMax)
-      .map(({ key, value }) => ({
-        key: key.slice(),
-        value: value instanceof Uint8Array ? value.slice() : value,
-      }));
+    return rows.slice(0, countMax).map(({ key, value }) => ({
+      key: key.slice(),
+      value: value instanceof Uint8Array ? value.slice() : value,
+    }));
   }
 
   #queryRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[] {

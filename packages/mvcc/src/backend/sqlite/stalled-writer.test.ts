@@ -18,7 +18,7 @@ afterEach(() => {
 
 async function openStalled() {
   const backend = await SqliteBackend.open(path());
-  backend.writeInThread();
+  expect(backend.writeInThread()).toBe(backend.gate());
   await backend.gate();
   const held: (() => void)[] = [];
   const send = Reflect.get(RequestThread.prototype, 'send') as (request: unknown) => void;
