@@ -185,6 +185,19 @@ it('a lease outlives a stall in which the leader cannot confirm its renewal', as
   expect([elections(), await renewed()]).toEqual([0, [5n]]);
 });
 
+it('in a long stall, the reads that wait for an entry time out, and leases keep their time', async () => {
+  await stallLeaderFirst();
+  const request = kvService.range.request.encode(RangeRequest.create({ key: Buffer.from('k') }));
+  const call = leader.begin(kvService.range, request);
+  await cluster.clock.advance(6500);
+  expect(call.end).toBeUndefined();
+  await cluster.clock.advance(1000);
+  expect(call.end?.type).toBe('failed');
+  heal();
+  await cluster.clock.advance(600);
+  expect(await timeToLive(ID)).toBe(3n);
+});
+
 it('an abandoned lease expires although the stalls keep returning', async () => {
   await leader.call(leaseService.leaseGrant, LeaseGrantRequest.create({ ID: 8n, TTL: 5n }));
   const left: bigint[] = [];

@@ -22,6 +22,7 @@ beforeEach(() => {
       whenApplied: (index, reached) => {
         if (index <= applied) reached();
         else waiting.push({ index, reached });
+        return () => undefined;
       },
       requestTimeoutMs: 7000,
       overlapClock: { monotonicMs: () => nowMs },

@@ -36,7 +36,8 @@ export interface Reader {
 export interface LinearizablePorts {
   /** Asks Raft for a read index, using `context` to identify the request. Raft's response is passed to `confirmed`. */
   readonly requestIndex: (context: Uint8Array) => void;
-  readonly whenApplied: (index: LogIndex, reached: () => void) => void;
+  /** Returns a function that cancels the wait. */
+  readonly whenApplied: (index: LogIndex, reached: () => void) => () => void;
   readonly requestTimeoutMs: number;
   /** Called when a request for a read index has failed. */
   readonly roundFailed: (failure: ReadFailure) => void;
@@ -58,6 +59,8 @@ interface Round {
   /** The number of the round's first request. The response to any later request also completes it, because its reads arrived before. */
   readonly firstContext: number;
   askedMs: number;
+  /** Ends the wait for the applied index. */
+  abandon?: () => void;
 }
 
 export class ReadIndexRounds {
@@ -159,6 +162,15 @@ export class ReadIndexRounds {
     if (this.#rounds.length > 0) this.#askAgain(nowMs);
   }
 
+  /** Applies the request timeout to the reads that wait for the applied index. They would pile up for as long as the disk stalls. */
+  expireUnapplied(nowMs: number): void {
+    for (const round of [...this.#applying.values()]) {
+      if (nowMs - round.startedMs < this.#ports.requestTimeoutMs) return;
+      round.abandon?.();
+      for (const reader of round.readers) reader.failed('timedOut');
+    }
+  }
+
   /** Asks the new leader, because the old one has dropped the requests. etcd fails these reads, and leaves the retry to the client. */
   leaderChanged(): void {
     if (this.#rounds.length === 0) return;
@@ -190,7 +202,7 @@ export class ReadIndexRounds {
 
   #serveAt(index: LogIndex, round: Round): void {
     const link = this.#applying.add(round);
-    this.#ports.whenApplied(index, () => {
+    const cancel = this.#ports.whenApplied(index, () => {
       if (this.#stopped) return;
       this.#applying.remove(link);
       let nowMs: number | undefined;
@@ -199,6 +211,10 @@ export class ReadIndexRounds {
         nowMs = typeof endedMs === 'number' ? endedMs : undefined;
       }
     });
+    round.abandon = () => {
+      cancel();
+      this.#applying.remove(link);
+    };
   }
 
   #ask(): void {

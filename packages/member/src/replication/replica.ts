@@ -71,6 +71,9 @@ const START_SHIFT_MS: number = 2 ** 20;
 /** How often the states of the peers are saved while they change. A member that is killed forgets what it has seen since. */
 const SAVE_PEER_STATES_MS = 1000;
 
+/** Reads may wait for a long entry however long it takes, but not for a disk that has made no progress for this long. */
+const STALLED_MS = 1000;
+
 export interface ReplicaPorts {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -276,6 +279,11 @@ export class Replica {
     this.diskHandover = this.#makeDiskHandover(config, ports);
   }
 
+  /** How long the Raft loop has been waiting for the WAL or the store. */
+  get diskWaitMs(): number {
+    return Math.max(this.#loop.logSyncAgeMs, this.#loop.storeWaitMs);
+  }
+
   get disk(): DiskWaits {
     return this.#loop;
   }
@@ -354,9 +362,7 @@ export class Replica {
           this.#node.readIndex(kind === 'relaxed' ? relaxedContextOf(context) : context);
         },
         ...(kind === 'ordinary' && { overlapClock: clock }),
-        whenApplied: (at, reached) => {
-          this.appliedIndex.whenReached(at, reached);
-        },
+        whenApplied: (at, reached) => this.appliedIndex.whenReached(at, reached),
         requestTimeoutMs: config.requestTimeoutMs,
         roundIsLate: () => {
           requests.roundIsLate();
@@ -593,7 +599,11 @@ export class Replica {
     this.diskHandover.tick();
     this.proposer.tick(nowMs);
     this.plannedChange.tick(nowMs);
-    for (const rounds of this.#allRounds) rounds.tick(nowMs);
+    const isStalled = this.diskWaitMs >= STALLED_MS;
+    for (const rounds of this.#allRounds) {
+      rounds.tick(nowMs);
+      if (isStalled) rounds.expireUnapplied(nowMs);
+    }
     if (nowMs - this.#peerStatesSavedMs >= SAVE_PEER_STATES_MS) {
       this.#peerStatesSavedMs = nowMs;
       this.#saveNotes();

@@ -29,6 +29,7 @@ export function assembleLeases(context: MemberContext): LeaseParts {
     checkpoint: config.leaseCheckpoint,
     checkpointIntervalMs: config.leaseCheckpointIntervalMs,
     lastTickMs: () => replica.lastTickMs,
+    blockedMs: () => (replica.appliedIndex.index < replica.commitIndex ? replica.diskWaitMs : 0),
     isFrozen: () => state.following.isOn,
   });
   const primary = new PrimaryAnswers({

@@ -7,7 +7,12 @@ let clock: LeaseClock;
 
 beforeEach(() => {
   nowMs = 0;
-  clock = new LeaseClock({ monotonicMs: () => nowMs, periodMs: 500, graceMs: 300 });
+  clock = new LeaseClock({
+    monotonicMs: () => nowMs,
+    blockedMs: () => 0,
+    periodMs: 500,
+    graceMs: 300,
+  });
 });
 
 function pass(ms: number): number {

@@ -9,6 +9,8 @@ export type RenewalStage = 'confirmation' | 'checkpoint';
 
 export interface LeaseClockParts {
   readonly monotonicMs: () => number;
+  /** Returns how long the disk has kept the leader from applying committed entries, for which every renewal would wait. */
+  readonly blockedMs: () => number;
   /** The owner reads the clock at least this often while the main thread runs. */
   readonly periodMs: number;
   /** Delays up to this length are normal, and count. */
@@ -31,11 +33,12 @@ export class LeaseClock {
   }
 
   nowMs(): number {
-    const { monotonicMs, periodMs, graceMs } = this.#parts;
+    const { monotonicMs, blockedMs, periodMs, graceMs } = this.#parts;
     const { confirmation, checkpoint } = this.#stages;
     const nowMs = monotonicMs();
     const stopMs = Math.min(
       this.#readMs + periodMs + graceMs,
+      nowMs - blockedMs() + graceMs,
       confirmation.stopMs,
       checkpoint.stopMs,
     );

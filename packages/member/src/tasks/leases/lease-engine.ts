@@ -40,6 +40,8 @@ export interface LeaseEngineParts {
   readonly checkpointIntervalMs: number;
   /** Returns the monotonic time of Raft's last tick. */
   readonly lastTickMs: () => number;
+  /** See `LeaseClockParts`. */
+  readonly blockedMs?: () => number;
   /** While this returns true, no time passes for leases. On a member that follows another cluster, only that cluster ends them. */
   readonly isFrozen?: () => boolean;
 }
@@ -78,6 +80,7 @@ export class LeaseEngine {
     this.#task = new PeriodicTask(parts.clock);
     this.#clock = new LeaseClock({
       monotonicMs: () => parts.clock.monotonicMs(),
+      blockedMs: parts.blockedMs ?? (() => 0),
       periodMs: SCAN_INTERVAL_MS,
       graceMs: parts.electionTimeoutMs / 2,
     });
