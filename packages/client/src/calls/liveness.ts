@@ -9,7 +9,9 @@
 import type { Channel } from '@kv/rpc/client';
 import { RpcCode, StatusError } from '@kv/rpc/port';
 import type { Clock, Timer } from './clock.js';
+import type { CallScope } from './deadline.js';
 import { HEALTH_CHECK } from './retry.js';
+import type { StreamSettings } from './settings.js';
 
 /** The silence before a check while a response is due, and while only streams are open. It doubles while only checks get responses. */
 const QUIET_MS_WAITING = 250;
@@ -23,13 +25,23 @@ const LATE_FACTOR = 4;
 /** The least time between two checks of an endpoint that counts as frozen. */
 const RECHECK_MS = 1_000;
 
+/** The readers of these streams open them again when they break, and lose nothing by that. */
+const RESUMABLE: ReadonlySet<string> = new Set([
+  '/etcdserverpb.Watch/Watch',
+  '/etcdserverpb.Lease/LeaseKeepAlive',
+]);
+
 /** A call or stream whose endpoint is monitored. Its owner must call `end`. */
 export interface MonitoredCall {
   /** Set while the call can be repeated elsewhere. It is called once, if the endpoint is found to be frozen. */
   onFrozen: ((error: StatusError) => void) | undefined;
+  /** Declares the call a stream. If it is resumable, its scope aborts when the endpoint is found to be frozen. */
+  stream(methodPath: string, settings: StreamSettings, scope: CallScope): void;
   /** A stream has sent a further message, so a response is due. */
   sent(): void;
   received(): void;
+  /** Whether the endpoint has responded to a check since the call began. */
+  isAlive(): boolean;
   end(): void;
 }
 
@@ -45,6 +57,7 @@ class EndpointState {
   suspicion: { readonly sinceMs: number; readonly heardCount: number | undefined } | undefined;
   isFrozen = false;
   checkedAtMs = -Infinity;
+  answeredChecks = 0;
 
   constructor(channel: Channel) {
     this.channel = channel;
@@ -54,7 +67,6 @@ class EndpointState {
 export class Liveness {
   readonly #clock: Clock;
   readonly #channels: () => readonly Channel[];
-  readonly #onAlive: (channel: Channel) => void;
   readonly #states = new WeakMap<Channel, EndpointState>();
   /** The endpoints that have open calls. */
   readonly #inUse = new Set<EndpointState>();
@@ -64,15 +76,10 @@ export class Liveness {
   #wakeAtMs = Infinity;
   #isClosed = false;
 
-  /** `channels` returns the connections to the client's current endpoints. `onAlive` is called when one has responded to a check. */
-  constructor(
-    clock: Clock,
-    channels: () => readonly Channel[],
-    onAlive: (channel: Channel) => void,
-  ) {
+  /** `channels` returns the connections to the client's current endpoints. */
+  constructor(clock: Clock, channels: () => readonly Channel[]) {
     this.#clock = clock;
     this.#channels = channels;
-    this.#onAlive = onAlive;
   }
 
   /** Returns whether new calls should avoid the endpoint. A check finds out when it is back, so that no write is risked on that. */
@@ -86,6 +93,7 @@ export class Liveness {
   /** Begins to monitor a call whose request is about to be sent. */
   monitor(channel: Channel): MonitoredCall {
     const state = this.#stateOf(channel);
+    const { answeredChecks } = state;
     let isWaiting = false;
     const setWaiting = (value: boolean): void => {
       state.waitingCount += Number(value) - Number(isWaiting);
@@ -93,6 +101,17 @@ export class Liveness {
     };
     const call: MonitoredCall = {
       onFrozen: undefined,
+      stream: (methodPath, { resumable = RESUMABLE.has(methodPath) }, scope) => {
+        if (resumable) call.onFrozen = scope.abort.bind(scope);
+        // A stream that was aborted may never be read again, and its monitor would keep the process alive.
+        scope.signal.addEventListener(
+          'abort',
+          () => {
+            call.end();
+          },
+          { once: true },
+        );
+      },
       sent: () => {
         if (!state.calls.has(call)) return;
         setWaiting(true);
@@ -105,6 +124,7 @@ export class Liveness {
         setWaiting(false);
         this.#heard(state, state.waitingCount > 0 ? QUIET_MS_WAITING : QUIET_MS_STREAMING);
       },
+      isAlive: () => state.answeredChecks > answeredChecks,
       end: () => {
         setWaiting(false);
         state.calls.delete(call);
@@ -194,7 +214,7 @@ export class Liveness {
     const wantedMs = Math.max(PATIENCE_MS_MIN, state.patienceMs * 0.9, LATE_FACTOR * tookMs);
     state.patienceMs = Math.min(PATIENCE_MS_MAX, 2 * state.patienceMs, wantedMs);
     this.#heard(state, 2 * state.quietMs);
-    this.#onAlive(state.channel);
+    state.answeredChecks += 1;
     if (result === 'served')
       for (const other of this.#inUse) this.#compare(other, sentAtMs, tookMs);
   }

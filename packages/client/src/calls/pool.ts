@@ -83,9 +83,7 @@ export class Pool {
     this.#options = options;
     const channels = (): Channel[] => this.#slots.map(({ channel }) => channel);
     this.#oneCluster = new OneCluster(options.clock, channels);
-    this.#liveness = openLiveness(options.clock, channels, (alive) => {
-      for (const slot of this.#slots) if (slot.channel === alive) slot.answerCount += 1;
-    });
+    this.#liveness = openLiveness(options.clock, channels);
     this.setEndpoints(endpoints);
   }
 
@@ -337,7 +335,7 @@ export class Pool {
       spare: () => {
         // Once a read has been repeated, responses may have come over other connections.
         const isAlive = slot.answerCount > answerCount && slot.doubtCount === doubtCount;
-        return isAlive ? undefined : this.#lendSpare(slot);
+        return isAlive || monitored?.isAlive() === true ? undefined : this.#lendSpare(slot);
       },
       release: (outcome) => {
         if (isReleased) return;

@@ -34,7 +34,7 @@ import {
   type ClientOptions,
 } from './options.js';
 import { Pool } from './pool.js';
-import { isRead, isResumable } from './retry.js';
+import { isRead } from './retry.js';
 import type { CallMetadata, RawCallSettings, StreamSettings } from './settings.js';
 import { TokenSource, isRenewable } from './token.js';
 import { unlessAborted, WaitScope, type Unfulfilled } from './wait.js';
@@ -416,13 +416,7 @@ export class RawClient implements AsyncDisposable {
         lent.release('abandoned');
       };
       const { monitored } = lent;
-      if (monitored !== undefined && (settings.resumable ?? isResumable(method.path))) {
-        monitored.onFrozen = (error) => {
-          scope.abort(error);
-        };
-      }
-      // A stream that was aborted may never be read again, and its monitor would keep the process alive.
-      scope.signal.addEventListener('abort', () => monitored?.end(), { once: true });
+      monitored?.stream(method.path, settings, scope);
       const stream = decodedStream(method, lent.channel.stream(method.path, options), {
         monitored,
         explain: (error) => this.#explain(error, method.path, Infinity, true),

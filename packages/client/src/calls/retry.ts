@@ -53,14 +53,6 @@ export function isRepeatable(methodPath: string): boolean {
   );
 }
 
-/** Whether the readers of this stream open it again when it breaks, and lose nothing by that. */
-export function isResumable(methodPath: string): boolean {
-  return (
-    methodPath === '/etcdserverpb.Watch/Watch' ||
-    methodPath === '/etcdserverpb.Lease/LeaseKeepAlive'
-  );
-}
-
 /** Reads that hash or scan the store, hash a password, or count traffic: the server should not do that work twice at the same time. */
 const EXPENSIVE_READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Hash',
