@@ -22,7 +22,8 @@ function pnpm(title, args) {
     maxBuffer: 1 << 26,
   });
   if (status === 0) return undefined;
-  return { problem: `${title} failed`, output: error?.message ?? `${stdout}${stderr}` };
+  const output = error?.message ?? `${stdout}${stderr}`;
+  return { problem: `${title} failed`, output: output || `pnpm exited with code ${status}.` };
 }
 
 /**

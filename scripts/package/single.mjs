@@ -35,7 +35,8 @@ export function copyPackage(dir, target) {
   return manifest;
 }
 
-if (import.meta.main) {
+// Node 20 lacks `import.meta.main`.
+if (process.argv[1] === import.meta.filename) {
   const target = readManifest('.', '.').publishConfig.directory;
   rmSync(target, { recursive: true, force: true });
   writeManifest(target, copyPackage(relative(root, '.'), target));

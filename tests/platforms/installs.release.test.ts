@@ -121,8 +121,9 @@ describe.each(MANAGERS)('$name', { timeout: TEST_MS_MAX }, (manager) => {
   // Yarn 4 cannot build any repository that uses pnpm.
   if (manager.name !== 'yarn 4') {
     test('installs the last commit from git', needs(need.variable('KV_PACKAGING')), async () => {
-      const allow = manager.name === 'pnpm' ? ['--allow-build=kv'] : [];
-      await checkWhole(await install([...allow, `git+${pathToFileURL(ROOT).href}`]));
+      const address = `git+${pathToFileURL(ROOT).href}`;
+      const allow = manager.name === 'pnpm' ? [`--allow-build=kv@${address}`] : [];
+      await checkWhole(await install([...allow, address]));
     });
   }
 });
