@@ -15,6 +15,8 @@ const VALUE = 'some text, '.repeat(10_000);
 const PUTS = 20;
 
 async function sizeOf({ clientUrl }: Member): Promise<number> {
+  // This commits the latest writes, which count with their plain size until then.
+  await fetch(`${clientUrl}/v3/maintenance/defragment`, { method: 'POST', body: '{}' });
   const response = await fetch(`${clientUrl}/v3/maintenance/status`, {
     method: 'POST',
     body: '{}',

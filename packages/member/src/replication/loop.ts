@@ -69,6 +69,9 @@ const OVERDUE_INTERVALS = 3;
 /** The loop counts as quiet while it runs fewer iterations than this between two ticks. There is then nothing to batch. */
 const QUIET_ITERATIONS = 32;
 
+/** A commit announcement often arrives during a follower's sync. A sync as young as this is no reason to resume its ticks. */
+const CALM_SYNC_MS = 10;
+
 interface ProposedConfChange {
   readonly change: ConfChange;
   readonly dropped: () => void;
@@ -220,7 +223,7 @@ export class ReplicaLoop implements DiskWaits {
 
   /** Whether the loop has little to do, and waits for nothing that it would need ticks to notice, such as a disk that hangs. */
   get isCalm(): boolean {
-    if (this.#writer.isSyncing || this.#applying.isHeld) return false;
+    if (this.#writer.syncAgeMs > CALM_SYNC_MS || this.#applying.isHeld) return false;
     return this.#state === 'running' && this.#hasFewIterations();
   }
 

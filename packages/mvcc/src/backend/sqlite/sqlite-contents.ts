@@ -264,7 +264,8 @@ export class SqliteContents {
     const unwritten = this.writer?.unwritten.bytes ?? 0;
     if (unwritten === 0) return size;
     return {
-      bytes: size.bytes + unwritten,
+      // Free pages are used first. Otherwise a file just below the quota would seem to exceed it.
+      bytes: Math.max(size.bytes, size.inUseBytes + unwritten),
       inUseBytes: size.inUseBytes + unwritten,
       logBytes: size.logBytes + unwritten,
     };

@@ -153,6 +153,10 @@ it('commits a transaction of several messages as a whole, and defragments in the
   expect(backend.bucketNames()).toEqual([]);
   release();
   expect(await backend.reclaimInThread(1)).toBe('more');
+  backend.begin();
+  backend.appendRecord(1, headOf(1), new Uint8Array(full / 2));
+  expect(backend.size().bytes).toBeLessThan(full);
+  backend.rollback();
   expect(await backend.reclaimInThread(1000)).toBe('done');
   expect(backend.size().bytes).toBeLessThan(full / 4);
 });
