@@ -1,7 +1,7 @@
 /** A TCP proxy in front of each peer port. A cut direction discards bytes silently, like a router that drops packets. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { diallerOf } from './dialler.js';
+import { findDiallers, type DiallerLookup } from './dialler.js';
 import type { Member } from './member.js';
 
 interface Link {
@@ -14,6 +14,7 @@ interface Link {
 export class PeerNetwork {
   readonly #proxies = new Map<Member, Server>();
   readonly #links = new Set<Link>();
+  #diallers: DiallerLookup | undefined;
   #cuts: { readonly from: Member; readonly to: Member }[] = [];
 
   /** Makes a member that has not started advertise a proxy as its peer URL. */
@@ -58,6 +59,7 @@ export class PeerNetwork {
   }
 
   #relay(dialled: Member, outside: Socket, inside: Socket): void {
+    this.#diallers = undefined;
     let head: string | undefined;
     let dialler: Member | undefined;
     const link: Link = {
@@ -89,7 +91,8 @@ export class PeerNetwork {
     const named = members.find(
       (member) => member.isRunning && member.process.memberId.toString(16) === id,
     );
-    return named ?? (process.platform === 'linux' ? diallerOf(socket, members) : undefined);
+    if (named !== undefined || process.platform !== 'linux') return named;
+    return this.#diallers?.(socket) ?? (this.#diallers = findDiallers(members))(socket);
   }
 
   /** `in` leads to the dialled member. If the dialling member is unknown, any cut of the dialled member in that direction applies. */

@@ -166,7 +166,25 @@ describe('a follower whose leader was removed', () => {
   });
 });
 
+it('a follower whose leader is silent keeps campaigning for most of an election timeout', async () => {
+  fastFailover(follower(A, B)).peerSilent(B);
+  await clock.advance(5 * HEARTBEAT_MS);
+  expect(campaigns).toBe(4);
+  await clock.advance(5000);
+  expect([forgotten, campaigns]).toEqual([1, 6]);
+});
+
 describe('while it waits for its turn', () => {
+  it('members that postpone their campaigns together do not resume them together', async () => {
+    const both = [A, B].map((id) => fastFailover(follower(id, C)));
+    for (const lost of both) lost.peerRefused(C);
+    await clock.settle();
+    campaigns = 0;
+    for (const lost of both) lost.peerCampaigns();
+    await clock.advance(HEARTBEAT_MS - 10);
+    expect(campaigns).toBe(1);
+  });
+
   it.each([
     ['the leader is heard again', { leader: A }],
     ['another one leads', { leader: B, term: toTerm(6) }],

@@ -50,12 +50,20 @@ export type ForgettingNode = Pick<
  * The number of times that a member campaigns after losing its leader, before it falls back to the election timeout.
  */
 const CAMPAIGNS_MAX = 2;
+/**
+ * Followers give up a silent leader at very different times, and the last one may have too short a log to win. So the others go on, at a
+ * pace that leaves room for the campaigns that they postpone.
+ */
+const SILENT_CAMPAIGNS_MAX = 6;
+const LATER_CAMPAIGN_INTERVALS = 2;
 
 /** A planned campaign. It is abandoned if a leader appears or the term changes first. */
 interface Candidacy {
   /** The term in which this member forgot its leader. */
   readonly term: Term;
-  campaignsLeft: number;
+  readonly rank: number;
+  readonly campaignsMax: number;
+  campaigns: number;
   /** The timer that delays the next campaign. Undefined once the campaign is due. */
   wait: Timer | undefined;
 }
@@ -111,13 +119,13 @@ export class FastFailover {
   }
 
   /**
-   * Called when another member requests a pre-vote. Postpones this member's own campaign by a heartbeat interval, so
-   * that the two do not split the vote.
+   * Called when another member requests a pre-vote. Postpones this member's own campaign by about a heartbeat interval, so
+   * that the two do not split the vote. All members get that request together, so their delays must differ.
    */
   peerCampaigns(): void {
     if (this.#candidacy?.wait === undefined) return;
     this.#candidacy.wait.cancel();
-    this.#wait(this.#candidacy, this.#parts.heartbeatIntervalMs);
+    this.#wait(this.#candidacy, ((3 + this.#candidacy.rank) / 4) * this.#parts.heartbeatIntervalMs);
   }
 
   close(): void {
@@ -144,8 +152,9 @@ export class FastFailover {
     node.forgetLeader();
     this.#candidacy?.wait?.cancel();
     this.#candidacy = undefined;
-    if (waitMs === undefined) return;
-    this.#candidacy = { term: node.term, campaignsLeft: CAMPAIGNS_MAX, wait: undefined };
+    if (rank === undefined || waitMs === undefined) return;
+    const campaignsMax = why === SILENT_LEADER ? SILENT_CAMPAIGNS_MAX : CAMPAIGNS_MAX;
+    this.#candidacy = { term: node.term, rank, campaignsMax, campaigns: 0, wait: undefined };
     if (waitMs > 0) this.#wait(this.#candidacy, waitMs);
   }
 
@@ -154,14 +163,15 @@ export class FastFailover {
    */
   #campaign(node: ForgettingNode, candidacy: Candidacy): void {
     const isOpen = node.role === 'follower' || node.role === 'preCandidate';
-    candidacy.campaignsLeft -= 1;
+    candidacy.campaigns += 1;
     if (!isOpen || node.leader !== NO_LEADER || node.term !== candidacy.term) {
       this.#candidacy = undefined;
       return;
     }
     node.campaign();
-    if (candidacy.campaignsLeft === 0) this.#candidacy = undefined;
-    else this.#wait(candidacy, this.#parts.heartbeatIntervalMs / 2);
+    const intervals = candidacy.campaigns === 1 ? 0.5 : LATER_CAMPAIGN_INTERVALS;
+    if (candidacy.campaigns === candidacy.campaignsMax) this.#candidacy = undefined;
+    else this.#wait(candidacy, intervals * this.#parts.heartbeatIntervalMs);
   }
 
   #wait(candidacy: Candidacy, ms: number): void {

@@ -435,7 +435,9 @@ export class ReplicaLoop implements DiskWaits {
       this.#applying.finish();
       this.#snapshotStepped = true;
     }
-    if (message.type === 'MsgPreVote') this.#parts.fastFailover.peerCampaigns();
+    // A candidate with a shorter log would not get this member's vote, so it is no reason to wait.
+    if (message.type === 'MsgPreVote' && message.index >= this.#parts.node.lastIndex)
+      this.#parts.fastFailover.peerCampaigns();
     if (message.type === 'MsgProp' || message.type === 'MsgReadIndex') {
       this.#deferredCommit.awaitedBy(message.from);
     }

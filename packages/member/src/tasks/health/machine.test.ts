@@ -209,6 +209,13 @@ it('learns that its leader pauses', () => {
   expect(scene.msUntil(replaces, ALONE)).toBe(350);
 });
 
+it('soon forgets one burst of pauses', () => {
+  const scene = new Scene();
+  for (let n = 0; n < 4; n++) scene.step({}, 1000);
+  scene.run(5100);
+  expect(scene.msUntil(replaces, ALONE)).toBe(350);
+});
+
 it('does not hand over for a while after frequent changes of leader', () => {
   const scene = new Scene();
   for (const leader of [B, A, SELF]) scene.run(1000, { leader });

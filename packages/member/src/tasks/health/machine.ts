@@ -116,7 +116,7 @@ export class HealthMachine {
   #record(facts: Facts): void {
     const { nowMs, pausedMs, endedSilenceMs, leader } = facts;
     const { unitMs, usualSilenceMs } = this.#settings.limits;
-    this.#patience.paused(nowMs, pausedMs);
+    if (this.#contactMs !== -Infinity) this.#patience.paused(nowMs, pausedMs);
     // The silence that has made this member sick was an outage, not a pause of the leader.
     if (this.#judgement.health.state !== 'sick')
       this.#patience.paused(nowMs, endedSilenceMs - usualSilenceMs);

@@ -35,11 +35,15 @@ export class Patience {
     while (nowMs - (pauses[0]?.atMs ?? nowMs) > RECURRING_PAUSE_TIMEOUTS * timeoutMs)
       pauses.shift();
     if (pauses.length === 0) return 0;
+    // One burst of pauses, as after a start, says nothing about the next minute.
+    const spanMs = (pauses.at(-1)?.atMs ?? 0) - (pauses[0]?.atMs ?? 0);
+    const recurs = spanMs > SINGLE_PAUSE_TIMEOUTS * timeoutMs;
     const decisive = pauses
       .toSorted((a, b) => b.excessMs - a.excessMs)
       .find(
         ({ atMs }, rank) =>
-          rank + 1 >= RECURRING_PAUSES || nowMs - atMs <= SINGLE_PAUSE_TIMEOUTS * timeoutMs,
+          (recurs && rank + 1 >= RECURRING_PAUSES) ||
+          nowMs - atMs <= SINGLE_PAUSE_TIMEOUTS * timeoutMs,
       );
     return Math.min(PAUSE_FACTOR * (decisive?.excessMs ?? 0), EXTRA_TIMEOUTS_MAX * timeoutMs);
   }
