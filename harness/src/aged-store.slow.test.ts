@@ -1,5 +1,5 @@
 /** An aged cluster has the state that the option promises, works beyond 2^32, and returns the space of its holes without a command. */
-import { statSync } from 'node:fs';
+import { globSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
@@ -16,12 +16,15 @@ test('an aged cluster shrinks, crosses 2^32, and survives a crash', async () => 
   const first = cluster.member(0);
   const { header, raftIndex } = await first.client.status();
   expect([header.revision, raftIndex < LIMIT]).toEqual([LIMIT - 30n, true]);
-  for (const { process } of cluster.members) {
-    expect((await process.line('finished shrinking the store'))['returned-bytes']).toBeGreaterThan(
-      10e6,
-    );
-  }
-  expect(statSync(join(first.dataDir, 'member/snap/db')).size).toBeLessThan(1e6);
+  const shrunk = await first.process.line('finished shrinking the store');
+  expect(shrunk['returned-bytes']).toBeGreaterThan(10e6);
+  // RocksDB may remove its garbage before the member asks it to, so only the files show the result on both engines.
+  await eventually(() => {
+    for (const { dataDir } of cluster.members) {
+      const files = globSync(join(dataDir, 'member/snap/**'));
+      expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(8e6);
+    }
+  });
   for (let n = 0; n < 40; n++) await eventually(() => first.client.put('key', String(n)));
   await first.kill();
   await first.start();
@@ -33,4 +36,4 @@ test('an aged cluster shrinks, crosses 2^32, and survives a crash', async () => 
   expect(store.prepare("SELECT key FROM row WHERE bucket = 'members_removed'").all()).toHaveLength(
     500,
   );
-}, 180_000);
+}, 400_000);

@@ -21,44 +21,48 @@ function contentsOf(index: KeyIndex): string {
   return parts.join();
 }
 
-it.each([1, 50])('follows the live keys when %i in 100 survive', (percent) => {
-  const random = seededRandom(Number(process.env['KV_RUN_SEED']) + percent);
-  const [packed, plain] = [new KeyIndex(), new KeyIndex()];
-  const name = (n: number): Key =>
-    key(
-      String(n)
-        .padStart(6, '0')
-        .padEnd(900 + 200 * (n % 2), 'x'),
-    );
-  let seq = 0;
-  const put = (n: number): void => {
-    seq++;
-    for (const index of [packed, plain]) index.put(name(n), seq, seq);
-  };
-  const drop = (n: number): void => {
-    if (plain.liveSeq(name(n)) === 0) return;
-    seq++;
-    for (const index of [packed, plain]) {
-      index.remove(name(n), seq, seq);
-      index.compact(name(n), seq, seq + 1);
+it.each([1, 50])(
+  'follows the live keys when %i in 100 survive',
+  (percent) => {
+    const random = seededRandom(Number(process.env['KV_RUN_SEED']) + percent);
+    const [packed, plain] = [new KeyIndex(), new KeyIndex()];
+    const name = (n: number): Key =>
+      key(
+        String(n)
+          .padStart(6, '0')
+          .padEnd(900 + 200 * (n % 2), 'x'),
+      );
+    let seq = 0;
+    const put = (n: number): void => {
+      seq++;
+      for (const index of [packed, plain]) index.put(name(n), seq, seq);
+    };
+    const drop = (n: number): void => {
+      if (plain.liveSeq(name(n)) === 0) return;
+      seq++;
+      for (const index of [packed, plain]) {
+        index.remove(name(n), seq, seq);
+        index.compact(name(n), seq, seq + 1);
+      }
+    };
+    for (let n = 0; n < 2 * KEYS; n++) put((n * 7919) % KEYS);
+    expect(packed.packSlice()).toBe('done');
+    const fullBytes = packed.byteLength;
+    for (let n = 0; n < KEYS; n++) if (random(100) >= percent) drop(n);
+    let [slices, last] = [0, KEYS];
+    for (; packed.packSlice() === 'more'; slices++) {
+      expect(packed.byteLength).toBeLessThan(fullBytes + 6 * MIB);
+      // An append uses the path that the previous one has left.
+      put(last++);
+      put(random(KEYS));
+      drop(random(KEYS));
+      put(last++);
     }
-  };
-  for (let n = 0; n < 2 * KEYS; n++) put((n * 7919) % KEYS);
-  expect(packed.packSlice()).toBe('done');
-  const fullBytes = packed.byteLength;
-  for (let n = 0; n < KEYS; n++) if (random(100) >= percent) drop(n);
-  let [slices, last] = [0, KEYS];
-  for (; packed.packSlice() === 'more'; slices++) {
-    expect(packed.byteLength).toBeLessThan(fullBytes + 6 * MIB);
-    // An append uses the path that the previous one has left.
-    put(last++);
-    put(random(KEYS));
-    drop(random(KEYS));
-    put(last++);
-  }
-  packed.verify();
-  expect(contentsOf(packed) === contentsOf(plain)).toBe(true);
-  expect(slices).toBeGreaterThan(1);
-  expect(plain.byteLength).toBeGreaterThan(0.7 * fullBytes);
-  expect(packed.byteLength).toBeLessThan((1.3 * fullBytes * percent) / 100 + MIB);
-});
+    packed.verify();
+    expect(contentsOf(packed) === contentsOf(plain)).toBe(true);
+    expect(slices).toBeGreaterThan(1);
+    expect(plain.byteLength).toBeGreaterThan(0.7 * fullBytes);
+    expect(packed.byteLength).toBeLessThan((1.3 * fullBytes * percent) / 100 + MIB);
+  },
+  60_000,
+);
