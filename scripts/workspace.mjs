@@ -5,6 +5,7 @@
 //   npm run bench              compares our speed with etcd's
 //   npm run sim [-- flags]     simulates a cluster from a seed
 //   npm run operator [-- ...]  lets a careless operator loose on real members
+//   npm run soak [-- flags]    looks for anything that grows in an hour of steady work
 //   npm run package            makes archives and images that run without Node
 //   npm run site               builds the manual and the API reference as a static site
 //   npm run check:artifacts    packs, and uses every artifact as a user would
@@ -87,6 +88,7 @@ const COMMANDS = {
   bench: script('bench/dist/main.js', built()),
   sim: script('apps/sim/dist/main.js', built()),
   operator: script('tests/operator/main.ts', built()),
+  soak: script('tests/soak/main.ts', built()),
   package: script('scripts/package/main.mjs', built(packageOptions)),
   site: script('site/main.mjs', built(siteOptions)),
   'check-artifacts': script('scripts/package/artifacts.mjs', built(checkOptions)),

@@ -48,6 +48,11 @@ export interface Metrics {
     labelName: string,
     read: () => Iterable<readonly [label: string, value: number]>,
   ): void;
+  /**
+   * Registers the test for series whose subject no longer exists. Each scrape first deletes the series for one of whose labels it returns
+   * true. `isZero` says whether the series is a counter or gauge with the value 0.
+   */
+  pruneSeries?(isObsolete: (labelName: string, label: string, isZero: boolean) => boolean): void;
   histogram(
     name: string,
     help: string,

@@ -51,6 +51,7 @@ export class MemberMetrics {
   constructor(metrics: Metrics, parts: MeasuredParts) {
     this.#membership = parts.membership;
     describeMember(metrics, parts);
+    describeFormerMembers(metrics, parts.membership);
     describeStore(metrics, parts.store);
     describeWatch(metrics, parts.watch);
     this.#alarms = metrics.gauge(
@@ -109,6 +110,26 @@ export class MemberMetrics {
     this.#loopDelay.observe(delayMs / 1000);
     if (delayMs > this.#maxDelayMs) this.#maxDelayMs = delayMs;
   }
+}
+
+const PEER_LABELS: readonly string[] = ['To', 'From', 'Remote'];
+
+/**
+ * Each peer has up to sixty series, and each repair or replacement brings a new ID. Only the latest former member keeps them, so that its
+ * removal is visible. A report about a former member, such as its repair, stays for as long as it applies.
+ */
+function describeFormerMembers(metrics: Metrics, membership: MeasuredParts['membership']): void {
+  metrics.gaugeOf(
+    'kv_server_removed_members',
+    'Number of former members whose IDs the cluster keeps, so that they cannot return.',
+    () => membership.removals.count,
+  );
+  metrics.pruneSeries?.((name, label, isZero) => {
+    const isMemberId = PEER_LABELS.includes(name) || (name === 'server_id' && isZero);
+    if (!isMemberId || !/^[\da-f]+$/.test(label)) return false;
+    const id = BigInt(`0x${label}`) as MemberId;
+    return membership.isRemoved(id) && id !== membership.removals.latest;
+  });
 }
 
 function describeMember(metrics: Metrics, parts: MeasuredParts): void {

@@ -1,6 +1,7 @@
 /** The owner's side of a worker thread that replies to requests. This is the only file that creates a `Worker`. */
 import { Worker } from 'node:worker_threads';
 import type { ResourceLimits, Transferable } from 'node:worker_threads';
+import { systemLimitOf } from '@kv/wire';
 import { decodeError, type ErrorClass } from './error-codec.js';
 import { threadModule } from './launch.js';
 import type { FromWorker, ToWorker } from './protocol.js';
@@ -34,6 +35,32 @@ interface PendingRequest<Reply> {
   readonly reject: (reason: unknown) => void;
 }
 
+function crashOf(name: string, cause: unknown): ThreadError {
+  if (!(cause instanceof Error))
+    return new ThreadError('crashed', `${name} failed: ${String(cause)}`, { cause });
+  // Node's whole message may be "EAGAIN". The limit goes into the cause, because some owners pass on only that.
+  const limit = systemLimitOf(`thread: ${cause.message}`);
+  if (limit !== undefined && !cause.message.includes(limit)) cause.message += `; ${limit}`;
+  return new ThreadError('crashed', `${name} failed: ${cause.message}`, { cause });
+}
+
+function startWorker(options: RequestThreadOptions): Worker {
+  const { module, name, workerData, transferList = [], resourceLimits = {} } = options;
+  try {
+    // The Node options of the process are not inherited: some, such as `--input-type`, would keep the module from loading.
+    return new Worker(threadModule(module), {
+      workerData,
+      transferList: [...transferList],
+      resourceLimits,
+      execArgv: [],
+    });
+  } catch (error) {
+    throw (error as NodeJS.ErrnoException).code === 'ERR_WORKER_INIT_FAILED'
+      ? crashOf(name, error)
+      : error;
+  }
+}
+
 /**
  * A worker thread whose module calls `serveRequests`. It handles requests one at a time, in the order in which they were made. The thread
  * keeps the process alive only while a reply is awaited, during a `hold`, and while it is being closed.
@@ -50,22 +77,15 @@ export class RequestThread<Request, Reply, Notice = never> {
   /** Whether the thread has exited, has crashed or is being terminated, so that no more replies are expected. */
   #hasEnded = false;
 
-  /** Starts the thread. Requests can be made at once; they wait until its module has loaded. Throws if `signal` is already aborted. */
+  /** Starts the thread. Requests can be made at once; they wait until its module has loaded. Throws if `signal` is already aborted, or the system refuses the thread. */
   constructor(options: RequestThreadOptions<Notice>) {
-    const { module, name, workerData, transferList = [], resourceLimits = {}, signal } = options;
+    const { name, signal } = options;
     signal?.throwIfAborted();
     this.#options = options;
-    // The Node options of the process are not inherited: some, such as `--input-type`, would keep the module from loading.
-    const worker = new Worker(threadModule(module), {
-      workerData,
-      transferList: [...transferList],
-      resourceLimits,
-      execArgv: [],
-    });
+    const worker = startWorker(options);
     this.#worker = worker;
     const crash = (cause: unknown): void => {
-      const text = cause instanceof Error ? cause.message : String(cause);
-      this.#fail(new ThreadError('crashed', `${name} failed: ${text}`, { cause }));
+      this.#fail(crashOf(name, cause));
     };
     const abort = (): void => {
       this.#end(signal?.reason);

@@ -14,6 +14,7 @@ export { prefixEnd } from './prefix-end.js';
 export { logBlockOf, markLogBlock, SHARED_VALUE_BYTES_MIN } from './log-blocks.js';
 export { messagesNestedMax, WireReader } from './reader.js';
 export { isSecretName, redactUrls } from './redact.js';
+export { systemLimitOf, withSystemLimit } from './system-limits.js';
 export { collectSpecimens, offerSpecimen } from './specimens.js';
 export {
   halvesSize,

@@ -6,6 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { flagsAgainstDebugger } from '@kv/base/signals';
 import { decodeError, forkHelper } from '@kv/threads';
+import { withSystemLimit } from '@kv/wire';
 import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
 import type { BackupTarget, ScanRange, StoredFile } from './target.js';
 
@@ -133,7 +134,7 @@ export class IsolatedFolder implements BackupTarget {
         this.#rejectPending(new Error(`the helper process for the backup folder ${how}`));
       };
       helper.on('error', (error) => {
-        ended(`failed: ${error.message}`);
+        ended(`failed: ${withSystemLimit(error.message)}`);
       });
       helper.once('exit', (code, signal) => {
         ended(`exited with ${signal ?? `code ${String(code)}`}`);

@@ -66,6 +66,7 @@ function isUtf8(value: string): boolean {
  * label values.
  */
 const VERSION = /^\d{1,2}\.\d{1,2}$/;
+const VERSIONS_MAX = 32;
 
 export interface AdmissionParts {
   readonly clock: Clock;
@@ -129,6 +130,7 @@ export function assembleAdmission(
 export class Admission {
   readonly #parts: AdmissionParts;
   readonly #requests: Counter;
+  readonly #versions = new Set<string>();
   /**
    * The open streams whose clients sent the `hasleader` metadata. They are aborted when the member has been without a
    * leader for too long.
@@ -290,7 +292,8 @@ export class Admission {
     }
     const version = call.metadata.get('client-api-version');
     const isWellFormed = version !== undefined && VERSION.test(version);
-    this.#requests.inc(1, type, isWellFormed ? version : 'unknown');
+    if (isWellFormed && this.#versions.size < VERSIONS_MAX) this.#versions.add(version);
+    this.#requests.inc(1, type, isWellFormed && this.#versions.has(version) ? version : 'unknown');
     if (!isWellFormed && version !== undefined && !isUtf8(version)) {
       return rpcErrorOf('invalidClientApiVersion');
     }

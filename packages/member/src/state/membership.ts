@@ -50,6 +50,7 @@ export class Membership {
   readonly #maxLearners: number;
   readonly #members = new Map<MemberId, MemberRecord>();
   readonly #removed = new Set<MemberId>();
+  #latestRemoved: MemberId | undefined;
   #clusterVersion: string | undefined;
   #downgrade: Downgrade = NO_DOWNGRADE;
   /**
@@ -103,6 +104,11 @@ export class Membership {
 
   roster(): Roster {
     return { members: this.members(), removed: this.removedIds() };
+  }
+
+  /** The number of removed members, and the last one whose removal this process has applied. */
+  get removals(): { readonly count: number; readonly latest: MemberId | undefined } {
+    return { count: this.#removed.size, latest: this.#latestRemoved };
   }
 
   removedIds(): readonly MemberId[] {
@@ -207,6 +213,7 @@ export class Membership {
         this.#members.delete(id);
         this.#countLearners();
         this.#removed.add(id);
+        this.#latestRemoved = id;
         bucket('members').delete(rowKey(id));
         bucket('members_removed').put(rowKey(id), REMOVED);
         return;

@@ -1,5 +1,5 @@
 /** Finds out whether a write failed because the disk is full or a disk quota is exhausted. */
-import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { MvccError } from '../errors.js';
 
@@ -18,6 +18,22 @@ export function isDiskFullError(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false;
   if ('code' in error && error.code === 'ENOSPC') return true;
   return 'errno' in error && error.errno === -constants.errno.EDQUOT;
+}
+
+/** A copy of a database consists of up to this many files. */
+const INODES_MIN = 3;
+
+export const NO_INODES =
+  'the disk has no free inodes (see "df -i"). Delete files of other programs';
+
+/** Whether the folder's file system can take no more files. It reports that as ENOSPC, although it may have plenty of space. */
+export function lacksInodes(folder: string): boolean {
+  try {
+    const { files, ffree } = statfsSync(folder);
+    return files > 0 && ffree < INODES_MIN;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -6,6 +6,7 @@
 import { statfs } from 'node:fs/promises';
 import { availableBytes } from '@kv/base/files';
 import { MvccError } from '../errors.js';
+import { lacksInodes, NO_INODES } from './disk-full.js';
 
 const MIB = 1024 * 1024;
 
@@ -71,6 +72,12 @@ export class DiskSpace {
         'disk-full',
         `${this.#folder}: no space left on device for a copy of the store: it takes ${mebibytes(bytes)}${beside}, ` +
           `${mebibytes(kept)} must stay free for the member itself, and ${mebibytes(free)} are free`,
+      );
+    }
+    if (lacksInodes(this.#folder)) {
+      throw new MvccError(
+        'disk-full',
+        `${this.#folder}: no space left on device for a copy of the store: ${NO_INODES}`,
       );
     }
     const room: CopyRoom = {

@@ -95,6 +95,7 @@ export class Daemon {
   /** The first half of `abort`: closes all sockets, so that another daemon can open them while the member closes. Idempotent. */
   async disconnect(): Promise<void> {
     this.#running.clients.close();
+    this.#running.certificates.close();
     const listeners = allOf(this.#running.listeners).map((listener) => listener.close(0));
     listeners.push(this.#running.copy.close(0));
     await Promise.all([
@@ -141,6 +142,7 @@ export class Daemon {
     for (const address of addresses)
       logger.log('info', 'stopped serving peer traffic', { address });
     this.#running.clients.close();
+    this.#running.certificates.close();
     removeHolder(config.dataDir);
     logger.log('info', 'closed etcd server', fields);
     if (backupError !== undefined) throw backupError;

@@ -13,16 +13,20 @@ it('reports only the folders that exist', async () => {
   });
   const metrics = new PrometheusMetrics();
   diskMetrics(metrics, { dataDir, walDir: join(dataDir, 'elsewhere') });
-  const series = async (): Promise<unknown> => (await metrics.expose()).match(/^kv_\S+ [1-9]/gm);
+  const series = async (): Promise<unknown> =>
+    (await metrics.expose()).match(/^kv_\w+_bytes\S* [1-9]/gm);
   expect(await series()).toBeNull();
 
-  for (const folder of ['elsewhere', 'member/snap', 'member/set-aside/1']) {
+  for (const folder of ['elsewhere', 'member/snap', 'member/set-aside/1', 'kept', 'member.etcd']) {
     mkdirSync(join(dataDir, folder), { recursive: true });
   }
-  writeFileSync(join(dataDir, 'member/set-aside/1/db'), Buffer.alloc(100_000, 'data'));
+  for (const file of ['member/set-aside/1/db', 'kept/1.db', 'member.etcd/db'])
+    writeFileSync(join(dataDir, file), Buffer.alloc(100_000, 'data'));
   expect(await series()).toEqual([
     expect.stringContaining('kv_disk_free_bytes{disk="data"}'),
     expect.stringContaining('kv_disk_free_bytes{disk="wal"}'),
+    expect.stringContaining('kv_disk_saved_bytes{folder="kept"}'),
+    expect.stringContaining('kv_disk_saved_bytes{folder="member.etcd"}'),
     expect.stringContaining('kv_disk_set_aside_bytes'),
   ]);
 });

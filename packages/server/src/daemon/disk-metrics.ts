@@ -1,19 +1,36 @@
 /** Metrics about the disks that hold the store and the WAL. They are measured at each scrape. */
-import { lstatSync, readdirSync, statfsSync } from 'node:fs';
+import { lstatSync, readdirSync, statfsSync, statSync, type StatsFs } from 'node:fs';
 import { join } from 'node:path';
 import { availableBytes } from '@kv/base/files';
 import type { MemberConfig } from '@kv/member';
 import { sampledFamily } from '../http/exposition.js';
 import type { PrometheusMetrics } from '../http/prometheus.js';
 
-/** Returns undefined for a file system that reports no size. */
-function freeBytesOf(folder: string): number | undefined {
+/** The name and description of each metric, and its value, which is infinite for a file system without such a limit. */
+const OF_DISKS: readonly (readonly [string, string, (stats: StatsFs) => number])[] = [
+  [
+    'kv_disk_free_bytes',
+    'Bytes that the member may still write to the disk of its store (data) and to that of its WAL (wal).',
+    availableBytes,
+  ],
+  [
+    'kv_disk_free_inodes',
+    'Files that can still be created on each disk. Absent if its file system has no such limit.',
+    ({ files, ffree }) => (files > 0 ? ffree : Infinity),
+  ],
+  [
+    'kv_disk_limit_inodes',
+    'Files that each disk can hold.',
+    ({ files }) => (files > 0 ? files : Infinity),
+  ],
+];
+
+function measured(folder: string, valueOf: (stats: StatsFs) => number): number {
   try {
-    const free = availableBytes(statfsSync(folder));
-    return Number.isFinite(free) ? free : undefined;
+    return valueOf(statfsSync(folder));
   } catch {
     // The folder does not exist yet, or no longer.
-    return undefined;
+    return Infinity;
   }
 }
 
@@ -28,6 +45,20 @@ function bytesBelow(folder: string): number {
   }
 }
 
+/** Measures a folder whose files never change, and whose number has no bound. It is read again only when a file has come or gone. */
+function sizeOfCollection(folder: string): () => number {
+  let known = { changedNs: -1n, bytes: 0 };
+  return () => {
+    try {
+      const changedNs = statSync(folder, { bigint: true }).mtimeNs;
+      if (changedNs !== known.changedNs) known = { changedNs, bytes: bytesBelow(folder) };
+      return known.bytes;
+    } catch {
+      return 0;
+    }
+  };
+}
+
 export function diskMetrics(
   metrics: PrometheusMetrics,
   { dataDir, walDir }: Pick<MemberConfig, 'dataDir' | 'walDir'>,
@@ -37,16 +68,25 @@ export function diskMetrics(
     data: join(memberDir, 'snap'),
     wal: walDir === '' ? join(memberDir, 'wal') : walDir,
   };
+  for (const [name, help, valueOf] of OF_DISKS) {
+    metrics.register(
+      sampledFamily(name, help, ['disk'], () =>
+        Object.entries(folders)
+          .map(([disk, folder]) => [measured(folder, valueOf), disk] as const)
+          .filter(([value]) => Number.isFinite(value)),
+      ),
+    );
+  }
+  const keptBytes = sizeOfCollection(join(dataDir, 'kept'));
   metrics.register(
     sampledFamily(
-      'kv_disk_free_bytes',
-      'Bytes that the member may still write to the disk of its store (data) and to that of its WAL (wal).',
-      ['disk'],
-      () =>
-        Object.entries(folders).flatMap(([disk, folder]) => {
-          const free = freeBytesOf(folder);
-          return free === undefined ? [] : [[free, disk] as const];
-        }),
+      'kv_disk_saved_bytes',
+      "Bytes in the folders that only the operator deletes: a follower's earlier stores (kept), and etcd's files from before a takeover (member.etcd).",
+      ['folder'],
+      () => [
+        [keptBytes(), 'kept'],
+        [bytesBelow(join(dataDir, 'member.etcd')), 'member.etcd'],
+      ],
     ),
   );
   metrics.gaugeOf(

@@ -38,6 +38,8 @@ export interface Listeners {
    * has a peer certificate.
    */
   readonly toPeers: ConnectingTls | undefined;
+  /** The TLS settings of the listeners, with the files of self-signed certificates. */
+  readonly tls: Readonly<Record<'client' | 'peer', TlsSettings>>;
 }
 
 export const allOf = (listeners: Listeners): readonly (Listener | ThreadedListener)[] => [
@@ -267,7 +269,7 @@ export async function openListeners(
       plainly,
       RESERVED_CONNECTIONS / 2,
     );
-    return { peer, client, clientHttp, metrics, toPeers: tls.toPeers };
+    return { peer, client, clientHttp, metrics, toPeers: tls.toPeers, tls };
   } catch (error) {
     await Promise.all(opened.map((listener) => listener.close()));
     throw error;

@@ -2,7 +2,7 @@
  * The error class for a failed start, and the hints that tell an operator what to do about an error of a start or of a
  * running member.
  */
-import { brandError } from '@kv/wire';
+import { brandError, systemLimitOf } from '@kv/wire';
 
 /** The reasons for a failed start that a program needs to tell apart. The others have no code. */
 export type StartErrorCode = 'in-use' | 'clustered' | 'etcd-data' | 'listen';
@@ -46,10 +46,10 @@ const SET_ASIDE_HINT =
 /** Advice for the operator, indexed by error class and code. The error's own message says what happened and where. */
 const HINTS: Readonly<Record<string, string>> = {
   'Error.EACCES': PERMISSION_HINT,
-  'Error.ENOSPC': `free some space on the disk of the data directory, then start again. ${SET_ASIDE_HINT}`,
+  'Error.ENOSPC': `free some space on the disk of the data directory, then start again. If it has space, check its inodes with "df -i". ${SET_ASIDE_HINT}`,
   'MvccError.disk-full': `free some space on the disk of the data directory, then start again; nothing that was acknowledged is lost. ${SET_ASIDE_HINT}`,
   'WalError.no-space':
-    'free some space on the disk of the log, then start again; nothing that was acknowledged is lost. The cause may also be a disk quota or a file ' +
+    'free some space on the disk of the log, then start again; nothing that was acknowledged is lost. The cause may also be a lack of inodes (see "df -i"), a disk quota or a file ' +
     `size limit. ${SET_ASIDE_HINT}`,
   'MvccError.io': 'check the disk and the permissions of the data directory, then start again',
   'WalError.io': 'check the disk and the permissions of the log, then start again',
@@ -148,6 +148,8 @@ function hintByMessage(error: unknown): string | undefined {
 
 /** Returns advice for the operator about an error, or undefined if there is none. */
 export function hintFor(error: unknown): string | undefined {
+  const limit = systemLimitOf([String(error), ...codesOf(error)].join());
+  if (limit !== undefined) return limit;
   if (error instanceof Error && 'hint' in error && typeof error.hint === 'string')
     return error.hint;
   const special = hintByMessage(error);

@@ -33,7 +33,11 @@ export interface Family {
    * both formats.
    */
   pieces?(form: ExpositionForm): Iterable<string>;
+  readonly prune?: (isObsolete: IsObsolete) => void;
 }
+
+/** See `Metrics.pruneSeries`. */
+export type IsObsolete = (labelName: string, label: string, isZero: boolean) => boolean;
 
 interface Child<T> {
   readonly values: readonly string[];
@@ -75,6 +79,15 @@ abstract class Labelled<T> implements Family {
     this.#last = found;
     return found.of;
   }
+
+  readonly prune?: (isObsolete: IsObsolete) => void = (isObsolete) => {
+    for (const [key, { values, of }] of this.#children) {
+      const isZero = (of as Partial<Sample>).value === 0;
+      if (!this.labelNames.some((name, at) => isObsolete(name, values[at] ?? '', isZero))) continue;
+      this.#children.delete(key);
+      this.#last = undefined;
+    }
+  };
 
   text(): string {
     return [...this.pieces('prometheus')].join('');

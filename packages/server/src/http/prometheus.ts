@@ -15,7 +15,7 @@ import {
   observe,
   sampledFamily,
 } from './exposition.js';
-import type { Family, Sample } from './exposition.js';
+import type { Family, IsObsolete, Sample } from './exposition.js';
 
 /**
  * The approximate number of characters of a scrape that are produced in one event-loop iteration. That takes about a
@@ -43,6 +43,7 @@ export class PrometheusMetrics implements Metrics {
   readonly #families = new Map<string, Family>();
   readonly #process: Registry | undefined;
   readonly #scrapes: ScrapeCounts | undefined;
+  #isObsolete: IsObsolete | undefined;
 
   /** With `withProcess`, the metrics of the Node process (memory, file descriptors, event loop) are exposed as well. */
   constructor(options: { readonly withProcess: boolean } = { withProcess: false }) {
@@ -81,6 +82,10 @@ export class PrometheusMetrics implements Metrics {
   readonly seriesOf?: NonNullable<Metrics['seriesOf']> = (type, name, help, labelName, read) => {
     const series = (): [number, string][] => Array.from(read(), ([label, value]) => [value, label]);
     this.register(sampledFamily(name, help, [labelName], series, type));
+  };
+
+  readonly pruneSeries?: NonNullable<Metrics['pruneSeries']> = (isObsolete) => {
+    this.#isObsolete = isObsolete;
   };
 
   histogram(
@@ -141,6 +146,9 @@ export class PrometheusMetrics implements Metrics {
     form: ExpositionForm,
     pause: () => Promise<void> = setImmediate,
   ): AsyncGenerator<string> {
+    if (this.#isObsolete !== undefined) {
+      for (const family of this.#families.values()) family.prune?.(this.#isObsolete);
+    }
     let chunk = '';
     for (const pieces of await this.#sorted(form)) {
       for (const piece of pieces()) {

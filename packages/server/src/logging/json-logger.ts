@@ -1,5 +1,6 @@
 /** Implements `Logger` with the same line format as etcd. */
 import type { LogFields, Logger, LogLevel } from '@kv/base';
+import { systemLimitOf } from '@kv/wire';
 import type { LoggingConfig } from './logging-settings.js';
 import { consoleLine, jsonLine } from './line.js';
 import { LogSampler } from './sampler.js';
@@ -56,6 +57,14 @@ export function shortPlace(frame: string): string {
   return parts.slice(-2).join('/');
 }
 
+/** Any operation can hit a limit of the system, so the remedy is added here instead of at every place that logs an error. */
+function withLimitHint(fields: LogFields): LogFields {
+  const { error, hint } = fields;
+  const text = error instanceof Error ? error.message : error;
+  const limit = hint === undefined && typeof text === 'string' ? systemLimitOf(text) : undefined;
+  return limit === undefined ? fields : { ...fields, hint: limit };
+}
+
 class LineLogger implements Logger {
   readonly #threshold: number;
   readonly #format: LoggingConfig['format'];
@@ -82,7 +91,7 @@ class LineLogger implements Logger {
       timeMs: performance.timeOrigin + performance.now(),
       caller,
       message,
-      fields,
+      fields: withLimitHint(fields),
       stack: hasStack ? stack : undefined,
     };
     this.#sink.write(this.#format === 'json' ? jsonLine(line) : consoleLine(line), level);

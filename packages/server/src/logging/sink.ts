@@ -29,16 +29,31 @@ const STDERR = 2;
  */
 const RETRIES_MAX = 50;
 
+let droppedLines = 0;
+/** The descriptors whose last line was written only in part. */
+const torn = new Set<number>();
+
+/** Returns how many lines the outputs of this thread have dropped, in whole or in part. */
+export const droppedLogLines = (): number => droppedLines;
+
 function writeAll(descriptor: number, line: string): void {
-  let rest = Buffer.from(line);
-  for (let retries = 0; rest.length > 0 && retries < RETRIES_MAX;) {
+  // Without the line break, a torn line would also spoil the next one.
+  const bytes = Buffer.from(torn.has(descriptor) ? `\n${line}` : line);
+  let written = 0;
+  for (let retries = 0; written < bytes.length && retries < RETRIES_MAX;) {
     try {
-      rest = rest.subarray(writeSync(descriptor, rest));
+      written += writeSync(descriptor, bytes.subarray(written));
     } catch (error) {
-      if (systemCode(error) !== 'EAGAIN') return;
+      if (systemCode(error) !== 'EAGAIN') break;
       retries += 1;
     }
   }
+  if (written === bytes.length) {
+    torn.delete(descriptor);
+    return;
+  }
+  droppedLines += 1;
+  if (written > 0) torn.add(descriptor);
 }
 
 /**
@@ -64,7 +79,9 @@ const toDescriptor = (descriptor: number): LogSink => ({
     writeAll(descriptor, line);
   },
   close() {
-    if (descriptor > STDERR) closeSync(descriptor);
+    if (descriptor <= STDERR) return;
+    torn.delete(descriptor);
+    closeSync(descriptor);
   },
 });
 
@@ -76,6 +93,7 @@ function toRotatingFile(path: string, rotation: LogRotation): LogSink {
         file.write(Buffer.from(line));
       } catch {
         // Drop the line, as the contract of `LogSink.write` requires.
+        droppedLines += 1;
       }
     },
     close() {

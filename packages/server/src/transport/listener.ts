@@ -367,6 +367,7 @@ export class Listener implements AsyncDisposable {
   #logTooMany(max: number): void {
     this.#options.logger.log('warn', 'closed a connection: too many are open', {
       'connections-max': max,
+      hint: 'look for a client that leaks connections, or raise LimitNOFILE or "ulimit -n"',
     });
   }
 

@@ -3,8 +3,12 @@ import type { Metrics, Observed, PrefixQuota, Usage } from '../judge/facts.js';
 
 const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
 const FREE = 'kv_disk_free_bytes';
-const QUOTA_BYTES = 'kv_prefix_quota_used_bytes';
 const FINDINGS = 'kv_integrity_finding';
+const QUOTA_BYTES = 'kv_prefix_quota_used_bytes';
+
+/** A time beyond this range could not be printed as a date. */
+const timeOf = (seconds: number): number => 1000 * Math.max(0, Math.min(8e12, seconds));
+
 
 export interface Series {
   readonly labels: string;
@@ -68,6 +72,32 @@ function healthOf(families: Families): Pick<Metrics, 'health' | 'recentSyncMs' |
     },
     recentSyncMs: Math.round(1000 * one('kv_disk_wal_sync_recent_seconds')),
     pendingSyncMs: Math.round(1000 * one('kv_disk_wal_sync_pending_seconds')),
+  };
+}
+
+function resourcesOf(
+  families: Families,
+): Pick<Metrics, 'inodes' | 'descriptors' | 'certificates' | 'droppedLogLines' | 'needsRestart'> {
+  const valueOf = (name: string, labels = ''): number =>
+    families.get(name)?.find((series) => series.labels === labels)?.value ?? 0;
+  const limit = valueOf('os_fd_limit') || valueOf('process_max_fds');
+  return {
+    inodes: (families.get('kv_disk_free_inodes') ?? []).map((series) => ({
+      disk: labelOf(series, 'disk') ?? '',
+      free: series.value,
+      total: valueOf('kv_disk_limit_inodes', series.labels),
+    })),
+    ...(limit > 0 && { descriptors: { used: valueOf('process_open_fds'), limit } }),
+    certificates: (families.get('kv_certificate_not_after_timestamp_seconds') ?? [])
+      
+      .map((series) => ({
+        source: labelOf(series, 'source') ?? '',
+        subject: (labelOf(series, 'subject') ?? '') || 'the certificate',
+        notBeforeMs: timeOf(valueOf('kv_certificate_not_before_timestamp_seconds', series.labels)),
+notAfterMs: timeOf(series.value),
+      })),
+    droppedLogLines: valueOf('kv_log_dropped_lines_total'),
+    needsRestart: valueOf('kv_server_restart_required') === 1,
   };
 }
 
@@ -143,6 +173,7 @@ export function metricsOf(families: Families): Observed<Metrics> {
       one('kv_client_memory_standing_bytes'),
       (one('kv_client_memory_limit_bytes') ?? 0) / 2,
     ),
+    ...resourcesOf(families),
     otherBackupHistories: one('kv_backup_other_histories'),
     otherBackupBytes: one('kv_backup_other_histories_bytes'),
     hasAutopilot: isOn('kv_autopilot_enabled'),
@@ -164,6 +195,9 @@ export function metricsOf(families: Families): Observed<Metrics> {
         dataFreeBytes: freeOn('data'),
         walFreeBytes: freeOn('wal'),
         setAsideBytes: one('kv_disk_set_aside_bytes') ?? 0,
+        saved: all('kv_disk_saved_bytes')
+          .filter((series) => series.value > 0)
+          .map((series) => ({ folder: labelOf(series, 'folder') ?? '', bytes: series.value })),
       },
     }),
     ...(families.has(FINDINGS) && {

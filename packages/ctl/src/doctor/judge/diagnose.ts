@@ -25,6 +25,7 @@ import { checkMemory } from './memory.js';
 import { checkPrefixQuotas } from './prefix-quotas.js';
 import { checkPromotion } from './promotion.js';
 import { checkQuorum } from './quorum.js';
+import { checkResources } from './resources.js';
 import { checkCompaction, checkQuota } from './space.js';
 import { checkBeforeTakeover, hasEtcd } from './takeover.js';
 import { printable } from './text.js';
@@ -59,6 +60,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   compaction: checkCompaction,
   memory: checkMemory,
+  resources: checkResources,
   watchers: checkWatchers,
   backup: checkBackup,
 };

@@ -194,6 +194,18 @@ export interface Metrics extends MemberState {
   readonly repairsRefused: readonly string[];
   /** The free bytes on the disks of the store and of the WAL, and the size of `member/set-aside`. Absent if the member reports none. */
   readonly disks?: Disks;
+  /** One entry for each of the disks `data` and `wal` that limits its number of files. */
+  readonly inodes?: readonly {
+    readonly disk: string;
+    readonly free: number;
+    readonly total: number;
+  }[];
+  readonly descriptors?: { readonly used: number; readonly limit: number };
+  /** The certificates and CAs that the member uses. The source is the flag that names the file. */
+  readonly certificates?: readonly (Certificate & { readonly source: string })[];
+  readonly droppedLogLines?: number;
+  /** Whether the member's installation has changed since it started. */
+  readonly needsRestart?: boolean;
   /** What this member has found in itself, and what its peers have reported to it. Absent if it does not check its data. */
   readonly damage?: readonly { readonly memberId: string; readonly kind: string }[];
   /** Present only while the member is a follower of another cluster. */
@@ -236,6 +248,8 @@ export interface Disks {
   readonly dataFreeBytes: number | undefined;
   readonly walFreeBytes: number | undefined;
   readonly setAsideBytes: number;
+  /** The folders of the data directory that only the operator deletes. */
+  readonly saved?: readonly { readonly folder: string; readonly bytes: number }[];
 }
 
 export interface Usage {

@@ -13,7 +13,7 @@ export function checkFreeSpace(cluster: Cluster, notes: Notes): void {
       notes.gap(`${isEtcd ? 'etcd' : label} does not report its free disk space`);
       continue;
     }
-    const { dataFreeBytes = Infinity, walFreeBytes = Infinity, setAsideBytes } = disks;
+    const { dataFreeBytes = Infinity, walFreeBytes = Infinity, setAsideBytes, saved = [] } = disks;
     const neededBytes = 2 * inUseBytes + RESERVE_BYTES;
     if (dataFreeBytes < neededBytes) {
       const missing = bytesText(neededBytes - dataFreeBytes);
@@ -26,6 +26,7 @@ export function checkFreeSpace(cluster: Cluster, notes: Notes): void {
           `${bytesText(dataFreeBytes)} are free on the disk of its data directory`,
           `it needs ${bytesText(neededBytes)}: twice its store of ${bytesText(inUseBytes)}, plus 128 MiB`,
           ...(setAsideBytes > 0 ? [`member/set-aside takes ${bytesText(setAsideBytes)}`] : []),
+          ...saved.map(({ folder, bytes }) => `the folder ${folder} takes ${bytesText(bytes)}`),
         ],
         advice: mayDelete
           ? 'Delete the folder member/set-aside in its data directory, and nothing else there. It holds the damaged data that a repair has replaced, which the member does not use.'

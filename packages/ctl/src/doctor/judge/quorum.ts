@@ -6,6 +6,7 @@ import {
   listedMembers,
   takesPart,
   type Cluster,
+  type Waiter,
 } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
@@ -13,6 +14,8 @@ import { ownJudgement } from './health.js';
 import { counted } from './text.js';
 
 const SEE_WAITERS = 'The findings about the members that wait say what to do.';
+const IF_LOST =
+  'Only if a majority is lost for good, follow "Recover from a lost quorum" in the manual.';
 const AWAIT_REPAIR =
   'Wait until the repair has ended. Until then, do not restart any other member.';
 
@@ -38,6 +41,7 @@ export function checkQuorum(cluster: Cluster, notes: Notes): void {
   }
   const asked = cluster.responders.filter(({ state }) => !state.isLearner || !state.hasLeader);
   if (asked.length === 0) {
+    if (findLeaderlessWaiters(cluster, notes)) return;
     notes.gap(cluster.responders.length === 0 ? 'no member responded' : 'only learners responded');
     return;
   }
@@ -59,20 +63,37 @@ export function checkQuorum(cluster: Cluster, notes: Notes): void {
   });
 }
 
+/** A member that starts without a quorum never begins to serve, so it can show the outage only by what it waits for. */
+function findLeaderlessWaiters({ responders, waiters }: Cluster, notes: Notes): boolean {
+  const isLeaderless = ({ waiting: { phase, reason } }: Waiter): boolean =>
+    ['starting', 'repairing'].includes(phase) &&
+    /^(it waits for a leader|no leader has responded)/.test(reason);
+  if (responders.length > 0 || waiters.length === 0 || !waiters.every(isLeaderless)) return false;
+  notes.find({
+    id: 'no-quorum',
+    summary: 'Every member that responded waits for a leader, so none of them serves clients.',
+    evidence: waiters.map(({ label, waiting }) =>
+      waiting.phase === 'repairing'
+        ? `${label} has lost its data or cannot open it, and a repair needs a quorum of the others`
+        : `${label}: ${waiting.reason}`,
+    ),
+    advice: `Start the members that are down, on their own data directories. If one exits, the last line of its log has the cause. ${IF_LOST}`,
+  });
+  return true;
+}
+
 function quorumAdvice(cluster: Cluster): string {
   const { waiters, absent } = cluster;
   if (waiters.some(({ waiting }) => waiting.phase === 'withdrawn')) {
     return 'First save the data, as the finding wal-deleted says.';
   }
   const down = absent.filter(({ id }) => !isWaiting(cluster, id));
-  const lost =
-    'Only if a majority is lost for good, follow "Recover from a lost quorum" in the manual.';
-  if (waiters.length > 0 && down.length === 0) return `${SEE_WAITERS} ${lost}`;
+  if (waiters.length > 0 && down.length === 0) return `${SEE_WAITERS} ${IF_LOST}`;
   const which =
     waiters.length > 0
       ? down.map((member) => `${labelOf(member)} on its own data directory`).join(' and ')
       : 'the members that are down, on their own data directories';
-  return `Start ${which}, and check the network between the peer URLs. ${lost}`;
+  return `Start ${which}, and check the network between the peer URLs. ${IF_LOST}`;
 }
 
 function checkTolerance(

@@ -21,6 +21,11 @@ type LaterId =
   | 'takeover-refused'
   | 'takeover-risk'
   | 'disk-space-low'
+  | 'inodes-low'
+  | 'inodes-exhausted'
+  | 'descriptors-nearly-used'
+  | 'log-lines-dropped'
+  | 'restart-required'
   | 'backup-plain-files'
   | 'backup-recipients-differ'
   | 'backup-older-release'
@@ -60,6 +65,11 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'follower-stopped': 'stores-disagree',
   'follower-found-difference': 'stores-disagree',
   'disk-space-low': 'quota-nearly-full',
+  'inodes-low': 'quota-nearly-full',
+  'inodes-exhausted': 'alarm-nospace',
+  'descriptors-nearly-used': 'client-memory-nearly-full',
+  'log-lines-dropped': 'slow-disk',
+  'restart-required': 'mixed-versions',
   'backup-plain-files': 'backup-partial',
   'backup-recipients-differ': 'backup-partial',
   'backup-older-release': 'backup-partial',

@@ -1,5 +1,5 @@
 /** Checks the certificates, and that traffic between machines is encrypted. */
-import { everyResponder, labelOf, listedMembers, type Cluster } from './cluster.js';
+import { everyMetrics, labelOf, listedMembers, type Cluster } from './cluster.js';
 import type { Certificate, ServerCertificate } from './facts.js';
 import type { Notes } from './finding.js';
 import { DAY_MS, durationText, timeText } from './text.js';
@@ -11,10 +11,13 @@ const EXPIRY_NOTICE_FRACTION = 0.2;
 
 const RENEW_SERVER =
   'Replace the certificate and key files with new ones. The member reads them again without a restart.';
+const RENEW_AUTHORITY =
+  'Create a new CA, add it to the trusted CAs of all members and clients, and reissue the certificates that the old one signed.';
+const RENEW_SELF_SIGNED =
+  'One member at a time, stop it, delete the folder fixtures in its data directory, and start it. It then generates new certificates.';
 
 export function checkCertificates(cluster: Cluster, notes: Notes): void {
   const { endpoints, peerCertificates, localCertificates, nowMs } = cluster.facts;
-  everyResponder(cluster, notes);
   const checkServer = (url: string, certificate: ServerCertificate): void => {
     checkValidity(`The certificate at ${url}`, certificate, RENEW_SERVER, nowMs, notes);
     checkIdentity(url, certificate, notes);
@@ -28,11 +31,43 @@ export function checkCertificates(cluster: Cluster, notes: Notes): void {
   }
   for (const certificate of localCertificates) {
     const advice =
-      certificate.flag === '--cert'
-        ? 'Have a new client certificate issued.'
-        : 'Create a new CA, add it to the trusted CAs of all members and clients, and reissue the certificates that the old one signed.';
+      certificate.flag === '--cert' ? 'Have a new client certificate issued.' : RENEW_AUTHORITY;
     checkValidity(`A certificate in ${certificate.flag}`, certificate, advice, nowMs, notes);
   }
+  checkReported(cluster, notes);
+}
+
+/** A handshake shows neither the CAs of a member nor the certificates that it presents as a client, so the member reports them. */
+function checkReported(cluster: Cluster, notes: Notes): void {
+  const { endpoints, peerCertificates, nowMs } = cluster.facts;
+  const shown = [
+    ...endpoints.map(({ certificate }) => certificate),
+    ...peerCertificates.map(({ certificate }) => certificate.value),
+  ];
+  const keyOf = ({ subject, notAfterMs }: Certificate): string => `${subject} ${notAfterMs}`;
+  const uses = everyMetrics(cluster, notes).flatMap(({ label, metrics }) =>
+    (metrics.certificates ?? []).map((certificate) => ({
+      label,
+      certificate,
+      key: `${certificate.source} ${keyOf(certificate)}`,
+    })),
+  );
+  for (const { certificate, key } of new Map(uses.map((use) => [use.key, use])).values()) {
+    const { source } = certificate;
+    const isServed = source === '--cert-file' || source === '--peer-cert-file';
+    if (isServed && shown.some((each) => each && keyOf(each) === keyOf(certificate))) continue;
+    const labels = new Set(uses.filter((use) => use.key === key).map(({ label }) => label));
+    const what = `A certificate in ${source} of ${[...labels].join(', ')}`;
+    checkValidity(what, certificate, renewalOf(source), nowMs, notes);
+  }
+}
+
+function renewalOf(source: string): string {
+  if (source.endsWith('auto-tls')) return RENEW_SELF_SIGNED;
+  if (source === 'AWS_CA_BUNDLE')
+    return "Put the S3 server's next CA into that file, and restart the member.";
+  if (!/ca-file$|cacert$/.test(source)) return RENEW_SERVER;
+  return `${RENEW_AUTHORITY} Then remove the old CA. Members read these files again without a restart. Do not restart one while its CA is expired, because it could not connect again.`;
 }
 
 function checkValidity(

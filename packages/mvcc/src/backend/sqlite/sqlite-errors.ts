@@ -1,7 +1,10 @@
 /** Converts the errors of SQLite and of the file system to `MvccError`. */
+import { closeSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
 import { dirname } from 'node:path';
+import { systemLimitOf, withSystemLimit } from '@kv/wire';
 import { corruptError, MvccError } from '../../errors.js';
-import { isDiskFull, isDiskFullError } from '../disk-full.js';
+import { isDiskFull, isDiskFullError, lacksInodes, NO_INODES } from '../disk-full.js';
 
 /**
  * Matches SQLite's codes for a file that could not be created, extended or synced. SQLite reports `SQLITE_FULL` only
@@ -48,11 +51,25 @@ export function engineError(
     isDiskFullError(error) ||
     (FAILED_WRITE.test(code) && isFull(dirname(path)))
   ) {
-    return new MvccError(
-      'disk-full',
-      `${message}: the disk or a quota on it is full. Free disk space, then restart`,
-      { cause: error },
-    );
+    const cause = lacksInodes(dirname(path))
+      ? NO_INODES
+      : 'the disk or a quota on it is full. Free disk space';
+    return new MvccError('disk-full', `${message}: ${cause}, then restart`, { cause: error });
   }
-  return new MvccError('io', message, { cause: error });
+  const limit = code.startsWith('SQLITE_CANTOPEN') ? descriptorLimit() : undefined;
+  return new MvccError(
+    'io',
+    limit === undefined ? withSystemLimit(message) : `${message}; ${limit}`,
+    { cause: error },
+  );
+}
+
+/** SQLite does not say why it could not open a file, so this tries to open another. */
+function descriptorLimit(): string | undefined {
+  try {
+    closeSync(openSync(devNull, 'r'));
+    return undefined;
+  } catch (error) {
+    return systemLimitOf(resultCode(error));
+  }
 }

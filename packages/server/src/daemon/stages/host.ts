@@ -7,8 +7,11 @@ import { bcryptHasher } from '../../auth/password-hasher.js';
 import type { DaemonConfig } from '../../config/daemon-config.js';
 import { processMetrics } from '../../http/process-metrics.js';
 import { PrometheusMetrics } from '../../http/prometheus.js';
+import { droppedLogLines } from '../../logging/sink.js';
 import { HttpTransport } from '../../peers/http-transport.js';
+import { CertificateExpiry } from '../../tls/certificate-expiry.js';
 import { openClientBudget, type ClientBudget } from '../../transport/client-budget.js';
+import { certificateMetrics, certificateSources } from '../certificates.js';
 import { LateRoutes } from '../late-routes.js';
 import { allOf, openListeners, type Listeners } from '../listeners.js';
 import { systemResolver } from '../names.js';
@@ -21,6 +24,7 @@ export interface Sockets {
   readonly listeners: Listeners;
   readonly metrics: PrometheusMetrics;
   readonly clients: ClientBudget;
+  readonly certificates: CertificateExpiry;
 }
 
 export interface Host extends Sockets {
@@ -46,10 +50,15 @@ export async function openSockets({
     clients.close();
     throw error;
   });
-  return { listeners, metrics, clients };
+  const sources = certificateSources(daemon, listeners.tls, process.env);
+  const certificates = new CertificateExpiry(sources, systemClock, logger);
+  certificateMetrics(metrics, certificates);
+  certificates.start();
+  return { listeners, metrics, clients, certificates };
 }
 
-export async function closeSockets({ clients, listeners }: Sockets): Promise<void> {
+export async function closeSockets({ clients, listeners, certificates }: Sockets): Promise<void> {
+  certificates.close();
   clients.close();
   await Promise.all(allOf(listeners).map((listener) => listener.close()));
 }
@@ -59,6 +68,16 @@ export function answerProbes(
   { listeners, metrics, clients }: Sockets,
 ): Probes {
   processMetrics(metrics, options.daemon.effectiveGates);
+  metrics.counterOf(
+    'kv_log_dropped_lines_total',
+    'Log lines that could not be written, because an output was stalled, closed or full.',
+    droppedLogLines,
+  );
+  metrics.gaugeOf(
+    'kv_server_restart_required',
+    'Whether the installed program or its Node was replaced or deleted since the member started (1) or not (0).',
+    () => (options.hasInstallationChanged?.() === true ? 1 : 0),
+  );
   const probes = serveProbes(options, listeners, metrics, clients.budget);
   if (damageOf(options.failure) !== undefined) {
     probes.waiting.report({ phase: 'repairing', reason: 'it closes its damaged data' });

@@ -1,0 +1,70 @@
+/** What a soak measures after each round. It reads /proc, and so needs Linux. */
+import { readFileSync, readdirSync } from 'node:fs';
+import { eventually, type Member } from '@kv/harness';
+
+/** By how much each measure may rise during the second half of a run. Sizes are in MiB. */
+export const ALLOWANCES = {
+  heap: 1.5,
+  buffers: 4,
+  resident: 24,
+  store: 4,
+  descriptors: 6,
+  threads: 3,
+  files: 6,
+  series: 20,
+  'backup files': 30,
+} as const;
+
+export type Measure = keyof typeof ALLOWANCES;
+export type Sample = Partial<Record<Measure, number>>;
+
+export const filesBelow = (folder: string): number =>
+  readdirSync(folder, { recursive: true }).length;
+
+export async function seriesOf({ clientUrl }: Member): Promise<readonly string[]> {
+  const response = await fetch(`${clientUrl}/metrics`, { signal: AbortSignal.timeout(30_000) });
+  if (!response.ok) throw new Error(`/metrics has status ${response.status}`);
+  return (await response.text()).match(/^\w.*/gm) ?? [];
+}
+
+/** Adds up the series that begin with `prefix`. */
+export const sumOf = (series: readonly string[], prefix: string): number =>
+  series
+    .filter((line) => line.startsWith(prefix))
+    .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+
+/** Returns the member's process and its helpers. */
+function processesOf(pid: number): readonly string[] {
+  return [
+    String(pid),
+    ...(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []),
+  ];
+}
+
+function statusOf(pid: string, field: string): number {
+  return Number(
+    new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0,
+  );
+}
+
+export async function measure(member: Member): Promise<Sample> {
+  const daemon = member.process;
+  daemon.stdout = '';
+  process.kill(daemon.pid, 'SIGUSR2');
+  // A file or a helper may vanish while it is counted.
+  return eventually(async () => {
+    const memory = JSON.parse(daemon.stdout) as Sample;
+    const series = await seriesOf(member);
+    const total = (of: (pid: string) => number): number =>
+      processesOf(daemon.pid).reduce((sum, pid) => sum + of(pid), 0);
+    return {
+      ...memory,
+      resident: total((pid) => statusOf(pid, 'RssAnon')) / 1024,
+      store: sumOf(series, 'etcd_mvcc_db_total_size_in_bytes') / 2 ** 20,
+      descriptors: total((pid) => readdirSync(`/proc/${pid}/fd`).length),
+      threads: total((pid) => statusOf(pid, 'Threads')),
+      files: filesBelow(member.dataDir),
+      series: series.length,
+    };
+  });
+}
