@@ -564,6 +564,119 @@ tests:
             exp_annotations:
               summary: A member has used 80 % of its file descriptors.
               runbook_url: docs/reference/alerts.md#etcdfiledescriptorsnearlyused
+  - name: EtcdInodesLow is silent
+    interval: 1m
+    input_series:
+      - series: kv_disk_free_inodes{job="etcd",instance="a"}
+        values: 6000+0x90
+      - series: kv_disk_limit_inodes{job="etcd",instance="a"}
+        values: 100000+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdInodesLow
+  - name: EtcdInodesLow fires
+    interval: 1m
+    input_series:
+      - series: kv_disk_free_inodes{job="etcd",instance="a"}
+        values: 4000+0x90
+      - series: kv_disk_limit_inodes{job="etcd",instance="a"}
+        values: 100000+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdInodesLow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a }
+            exp_annotations:
+              summary: A disk of a member is running out of inodes.
+              runbook_url: docs/reference/alerts.md#etcdinodeslow
+  - name: EtcdLogLinesDropped is silent
+    interval: 1m
+    input_series:
+      - series: kv_log_dropped_lines_total{job="etcd",instance="a"}
+        values: 5+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdLogLinesDropped
+  - name: EtcdLogLinesDropped fires
+    interval: 1m
+    input_series:
+      - series: kv_log_dropped_lines_total{job="etcd",instance="a"}
+        values: 0+1x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdLogLinesDropped
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a }
+            exp_annotations:
+              summary: A member cannot write all lines of its log.
+              runbook_url: docs/reference/alerts.md#etcdloglinesdropped
+  - name: EtcdCertificateExpiring is silent
+    interval: 1m
+    input_series:
+      - series: kv_certificate_not_after_timestamp_seconds{job="etcd",instance="a"}
+        values: 86400+0x90
+      - series: kv_certificate_not_before_timestamp_seconds{job="etcd",instance="a"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdCertificateExpiring
+  - name: EtcdCertificateExpiring fires
+    interval: 1m
+    input_series:
+      - series: kv_certificate_not_after_timestamp_seconds{job="etcd",instance="a"}
+        values: 1728000+0x90
+      - series: kv_certificate_not_before_timestamp_seconds{job="etcd",instance="a"}
+        values: -30000000+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdCertificateExpiring
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a }
+            exp_annotations:
+              summary: A certificate or CA of a member expires soon.
+              runbook_url: docs/reference/alerts.md#etcdcertificateexpiring
+  - name: EtcdCertificateExpired is silent
+    interval: 1m
+    input_series:
+      - series: kv_certificate_not_after_timestamp_seconds{job="etcd",instance="a"}
+        values: 86400+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdCertificateExpired
+  - name: EtcdCertificateExpired fires
+    interval: 1m
+    input_series:
+      - series: kv_certificate_not_after_timestamp_seconds{job="etcd",instance="a"}
+        values: 600+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdCertificateExpired
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, instance: a }
+            exp_annotations:
+              summary: A certificate or CA of a member has expired.
+              runbook_url: docs/reference/alerts.md#etcdcertificateexpired
+  - name: EtcdRestartRequired is silent
+    interval: 1m
+    input_series:
+      - series: kv_server_restart_required{job="etcd",instance="a"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdRestartRequired
+  - name: EtcdRestartRequired fires
+    interval: 1m
+    input_series:
+      - series: kv_server_restart_required{job="etcd",instance="a"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdRestartRequired
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a }
+            exp_annotations:
+              summary: A member runs a release whose files were replaced or deleted.
+              runbook_url: docs/reference/alerts.md#etcdrestartrequired
   - name: EtcdBackupOutdated is silent
     interval: 1m
     input_series:

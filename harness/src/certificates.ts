@@ -94,7 +94,8 @@ export class Authority {
     {
       name = 'authority',
       keyType = 'P-256',
-    }: { readonly name?: string; readonly keyType?: KeyType } = {},
+      notAfter,
+    }: { readonly name?: string; readonly keyType?: KeyType; readonly notAfter?: Date } = {},
   ) {
     const { publicKey, privateKey } = generateKeys(keyType);
     this.#directory = directory;
@@ -102,7 +103,7 @@ export class Authority {
     this.#keyType = keyType;
     this.#key = privateKey;
     mkdirSync(directory, { recursive: true });
-    this.file = this.#write(name, this.#sign(name, publicKey, ofAuthority));
+    this.file = this.#write(name, this.#sign(name, publicKey, ofAuthority, { notAfter }));
   }
 
   /** Writes a new key and a certificate with this common name. */

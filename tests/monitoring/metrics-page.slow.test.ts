@@ -5,7 +5,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { newKeyPair } from '@kv/age';
-import { DaemonProcess, freePort, Member, ROOT } from '@kv/harness';
+import { Authority, DaemonProcess, freePort, Member, ROOT } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { checkPart, code, prose, section, table } from '../../scripts/test/reference-page.mjs';
 import { testFolder } from '../support/per-test.js';
@@ -62,7 +62,11 @@ it('lists the metrics of a member and of a proxy', { timeout: 200_000 }, async (
     `--backup-dir=${testFolder()}/backup`,
     `--backup-recipient=${(await newKeyPair()).recipient}`,
   ];
-  await using member = await Member.start({ args: options, env });
+  await using member = await Member.start({
+    args: options,
+    env,
+    tls: { peer: new Authority(testFolder()).issue('m') },
+  });
   const address = member.endpoint;
   // The metrics of a quota exist once it has been counted.
   const quota = { prefix: btoa('/a/'), max_bytes: 1, max_keys: 1, max_bytes_per_second: 1 };

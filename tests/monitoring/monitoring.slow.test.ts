@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { newKeyPair } from '@kv/age';
-import { Cluster, Member, need, needs, ROOT, run } from '@kv/harness';
+import { Authority, Cluster, Member, need, needs, ROOT, run } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { closeAfterTest, testFolder } from '../support/per-test.js';
 
@@ -69,7 +69,13 @@ it('a cluster and its follower have every series that they use', async () => {
     `--backup-dir=${testFolder()}`,
     `--backup-recipient=${(await newKeyPair()).recipient}`,
   ];
-  const follower = closeAfterTest(await Member.create({ name: 'follower', clusterArgs: [] }));
+  const follower = closeAfterTest(
+    await Member.create({
+      name: 'follower',
+      clusterArgs: [],
+      tls: { peer: new Authority(testFolder()).issue('follower') },
+    }),
+  );
   await follower.start(`--follow=${clientUrls.join()}`, ...encrypted);
   const urls = [...clientUrls, follower.clientUrl];
   const fill = async (): Promise<string> =>

@@ -158,6 +158,39 @@ groups:
         annotations:
           summary: A member has used 80 % of its file descriptors.
           runbook_url: docs/reference/alerts.md#etcdfiledescriptorsnearlyused
+      - alert: EtcdInodesLow
+        expr: kv_disk_free_inodes{job=~".*etcd.*"} < clamp_min(0.05 * kv_disk_limit_inodes{job=~".*etcd.*"}, 100)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A disk of a member is running out of inodes.
+          runbook_url: docs/reference/alerts.md#etcdinodeslow
+      - alert: EtcdLogLinesDropped
+        expr: increase(kv_log_dropped_lines_total{job=~".*etcd.*"}[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A member cannot write all lines of its log.
+          runbook_url: docs/reference/alerts.md#etcdloglinesdropped
+      - alert: EtcdCertificateExpiring
+        expr: kv_certificate_not_after_timestamp_seconds{job=~".*etcd.*"} - time() < clamp_max(0.2 * (kv_certificate_not_after_timestamp_seconds{job=~".*etcd.*"} - kv_certificate_not_before_timestamp_seconds{job=~".*etcd.*"}), 30 * 86400) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate or CA of a member expires soon.
+          runbook_url: docs/reference/alerts.md#etcdcertificateexpiring
+      - alert: EtcdCertificateExpired
+        expr: kv_certificate_not_after_timestamp_seconds{job=~".*etcd.*"} <= time()
+        labels: { severity: critical }
+        annotations:
+          summary: A certificate or CA of a member has expired.
+          runbook_url: docs/reference/alerts.md#etcdcertificateexpired
+      - alert: EtcdRestartRequired
+        expr: kv_server_restart_required{job=~".*etcd.*"} == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: A member runs a release whose files were replaced or deleted.
+          runbook_url: docs/reference/alerts.md#etcdrestartrequired
       - alert: EtcdBackupOutdated
         expr: time() - max without (instance, pod, work) (kv_backup_last_success_timestamp_seconds{job=~".*etcd.*", work="backup"}) > 600
         for: 5m
