@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { need, ROOT } from '@kv/harness';
-import { ALLOWANCES, type Measure } from './measures.js';
+import { ALLOWANCES, SLOW_TO_SETTLE, type Measure } from './measures.js';
 import { ROUND_MS, ROUNDS_MIN, soak, type Outcome, type Settings } from './soak.js';
 import { trendOf } from './trend.js';
 
@@ -32,13 +32,14 @@ const row = (...cells: readonly string[]): string =>
     .trimEnd();
 
 /** Prints the trends of the second half, and returns those that grow. */
-function report({ rounds }: Outcome): readonly string[] {
+function report({ rounds }: Outcome, { isShort }: Settings): readonly string[] {
   const half = rounds.slice(Math.floor(rounds.length / 2));
   const hours = ((half.at(-1)?.atMs ?? 0) - (half[0]?.atMs ?? 0)) / 3_600_000;
   const growing: string[] = [];
   console.log(`\nThe last ${half.length} of ${rounds.length} rounds. Sizes are in MiB.`);
   console.log(row('measure', 'process', 'first', 'last', 'per hour', 'rise', 'allowed'));
   for (const [measure, allowance] of Object.entries(ALLOWANCES)) {
+    if (isShort && SLOW_TO_SETTLE.includes(measure)) continue;
     for (const name of Object.keys(half[0]?.samples ?? {})) {
       const values = half.flatMap(({ samples }) => samples[name]?.[measure as Measure] ?? []);
       if (values.length < 2) continue;
@@ -67,7 +68,7 @@ export async function main(args: readonly string[]): Promise<number> {
     join(RESULTS, settings.isShort ? 'soak-short.json' : 'soak.json'),
     JSON.stringify(outcome),
   );
-  const growing = report(outcome);
+  const growing = report(outcome, settings);
   console.log(`\nGrowth: ${growing.join(', ') || 'none'}`);
   for (const problem of outcome.problems) console.log(`Incomplete: ${problem}`);
   if (outcome.problems.length > 0) return EXIT.incomplete;

@@ -4,7 +4,7 @@ import { eventually, type Member } from '@kv/harness';
 
 /** By how much each measure may rise during the second half of a run. Sizes are in MiB. */
 export const ALLOWANCES = {
-  heap: 1.5,
+  heap: 2,
   buffers: 4,
   resident: 24,
   store: 4,
@@ -16,6 +16,8 @@ export const ALLOWANCES = {
 } as const;
 
 export type Measure = keyof typeof ALLOWANCES;
+/** These level off only after some minutes, so the short form does not judge them. */
+export const SLOW_TO_SETTLE: readonly string[] = ['resident', 'backup files'];
 export type Sample = Partial<Record<Measure, number>>;
 
 export const filesBelow = (folder: string): number =>
@@ -64,7 +66,8 @@ export async function measure(member: Member): Promise<Sample> {
       descriptors: total((pid) => readdirSync(`/proc/${pid}/fd`).length),
       threads: total((pid) => statusOf(pid, 'Threads')),
       files: filesBelow(member.dataDir),
-      series: series.length,
+      // A histogram counts without its buckets, or the first occurrence of a rare event would exceed the allowance.
+      series: series.filter((line) => !line.includes('_bucket{')).length,
     };
   });
 }

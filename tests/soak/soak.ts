@@ -5,7 +5,7 @@ import { ACTIVITIES } from './activities.js';
 import { ALLOWANCES, filesBelow, measure, seriesOf, sumOf, type Sample } from './measures.js';
 import { createCluster, startSite } from './site.js';
 
-export const ROUND_MS = 20_000;
+export const ROUND_MS = 30_000;
 /** Fewer rounds give no trend. */
 export const ROUNDS_MIN = 15;
 /** A planted leak exceeds each allowance by this factor, however long the run is. */

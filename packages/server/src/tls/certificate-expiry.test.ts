@@ -35,14 +35,14 @@ function withAuthorities(...days: readonly number[]): {
   return { expiry, clock, lines };
 }
 
-it('warns on each of the last 30 days, and afterwards', () => {
+it('warns on each of the last 30 days, and afterwards', async () => {
   const { expiry, clock, lines } = withAuthorities(40);
   expiry.start();
-  clock.advance(9.9 * DAY_MS);
+  await clock.advance(9.9 * DAY_MS);
   expect(lines).toEqual([]);
-  clock.advance(30.5 * DAY_MS);
+  await clock.advance(30.5 * DAY_MS);
   expiry.close();
-  clock.advance(2 * DAY_MS);
+  await clock.advance(2 * DAY_MS);
   expect(lines).toEqual([
     ...Array<string>(30).fill('a certificate expires soon'),
     'a certificate has expired',
