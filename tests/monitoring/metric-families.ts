@@ -59,9 +59,13 @@ export function familiesOf(texts: readonly string[]): ReadonlyMap<string, Family
 const labelsOf = (line: string): readonly string[] =>
   Array.from(line.matchAll(/[{,](\w+)="/g), ([, label = '']) => label);
 
+/** prom-client reads these from `/proc`. */
+const ONLY_ON_LINUX = ['process_max_fds', 'process_open_fds', 'process_virtual_memory_bytes'];
+
 /** Returns one line for each difference between our families and etcd's. */
 export function differences(found: ReadonlyMap<string, Family>): readonly string[] {
   return Object.entries(familiesOfEtcd).flatMap(([name, { absent, ...expected }]) => {
+    if (process.platform !== 'linux' && ONLY_ON_LINUX.includes(name)) return [];
     const family = found.get(name);
     if (family === undefined) {
       // A family with labels appears only after its first observation, so it may be missing.

@@ -1,8 +1,17 @@
 /** Goal: the packed packages work on Node for Windows. Method: Wine runs them in a folder whose name has a space and an umlaut. */
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { KVUTL, Member, need, needs, READY, succeed, temporaryDirectory } from '@kv/harness';
-import { beforeAll, describe, expect, it } from 'vitest';
+import {
+  KVUTL,
+  Member,
+  need,
+  needs,
+  READY,
+  succeed,
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from '@kv/harness';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { installPacked } from './packed.js';
 import { Wine } from './wine.js';
 
@@ -15,19 +24,21 @@ const needsWine = needs(
 );
 
 describe('under Wine', { ...needsWine, timeout: TIMEOUT_MS }, () => {
+  let folder: TemporaryDirectory;
   let wine: Wine;
   let project: string;
 
   beforeAll(async () => {
-    const folder = temporaryDirectory();
+    folder = temporaryDirectory();
     project = join(folder.path, 'grüne Wiese');
     wine = new Wine(folder.path);
     await Promise.all([wine.install(), installPacked(project)]);
-    return async () => {
-      await wine.close();
-      folder.remove();
-    };
   }, TIMEOUT_MS);
+
+  afterAll(async () => {
+    await wine.close();
+    folder.remove();
+  });
 
   it('the smoke test passes', async () => {
     copyFileSync(join(import.meta.dirname, 'smoke.mjs'), join(project, 'smoke.mjs'));

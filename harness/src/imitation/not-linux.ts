@@ -4,9 +4,9 @@ import { Server, type ListenOptions } from 'node:net';
 import { getCallSites } from 'node:util';
 import { guard, systemError, wrap } from './guard.js';
 
-/** Node and the libraries must still load the binaries for Linux. */
-function isLibrary(script = 'node:'): boolean {
-  return /^node:|\/node_modules\//.test(script);
+/** Node and the libraries must still load the binaries for Linux. prom-client has none, and chooses its metrics by the system. */
+function seesLinux(script = 'node:'): boolean {
+  return /^node:|\/node_modules\//.test(script) && !script.includes('/prom-client/');
 }
 
 const isOfKernel = (path: unknown): boolean => /^\/(proc|sys)(\/|$)/.test(String(path));
@@ -14,7 +14,7 @@ const isOfKernel = (path: unknown): boolean => /^\/(proc|sys)(\/|$)/.test(String
 export function hideLinux(system: 'darwin' | 'win32'): void {
   const { platform } = process;
   Object.defineProperty(process, 'platform', {
-    get: () => (isLibrary(getCallSites(2)[1]?.scriptName) ? platform : system),
+    get: () => (seesLinux(getCallSites(2)[1]?.scriptName) ? platform : system),
   });
   wrap(fs, 'existsSync', (real) => (path) => !isOfKernel(path) && real(path));
   for (const name of ['readFile', 'readdir']) {

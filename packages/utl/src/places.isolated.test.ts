@@ -82,15 +82,18 @@ describe('a path', () => {
   it('with letters beyond ASCII is opened and printed as it was typed, by every command', async () => {
     const file = join(root, 'bäck up.db');
     fs.copyFileSync(backup, file);
-    const typed = fromText(file);
-    await mustRun('snapshot', 'status', typed);
-    expect((await mustRun('hashkv', typed)).stdout).toBe(hashLine);
-    expect((await mustRun('snapshot', 'verify', typed)).stdout).toContain(`${typed} is intact`);
-    const target = fromText(join(root, 'данные'));
-    const restore = ['snapshot', 'restore', typed, '--data-dir', target];
-    expect((await mustRun(...restore)).stderr).toContain(`"data-dir": "${target}"`);
-    expect((await kvutl(...restore)).stderr).toContain(`data-dir "${target}" not empty`);
-    expect((await kvutl('hashkv', `${typed}.none`)).stderr).toContain(`stat ${typed}.none:`);
+    await mustRun('snapshot', 'status', file);
+    expect((await mustRun('hashkv', file)).stdout).toBe(hashLine);
+    expect((await mustRun('snapshot', 'verify', file)).stdout).toContain(
+      `${fromText(file)} is intact`,
+    );
+    const target = join(root, 'данные');
+    const restore = ['snapshot', 'restore', file, '--data-dir', target];
+    expect((await mustRun(...restore)).stderr).toContain(`"data-dir": "${fromText(target)}"`);
+    expect((await kvutl(...restore)).stderr).toContain(`data-dir "${fromText(target)}" not empty`);
+    expect((await kvutl('hashkv', `${file}.none`)).stderr).toContain(
+      `stat ${fromText(file)}.none:`,
+    );
   });
 
   it('that cannot take a restore is answered with the reason', async () => {
@@ -125,7 +128,10 @@ describe.each([
   it('is read by every command', async () => {
     const file = fileOf(packed());
     for (const command of ['status', 'verify']) {
-      const plain = (await mustRun('snapshot', command, backup)).stdout.replace(backup, file);
+      const plain = (await mustRun('snapshot', command, backup)).stdout.replace(
+        fromText(backup),
+        file,
+      );
       expect((await mustRun('snapshot', command, file)).stdout).toBe(plain);
     }
     expect((await mustRun('hashkv', file)).stdout).toBe(hashLine);

@@ -2,6 +2,7 @@
  * Goal: the reference lists every route of the route table, and the metrics of the Node process. With `KV_UPDATE_DOCS=1` the tests rewrite
  * the pages.
  */
+import { need, needs } from '@kv/harness';
 import { Registry, collectDefaultMetrics } from 'prom-client';
 import { it } from 'vitest';
 import {
@@ -32,7 +33,7 @@ it('describes every route of the route table', () => {
   checkDescribedTable('http', 'routes', ['Path', 'Guard', 'On a metrics URL', 'Description'], rows);
 });
 
-it('lists the metrics of the Node process', () => {
+it('lists the metrics of the Node process', needs(need.linux()), () => {
   const register = new Registry();
   collectDefaultMetrics({ register });
   const rows = register
