@@ -18,8 +18,13 @@ export interface BackupAge {
 const DAY_MS = 86_400_000;
 /** NTFS allows 1,023 links to one file. */
 const LINKS_MAX = 1000;
-const FULL_BACKUP = /^(.*)\/(\d{16})-\d+-[\da-f]{8}-(\d+)-(\d{8}T\d{9}Z)\.db(\.age)?$/;
-const LOG = /\/(\d{16})-[^/]*-(\d{16})\.log$/;
+/**
+ * A member begins a new history if a recent file contradicts its log. So the last made-up file ends with the entry of the real full backup,
+ * and has so many entries that all others precede the log of a young cluster.
+ */
+const LAST_FILE_ENTRIES = 5000;
+const FULL_BACKUP = /^(.*)\/(\d{16})-(\d+)-([\da-f]{8})-(\d+)-(\d{8}T\d{9}Z)\.db(\.age)?$/;
+const LOG = /\/(\d{16})-(\d+)-[^/]*-(\d{16})\.log$/;
 
 const sha256 = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes).digest();
 const signed = (bytes: Uint8Array): Buffer => Buffer.concat([bytes, sha256(bytes)]);
@@ -33,13 +38,17 @@ const KEY = `C${'A'.repeat(42)}`;
 /** An age file that no identity opens, like one for former recipients. */
 const LOCKED = Buffer.from(`age-encryption.org/v1\n-> X25519 ${KEY}\n${KEY}\n--- ${KEY}\n${KEY}`);
 
-/** Returns the contents of a made-up file. A log file has one empty entry of term 1. */
+/** Returns the contents of a made-up file. A log file has empty entries. */
 export function agedContent(name: string): Buffer {
   if (name.endsWith('.age')) return LOCKED;
-  const [, index] = LOG.exec(name) ?? [];
+  const [, index, term, first] = LOG.exec(name) ?? [];
   if (index === undefined) return EMPTY;
-  const entry = [0x08, 0, 0x10, 1, 0x18, ...varint(Number(index))];
-  return signed(Buffer.from([0x0a, entry.length, ...entry]));
+  const bytes: number[] = [];
+  for (let at = Number(first); at <= Number(index); at++) {
+    const entry = [0x08, 0, 0x10, ...varint(Number(term)), 0x18, ...varint(at)];
+    bytes.push(0x0a, entry.length, ...entry);
+  }
+  return signed(Buffer.from(bytes));
 }
 
 /** Yields the names of the past of the newest history among `existing`. They are encrypted if its first full backup is. */
@@ -53,22 +62,26 @@ export function* agedNames(
   });
   const first = found.find(([, folder]) => folder === found.at(-1)?.[1]);
   if (first === undefined) throw new Error('the backup has no full backup yet');
-  const [, folder = '', top, revision = '', time = '', encrypted] = first;
+  const [, folder = '', top = '', term = '', checksum = '', revision = '', time = '', encrypted] =
+    first;
   const count = days * filesPerDay;
-  if (Number(top) <= count + 1) {
-    throw new Error(`${count} log files need a backup that begins after entry ${count + 1}`);
+  if (Number(top) <= count + LAST_FILE_ENTRIES) {
+    throw new Error(
+      `${count} log files need a backup that begins after entry ${count + LAST_FILE_ENTRIES}`,
+    );
   }
   const topMs = Date.parse(time.replace(/(....)(..)(..)T(..)(..)(..)/, '$1-$2-$3T$4:$5:$6.'));
   const digest = `.age.00000000-${sha256(LOCKED).toString('hex')}.digest`;
   const endings = encrypted === undefined ? [''] : ['.age', digest];
   let since: string | undefined;
   for (let left = count; left >= 0; left--) {
-    const index = indexText(Number(top) - 1 - left);
+    const index = indexText(Number(top) + 1 - LAST_FILE_ENTRIES - left);
     const until = timeText(topMs - ((left + 1) * DAY_MS) / filesPerDay);
-    const state = `0a6ed000-${revision}-${until}`;
+    const state = `${checksum}-${revision}-${until}`;
+    const last = left === 0 ? `${top}-${term}` : `${index}-1`;
     for (const ending of endings) {
       if (left > 0 && left % filesPerDay === 0) yield `${folder}/${index}-1-${state}.db${ending}`;
-      if (since !== undefined) yield `${folder}/${index}-1-${since}-${state}-${index}.log${ending}`;
+      if (since !== undefined) yield `${folder}/${last}-${since}-${state}-${index}.log${ending}`;
     }
     since = until;
   }

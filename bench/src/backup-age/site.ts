@@ -116,6 +116,11 @@ export class Site implements AsyncDisposable {
     await this.#cluster.start();
     await eventually(() => this.#cluster.lead(first), PATIENT);
     await this.#backedUp(first);
+    if (
+      this.#cluster.members.some(({ process }) => process.stderr.includes('began a new history'))
+    ) {
+      throw new Error(`${this.name}: the cluster does not continue the aged history`);
+    }
   }
 
   /** The only load is one put in each round, so that there is something to back up. */
