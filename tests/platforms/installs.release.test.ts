@@ -2,9 +2,9 @@
  * Goal: the documented installs work with npm, pnpm and yarn, need no Python and no compiler, and ask no registry for one of our names.
  * Method: install into an empty project, delete all but the manifest and the lockfile, install again, and use the result.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { freePort, need, needs, packedFolder, ROOT, tarballsIn } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -60,7 +60,12 @@ afterAll(() => {
 describe.each(MANAGERS)('$name', { timeout: TEST_MS_MAX }, (manager) => {
   async function install(args: readonly string[]): Promise<Project> {
     const project = await newProject(machine);
-    await project.run(manager.add, ...args);
+    const relative = args.map((argument) => {
+      if (!argument.endsWith('.tgz')) return argument;
+      copyFileSync(argument, join(project.path, basename(argument)));
+      return `./${basename(argument)}`;
+    });
+    await project.run(manager.add, ...relative);
     project.clean();
     await project.run(manager.fromLockfile);
     expect(project.requests).toEqual([]);

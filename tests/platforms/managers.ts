@@ -56,7 +56,7 @@ export const MANAGERS: readonly Manager[] = [
 const PROGRAMS = ['npm', 'pnpm', 'git', 'sh', 'env', 'sed', 'dirname', 'readlink', 'uname'];
 /** What an application commits. */
 const COMMITTED =
-  /^(package(-lock)?\.json|pnpm-(lock|workspace)\.yaml|yarn\.lock|\.(npm|yarn)rc.*)$/;
+  /^(package(-lock)?\.json|pnpm-(lock|workspace)\.yaml|yarn\.lock|\.(npm|yarn)rc.*|.*\.tgz)$/;
 
 export interface Machine {
   readonly folder: string;
