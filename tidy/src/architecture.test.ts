@@ -333,7 +333,17 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/proxy': [
     ...['errors.ts', 'ports.ts', 'addresses.ts', 'discovery.ts', 'resolver.ts', 'commands.ts'],
-    ...['tcp', 'relay.ts', 'upstream.ts', 'watch', 'grpc', 'console', 'run.ts', 'index.ts'],
+    ...[
+      'tcp',
+      'relay.ts',
+      'renewal-stream.ts',
+      'upstream.ts',
+      'watch',
+      'grpc',
+      'console',
+      'run.ts',
+      'index.ts',
+    ],
   ],
   '@kv/console': ['data', 'member', 'ui', 'views', 'styles', 'symbols.ts', 'app.ts', 'main.ts'],
   '@kv/embedded': ['shared', 'host', 'store', 'index.ts'],
