@@ -1,5 +1,6 @@
 // The configuration of vitest, for the root and for every package. The name of a test file chooses its project (see docs/testing.md).
-import { availableParallelism } from 'node:os';
+import { realpathSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { imitating } from './harness/src/imitation/environment.ts';
@@ -9,6 +10,9 @@ import { LongestFirst } from './scripts/test/durations.mjs';
 for (const name of Object.keys(process.env)) {
   if (/^ETCD(CTL|UTL)?_(?!34$)|^npm_(?!config_registry$)/.test(name)) delete process.env[name];
 }
+
+// The programs report paths without symbolic links, and the temporary folder of macOS lies behind one.
+process.env['TMPDIR'] = realpathSync(tmpdir());
 
 // With KV_TEST_SYSTEM, the test processes and their children follow the rules of that system.
 Object.assign(process.env, imitating());

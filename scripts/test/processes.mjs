@@ -6,6 +6,8 @@ import { isWindows } from '../platforms.mjs';
 import { root, toolchainEnv } from '../toolchain.mjs';
 
 const LOWEST_PRIORITY = '19';
+/** `nice` adds to the caller's value, which may be as low as -20. The system limits the sum. */
+const NICE_INCREMENT = '39';
 
 /**
  * Windows has no `nice`. Linux may divide the CPU among sessions first, so `nice` needs the same value for the session (see "autogroup" in
@@ -33,7 +35,7 @@ function lowerPriority(pid) {
  */
 export function runProcess(command, { env, signal, isQuiet = false, isBackground = false } = {}) {
   const [program, ...args] =
-    isBackground && !isWindows ? ['nice', '-n', LOWEST_PRIORITY, ...command] : command;
+    isBackground && !isWindows ? ['nice', '-n', NICE_INCREMENT, ...command] : command;
   const child = spawn(program, args, {
     cwd: root,
     env: { ...toolchainEnv(), ...env },

@@ -135,7 +135,8 @@ describe('the summary', () => {
   it('reports a check in the background, which runs at the lowest priority', async () => {
     const exit = await runScript('console.log(os.getPriority()); process.exitCode = 3', true);
     expect(exit.problem).toBe('exited with code 3');
-    expect(exit.output).toContain('19');
+    // The lowest priority is 19 on Linux, and 20 on macOS.
+    expect(exit.output).toMatch(process.platform === 'darwin' ? /19|20/ : /19/);
   });
 
   it('names each failed check, after the end of its output', async () => {

@@ -41,7 +41,7 @@ it('reads a file again, and a pipe only once', () => {
     expect(readSecretFile(file).toString()).toBe(text);
   }
   spawnSync('mkfifo', [pipe]);
-  spawn('cp', [file, pipe]);
+  spawn('sh', ['-c', 'cat "$0" >"$1"', file, pipe]);
   expect(readSecretFile(pipe).toString()).toBe('new');
   rmSync(pipe);
   expect(readSecretFile(pipe).toString()).toBe('new');

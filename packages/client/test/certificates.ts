@@ -65,7 +65,20 @@ function makePair(dir: string, name: string, validity: readonly string[]): Pair 
     writeFileSync(join(dir, file), content);
   const [key, request, cert] = [`${name}.key`, `${name}.csr`, `${name}.crt`];
   const curve = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-  openssl('req', '-new', ...curve, '-keyout', key, '-out', request, '-subj', `/CN=${name}`);
+  // LibreSSL may write the parameters of the curve instead of its name, and TLS rejects such a key.
+  const named = ['-pkeyopt', 'ec_param_enc:named_curve'];
+  openssl(
+    'req',
+    '-new',
+    ...curve,
+    ...named,
+    '-keyout',
+    key,
+    '-out',
+    request,
+    '-subj',
+    `/CN=${name}`,
+  );
   const sign = ['-batch', '-notext', '-config', 'ca.cnf', '-selfsign', '-keyfile', key];
   openssl('ca', ...sign, '-in', request, '-out', cert, ...validity);
   return { key: readFileSync(join(dir, key)), cert: readFileSync(join(dir, cert)) };

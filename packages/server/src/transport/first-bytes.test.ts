@@ -1,6 +1,6 @@
 /**
- * Tests that no byte is lost when the listener hands a connection to the transport after detecting its protocol. A
- * thousand clients connect at once. Each sends its call in a second write, with one of three timings, and must get its
+ * Tests that no byte is lost when the listener hands a connection to the transport after detecting its protocol.
+ * Many clients connect at once. Each sends its call in a second write, with one of three timings, and must get its
  * own message back.
  */
 import { connect } from 'node:net';
@@ -9,7 +9,8 @@ import { silentLogger } from '@kv/base';
 import { Listener } from './listener.js';
 import { echoTransport } from '../../test/echo-transport.js';
 
-const CLIENTS = 1000;
+/** macOS limits the listen backlog to 128 (`kern.ipc.somaxconn`), and may reset the connections that do not fit. */
+const CLIENTS = process.platform === 'linux' ? 1000 : 100;
 
 const close: (() => Promise<void> | void)[] = [];
 afterEach(async () => {
