@@ -1,9 +1,11 @@
 /** Goal: with `stepAside`, one sick member costs the clients little, and nothing else makes a member act. Method: clusters in memory. */
 import {
+  electionService,
   HealthCheckResponse_ServingStatus as Status,
   healthService,
   kvService,
   leaseService,
+  lockService,
   watchService,
 } from '@kv/proto';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -107,6 +109,26 @@ it('an idle follower notices that its leader does not receive from it', async ()
   mute(follower);
   await cluster.clock.advance(2300);
   expect(aside()).toEqual([id(follower)]);
+});
+
+it('returns the requests for locks and elections, so that their clients repeat them elsewhere', async () => {
+  await open(3);
+  const name = Buffer.from('name');
+  const { lock, unlock } = lockService;
+  const { key } = await other.call(lock, { name, lease: 0n });
+  const waiting = follower.begin(lock, lock.request.encode({ name, lease: 0n }));
+  await cluster.clock.advance(200);
+  isolate(follower);
+  await cluster.until(() => aside().length === 1, 'it steps aside');
+  const write = follower.begin(unlock, unlock.request.encode({ key }));
+  const read = follower.begin(
+    electionService.leader,
+    electionService.leader.request.encode({ name }),
+  );
+  await cluster.clock.advance(50);
+  expect(write.end).toMatchObject(unavailable('there is no connection available'));
+  expect(read.end).toMatchObject(STEPPED_ASIDE);
+  expect(waiting.end).toMatchObject(STEPPED_ASIDE);
 });
 
 it('no member acts while all disks stall', async () => {

@@ -140,6 +140,8 @@ const KEPT_CODES: ReadonlySet<RpcCode> = new Set([
  * the errors that it recognizes, and clients tell them apart by their text.
  */
 function withoutCode(error: RpcError): RpcError {
+  // etcd does not have these two, and a client turns to another member only after UNAVAILABLE.
+  if (error === rpcErrorOf('returned') || error === rpcErrorOf('steppedAside')) return error;
   return KEPT_CODES.has(error.code)
     ? error
     : new RpcError(RpcCode.unknown, error.message, { cause: error });
