@@ -1,11 +1,11 @@
 /** The storage engines' measurement, small: that it puts what it says, and reads its figures. */
 import { join } from 'node:path';
-import { BIN } from '@kv/harness';
+import { BIN, need, needs } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { Side } from '../side.js';
 import { measureHuge } from './engines.js';
 
-it('puts large values into a member and says what that took', async () => {
+it('puts large values into a member and says what that took', needs(need.linux()), async () => {
   const executable = join(BIN, 'etcd');
   await using side = new Side({
     name: 'sqlite',

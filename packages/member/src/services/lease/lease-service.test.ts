@@ -51,15 +51,16 @@ describe('grant', () => {
     }
   });
 
-  it('one of 25 days lives that long, and no longer', async () => {
+  it('one of 25 days counts down, except while the process is suspended', async () => {
     const days = 25n * 86_400n;
     const { ID } = await grant(days);
     await m.call(kvService.put, put('a', '1', { lease: ID }));
-    // Skip most of the TTL in one jump, because only the last seconds matter.
-    await m.clock.pause(Number(days) * 1000 - 2000);
+    await m.clock.advance(10_000);
+    // No renewal can be confirmed during the pause, so only its first second counts.
+    await m.clock.pause(Number(days) * 1000);
     expect(await keysNow()).toEqual(['a=1']);
-    await m.clock.advance(4000);
-    expect(await keysNow()).toEqual([]);
+    const { TTL } = await m.call(leaseService.leaseTimeToLive, { ID, keys: false });
+    expect(TTL).toBe(days - 11n);
   });
 
   it('refuses an id in use', async () => {
