@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { expect, onTestFinished, test } from 'vitest';
 import { load, zooKeeperContestant } from './contestants.js';
 import type { Contestant } from './contestants.js';
@@ -72,6 +73,7 @@ test.each([
   ['get', GET_DATA, 105],
 ] as const)(
   'a load of %ss makes its requests, and closes every session',
+  needs(need.linux()),
   async (verb, operation, count) => {
     const { zooKeeper, seen } = await fake();
     const sample = await load(zooKeeper, verb, SHAPE, 100);
@@ -85,7 +87,7 @@ test.each([
 test.each([
   ['lost', '103 puts were acknowledged, the version rose by 102'],
   ['refused', 'refused a request with code -101'],
-] as const)('a put that is %s fails the load', async (defect, message) => {
+] as const)('a put that is %s fails the load', needs(need.linux()), async (defect, message) => {
   const { zooKeeper } = await fake(defect);
   await expect(load(zooKeeper, 'put', SHAPE, 100)).rejects.toThrow(message);
 });

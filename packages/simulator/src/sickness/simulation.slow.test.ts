@@ -1,7 +1,7 @@
 /**
  * Goal: one sick member costs the clients nothing, and several break no promise. Method: each seed begins with a trial of availability, and
  * then adds ailments to its other faults. `npm run sim -- --sickness --count 1000` tries more seeds.
- * Promises: available, linearizable
+ * Promise: available
  */
 import { expect, it } from 'vitest';
 import { simulate, Statistics } from '../index.js';
