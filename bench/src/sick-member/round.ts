@@ -16,7 +16,8 @@ export interface Plan {
 
 export type Figures = LoadFigures & Reactions & { readonly elections: number };
 
-const WARM_UP_MS = 1500;
+/** Members that have just started pause often, and judge more patiently for a few seconds. */
+const WARM_UP_MS = 7000;
 /** The load goes on for this long after the fault, so that sessions and elections that the member's return costs are counted. */
 const AFTERMATH_MS = 2000;
 
