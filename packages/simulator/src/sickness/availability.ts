@@ -15,7 +15,8 @@ export interface AvailabilityParts extends OutbreakParts {
   readonly hasPreVote: boolean;
 }
 
-const PROBE_EVERY_MS = 100;
+/** Each member gets a request this often. A member notices a one-way link by its requests. */
+const PROBE_EVERY_MS = 300;
 /** A put and a read must end within this time, which is less than one sync of a slow disk. */
 const SERVED_WITHIN_MS = 250;
 const WATCHED_MS = 1000;
@@ -100,9 +101,10 @@ export class AvailabilityTrial {
 
   /** Sends requests round robin for a while, as etcd's client does. Returns a machine that has failed one or has been late. */
   async #probe(forMs: number, among: () => readonly Machine[]): Promise<Machine | undefined> {
-    const { timeline, client } = this.#parts;
+    const { timeline, client, fleet } = this.#parts;
     let late: Machine | undefined;
-    for (let n = 0; n < forMs / PROBE_EVERY_MS; n++) {
+    const stepMs = PROBE_EVERY_MS / fleet.members.length;
+    for (let n = 0; n < forMs / stepMs; n++) {
       const machines = among();
       const machine = machines[n % machines.length];
       if (machine === undefined) throw unavailable('no member accepts clients');
@@ -112,7 +114,7 @@ export class AvailabilityTrial {
       void client.serves(machine).then((serves) => {
         if (serves) deadline.cancel();
       });
-      await timeline.run(timeline.nowMs + PROBE_EVERY_MS);
+      await timeline.run(timeline.nowMs + stepMs);
     }
     return late;
   }
