@@ -68,7 +68,7 @@ class Signals {
   }
 
   #received(signal: NodeJS.Signals): void {
-    // A second signal is ignored, because the stop finishes in bounded time anyway.
+    // A second signal is ignored, because the stop finishes in bounded time unless the disk has stalled.
     if (this.#isStopping) return;
     this.#isStopping = true;
     const word = signal === 'SIGTERM' ? 'terminated' : 'interrupt';

@@ -79,3 +79,38 @@ it('blames the permissions, and not the port, for a socket that the user may not
   const error = new KvError('deadline', message, { outcome: 'definite', reason: 'noConnection' });
   expect(remedyOf(error)).toContain('as the user who runs the member');
 });
+
+it.each([
+  ['MoveLeader', 'The target did not take over'],
+  ['Snapshot', 'its disk'],
+])('does not blame a missing leader for a deadline of %s', (method, text) => {
+  const methodPath = `/etcdserverpb.Maintenance/${method}`;
+  expect(
+    remedyOf(new KvError('deadline', 'failed', { outcome: 'definite', methodPath })),
+  ).toContain(text);
+});
+
+it.each([
+  'there is no connection available',
+  'etcdserver: this member has stepped aside; use another endpoint',
+])('says what still works after "%s"', (message) => {
+  expect(remedyOf(new KvError('timeout', message, { outcome: 'definite' }))).toContain(
+    'member list --consistency=s',
+  );
+});
+
+it.each([
+  ['a:1: connect ECONNREFUSED; b:1: closed', true],
+  ['a:1: connect ECONNREFUSED; b:1: connect ECONNREFUSED', false],
+  ['b:1: closed', false],
+])('suggests a single endpoint after "%s": %s', (problems, suggests) => {
+  const options = { outcome: 'definite', reason: 'noConnection' } as const;
+  const cause = new KvError('connectionRefused', 'refused', options);
+  for (const more of [{}, { cause }]) {
+    const error = new KvError('deadline', `no answer within 5 ms (${problems})`, {
+      ...options,
+      ...more,
+    });
+    expect(remedyOf(error)?.includes('alone in --endpoints')).toBe(suggests);
+  }
+});

@@ -5,6 +5,7 @@
 import { fromText, type ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import { grantCommands, permissionWords } from './commands/shared/permission-words.js';
+import { isAsideRefusal } from './connect/error-text.js';
 
 const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
   deadline:
@@ -65,11 +66,23 @@ const SOURCE_UNKNOWN =
   "`kvctl trial` says why. `kvctl get --consistency=s` reads the follower's own copy, which may be out of date.";
 const USERS_MISSING =
   'The follower needs --follow-user or --follow-cert of a user with the role root at its source. If it has one, wait until it has taken a snapshot. `kvctl trial` without --user shows its state. If the source is lost or the follower has stopped following, read, save or promote the follower as the owner of its data directory, with --endpoints=unix://DATA_DIR/member/owner/socket and no credentials.';
+const STEPPED_ASIDE =
+  'This member has stepped aside, and `kvctl doctor` says why. Give the other members in --endpoints. If none is left, `get --consistency=s`, `member list --consistency=s` and `snapshot save` still work with this endpoint alone.';
+const ADDRESS_ALONE =
+  'A member that has stepped aside accepts kvctl only if it is alone in --endpoints.';
+const TRANSFER_UNFINISHED =
+  'The target did not take over in time. It may be down, behind, or waiting for its disk: `kvctl doctor` shows its health, and `kvctl endpoint status` shows which member leads now.';
+const MEMBER_SILENT =
+  'The member did not respond in time: `kvctl doctor` shows whether its disk is slow or stalled; --command-timeout allows more time.';
+/** A member serves these requests without a leader. */
+const LOCAL_PATH = /^\/etcdserverpb\.Maintenance\/(Snapshot|Defragment|Hash|HashKV|Status)$/;
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** The client's message ends with the last error of each endpoint, in parentheses. */
+const problemsIn = (message: string): string => / ms \((.+)\)$/.exec(message)?.[1] ?? '';
+
 function noConnectionSentence(message: string): string {
-  const problems = / ms \((.+)\)$/.exec(message)?.[1] ?? '';
+  const problems = problemsIn(message);
   // The error of a proxy names its variable, and has a remedy of its own.
   if (problems.includes(' through the proxy ')) return `${problems}.`;
   if (problems.includes('no response to the name lookup'))
@@ -84,11 +97,15 @@ function sentenceFor({ code, message, methodPath, reason }: KvError): string | u
   if (message.includes('is a read-only follower of')) return READ_ONLY;
   if (message.includes('follower cannot confirm that it is current')) return SOURCE_UNKNOWN;
   if (message.includes('follower does not have its users yet')) return USERS_MISSING;
+  if (isAsideRefusal(message)) return STEPPED_ASIDE;
   // OpenSSL says `unsuitable certificate purpose`, or `unsupported` in older versions.
   if (reason === 'noConnection' && message.includes('certificate purpose')) return WRONG_PURPOSE;
   if (code === 'deadline' && reason === 'noConnection') return noConnectionSentence(message);
   if (code === 'deadline' && MEMBER_CHANGE_PATH.test(methodPath ?? ''))
     return MEMBER_CHANGE_UNKNOWN;
+  if (code === 'deadline' && methodPath === '/etcdserverpb.Maintenance/MoveLeader')
+    return TRANSFER_UNFINISHED;
+  if (code === 'deadline' && LOCAL_PATH.test(methodPath ?? '')) return MEMBER_SILENT;
   if (code === 'requestTooLarge' && message.startsWith('trying to send')) return OWN_LIMIT;
   if (code === 'permissionDenied' && methodPath?.startsWith('/etcdserverpb.Maintenance/') === true)
     return ROOT_NEEDED;
@@ -148,7 +165,18 @@ function adviceFor(error: unknown): ByteString | undefined {
   const sentence = sentenceFor(failure);
   if (sentence === undefined) return undefined;
   const reason = TELLING_REASONS.has(failure.code) ? `${failure.message}. ` : '';
-  return fromText(`${reason}${sentence}`);
+  const isUnconnected = sentence === NO_CONNECTION || failure.code === 'connectionRefused';
+  const alone = isUnconnected && mayBeAside(error) ? ` ${ADDRESS_ALONE}` : '';
+  return fromText(`${reason}${sentence}${alone}`);
+}
+
+/** Whether several endpoints have failed, and something may be listening at one of them. */
+function mayBeAside(error: unknown): boolean {
+  for (let at = error; at instanceof Error; at = at.cause) {
+    const problems = problemsIn(at.message).split('; ');
+    if (problems.length > 1) return problems.some((problem) => !problem.includes('ECONNREFUSED'));
+  }
+  return false;
 }
 
 /**

@@ -145,6 +145,7 @@ describe('a member that makes no progress', () => {
       'quota-differs',
     ]);
     expect(findings[1]?.summary).toBe('Member b (b) is sick: its disk has stalled.');
+    expect(findings[2]?.advice).not.toContain('--election-timeout');
     expect(findings.flatMap(({ restarts }) => restarts)).toEqual([]);
   });
 

@@ -1,4 +1,5 @@
 /** Goal: with `stepAside`, one sick member costs the clients little, and nothing else makes a member act. Method: clusters in memory. */
+import { noMetrics, silentLogger, type Metrics } from '@kv/base';
 import {
   electionService,
   HealthCheckResponse_ServingStatus as Status,
@@ -8,7 +9,7 @@ import {
   lockService,
   watchService,
 } from '@kv/proto';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { MemoryCluster, type MemoryMember } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 
@@ -176,4 +177,40 @@ it('without the setting, gRPC health shows the judgement and the clients stay', 
     Status.SERVING,
   ]);
   expect(watch.call.finished).toBeUndefined();
+});
+
+it('logs that it waits for a stalled disk while it closes', async () => {
+  const log = vi.fn();
+  cluster = await MemoryCluster.open(3, {}, 1, { ...silentLogger, log });
+  leader = await cluster.leader();
+  stall(leader);
+  beginPut(leader, 'k');
+  await cluster.clock.advance(100);
+  const closed = leader.member.close();
+  await cluster.clock.advance(3100);
+  expect(log).toHaveBeenCalledWith(
+    'warn',
+    'the member is still closing',
+    expect.objectContaining({ 'waits-for': 'a WAL sync' }),
+  );
+  heal();
+  await cluster.clock.advance(100);
+  await closed;
+});
+
+it('a survivor that restarts without a quorum is not healthy in its metrics', async () => {
+  const seriesOf = vi.fn<NonNullable<Metrics['seriesOf']>>();
+  cluster = await MemoryCluster.open(3, {}, 1, silentLogger, {
+    metrics: { ...noMetrics, seriesOf },
+  });
+  const states = () =>
+    seriesOf.mock.calls.findLast(([, name]) => name === 'kv_server_health_state')?.[4]();
+  leader = await cluster.leader();
+  isolate(leader);
+  await leader.restart();
+  await cluster.clock.advance(500);
+  expect(states()).toContainEqual(['degraded', 1]);
+  heal();
+  await cluster.clock.advance(3000);
+  expect(states()).toContainEqual(['healthy', 1]);
 });

@@ -16,6 +16,7 @@ import { initialCheck } from './tasks/integrity/hashes/initial-check.js';
 import { MemberError, removedError, type DamageError } from './ports/errors.js';
 import type { MemberConfig } from './ports/member-config.js';
 import type { MemberHealth } from './ports/member-health.js';
+import { explainSlowClose } from './tasks/health/slow-close.js';
 import type { StartProgress } from './ports/start-progress.js';
 import type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
 import { WITHDRAWN_HINT } from './autopilot/founding-and-repair/member-machine/texts.js';
@@ -479,7 +480,9 @@ export class Member implements MemberHandle, RevisionSource {
     this.#parts.replica.ticker.close();
     this.#removalTimer?.cancel();
     if (this.#withdrawal !== undefined) await this.#withdrawal.quiet;
+    const reminder = explainSlowClose(this.#ports, this.#parts.replica.disk);
     const failures = await closeInReverse(this.#lifecycles);
+    reminder.cancel();
     if (failures.length > 0) throw new AggregateError(failures, 'the member did not close cleanly');
   }
 

@@ -56,6 +56,9 @@ export async function moveLeader(context: CommandContext): Promise<ExitCode> {
   const { config, printer } = configuration;
   const settings = { timeoutMs: config.commandTimeoutMs };
   const { client, id } = await findLeader(configuration);
+  const { unhealthyTargetHint } = await import('./shared/target-health.js');
+  const hint = await unhealthyTargetHint(client, config, target);
+  if (hint !== undefined) context.io.stderr(`Hint: ${hint}\n`);
   const method = maintenanceService.moveLeader;
   const request = MoveLeaderRequest.create({ targetID: target });
   const answer = await orFail(client.call(method, request, settings));

@@ -28,6 +28,15 @@ export const DIGEST_BYTES = 32;
  */
 const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
 const PRIVATE_MODE = 0o600;
+const SILENCE_MS = 8000;
+const SILENCE_HINT =
+  'Hint: The member has sent no data yet, and `kvctl doctor` shows whether something is wrong. If its disk has stalled, use another member. If it was restarted without a quorum, it serves no snapshot: start the other members, or follow "Recover from a lost quorum" in the manual.\n';
+
+/** What limits and observes the wait for the member. */
+interface Wait {
+  readonly signal: AbortSignal;
+  readonly onData: () => void;
+}
 
 export async function save(context: CommandContext): Promise<ExitCode> {
   const path = oneArgument(context.args, 'snapshot save expects one argument <filename>');
@@ -39,14 +48,24 @@ export async function save(context: CommandContext): Promise<ExitCode> {
   }
   const configuration = await context.configure();
   const timeout = limit(explicitTimeoutMs(context.flags, configuration.config));
+  const silence = setTimeout(() => {
+    context.io.stderr(SILENCE_HINT);
+  }, SILENCE_MS);
+  const wait: Wait = {
+    signal: timeout.signal,
+    onData: () => {
+      clearTimeout(silence);
+    },
+  };
   try {
-    const version = await download(context.io, configuration, path, encrypter, timeout.signal);
+    const version = await download(context.io, configuration, path, encrypter, wait);
     context.io.stdout(`Snapshot saved at ${path}\n`);
     if (version !== '') context.io.stdout(`Server version ${version}\n`);
     return ExitCode.success;
   } catch (error) {
     throw interrupted(error);
   } finally {
+    clearTimeout(silence);
     timeout.clear();
   }
 }
@@ -84,7 +103,7 @@ async function download(
   { config, connect }: Configuration,
   path: ByteString,
   encrypter: Encrypter | undefined,
-  signal: AbortSignal,
+  wait: Wait,
 ): Promise<ByteString> {
   const [endpoint, ...others] = config.endpoints;
   if (endpoint === undefined || others.length > 0) {
@@ -109,7 +128,7 @@ async function download(
     );
     try {
       log(io, 'created temporary db file', { path: partPath });
-      const version = await fetch(io, client, endpoint, fd, encrypter, signal);
+      const version = await fetch(io, client, endpoint, fd, encrypter, wait);
       attempt(
         () => {
           fs.renameSync(fileName(partPath), fileName(path));
@@ -133,7 +152,7 @@ async function fetch(
   endpoint: ByteString,
   fd: number,
   encrypter: Encrypter | undefined,
-  signal: AbortSignal,
+  { signal, onData }: Wait,
 ): Promise<ByteString> {
   const stopwatch = new Stopwatch();
   let version = '';
@@ -146,6 +165,7 @@ async function fetch(
     stream.finish();
     log(io, 'fetching snapshot', { endpoint });
     for await (const part of stream) {
+      if (size === 0) onData();
       version = part.version === '' ? version : fromText(part.version);
       write(fd, encrypter?.update(part.blob) ?? part.blob);
       if (size === 0) progress.begin('saving', part.blob.length + Number(part.remainingBytes));

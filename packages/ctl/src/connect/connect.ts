@@ -35,7 +35,7 @@ import {
   type TlsConfig,
 } from './config.js';
 import { applyEnvironment, variableOf } from './environment.js';
-import { errorText, statusText } from './error-text.js';
+import { errorText, isAsideRefusal, statusText } from './error-text.js';
 
 /** Variables that `watch` reads itself. */
 const WATCH_VARIABLES = ['ETCDCTL_WATCH_KEY', 'ETCDCTL_WATCH_RANGE_END'];
@@ -207,6 +207,8 @@ export class Clients {
     // A follower refuses at once, so one command would otherwise print the same warning dozens of times.
     if (attempt > 0 && error instanceof StatusError && error.message.includes('this follower '))
       return;
+    // So does a member that has stepped aside.
+    if (attempt > 0 && isAsideRefusal(error.message)) return;
     // This request only finds out whether the server is a follower, and a refusal is one of its expected results.
     if (methodPath === '/kv.admin.v1.Follow/Status') return;
     // etcd lacks our own services, which is how commands tell it from this store. A command that needs one reports that itself.

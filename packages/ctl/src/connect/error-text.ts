@@ -49,3 +49,8 @@ const NAMES: readonly string[] = [
 export function statusText(code: number, message: string): string {
   return `rpc error: code = ${NAMES[code] ?? `Code(${code})`} desc = ${message}`;
 }
+
+/** Whether this is how a member that has stepped aside refuses a read or a write. */
+export function isAsideRefusal(message: string): boolean {
+  return /this member has stepped aside|there is no connection available/.test(message);
+}

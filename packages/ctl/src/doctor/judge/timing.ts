@@ -15,6 +15,8 @@ const ELECTIONS_PER_HOUR_MAX = 4;
 const HEARTBEAT_MS_DEFAULT = 100;
 /** With a longer heartbeat interval, a failover would take so long that only a faster disk is a remedy. */
 const PROPOSED_HEARTBEAT_MS_MAX = 1100;
+const STALL_ADVICE =
+  'Check the device and the kernel log. Longer timeouts do not help while a disk is stalled.';
 
 export function checkElections(cluster: Cluster, notes: Notes): void {
   const evidence: string[] = [];
@@ -75,7 +77,7 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
           ? `it does not report its heartbeat interval, so the default of ${HEARTBEAT_MS_DEFAULT} ms is assumed`
           : `its heartbeat interval is ${configuredMs} ms`,
       ],
-      ...remedy,
+      ...(metrics.health?.cause === 'disk-stalled' ? { advice: STALL_ADVICE } : remedy),
     });
   }
   const { leader } = cluster;

@@ -9,7 +9,7 @@ const RECENT_MS = 60_000;
 export function describeHealth(
   { metrics, clock }: { readonly metrics: Metrics; readonly clock: Clock },
   disk: DiskWaits,
-  health: () => MemberHealth,
+  health: () => Pick<MemberHealth, 'state' | 'cause' | 'isAside'>,
 ): Counter {
   metrics.seriesOf?.(
     'gauge',

@@ -175,6 +175,25 @@ it('asks nobody while all is well, and tolerates single slow syncs', () => {
   expect(scene.hasActed).toBe(false);
 });
 
+it('does not take pauses for the cure of a disk that is still slow', () => {
+  const scene = new Scene();
+  expect(scene.run(800, { syncMs: 800 }).health.state).toBe('recovering');
+  for (let n = 0; n < 10; n++) {
+    scene.step({ syncMs: 400 }, 150);
+    expect(scene.run(1000, { syncMs: 400 }).health.isAside).toBe(true);
+  }
+  expect(scene.msUntil(isBack)).toBeLessThan(2500);
+});
+
+it('stays aside with a slow disk until healthy peers have done no better for a while', () => {
+  const scene = new Scene();
+  const beside = (diskMs: number): Surroundings => ({ syncMs: 400, peers: [{}, { diskMs }] });
+  scene.run(2000, beside(3));
+  expect(scene.run(2000, beside(300)).health.isAside).toBe(true);
+  expect(scene.msUntil(isBack, beside(150))).toBe(Infinity);
+  expect(scene.run(3500, beside(300)).health.state).toBe('degraded');
+});
+
 it('doubles the probation at each relapse, and waits until it has caught up', () => {
   const scene = new Scene();
   const probationSeconds = (): number => {

@@ -6,11 +6,21 @@ import type { Facts, Verdict } from './facts.js';
 import { Judgement } from './judgement.js';
 import { Patience } from './patience.js';
 import type { HealthReport } from './report.js';
-import { diskSymptomsOf, longestDiskWaitMs, quorumTimeOf, type DiskSymptoms } from './symptoms.js';
+import {
+  diskSymptomsOf,
+  longestDiskWaitMs,
+  quorumTimeOf,
+  wasLastSyncSlow,
+  type DiskSymptoms,
+} from './symptoms.js';
 import type { Thresholds } from './thresholds.js';
 
 /** A peer's disk is better if it is this many times as fast. */
 const BETTER_DISK_FACTOR = 4;
+/** A sick member asks for less, so that figures near the limit do not move its clients back and forth. */
+const STILL_BETTER_DISK_FACTOR = 2;
+/** One slow sync stays in a peer's report for an election timeout, so a sick member disregards healthy peers' figures for this many. */
+const PEER_DISK_TIMEOUTS = 3;
 /** This many recent changes of leader suspend the early ones. */
 const LEADER_CHANGES_MAX = 3;
 
@@ -54,11 +64,17 @@ export class HealthMachine {
   /** Since when the peers have done better without interruption, or Infinity. */
   #betterSinceMs = Infinity;
   #lastBetterMs = -Infinity;
+  /** Whether the disk was found slow or stalled, and no sync has been quick since. */
+  #isDiskInDoubt = false;
 
   constructor(settings: HealthSettings) {
     this.#settings = settings;
     this.#patience = new Patience(settings.limits);
     this.#judgement = new Judgement(settings.limits, settings.stepAside);
+  }
+
+  get hasHadLeader(): boolean {
+    return this.#leader !== undefined;
   }
 
   step(facts: Facts): Verdict {
@@ -143,10 +159,12 @@ export class HealthMachine {
     };
     const silentMs = ageOf(this.#contactMs);
     const unansweredMs = facts.leader === self ? 0 : ageOf(facts.askedMs);
+    this.#isDiskInDoubt &&= wasLastSyncSlow(facts, limits);
     const disk =
       isEstablished && !isLinkCause(cause)
         ? diskSymptomsOf(facts, limits, 0, Infinity)
-        : diskSymptomsOf(facts, limits, extraMs, runningMs);
+        : diskSymptomsOf(facts, limits, this.#isDiskInDoubt ? 0 : extraMs, runningMs);
+    this.#isDiskInDoubt ||= disk.cause !== undefined;
     return { extraMs, silentMs, unansweredMs, linkMs: Math.max(silentMs, unansweredMs), disk };
   }
 
@@ -191,9 +209,11 @@ export class HealthMachine {
     this.#betterSinceMs = isBetter ? Math.min(this.#betterSinceMs, nowMs) : Infinity;
     if (isBetter || isIsolated) this.#lastBetterMs = nowMs;
     // An election among the peers, or one slow sync there, must not bring the clients back.
+    const timeouts =
+      symptoms.disk.isSuspect && reports.length >= facts.quorum ? PEER_DISK_TIMEOUTS : 1;
     const arePeersBetter =
       state === 'sick' || state === 'recovering'
-        ? nowMs - this.#lastBetterMs < limits.timeoutMs
+        ? nowMs - this.#lastBetterMs < timeouts * limits.timeoutMs
         : isIsolated || nowMs - this.#betterSinceMs >= limits.confirmMs;
     let cause: HealthCause | undefined = symptoms.disk.cause;
     if (isIsolated) cause = 'isolated';
@@ -239,9 +259,9 @@ export class HealthMachine {
     reports: readonly HealthReport[],
   ): boolean {
     if (linkMs >= this.#settings.limits.suspectMs || !disk.isSuspect) return reports.length > 0;
+    const factor =
+      this.#judgement.health.state === 'sick' ? STILL_BETTER_DISK_FACTOR : BETTER_DISK_FACTOR;
     // If the others need this member for their quorum, their clients wait for its disk too.
-    return (
-      reports.filter(({ diskMs }) => BETTER_DISK_FACTOR * diskMs <= disk.waitMs).length >= quorum
-    );
+    return reports.filter(({ diskMs }) => factor * diskMs <= disk.waitMs).length >= quorum;
   }
 }

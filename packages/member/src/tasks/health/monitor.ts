@@ -15,6 +15,8 @@ const NO_BODY = new Uint8Array(0);
 const NO_READ: Reader = { ready: () => undefined, failed: () => undefined };
 /** While a threshold is near, the machine runs this often in each interval. Followers then give up a leader at nearly the same time. */
 const URGENT_STEPS = 5;
+/** The machine does not judge a member that is starting, but the metrics must not call it healthy. */
+const WITHOUT_LEADER = { state: 'degraded', cause: 'no-quorum', isAside: false } as const;
 
 export class HealthMonitor {
   readonly #context: MemberContext;
@@ -43,7 +45,9 @@ export class HealthMonitor {
       preVote: config.preVote,
     });
     this.#urgent = new PeriodicTask(ports.clock);
-    this.#actions = describeHealth(ports, replica.disk, () => this.#health);
+    this.#actions = describeHealth(ports, replica.disk, () =>
+      this.#awaitsFirstLeader() ? WITHOUT_LEADER : this.#health,
+    );
   }
 
   get current(): MemberHealth {
@@ -75,6 +79,12 @@ export class HealthMonitor {
   close(): void {
     this.#urgent.close();
     if (this.#context.replica.isWithdrawn) this.#publish(HEALTHY);
+  }
+
+  #awaitsFirstLeader(): boolean {
+    if (this.#machine.hasHadLeader || this.#urgent.isClosed) return false;
+    const { leader, peers } = this.#facts(0, 0);
+    return leader === 0n && peers.length > 0;
   }
 
   /** After a pause, a message can arrive before the tick that would report the pause. */

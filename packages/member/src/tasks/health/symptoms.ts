@@ -39,6 +39,13 @@ export function diskSymptomsOf(
   return { cause: isSlow ? 'disk-slow' : undefined, isSuspect, waitMs };
 }
 
+export function wasLastSyncSlow({ disk, nowMs }: Facts, limits: Thresholds): boolean {
+  const last = disk.recentLogSyncs.at(-1);
+  return (
+    last !== undefined && last.tookMs >= limits.unitMs && nowMs - last.endedMs <= limits.recentMs
+  );
+}
+
 /** The longest of the waits in progress, the last sync, and the other syncs of the last election timeout. */
 export function longestDiskWaitMs({ disk, nowMs }: Facts, limits: Thresholds): number {
   const recent = disk.recentLogSyncs.filter(
