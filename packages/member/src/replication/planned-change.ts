@@ -26,8 +26,8 @@ export class PlannedChange {
   #untilMs = -Infinity;
   #held: MsgProp[] = [];
   #heldBytes = 0;
-  /** A term that began with a transfer, and the time at which the proposals from before it are given up. */
-  #begun: { readonly term: Term; readonly dueMs: number } | undefined;
+  /** The terms that began with a transfer, each with the time at which the proposals from before it are given up. */
+  readonly #begun: { readonly term: Term; readonly dueMs: number }[] = [];
 
   constructor(parts: PlannedChangeParts) {
     this.#parts = parts;
@@ -41,8 +41,10 @@ export class PlannedChange {
 
   /** Call this for each message before Raft gets it. If it returns true, the message is held until `release`. */
   holds(message: Message): boolean {
-    if (message.type === 'MsgTimeoutNow' || (message.type === 'MsgVote' && message.transfer))
-      this.#untilMs = this.#deadlineMs();
+    const isOfTransfer =
+      message.type === 'MsgTimeoutNow' || (message.type === 'MsgVote' && message.transfer);
+    // Any message of the new term can depose the old leader before the vote request arrives.
+    if (isOfTransfer || this.#parts.node.transferee !== 0n) this.#untilMs = this.#deadlineMs();
     if (message.type !== 'MsgProp' || !this.isUnderWay) return false;
     if (this.#heldBytes >= INBOX_MESSAGE_BYTES_MAX) return false;
     this.#heldBytes += memoryOf(message);
@@ -62,14 +64,14 @@ export class PlannedChange {
 
   /** Fails this member's proposals of earlier terms, but after a transfer only when the old leader has had time to pass them on. */
   termBegan(term: Term): void {
-    if (this.#isRecent()) this.#begun = { term, dueMs: this.#deadlineMs() };
+    if (this.#isRecent()) this.#begun.push({ term, dueMs: this.#deadlineMs() });
     else this.#parts.pending.termBegan(term);
   }
 
   tick(nowMs: number): void {
-    const begun = this.#begun;
+    const [begun] = this.#begun;
     if (begun === undefined || nowMs < begun.dueMs) return;
-    this.#begun = undefined;
+    this.#begun.shift();
     this.#parts.pending.termBegan(begun.term);
   }
 
