@@ -315,7 +315,7 @@ export class Member implements MemberHandle, RevisionSource {
     const voters = state.membership.others(memberId).filter((member) => !member.isLearner);
     const hasLed = replica.leadership.isLeader;
     await handOver(memberId, replica, voters, this.#ports, timeoutMs);
-    if (!hasLed || replica.leadership.isLeader) return;
+    if (!hasLed || replica.leaderTerm !== undefined) return;
     // Followers may have forwarded writes just before they learned of the transfer. Those would be lost if the member closed now.
     const lingerMs = Math.min(this.#config.heartbeatIntervalMs, timeoutMs);
     await new Promise<void>((resolve) => this.#ports.clock.after(lingerMs, resolve));

@@ -19,6 +19,6 @@ it.each([true, false])('passes the flag only if Node knows it: %s', async (isKno
   using directory = temporaryDirectory();
   const folder = new IsolatedFolder(directory.path);
   expect(await folder.list()).toEqual([]);
-  await folder.close();
+  folder.close();
   expect(helper?.spawnargs.includes(FLAG)).toBe(isKnown);
 });

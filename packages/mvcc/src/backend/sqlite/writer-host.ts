@@ -189,9 +189,9 @@ export class WriterHost {
 
   /** Backpressure: returns a promise while too many bytes are waiting to be written. See `Backend.gate`. */
   gate(): Promise<void> | undefined {
-    if (!this.#isFull) return undefined;
+    if (!this.#isFull()) return undefined;
     this.forget();
-    if (this.#failure !== undefined || !this.#isFull) return undefined;
+    if (this.#failure !== undefined || !this.#isFull()) return undefined;
     this.#pause ??= this.#whenWritten(this.#written + 1).finally(() => {
       this.#pause = undefined;
     });
@@ -214,7 +214,7 @@ export class WriterHost {
     this.#failures.close();
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     const { bytes, all } = this.unwritten;
     // Waiting does not shrink the open transaction.
     if (all.length === 1 && this.#open !== undefined) return false;
