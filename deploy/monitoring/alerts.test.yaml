@@ -1,5 +1,7 @@
 # For `promtool test rules`. Each alert stays silent on a healthy history of an hour, and fires on a faulty one.
 rule_files: [alerts.yaml]
+# Every rule is evaluated at each step of every test, so the default of a minute would take five times as long.
+evaluation_interval: 5m
 tests:
   - name: EtcdMemberDown is silent
     interval: 1m
