@@ -106,7 +106,8 @@ export class Site implements AsyncDisposable {
     const [first, ...others] = this.#cluster.three;
     first.launch();
     let peakBytes = 0;
-    for (let outline = ''; !outline.endsWith(']\n'); await sleep(1000)) {
+    for (let outline = ''; !outline.endsWith(']\n');) {
+      await sleep(1000);
       peakBytes = Math.max(peakBytes, familyAnonymousBytesOf(first.process.pid));
       outline = readFileSync(outlineOf(first), { encoding: 'utf8', flag: 'a+' });
     }
