@@ -54,6 +54,8 @@ export function repeatable(backend: Backend, time: SimulatedTime): Backend {
   const methods: Partial<Backend> = {
     checkpoint: () => Promise.resolve(),
     assertRoom: () => Promise.resolve(),
+    // A writer thread would commit whenever it likes.
+    writeInThread: () => undefined,
     close: () => time.alone(close),
     prepareReplacement: (path) => time.alone(() => prepareReplacement(path)),
     replace: () => repeatable(replace(), time),
