@@ -101,7 +101,7 @@ describe('the cluster in the console', needs(needChromium()), () => {
     await bench.client.cluster.add([`http://127.0.0.1:${port}`]);
     const tab = await bench.open('');
     await tab.sees(/This member knows no leader.*Critical.*Not started.*can reach a quorum/);
-    await tab.sees('This member is sick: it reaches no other member.');
+    await tab.sees('This member is degraded: ');
     await tab.go('keys?key=local');
     await tab.page.reload();
     await tab.sees('copy', '.code');
