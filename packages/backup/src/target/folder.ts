@@ -169,13 +169,7 @@ export class FolderTarget implements BackupTarget {
     return found;
   }
 
-  async #namesIn({
-    folder,
-    after = '',
-    before,
-    floor,
-    limit = Infinity,
-  }: ScanRange): Promise<{
+  async #namesIn({ folder, after = '', before, floor, limit = Infinity }: ScanRange): Promise<{
     readonly count: number;
     readonly batches: Iterable<readonly string[]>;
   }> {

@@ -28,7 +28,8 @@ const NICENESS = 10;
 
 serveJob(async (task: ThreadTask | ListingTask): Promise<unknown> => {
   // The member may already run at a lower priority, which only root could raise.
-  if (system.hasThreadPriorities && !('job' in task)) setPriority(Math.max(NICENESS, getPriority()));
+  if (system.hasThreadPriorities && !('job' in task))
+    setPriority(Math.max(NICENESS, getPriority()));
   const target = await openPlace(task);
   try {
     return await ('job' in task

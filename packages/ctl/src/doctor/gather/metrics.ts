@@ -9,7 +9,6 @@ const QUOTA_BYTES = 'kv_prefix_quota_used_bytes';
 /** A time beyond this range could not be printed as a date. */
 const timeOf = (seconds: number): number => 1000 * Math.max(0, Math.min(8e12, seconds));
 
-
 export interface Series {
   readonly labels: string;
   readonly value: number;
@@ -88,14 +87,14 @@ function resourcesOf(
       total: valueOf('kv_disk_limit_inodes', series.labels),
     })),
     ...(limit > 0 && { descriptors: { used: valueOf('process_open_fds'), limit } }),
-    certificates: (families.get('kv_certificate_not_after_timestamp_seconds') ?? [])
-      
-      .map((series) => ({
+    certificates: (families.get('kv_certificate_not_after_timestamp_seconds') ?? []).map(
+      (series) => ({
         source: labelOf(series, 'source') ?? '',
         subject: (labelOf(series, 'subject') ?? '') || 'the certificate',
         notBeforeMs: timeOf(valueOf('kv_certificate_not_before_timestamp_seconds', series.labels)),
-notAfterMs: timeOf(series.value),
-      })),
+        notAfterMs: timeOf(series.value),
+      }),
+    ),
     droppedLogLines: valueOf('kv_log_dropped_lines_total'),
     needsRestart: valueOf('kv_server_restart_required') === 1,
   };
