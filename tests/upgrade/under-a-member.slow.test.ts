@@ -74,7 +74,7 @@ it(
       '--backup-verify-interval=5s',
     ];
     await using cluster = await Cluster.start({
-      members: [{ program, cwd: folder, args: backup }],
+      members: [{ program, args: backup }],
       args: ['--bcrypt-cost=4', '--snapshot-count=5', '--snapshot-catchup-entries=1'],
     });
     const member = cluster.member(0);
