@@ -103,6 +103,10 @@ it('finds it critical if two of three stores cannot be opened after a restart of
       writeFileSync(join(dataDir, 'member/snap', file), Buffer.alloc(8192, 7));
   }
   for (const member of cluster.members) member.launch();
+  // An examination that begins before the members listen uses up all the time.
+  await cluster.member(0).process.line('serving peer traffic');
+  for (const { process } of cluster.members.slice(1))
+    await process.line('autopilot waits for the cluster');
   await eventually(
     async () => {
       const [worst] = (await examine(kvctlFor(...cluster.members))).findings;

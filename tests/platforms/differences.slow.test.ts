@@ -62,7 +62,7 @@ it(
       member,
       `const { dlopen } = process;
     process.dlopen = (...args) => {
-      if (!args[1].includes('bcrypt')) return dlopen(...args);
+      if (!require('node:fs').realpathSync(args[1]).includes('bcrypt')) return dlopen(...args);
       require('node:fs').writeSync(2, 'no addon\\n');
       throw new Error('no addon');
     };`,
