@@ -97,13 +97,17 @@ it('counts the log lines that a full output drops', needs(need.linux()), async (
 
 it('finds it critical if two of three stores cannot be opened after a restart of all members', async () => {
   await using cluster = await Cluster.start({ args: ['--autopilot', '--storage-engine=sqlite'] });
-  await Promise.all(cluster.members.map((member) => member.kill()));
+  // Unless the intact member has stored that repairs are on, it refuses them, and the other two exit.
+  await eventually(async () => {
+    expect(await cluster.member(0).kvctl('feature', 'list')).toMatch(/^repair\W+(on|enabled)\b/m);
+  });
+  await cluster.member(0).stop();
+  await Promise.all(cluster.members.slice(1).map((member) => member.kill()));
   for (const { dataDir } of cluster.members.slice(1)) {
     for (const file of ['db', 'db-wal'])
       writeFileSync(join(dataDir, 'member/snap', file), Buffer.alloc(8192, 7));
   }
   for (const member of cluster.members) member.launch();
-  // An examination that begins before the members listen uses up all the time.
   await cluster.member(0).process.line('serving peer traffic');
   for (const { process } of cluster.members.slice(1))
     await process.line('autopilot waits for the cluster');
