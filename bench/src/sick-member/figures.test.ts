@@ -26,10 +26,16 @@ test('counts the requests of the fault, and the lag of a watch that never catche
     failedPercent: 25,
     gapMs: 600,
     writeP90Ms: 5000,
+    settledP90Ms: 5000,
     sessionsLost: 1,
     watchLagMs: 200,
   });
   expect(figuresOf(HISTORY, 2, SPAN).watchLagMs).toBe(1880);
+});
+
+test('measures the latency after the first two seconds of a fault separately', () => {
+  const history = [...HISTORY, seen('write', 2200, 2207, 4), seen('write', 4200, 4900, 5)];
+  expect(figuresOf(history, 1, { ...SPAN, healedMs: 5000, endMs: 6000 }).settledP90Ms).toBe(7);
 });
 
 test.each([

@@ -20,12 +20,14 @@ export interface Span {
 }
 
 export type LoadFigures = Record<
-  'failedPercent' | 'gapMs' | 'writeP90Ms' | 'sessionsLost' | 'watchLagMs',
+  'failedPercent' | 'gapMs' | 'writeP90Ms' | 'settledP90Ms' | 'sessionsLost' | 'watchLagMs',
   number
 >;
 
 /** A failed request counts as having taken the load's whole time limit. */
 const FAILED_MS = 5000;
+/** The cluster should have its usual latency again this long after a fault begins. */
+const SETTLED_MS = 2000;
 
 const largest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0);
 const isWrite = ({ kind }: Observation): boolean => kind === 'write';
@@ -52,16 +54,24 @@ export function figuresOf(
       acknowledged.map(({ revision, atMs }) => (arrivals.get(revision) ?? endMs) - atMs),
     );
   });
-  const latencies = Float64Array.from(writes, (each) =>
-    hasSucceeded(each) ? each.atMs - each.sentMs : FAILED_MS,
+  const settled = writes.filter(
+    ({ sentMs }) => sentMs >= faultMs + SETTLED_MS && sentMs < faultMs + 2 * SETTLED_MS,
   );
   return {
     failedPercent: (100 * during.filter((each) => !hasSucceeded(each)).length) / during.length,
     gapMs: largest(times.map((atMs, n) => atMs - (times[n - 1] ?? faultMs))),
-    writeP90Ms: quantile(latencies, 0.9),
+    writeP90Ms: p90Of(writes),
+    settledP90Ms: p90Of(settled.length > 0 ? settled : writes),
     sessionsLost: all.filter(({ kind }) => kind === 'sessionLost').length,
     watchLagMs: largest(lags),
   };
+}
+
+function p90Of(requests: readonly Observation[]): number {
+  const latencies = Float64Array.from(requests, (each) =>
+    hasSucceeded(each) ? each.atMs - each.sentMs : FAILED_MS,
+  );
+  return quantile(latencies, 0.9);
 }
 
 /** `responses` are in the order of their arrival. */

@@ -15,6 +15,7 @@ const ROWS: readonly FigureRow<keyof Figures>[] = [
   ['failedPercent', 'failed requests', '%', 'neither'],
   ['gapMs', 'longest time without a write', 'ms', 'neither'],
   ['writeP90Ms', 'p90 of writes', 'ms', 'neither'],
+  ['settledP90Ms', 'p90 of writes from 2 to 4 s', 'ms', 'neither'],
   ['sessionsLost', 'lost', 'sessions', 'neither'],
   ['watchLagMs', 'longest lag of a watch', 'ms', 'neither'],
   ['elections', 'elections', 'terms', 'neither'],

@@ -76,7 +76,7 @@ export function updatesThatMakeVoters(): () => void {
   );
 }
 
-/** A defect: a leader that hands over serves reads by itself until it hears from its successor, which may already be committing writes. */
+/** A defect: a leader that hands over serves reads by itself until it receives a message from its successor, which may already be committing writes. */
 export function unconfirmedReadsInHandover(): () => void {
   const unconfirmed = new WeakMap<RawNode, ReadState[]>();
   const handingOver = new WeakSet<RawNode>();
