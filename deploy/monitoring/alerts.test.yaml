@@ -100,16 +100,16 @@ tests:
     interval: 1m
     input_series:
       - series: kv_server_health_cause{job="etcd",instance="a",cause="disk-stalled"}
-        values: 1+0x90
+        values: 1+0x59 0+0x30
       - series: kv_server_health_cause{job="etcd",instance="a",cause="isolated"}
-        values: 0+0x90
+        values: 0+0x59 1+0x30
     alert_rule_test:
       - eval_time: 1h
         alertname: EtcdMemberUnhealthy
         exp_alerts:
-          - exp_labels: { severity: warning, job: etcd, instance: a, cause: disk-stalled }
+          - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
-              summary: A member makes too little progress. The label "cause" says why.
+              summary: A member makes too little progress. kv_server_health_cause says why.
               runbook_url: docs/reference/alerts.md#etcdmemberunhealthy
   - name: EtcdMemberWaiting is silent
     interval: 1m

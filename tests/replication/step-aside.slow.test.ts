@@ -63,6 +63,9 @@ test(
     await expectAside(threaded, 'isolated', () => {
       cluster.network.isolate(threaded);
     });
+    await expect(threaded.kvctl('member', 'list', '--command-timeout=2s')).rejects.toThrow(
+      'Hint: This member has stepped aside',
+    );
     await threaded.kvctl('snapshot', 'save', threaded.path('saved'));
     expect(statSync(threaded.path('saved')).size).toBeGreaterThan(0);
     cluster.network.heal();

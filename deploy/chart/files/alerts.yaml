@@ -26,11 +26,11 @@ groups:
           summary: A member has no leader.
           runbook_url: docs/reference/alerts.md#etcdnoleader
       - alert: EtcdMemberUnhealthy
-        expr: kv_server_health_cause{job=~".*etcd.*"} == 1
+        expr: max without (cause) (kv_server_health_cause{job=~".*etcd.*"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: A member makes too little progress. The label "cause" says why.
+          summary: A member makes too little progress. kv_server_health_cause says why.
           runbook_url: docs/reference/alerts.md#etcdmemberunhealthy
       - alert: EtcdMemberWaiting
         expr: max without (phase) (kv_server_waiting{job=~".*etcd.*", phase!="withdrawn"}) == 1

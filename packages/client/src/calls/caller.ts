@@ -15,7 +15,7 @@ import type { CheckedOptions } from './options.js';
 import type { Lent, Pool } from './pool.js';
 import {
   ATTEMPTS_MAX,
-  isFollowerRefusal,
+  isLastingRefusal,
   isRead,
   isRepeatable,
   mayHedge,
@@ -64,7 +64,7 @@ export interface Call {
   write: KeyedWrite | undefined;
   attempts: number;
   endpoint: Endpoint | undefined;
-  /** The last status that the call has received, if that is a follower's refusal of a read. */
+  /** The last status that the call has received, if that is a lasting refusal of a read. */
   refusal: StatusError | undefined;
 }
 
@@ -113,7 +113,9 @@ export class Caller {
         return await this.#attempt(call, token);
       } catch (error) {
         if (error instanceof StatusError)
-          call.refusal = isFollowerRefusal(call.path, error) ? error : undefined;
+          call.refusal = isLastingRefusal(call.path, error, this.#endpointCount(call))
+            ? error
+            : undefined;
         const next = error instanceof StatusError ? call.write?.failed(error) : undefined;
         if (error instanceof StatusError && outcomeOf(error) === 'definite')
           call.handedOver = false;

@@ -81,9 +81,18 @@ export function mayRepeat(methodPath: string, error: StatusError, endpointCount:
   return error.grpcCode === RpcCode.unavailable && isRepeatable(methodPath);
 }
 
-/** Whether a follower (`etcd --follow`) has refused a read for now. If that lasts until the deadline, it says more than a timeout would. */
-export function isFollowerRefusal(methodPath: string, error: StatusError): boolean {
-  return isRead(methodPath) && /^etcdserver: .*\bthis follower /.test(error.message);
+/**
+ * Whether a follower (`etcd --follow`) has refused a read for now, or the only endpoint has stepped aside. If that lasts until the deadline,
+ * it says more than a timeout would. A write is left out, because a later attempt may have been applied.
+ */
+export function isLastingRefusal(
+  methodPath: string,
+  { message }: StatusError,
+  endpointCount: number,
+): boolean {
+  if (!isRead(methodPath)) return false;
+  if (message.startsWith('etcdserver: this member has stepped aside')) return endpointCount === 1;
+  return /^etcdserver: .*\bthis follower /.test(message);
 }
 
 /** Pause before attempt number `attempt` (from 0), in milliseconds. `random` is in [0, 1). */

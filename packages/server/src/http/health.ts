@@ -124,7 +124,10 @@ export class Health {
       const excluded = parameters.getAll('exclude');
       const names = only === undefined ? all.filter((name) => !excluded.includes(name)) : [only];
       if (type === 'readyz' && this.#source.obstacle?.() !== undefined) names.push('serving');
-      const health = type === 'readyz' && only === undefined ? this.#source.health?.() : undefined;
+      const health =
+        type === 'readyz' && only === undefined && !excluded.includes('progress')
+          ? this.#source.health?.()
+          : undefined;
       // An operator who excludes the read wants a member without a quorum to stay ready for serializable reads.
       if (health?.isReady === false && (health.isAside || names.includes('linearizable_read')))
         names.push('progress');

@@ -209,6 +209,7 @@ describe('/livez and /readyz', () => {
       expect((await get('/readyz')).body).toContain('[-]progress failed: isolated: why');
       expect((await get('/health')).body).toContain('isolated: why');
       expect((await get('/readyz?exclude=linearizable_read')).status).toBe(isAside ? 503 : 200);
+      expect((await get('/readyz?exclude=linearizable_read&exclude=progress')).status).toBe(200);
       expect((await get('/livez')).status).toBe(200);
       expect((await get('/health?serializable=true')).status).toBe(200);
     },

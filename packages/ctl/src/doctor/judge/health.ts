@@ -65,7 +65,11 @@ export function checkHealth(cluster: Cluster, responder: Responder, notes: Notes
             `its recent WAL syncs took ${recentSyncMs} ms, and it has been waiting for its disk for ${pendingSyncMs} ms`,
           ]
         : []),
-      ...(health.state === 'degraded' ? ['it knows of no other member that does better'] : []),
+      ...(health.state === 'degraded'
+        ? [
+            'it knows of no other member that does better (etcd and releases up to 0.4.0 give no report)',
+          ]
+        : []),
       clients,
     ],
     advice: (isDisk ? DISK_ADVICE : NETWORK_ADVICE) + hint,

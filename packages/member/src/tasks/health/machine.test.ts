@@ -26,6 +26,7 @@ const CALM = {
   receives: true,
   isReceived: true,
   syncMs: 3,
+  isIdle: false,
   roundTripMs: 0,
   appliedIndex: 9,
   hasServed: true,
@@ -77,6 +78,7 @@ class Scene {
     const endedSilenceMs = now.receives && pausedMs === 0 ? nowMs - this.#receivedMs : 0;
     this.#receivedMs += endedSilenceMs;
     if (now.isReceived) this.#provenMs = nowMs;
+    if (now.isIdle) this.#syncBeganMs = nowMs;
     const ageMs = nowMs - this.#syncBeganMs;
     if (pausedMs === 0 && ageMs >= now.syncMs) {
       this.#syncs = [...this.#syncs.slice(-15), { endedMs: nowMs, tookMs: ageMs }];
@@ -183,6 +185,34 @@ it('does not take pauses for the cure of a disk that is still slow', () => {
     expect(scene.run(1000, { syncMs: 400 }).health.isAside).toBe(true);
   }
   expect(scene.msUntil(isBack)).toBeLessThan(2500);
+});
+
+it.each([0, 12_000])(
+  'keeps one judgement of a slow disk that idles for %i ms at a time',
+  (idleMs) => {
+    const scene = new Scene();
+    const write = (): void => {
+      scene.run(1500, { syncMs: 1500 });
+      if (idleMs > 0) scene.run(idleMs, { isIdle: true });
+    };
+    write();
+    write();
+    scene.verdicts.length = 0;
+    for (let n = 0; n < 5; n++) write();
+    expect([...new Set(scene.verdicts.map(({ health }) => health))]).toMatchObject([
+      { state: 'sick' },
+    ]);
+    expect(scene.run(33_000, { isIdle: true }).health.state).toBe('healthy');
+  },
+);
+
+it('finds a slow disk although it idles between its syncs', () => {
+  const scene = new Scene();
+  for (let n = 0; n < 3; n++) {
+    scene.run(400, { syncMs: 400 });
+    scene.run(500, { isIdle: true });
+  }
+  expect(scene.hasActed).toBe(true);
 });
 
 it('stays aside with a slow disk until healthy peers have done no better for a while', () => {

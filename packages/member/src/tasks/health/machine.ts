@@ -8,6 +8,7 @@ import { Patience } from './patience.js';
 import type { HealthReport } from './report.js';
 import {
   diskSymptomsOf,
+  lastingSymptomsOf,
   longestDiskWaitMs,
   quorumTimeOf,
   wasLastSyncSlow,
@@ -160,10 +161,12 @@ export class HealthMachine {
     const silentMs = ageOf(this.#contactMs);
     const unansweredMs = facts.leader === self ? 0 : ageOf(facts.askedMs);
     this.#isDiskInDoubt &&= wasLastSyncSlow(facts, limits);
-    const disk =
+    let disk =
       isEstablished && !isLinkCause(cause)
         ? diskSymptomsOf(facts, limits, 0, Infinity)
         : diskSymptomsOf(facts, limits, this.#isDiskInDoubt ? 0 : extraMs, runningMs);
+    if (state === 'sick' && !isLinkCause(cause) && disk.cause !== 'disk-stalled')
+      disk = lastingSymptomsOf(facts, limits) ?? disk;
     this.#isDiskInDoubt ||= disk.cause !== undefined;
     return { extraMs, silentMs, unansweredMs, linkMs: Math.max(silentMs, unansweredMs), disk };
   }

@@ -39,6 +39,22 @@ export function diskSymptomsOf(
   return { cause: isSlow ? 'disk-slow' : undefined, isSuspect, waitMs };
 }
 
+/**
+ * A disk that has repeatedly been slow is not cured because it is idle, or because its next sync has only just begun. This returns
+ * the symptoms of the last syncs in that case. They expire, because a cluster without writes would never see a quick sync.
+ */
+export function lastingSymptomsOf(
+  { disk, nowMs }: Facts,
+  limits: Thresholds,
+): DiskSymptoms | undefined {
+  const [earlier, last] = disk.recentLogSyncs.slice(-2);
+  if (earlier === undefined || last === undefined) return undefined;
+  const waitMs = Math.min(earlier.tookMs, last.tookMs);
+  if (waitMs < limits.slowDiskMs || nowMs - last.endedMs > limits.unrestMs) return undefined;
+  const cause = waitMs >= limits.stalledDiskMs ? 'disk-stalled' : 'disk-slow';
+  return { cause, isSuspect: true, waitMs };
+}
+
 export function wasLastSyncSlow({ disk, nowMs }: Facts, limits: Thresholds): boolean {
   const last = disk.recentLogSyncs.at(-1);
   return (

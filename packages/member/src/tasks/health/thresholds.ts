@@ -21,7 +21,7 @@ export interface Thresholds {
   readonly probationMsMax: number;
   /** For how long a sync or a recovery counts as recent. */
   readonly recentMs: number;
-  /** The period in which changes of leader are counted. */
+  /** The period in which changes of leader are counted, and for which an idle disk keeps a bad record. */
   readonly unrestMs: number;
 }
 
