@@ -9,7 +9,7 @@ while [ -L "$self" ]; do
     *) self=${self%/*}/$link ;;
   esac
 done
-lib=$(cd "${self%/*}/../lib" && pwd -P) || exit 1
+lib=$(CDPATH= cd "${self%/*}/../lib" && pwd -P) || exit 1
 # Node needs a library that Debian does not always have.
 export LD_LIBRARY_PATH="${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$lib/system"
 if [ -r /proc/self/status ]; then

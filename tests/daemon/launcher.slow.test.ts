@@ -20,6 +20,9 @@ it.each([
   const link = join(testFolder(), 'link');
   symlinkSync(join(BIN, name), link);
   expect(execFileSync(link, [command], { env, encoding: 'utf8' })).toContain(answer);
+  // With CDPATH, a shell's `cd` prints the folder of a relative path.
+  const relative = { cwd: join(BIN, '..'), env: { ...env, CDPATH: '.' } };
+  expect(String(execFileSync(`bin/${name}`, [command], relative))).toContain(answer);
 });
 
 it(

@@ -151,7 +151,10 @@ export class KvError extends CodedError<KvErrorCode> {
     this.details = options.details ?? message;
     this.methodPath = options.methodPath;
     this.remedy =
-      options.remedy ?? remedyFor(options.reason) ?? remedyFor(code) ?? remedyForText(message);
+      options.remedy ??
+      remedyFor(options.reason) ??
+      remedyFor(code, options.methodPath) ??
+      remedyForText(message);
     this.denied = options.denied;
     this.reason = options.reason;
     if (options.compactRevision !== undefined) this.compactRevision = options.compactRevision;

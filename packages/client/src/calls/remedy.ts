@@ -7,6 +7,9 @@ import { SOCKET_REMEDIES } from './socket-remedies.js';
 const MAY_TAKE_EFFECT =
   'Read the key to learn whether the write took effect, then decide whether to repeat it.';
 
+const SLOW_LOGIN =
+  'Check that the endpoints are reachable, or open the client with a longer `dialTimeoutMs`, which limits a login.';
+
 const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
   busy: 'Wait longer with `timeoutMs`. If you wait for a lock, a permit or a leadership, find out which client holds it.',
   closed: 'Open a new client. A closed client cannot be opened again.',
@@ -38,7 +41,8 @@ const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
   ...SOCKET_REMEDIES,
 };
 
-export function remedyFor(code: ErrorReason | undefined): string | undefined {
+export function remedyFor(code: ErrorReason | undefined, methodPath?: string): string | undefined {
+  if (code === 'deadline' && methodPath === '/etcdserverpb.Auth/Authenticate') return SLOW_LOGIN;
   return code === undefined ? undefined : REMEDIES[code];
 }
 
