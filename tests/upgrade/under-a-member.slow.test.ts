@@ -1,6 +1,7 @@
 /**
  * Goal: a member keeps working when its installation is deleted and replaced, and asks for a restart. Method: run it from a copy in npm's
- * layout, with its own Node and addons, and use each part for the first time only after that copy is gone.
+ * layout, with its own Node and addons, and use each part for the first time only after that copy is gone. The copy is also the
+ * working directory, to which the member's paths are relative.
  */
 import {
   cpSync,
@@ -69,16 +70,20 @@ it(
   async () => {
     const { folder, program, archive, node } = install();
     const backup = [
-      `--backup-dir=${testFolder()}/backup`,
+      '--backup-dir=../backup',
       '--backup-interval=1s',
       '--backup-verify-interval=5s',
     ];
     await using cluster = await Cluster.start({
-      members: [{ program, args: backup }],
+      members: [{ program, cwd: folder, dataDir: '../data', args: backup }],
       args: ['--bcrypt-cost=4', '--snapshot-count=5', '--snapshot-catchup-entries=1'],
     });
     const member = cluster.member(0);
-    const follower = await cluster.prepare({ program, args: [`--follow=${member.clientUrl}`] });
+    const follower = await cluster.prepare({
+      program,
+      cwd: folder,
+      args: [`--follow=${member.clientUrl}`],
+    });
     await follower.start();
     expect(await metricOf(member, 'kv_server_restart_required')).toBe(0);
 

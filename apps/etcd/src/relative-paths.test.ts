@@ -101,3 +101,11 @@ it.each([
 it("takes the paths of kvctl's variables", () => {
   expect(pathsOfCommand([], { ETCDCTL_CACERT: 'ca.crt', ETCDCTL_USER: 'a' })).toEqual(['ca.crt']);
 });
+
+it('makes only those folders absolute that lie outside the working directory', () => {
+  const args = ['--data-dir=./../data', '--wal-dir=..wal', '--backup-dir=../../link/../backup'];
+  expect(loadConfig(args, {})).toMatchObject({
+    member: { dataDir: join(former, 'var/lib/data'), walDir: '..wal' },
+    daemon: { backup: { address: `${join(former, 'var/link')}/../backup` } },
+  });
+});

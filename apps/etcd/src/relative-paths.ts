@@ -1,4 +1,5 @@
 /** Reads a member's configuration in the working directory that its relative paths refer to. See `@kv/cli/working-directory`. */
+import { join } from 'node:path';
 import { enterDirectoryOf, workingDirectories } from '@kv/cli/working-directory';
 import { parseConfig, type ParsedConfig } from '@kv/server';
 import { readFile } from './files.js';
@@ -27,11 +28,34 @@ function pathsOf({ member, daemon }: Extract<ParsedConfig, { type: 'run' }>): re
   ];
 }
 
+/**
+ * Makes a path absolute if it leads out of the working directory. Its folder outlives an upgrade that deletes that directory, but SQLite and
+ * `realpath` could no longer resolve the path. A later `..` is kept, because it may follow a symbolic link.
+ */
+function anchored(path: string): string {
+  const start = /^(\.\.?(\/+|$))+/.exec(path)?.[0] ?? '';
+  return start.includes('..') ? join(process.cwd(), start) + path.slice(start.length) : path;
+}
+
+type LoadedConfig = ParsedConfig | { readonly type: 'ambiguous'; readonly text: string };
+
 /** Like `parseConfig`, but in the container image it may change the working directory. */
-export function loadConfig(
-  args: readonly string[],
-  env: NodeJS.ProcessEnv,
-): ParsedConfig | { readonly type: 'ambiguous'; readonly text: string } {
+export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): LoadedConfig {
+  const parsed = parseInDirectory(args, env);
+  if (parsed.type !== 'run') return parsed;
+  const { member, daemon } = parsed;
+  const { backup } = daemon;
+  return {
+    ...parsed,
+    member: { ...member, dataDir: anchored(member.dataDir), walDir: anchored(member.walDir) },
+    daemon: {
+      ...daemon,
+      ...(backup && { backup: { ...backup, address: anchored(backup.address) } }),
+    },
+  };
+}
+
+function parseInDirectory(args: readonly string[], env: NodeJS.ProcessEnv): LoadedConfig {
   const directories = workingDirectories(env);
   if (directories === undefined) return parseConfig(args, env, readFile);
   let configFile = '';

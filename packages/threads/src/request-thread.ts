@@ -44,6 +44,13 @@ function crashOf(name: string, cause: unknown): ThreadError {
   return new ThreadError('crashed', `${name} failed: ${cause.message}`, { cause });
 }
 
+/**
+ * Lets a thread start after the working directory was deleted. Node's bootstrap of a worker calls `process.cwd()` for a debug message, which
+ * throws then. But only a worker's first call throws, and with any module to preload, Node makes that call earlier and ignores its error.
+ * Changing the directory instead would redirect every relative path of the process.
+ */
+const TOLERATE_DELETED_DIRECTORY = '--require=node:path';
+
 function startWorker(options: RequestThreadOptions): Worker {
   const { module, name, workerData, transferList = [], resourceLimits = {} } = options;
   try {
@@ -52,7 +59,7 @@ function startWorker(options: RequestThreadOptions): Worker {
       workerData,
       transferList: [...transferList],
       resourceLimits,
-      execArgv: [],
+      execArgv: [TOLERATE_DELETED_DIRECTORY],
     });
   } catch (error) {
     throw (error as NodeJS.ErrnoException).code === 'ERR_WORKER_INIT_FAILED'

@@ -53,6 +53,16 @@ export const hasChanged = ({ path, stamp }: Original): boolean => stampOf(path) 
 const outdated = (what: string): Error =>
   new Error(`cannot load ${what}, because the installation has changed: restart the member`);
 
+/** `process.cwd()` would not notice, because it caches its result. */
+function isWorkingDirectoryGone(): boolean {
+  try {
+    fs.realpathSync.native('.');
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ENOENT';
+  }
+}
+
 export class HeldCode {
   readonly #held: Holdings;
   readonly #index: Readonly<Record<string, Extent | undefined>>;
@@ -162,6 +172,8 @@ export class HeldCode {
     const { resolve, load } = this;
     if (Object.hasOwn(modules, 'registerHooks')) return modules.registerHooks({ resolve, load });
     if (this.#hasHookThread) return undefined;
+    // Node cannot start its thread for hooks in a deleted directory, and would wait for it for ever.
+    if (isWorkingDirectoryGone()) throw outdated('code in a deleted working directory');
     this.#hasHookThread = true;
     const hooks = `export const { resolve, load } = new HeldCode(${JSON.stringify(this.#held)});`;
     // eslint-disable-next-line @typescript-eslint/no-deprecated -- Node 22.14 has only these hooks, which take a thread.
