@@ -2,6 +2,7 @@
  * Tests the guarantees that a handler gets over HTTP/2, with Node's client and small handlers behind our gRPC
  * transport.
  */
+import { once } from 'node:events';
 import { connect, constants } from 'node:http2';
 import type { ClientHttp2Session, OutgoingHttpHeaders } from 'node:http2';
 import { createServer } from 'node:net';
@@ -82,6 +83,22 @@ it('requests and replies are the same as over HTTP/1.1', async () => {
   expect([head.body, Number(head.fields['content-length'])]).toEqual(['', expect.any(Number)]);
   const none = await ask(session, { ':path': '/none' });
   expect([none.fields[':status'], none.fields['content-length']]).toEqual([204, undefined]);
+});
+
+it('a handler that writes after its client has left does not wait for a drain', async () => {
+  const finished = vi.fn();
+  const session = await open(async ({ signal }, reply) => {
+    reply.start(200, {});
+    reply.write('first');
+    await once(signal, 'abort');
+    const hasRoom = reply.write('second');
+    await reply.drained();
+    finished(hasRoom);
+  });
+  const stream = session.request({ ':path': '/' });
+  await once(stream, 'response');
+  stream.close(constants.NGHTTP2_CANCEL);
+  await expect.poll(() => finished.mock.calls, { timeout: 10_000 }).toEqual([[false]]);
 });
 
 it('a client that does not read holds its handler up, and aborts it by leaving', async () => {

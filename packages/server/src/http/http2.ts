@@ -12,7 +12,7 @@ import { CLIENT_GONE } from './exchange.js';
 export function webHandler(handler: HttpHandler, logger: Logger): WebHandler {
   return (web) => {
     const request = requestOf(web);
-    void runHandler(handler, request, new WebReply(web, request.method === 'HEAD'), logger);
+    void runHandler(handler, request, new WebReply(web, request), logger);
   };
 }
 
@@ -79,6 +79,7 @@ class WebReply implements CarriedReply {
   started = false;
   readonly #web: WebRequest;
   readonly #isHead: boolean;
+  readonly #gone: AbortSignal;
   #status = 200;
   #fields: (readonly [string, string])[] = [];
   #sent = false;
@@ -86,9 +87,10 @@ class WebReply implements CarriedReply {
   #isBlocked = false;
   #drainWaiters: (() => void)[] = [];
 
-  constructor(web: WebRequest, isHead: boolean) {
+  constructor(web: WebRequest, { method, signal }: HttpRequest) {
     this.#web = web;
-    this.#isHead = isHead;
+    this.#isHead = method === 'HEAD';
+    this.#gone = signal;
     web.onDrain(() => {
       this.#isBlocked = false;
       for (const wake of this.#drainWaiters.splice(0)) wake();
@@ -109,7 +111,8 @@ class WebReply implements CarriedReply {
   }
 
   drained(): Promise<void> {
-    if (!this.#isBlocked) return Promise.resolve();
+    // A write to a stream that has been reset returns false, but no drain follows it.
+    if (!this.#isBlocked || this.#gone.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       this.#drainWaiters.push(resolve);
     });
