@@ -489,7 +489,8 @@ export class MvccStore {
       );
     } catch (error) {
       // A snapshot has closed the database under this checkpoint, which is no failure of the store.
-      if (this.#installing !== undefined && error instanceof MvccError && error.code === 'closed')
+      const isReplaced = this.#installing !== undefined || core !== this.#core;
+      if (isReplaced && error instanceof MvccError && error.code === 'closed')
         return this.checkpoint();
       // A checkpoint opens the files by name. If they were deleted, this open store may be the last copy, and it must stay readable.
       if (!this.isFileGone()) core.poison(error);

@@ -1,7 +1,7 @@
 // Tests replacing the database of a running store: nothing of the old one is seen again, a damaged replacement is
 // refused, and a crash leaves either the old or the new one.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   bytes,
   copyDatabase,
@@ -105,6 +105,33 @@ describe('a store that is replaced', () => {
     expect(summary(store.readNewest())).toContain('key-9=v@10');
     await store.close();
   });
+
+  it.each(['before', 'after'])(
+    'repeats a checkpoint that finds the old database closed %s the swap',
+    async (when) => {
+      const { database, store: first, file } = await pair();
+      await first.close();
+      const backend = await SqliteBackend.open(database);
+      await using store = await MvccStore.open(backend);
+      const checkpoint = backend.checkpoint.bind(backend);
+      const prepareReplacement = backend.prepareReplacement.bind(backend);
+      let goOn = (): void => undefined;
+      const delayed = new Promise<void>((resolve) => (goOn = resolve)).then(() => checkpoint());
+      vi.spyOn(backend, 'checkpoint').mockReturnValueOnce(delayed);
+      vi.spyOn(backend, 'prepareReplacement').mockImplementation(async (received) => {
+        await prepareReplacement(received);
+        if (when === 'after') return;
+        goOn();
+        await Promise.allSettled([delayed]);
+      });
+      const interrupted = store.checkpoint();
+      await store.install(await prepare(store, file));
+      goOn();
+      expect(await interrupted).toEqual({ index: 9, term: 3 });
+      await expect(delayed).rejects.toMatchObject({ code: 'closed' });
+      expect(store.failure).toBeUndefined();
+    },
+  );
 
   it('lets copies and checkpoints that are asked for meanwhile be of the new state', async () => {
     const { store, file } = await pair();
