@@ -25,6 +25,13 @@ const DELETED_AT_ONCE = 10_000;
 const [BEGAN, FINISHED] = ['shrinking the store', 'finished shrinking the store'];
 /** The time for which the usual latency is measured, and for which a restarted member settles. */
 const CALM_MS = 20_000;
+const BEGIN_WAIT_SECONDS = 300;
+
+const hasLogged = ({ processes }: Member, message: string): boolean =>
+  processes.some(({ lines }) => lines.some(({ msg }) => msg === message));
+const liveBytes = ({ versions, count }: Objects): number =>
+  versions.reduce((sum, updates) => sum + updates, count) * (KEY_BYTES + VALUE_BYTES);
+const fileBytesMax = (kept: Objects): number => 2 * liveBytes(kept) + 16 * MIB;
 
 const keyIn = (prefix: string, n: number): string =>
   prefix + String(n).padStart(KEY_BYTES - prefix.length, '0');
@@ -124,8 +131,7 @@ export async function measureDeletion(
 }
 
 async function kill(member: Member, kept: Objects, rate: number, kills: number): Promise<Goal> {
-  const hasFinished = (): boolean =>
-    member.processes.some(({ lines }) => lines.some(({ msg }) => msg === FINISHED));
+  const hasFinished = (): boolean => hasLogged(member, FINISHED);
   let hits = 0;
   while (hits < kills && !hasFinished()) {
     await writeUntil(member, kept, rate, async () => {
@@ -151,9 +157,13 @@ async function observe(
   const elapsed = (): number => (performance.now() - compactedMs) / 1000;
   let beganSeconds = NaN;
   const during = await writeUntil(member, kept, rate, async () => {
-    await member.process.line(BEGAN);
+    // RocksDB may return the space by its own compactions, and then the member has nothing to shrink.
+    const isSmall = (): boolean => storeBytes(member) <= fileBytesMax(kept);
+    while (!hasLogged(member, BEGAN) && !isSmall() && elapsed() < BEGIN_WAIT_SECONDS)
+      await delay(100);
     beganSeconds = elapsed();
-    await member.process.line(FINISHED);
+    if (!hasLogged(member, BEGAN)) await delay(CALM_MS);
+    if (hasLogged(member, BEGAN)) await member.process.line(FINISHED);
     sayState(`shrunk after ${figure(elapsed())} s`);
   });
   const usual = await writeUntil(member, kept, rate, () => delay(CALM_MS));
@@ -164,8 +174,6 @@ async function observe(
     residentBytes(member),
     storeBytes(member),
   ];
-  const live =
-    kept.versions.reduce((sum, updates) => sum + updates, kept.count) * (KEY_BYTES + VALUE_BYTES);
   await member.stop();
   await member.start();
   await withClient(member, (client) => checkObjects(client, kept, everyNth(kept.count, 1)));
@@ -178,8 +186,8 @@ async function observe(
     memory('anonymous', anonymous, anonymousBytes(member)),
     memory('resident', resident, residentBytes(member)),
     {
-      text: `files ${when}: ${mib(files)} for ${mib(live)} of keys and values (at most twice plus 16 MiB)`,
-      isMet: files <= 2 * live + 16 * MIB,
+      text: `files ${when}: ${mib(files)} for ${mib(liveBytes(kept))} of keys and values (at most twice plus 16 MiB)`,
+      isMet: files <= fileBytesMax(kept),
     },
     {
       text: `shrinking had begun ${beganSeconds.toFixed(1)} s after the compaction (at most 10)`,

@@ -1,5 +1,5 @@
 // Goal: reclaiming is paced, stops when it must, and tells a full disk from a failed store. Method: a scripted store on a fake clock.
-import type { Logger } from '@kv/base';
+import { sleep, type Logger } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import { expect, it, vi } from 'vitest';
 import { FakeClock } from '../../testing/time/fake-clock.js';
@@ -64,6 +64,22 @@ it.each(['closes', 'is corrupt'])(
     else isCorrupt.mockReturnValue(true);
     await clock.advance(10_000);
     expect(step).toHaveBeenCalledTimes(5);
+  },
+);
+
+it.each([
+  { putBytes: 0, steps: 10 },
+  { putBytes: 1, steps: 2 },
+])(
+  'takes $steps long steps a second beside puts of $putBytes bytes',
+  async ({ putBytes, steps }) => {
+    const { clock, store, step } = setUp();
+    step.mockImplementation(async () => {
+      store.work.putBytes += putBytes;
+      await sleep(clock, 10);
+    });
+    await clock.advance(3990);
+    expect(step).toHaveBeenCalledTimes(steps);
   },
 );
 

@@ -11,6 +11,12 @@ const PACK_DELAY_MS_MAX = 60_000;
 const PAUSE_FACTOR = 9;
 const PAUSE_MS_MIN = 5;
 const PAUSE_MS_MAX = 5000;
+/**
+ * A step that truncates or syncs a file can delay writes by several times their usual latency. While clients write, such steps are kept so far
+ * apart that they meet only about one write in a hundred.
+ */
+const LONG_STEP_MS = 4;
+const LONG_STEP_PAUSE_MS = 500;
 const RETRY_MS = 60_000;
 
 export interface ReclaimerParts {
@@ -44,6 +50,7 @@ export class Reclaimer {
   readonly #shrinking: PeriodicTask;
   /** The store's count of removed records when the index was last found to be packed, and the time of that. */
   #packed = { removedRecords: 0, atMs: 0 };
+  #putBytesAtLongStep = 0;
 
   constructor(parts: ReclaimerParts) {
     this.#parts = parts;
@@ -98,8 +105,7 @@ export class Reclaimer {
       const startedMs = clock.monotonicMs();
       let stepMs = startedMs;
       for await (const _ of store.shrink(spareBytes)) {
-        const pauseMs = PAUSE_FACTOR * (clock.monotonicMs() - stepMs);
-        await sleep(clock, Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, pauseMs)));
+        await sleep(clock, this.#pauseAfter(clock.monotonicMs() - stepMs));
         if (signal.aborted || isCorrupt() || store.isFileGone()) return;
         stepMs = clock.monotonicMs();
       }
@@ -118,6 +124,15 @@ export class Reclaimer {
     } catch (error) {
       if (!signal.aborted) this.#failed(error);
     }
+  }
+
+  #pauseAfter(stepMs: number): number {
+    const pauseMs = Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * stepMs));
+    if (stepMs < LONG_STEP_MS) return pauseMs;
+    const { putBytes } = this.#parts.store.work;
+    const hasWrites = putBytes !== this.#putBytesAtLongStep;
+    this.#putBytesAtLongStep = putBytes;
+    return hasWrites ? Math.max(pauseMs, LONG_STEP_PAUSE_MS) : pauseMs;
   }
 
   #failed(error: unknown): void {
