@@ -87,7 +87,7 @@ const CONDITIONS: readonly Row<boolean>[] = [
     () => false,
   ],
   [
-    /^(?:it is running already|the repair takes long|it has just started|\S+ exists|the data directory has the folder \S+), /,
+    /^(?:it is running already|the repair takes long|it has just started|it has space|\S+ exists|the data directory has the folder \S+), /,
     () => true,
   ],
 ];
@@ -417,6 +417,7 @@ const REMARKS: readonly RegExp[] = [
   /^compare the flags with|^Too many stores are damaged|^Remove no member|^The cluster is repairing|^It holds the damaged data/,
   /^the two members were bootstrapped with different|^look for "rejected connection/,
   /^there is no leader: more than half|^members need release|^start them with release|^only the leader writes it|^the target is slow/,
+  /^Look in the logs of both sides|^a lack of CPU time|^check its inodes/,
   /^this member (?:was restored|began with an empty store|started)/,
 ];
 
