@@ -19,6 +19,7 @@ import {
 } from './file-name.js';
 import type { BackupHistory, Gap, Span } from './history.js';
 import { readLogFile } from './log-file.js';
+import { readAhead } from './read-ahead.js';
 import { scan } from './target/scan.js';
 import type { BackupTarget } from './target/target.js';
 
@@ -38,6 +39,8 @@ export interface HistoryCheck {
   readonly problems: readonly string[];
   /** The names of the encrypted files that match their digests, but that no identity opened. */
   readonly unopened?: readonly string[];
+  /** The log index in the name of each damaged file. */
+  readonly damagedIndexes?: readonly number[];
 }
 
 /** Reads all files, and returns one message for each that is damaged or unreadable. */
@@ -63,7 +66,7 @@ export async function checkHistory(
   const notes = allNotesOf(history).filter(({ kind }) => kind !== 'unfinished');
   const files = [...history.files, ...notes].filter(includes);
   progress?.begin(`checking the history ${history.id}`, files.length);
-  const { damaged, unopened } = await findErrors(target, files, progress);
+  const { damaged, damagedIndexes, unopened } = await findErrors(target, files, progress);
   // An error such as a missing permission or a lost connection is thrown, and not reported as damage. An operator might
   // delete an intact backup history that is reported as damaged.
   const unread = [...damaged.values()].find((error) => !isDamage(error));
@@ -76,43 +79,76 @@ export async function checkHistory(
     end === undefined
       ? []
       : gaps.filter(({ isLoss }) => isLoss).map((gap) => describeGap(gap, end));
-  return { spans: usable.spans(), gaps, damage, problems: [...damage, ...losses], unopened };
+  return {
+    spans: usable.spans(),
+    gaps,
+    damage,
+    problems: [...damage, ...losses],
+    unopened,
+    damagedIndexes,
+  };
 }
 
 const isDamage = (error: Error): boolean =>
   error instanceof DamagedFile || ('code' in error && error.code === 'EIO');
+
+interface ReadFailure {
+  readonly file: BackupFile | AnyNote;
+  /** The name of that file, or of one of its digest files. */
+  readonly name: string;
+  readonly error: Error;
+}
 
 /** Reads each file, and returns the errors by file name. */
 async function findErrors(
   target: BackupTarget,
   files: readonly (BackupFile | AnyNote)[],
   progress?: CheckOptions['progress'],
-): Promise<{ readonly damaged: ReadonlyMap<string, Error>; readonly unopened: readonly string[] }> {
-  const errors: { readonly name: string; readonly listedAs: string; readonly error: Error }[] = [];
+): Promise<{
+  readonly damaged: ReadonlyMap<string, Error>;
+  readonly damagedIndexes: readonly number[];
+  readonly unopened: readonly string[];
+}> {
+  const errors: ReadFailure[] = [];
   const unopened: string[] = [];
   /** The lowest index with an error in each folder. */
   const failedFrom = new Map<string, number>();
-  for (const file of files) {
-    const [listedAs = file.name] = storedNamesOf(file);
-    const record = (name: string) => (error: unknown) => {
-      errors.push({ name, listedAs, error: errorOf(error) });
+  for await (const [file, found] of readAhead(files, (each) => checkFile(target, each))) {
+    if (found.isUnopened) unopened.push(file.name);
+    for (const failure of found.failures) {
+      errors.push(failure);
       failedFrom.set(file.chain, Math.min(file.index, failedFrom.get(file.chain) ?? Infinity));
-    };
-    if ((await readWhole(target, file).catch(record(file.name))) === 'unopened') {
-      unopened.push(file.name);
     }
-    for (const name of digestNamesOf(file)) await readMarker(target, name).catch(record(name));
     progress?.add(1);
   }
   // Ignore the errors of files that no longer exist: the leader may have expired or replaced them during the check.
-  const gone = new Set(errors.map(({ listedAs }) => listedAs));
+  const listedName = ({ file }: ReadFailure): string => storedNamesOf(file)[0] ?? file.name;
+  const gone = new Set(errors.map(listedName));
   for (const [folder, index] of failedFrom) {
     for await (const page of scan(target, { folder, after: indexText(index) })) {
       for (const { name } of page) gone.delete(name);
     }
   }
-  const lasting = errors.filter(({ listedAs }) => !gone.has(listedAs));
-  return { damaged: new Map(lasting.map(({ name, error }) => [name, error])), unopened };
+  const lasting = errors.filter((failure) => !gone.has(listedName(failure)));
+  return {
+    damaged: new Map(lasting.map(({ name, error }) => [name, error])),
+    damagedIndexes: lasting.map(({ file }) => file.index),
+    unopened,
+  };
+}
+
+/** Reads a file and its digest files. Never rejects. */
+async function checkFile(
+  target: BackupTarget,
+  file: BackupFile | AnyNote,
+): Promise<{ readonly failures: readonly ReadFailure[]; readonly isUnopened: boolean }> {
+  const failures: ReadFailure[] = [];
+  const record = (name: string) => (error: unknown) => {
+    failures.push({ file, name, error: errorOf(error) });
+  };
+  const isUnopened = (await readWhole(target, file).catch(record(file.name))) === 'unopened';
+  for (const name of digestNamesOf(file)) await readMarker(target, name).catch(record(name));
+  return { failures, isUnopened };
 }
 
 async function readMarker(target: BackupTarget, name: string): Promise<void> {

@@ -308,6 +308,46 @@ describe('a restore verification', () => {
     expect(await withRestored(target, undefined, ({ store }) => store.revision)).toBe(3);
   });
 
+  it('goes on to the other old files after a damaged one, which it reports until it is repaired', async () => {
+    const memory = await openMember();
+    const target = new MemoryTarget();
+    const writer = start(memory, target, { fullIntervalMs: 1, keep: 99 });
+    const fullBackups = () => [...target.files.keys()].filter((name) => name.endsWith('.db'));
+    while (fullBackups().length < 6) await reaches(memory, writer, await put(memory, 'a'));
+    await writer.close();
+    const [first = '', , later = ''] = fullBackups();
+    for (const name of [first, later]) target.flipBit(name, 0);
+    const trials: ReturnType<typeof runTrial>[] = [];
+    const settings = { intervalMs: 1000, verifyIntervalMs: 1000 };
+    const backup = backUp(memory, target, memory.clock, settings, undefined, {
+      tryOut: (task) => {
+        const portion = { ...task.portion, seed: 0, files: 1 };
+        const trial = runTrial(target, { ...task, portion, folder: newFolder() });
+        trials.push(trial);
+        return trial;
+      },
+    });
+    running.push(() => backup.close());
+    const nextReport = async (): Promise<string[]> => {
+      await until(memory.clock, () => trials.length > 0, 'a verification begins');
+      const { problems = [] } = (await trials.shift()) ?? {};
+      return problems.flatMap((text) => /^\S+(?= is damaged)/.exec(text) ?? []).sort();
+    };
+    let report = await nextReport();
+    expect(report).toEqual([first]);
+    for (let n = 0; n < 10 && !report.includes(later); n++) {
+      report = await nextReport();
+      expect(report).toContain(first);
+    }
+    expect(await nextReport()).toEqual([first, later]);
+    expect(backup.status().trial).toBeNull();
+    expect(backup.status().error).toContain(`${later} is damaged`);
+    target.flipBit(later, 0);
+    target.files.delete(first);
+    expect(await nextReport()).toEqual([]);
+    await until(memory.clock, () => backup.status().error === '', 'the error is cleared');
+  });
+
   it('and a check find one flipped bit, wherever it is', async () => {
     const memory = await openMember();
     const target = new MemoryTarget();

@@ -14,9 +14,10 @@ import { describeQuery, type RestoreQuery } from './choose-history.js';
 import { readData } from './encrypted-files.js';
 import { BackupError, DamagedFile } from './errors.js';
 import { isSameEntry, type BackupFile } from './file-name.js';
-import type { Goal } from './history.js';
+import { counterOf, type Goal } from './history.js';
 import { readLogFile, type LogFile } from './log-file.js';
 import { checksumOf } from './own-log.js';
+import { readAhead } from './read-ahead.js';
 import { entryAtTime } from './restore-time.js';
 import type { Run } from './runs.js';
 import type { BackupTarget } from './target/target.js';
@@ -48,15 +49,17 @@ export async function restoreMoment(
   try {
     assertMatchesName(replay, run.image);
     let previous = run.image;
-    for (const file of run.logs) {
-      if (isReached(replay, goal)) break;
-      const log = await readLogFile(target, file);
+    const { key, wanted } = counterOf(goal);
+    const count = [run.image, ...run.logs].findIndex((file) => file[key] >= wanted);
+    const needed = count < 0 ? run.logs : run.logs.slice(0, count);
+    for await (const [file, log] of readAhead(needed, (each) => readLogFile(target, each))) {
       assertContinues(previous, file, log);
       if ('revision' in goal) replay.apply(log.entries, goal.revision);
       else replay.apply(log.entries.filter(({ index }) => index <= goal.index));
       if (!isReached(replay, goal) || replay.store.consistentIndex.index === file.index) {
         assertMatchesName(replay, file);
       }
+      if (isReached(replay, goal)) break;
       previous = file;
     }
     return replay;

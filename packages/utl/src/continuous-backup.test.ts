@@ -24,7 +24,12 @@ it('lists again when a file has expired, and only then', async () => {
     const { name = '', index = 0 } = files[0] ?? {};
     read.push(index);
     if (index === 4) fs.rmSync(join(root, name));
-    for await (const _ of target.read(name));
+    try {
+      for await (const _ of target.read(name));
+    } finally {
+      // Reads overlap, so another one may succeed after the one that failed.
+      for await (const _ of target.read(files.at(-1)?.name ?? ''));
+    }
     throw new Error('another cause');
   });
   await expect(failing).rejects.toThrow('another cause');

@@ -117,7 +117,7 @@ async function withListing<T>(
       const keyed = identities === undefined ? reading : withIdentities(reading, identities);
       return await work({ target: keyed, catalogue });
     } catch (error) {
-      const { unfinished } = reading;
+      const unfinished = reading.fileOf(error);
       if (unfinished === undefined) throw namingIgnoredFiles(error, stored);
       if ((await target.list()).some(({ name }) => name === unfinished)) throw error;
       if (attempt === LISTINGS_MAX)

@@ -1,10 +1,10 @@
-/** A backup target that remembers whether its last read failed, so that a command can tell an expired file from other errors. */
+/** A backup target that remembers which read caused an error, so that a command can tell an expired file from other errors. */
 import type { BackupTarget, StoredFile } from '@kv/backup';
 
 export class ReadingTarget implements BackupTarget {
   readonly address: string;
-  /** The name of the file that was read last, unless it was read to its end. */
-  unfinished: string | undefined;
+  /** Reads overlap, so the one that failed need not be the last. */
+  readonly #failed = new WeakMap<Error, string>();
   readonly #target: BackupTarget;
 
   constructor(target: BackupTarget) {
@@ -13,9 +13,18 @@ export class ReadingTarget implements BackupTarget {
   }
 
   async *read(name: string): AsyncGenerator<Uint8Array> {
-    this.unfinished = name;
-    yield* this.#target.read(name);
-    this.unfinished = undefined;
+    try {
+      yield* this.#target.read(name);
+    } catch (error) {
+      if (error instanceof Error) this.#failed.set(error, name);
+      throw error;
+    }
+  }
+
+  /** Returns the name of the file whose read threw this error or one of its causes. */
+  fileOf(error: unknown): string | undefined {
+    if (!(error instanceof Error)) return undefined;
+    return this.#failed.get(error) ?? this.fileOf(error.cause);
   }
 
   list(after?: string): Promise<readonly StoredFile[]> {

@@ -41,6 +41,20 @@ it('a few mebibytes wait for the disk at most', async () => {
   expect(sizesAtSync.map((bytes) => bytes / MIB)).toEqual([4, 8, 12, 15]);
 });
 
+it.each([0, 100, 4096, 4097, 3 * MIB])(
+  'reads %i bytes into buffers that suit that size',
+  async (size) => {
+    const content = Buffer.alloc(size, 'seven b');
+    writeFileSync(join(folder, 'sized'), content);
+    const read: Uint8Array[] = [];
+    for await (const chunk of new FolderTarget(folder).read('sized')) read.push(chunk);
+    expect(Buffer.concat(read).equals(content)).toBe(true);
+    expect(read.length).toBeLessThan(8);
+    for (const { buffer } of read)
+      expect(buffer.byteLength).toBeLessThanOrEqual(size < MIB ? MIB / 8 : MIB);
+  },
+);
+
 it('does not look into lost+found, which a member may not read', async () => {
   const volume = join(folder, 'volume');
   for (const name of ['lost+found', 'cluster']) {

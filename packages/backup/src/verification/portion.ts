@@ -2,13 +2,20 @@
  * Chooses the files that one restore verification reads. Reading a year of files every day would take a million requests, so a verification
  * reads the newest two runs and a portion of the older files, and the next one continues after that portion.
  */
-import { historyIdOf, isHistoryFolder, isLegacyFolder, type BackupFile } from '../file-name.js';
+import {
+  historyIdOf,
+  indexText,
+  isHistoryFolder,
+  isLegacyFolder,
+  type BackupFile,
+} from '../file-name.js';
 import type { BackupHistory } from '../history.js';
 import {
   emptyOutline,
   historiesIn,
   isFolded,
   isFullBackup,
+  itemsIn,
   RECENT_FILES,
   relisted,
   tallyOf,
@@ -25,13 +32,16 @@ export interface PortionRequest {
   readonly seed: number;
   /** The portion ends once it has this many files. */
   readonly files: number;
+  /** The log indexes at which earlier verifications found damage. Those files are read in addition, so that they stay reported. */
+  readonly damagedIndexes?: readonly number[] | undefined;
 }
 
 export interface Portion {
   /** The whole history, for its gaps. It may have folded files where `includes` is false. */
   readonly history: BackupHistory;
   readonly includes: (item: Item) => boolean;
-  readonly from: number;
+  /** Only the files that are now at the request's `damagedIndexes`, if there are any. The gaps between them mean nothing. */
+  readonly suspects: BackupHistory | undefined;
   /** The index at which the next portion begins. */
   readonly next: number;
 }
@@ -73,7 +83,24 @@ export async function portionOf(
   const included = new Set(items.filter((item) => isChosen(item) || isNew(item)).flatMap(partsOf));
   const includes = (item: Item): boolean => included.has(item) && !isFolded(item);
   const [history] = historiesIn(items.flatMap(partsOf));
-  return history && { history, includes, from, next: to === Infinity ? 0 : to };
+  const [suspects] = historiesIn(await itemsAt(target, folder, request.damagedIndexes ?? []));
+  return history && { history, includes, suspects, next: to === Infinity ? 0 : to };
+}
+
+async function itemsAt(
+  target: BackupTarget,
+  folder: string,
+  indexes: readonly number[],
+): Promise<readonly Item[]> {
+  if (indexes.length === 0) return [];
+  const wanted = new Set(indexes);
+  const after = indexText(Math.min(...indexes));
+  const before = indexText(Math.max(...indexes) + 1);
+  const found: Item[] = [];
+  for await (const page of itemsIn(target, { folder, after, before })) {
+    found.push(...page.filter(({ index }) => wanted.has(index)));
+  }
+  return found;
 }
 
 function rangeOf(

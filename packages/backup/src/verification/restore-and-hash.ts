@@ -35,9 +35,14 @@ export interface TrialTask {
 export interface TrialResult extends BackedUpHash {
   /** One message for each damaged file or lost range of log entries in the backup that did not prevent this restore. */
   readonly problems: readonly string[];
-  /** The log index at which the next portion should begin. One with a damaged file is repeated, so that the report stays. */
+  /** The log index at which the next portion should begin. */
   readonly nextPortion?: number | undefined;
+  /** The value for `damagedIndexes` in the next portion. */
+  readonly damagedIndexes?: readonly number[] | undefined;
 }
+
+/** Bounds the files that are read again each time. The newest are remembered, because they expire last. */
+const REMEMBERED_DAMAGE_MAX = 1000;
 
 /**
  * Restores the requested revision, computes its HashKV, and checks the other files of its backup history (the sequence
@@ -59,8 +64,15 @@ export async function runTrial(target: BackupTarget, task: TrialTask): Promise<T
       : await restoreAndHash(target, history, task);
   const check = await checkHistory(target, history, { includes: portion?.includes });
   if (task.isKeyless === true) assertUsable(history, check, revision);
-  const next = portion && { nextPortion: check.damage.length > 0 ? portion.from : portion.next };
-  return { ...hash, problems: check.problems, ...next };
+  if (portion === undefined) return { ...hash, problems: check.problems };
+  const again = portion.suspects && (await checkHistory(target, portion.suspects));
+  const indexes = new Set([check, again].flatMap((each) => each?.damagedIndexes ?? []));
+  return {
+    ...hash,
+    problems: [...new Set([...check.problems, ...(again?.damage ?? [])])],
+    nextPortion: portion.next,
+    damagedIndexes: [...indexes].sort((a, b) => b - a).slice(0, REMEMBERED_DAMAGE_MAX),
+  };
 }
 
 async function restoreAndHash(

@@ -69,6 +69,7 @@ export class VerificationScheduler {
    */
   #wasEarly = false;
   #nextPortion: number | undefined;
+  #damagedIndexes: readonly number[] | undefined;
 
   constructor(parts: VerificationParts) {
     this.#parts = parts;
@@ -117,9 +118,11 @@ export class VerificationScheduler {
       from: this.#nextPortion,
       seed: Math.floor(clock.wallMs()),
       files: PORTION_FILES,
+      damagedIndexes: this.#damagedIndexes,
     };
     const result = await tryOut({ ...task, portion }, fullBackupBytes, signal);
     this.#nextPortion = result.nextPortion;
+    this.#damagedIndexes = result.damagedIndexes;
     return result;
   }
 

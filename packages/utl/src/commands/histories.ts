@@ -35,7 +35,10 @@ function encryptionOf(history: BackupHistory): ReturnType<typeof encryptionSpans
   return spans.some(({ recipients }) => recipients !== undefined) ? spans : [];
 }
 
-/** Reads every file unless it is told not to, and needs no key. Damage is part of the listing and does not change the exit code; `snapshot verify` is the command that fails on it. */
+/**
+ * Reads every file and checks its SHA-256, which needs no key. With `--skip-hash-check`, it lists only the names and sizes of the files.
+ * Damage is part of the listing and does not change the exit code; `snapshot verify` is the command that fails on it.
+ */
 export const list: UtilityCommand = async ({ args, flags, io }) => {
   const place = args[0] ?? '';
   const format = flags.string('write-out');
