@@ -12,6 +12,12 @@ import { expect, test } from 'vitest';
 
 const DAY_MS = 86_400_000;
 const AGE = { days: 15, filesPerDay: 70 };
+/**
+ * A verification runs at a low priority, so a busy machine can delay it by minutes. No step therefore has a deadline of its own, and this
+ * limit only ends a test that hangs.
+ */
+const HANG_MS = 900_000;
+const FAILURES = ['the trial failed', 'the check failed'];
 /** The example from age's documentation. */
 const RECIPIENT = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
 
@@ -27,10 +33,10 @@ test.each([
     [`--backup-recipient=${RECIPIENT}`],
     'checked the encrypted files of the backup against their digests',
   ],
-])('%s', { timeout: 300_000 }, async (_, isBucket, flags, verified) => {
+])('%s', { timeout: HANG_MS }, async (_, isBucket, flags, verified) => {
   const env = BucketServer.envOf('member');
   await using bucket = await BucketServer.start();
-  await using member = await Member.create({ env });
+  await using member = await Member.create({ env, lineTimeoutMs: HANG_MS });
   const address = isBucket ? bucket.address : member.path('backup');
   const list = async (...more: string[]): Promise<Listed> =>
     JSON.parse(
@@ -47,19 +53,22 @@ test.each([
   else ageBackup(address, AGE);
 
   await member.start();
-  await member.process.line(verified);
+  const outcome = await member.process.find('the outcome of a verification', ({ msg }) =>
+    [verified, ...FAILURES].some((each) => each === msg),
+  );
+  expect(outcome, member.process.stderr).toMatchObject({ msg: verified });
   await member.kill();
   const whole = await list('--skip-hash-check');
   expect(whole).toMatchObject({ histories: [{ gaps: [], damage: null }] });
   expect(daysOf(whole)).toBe(AGE.days);
 
   await member.start('--backup-keep=4', '--backup-full-interval=1s');
-  await member.client.put('key', 'value');
+  await eventually(() => member.client.put('key', 'value'), { timeoutMs: HANG_MS });
   await eventually(
     async () => {
       expect(daysOf(await list('--skip-hash-check'))).toBeLessThan(4);
     },
-    { intervalMs: 1000 },
+    { intervalMs: 1000, timeoutMs: HANG_MS },
   );
   await member.kill();
   expect(await list()).toMatchObject({ histories: [{ gaps: [], damage: [] }] });
