@@ -40,6 +40,7 @@ const onAll = (step: (site: Site) => Promise<void>): Promise<unknown> =>
 try {
   await onAll((site) => site.found());
   for (const site of sites) site.age();
+  await onAll((site) => site.survey());
   await onAll((site) => site.start());
   if (minutes > 0) {
     await sleep(SETTLE_MS);

@@ -21,6 +21,7 @@ import {
 } from '@kv/harness';
 import type { Pauses } from '../pauses/probe.js';
 import { familyAnonymousBytesOf, familyMicrosOf } from '../proc.js';
+import { median } from '../statistics.js';
 
 export interface SitePlan {
   readonly target: string;
@@ -30,6 +31,7 @@ export interface SitePlan {
 }
 
 const ROUND_MS = 30_000;
+const MARKS_MS = 3000;
 const PATIENT = { timeoutMs: 3_600_000 };
 const MIB = 1024 * 1024;
 
@@ -50,6 +52,7 @@ export class Site implements AsyncDisposable {
   readonly #bucket: BucketServer | undefined;
   readonly #address: string;
   readonly #probePorts: number[] = [];
+  #restorableTime = '';
 
   static async create(plan: SitePlan): Promise<Site> {
     const aged = {
@@ -102,7 +105,7 @@ export class Site implements AsyncDisposable {
   }
 
   /** The future leader surveys the backup as a new member does. The others get its outline, as if they had run all along. */
-  async start(): Promise<void> {
+  async survey(): Promise<void> {
     const [first, ...others] = this.#cluster.three;
     first.launch();
     let peakBytes = 0;
@@ -114,8 +117,17 @@ export class Site implements AsyncDisposable {
     this.#record('start with a survey, CPU s', familyMicrosOf(first.process.pid) / 1e6);
     this.#record('start with a survey, peak MiB', peakBytes / MIB);
     for (const member of others) copyFileSync(outlineOf(first), outlineOf(member));
+  }
+
+  /** Starts the other members. All sites must do this together, because a young process uses more CPU time than one that has run for minutes. */
+  async start(): Promise<void> {
+    const [first] = this.#cluster.three;
     await this.#cluster.start();
     await eventually(() => this.#cluster.lead(first), PATIENT);
+    // A restore by time needs time marks on both sides, and members make two a second.
+    await sleep(MARKS_MS);
+    this.#restorableTime = new Date().toISOString();
+    await sleep(MARKS_MS);
     await this.#backedUp(first);
     if (
       this.#cluster.members.some(({ process }) => process.stderr.includes('began a new history'))
@@ -135,12 +147,18 @@ export class Site implements AsyncDisposable {
     const [termBefore, microsBefore] = [await term(), total(familyMicrosOf)];
     this.#bucket?.requests.splice(0);
     const bytes: number[] = [];
+    const requests = { leader: [] as number[], follower: [] as number[] };
     for (let round = 0; round < (minutes * 60_000) / ROUND_MS; round++) {
       await Promise.all([
         eventually(() => leader.client.put('key', 'value'), PATIENT),
         sleep(ROUND_MS),
       ]);
       bytes.push(total(familyAnonymousBytesOf));
+      const sent = this.#bucket?.requests.splice(0) ?? [];
+      for (const member of members) {
+        const count = sent.filter(({ user }) => user === member.name).length;
+        requests[member === leader ? 'leader' : 'follower'].push(count);
+      }
     }
     this.#record(
       'idle CPU time, ms/s',
@@ -150,10 +168,11 @@ export class Site implements AsyncDisposable {
     this.#record('elections', (await term()) - termBefore);
     this.#record('most CPU time in 250 ms, ms', await this.#longestIterationMs());
     if (this.#bucket === undefined) return;
-    const { requests } = this.#bucket;
-    const own = requests.filter(({ user }) => user === leader.name).length;
-    this.#record('requests per round, leader', own / bytes.length);
-    this.#record('requests per round, follower', (requests.length - own) / 2 / bytes.length);
+    // The median is an ordinary round. The mean includes the rounds that list the newest run.
+    for (const [role, counts] of Object.entries(requests)) {
+      this.#record(`requests per round, ${role}, median`, median(counts));
+      this.#record(`requests per round, ${role}, mean`, sum(counts) / counts.length);
+    }
   }
 
   async changeLeader(): Promise<void> {
@@ -167,9 +186,17 @@ export class Site implements AsyncDisposable {
   async timeCommands(): Promise<void> {
     const options = { ...PATIENT, env: BucketServer.envOf('kvutl') };
     const time = async (name: string, command: () => Promise<unknown>): Promise<void> => {
-      const before = commandSeconds();
-      await command();
+      const [before, beginMs] = [commandSeconds(), performance.now()];
+      try {
+        await command();
+      } catch (error) {
+        // The other figures took many minutes, so they are still printed.
+        process.stderr.write(`${this.name}: ${name} failed: ${String(error)}\n`);
+        process.exitCode = 1;
+        return;
+      }
       this.#record(`${name}, CPU s`, commandSeconds() - before);
+      this.#record(`${name}, elapsed s`, (performance.now() - beginMs) / 1000);
     };
     const snapshot =
       (verb: string, ...flags: readonly string[]) =>
@@ -180,6 +207,11 @@ export class Site implements AsyncDisposable {
     await time('list --skip-hash-check', snapshot('list', '--skip-hash-check'));
     if (this.#plan.checks) await time('list', snapshot('list'));
     await time('restore', snapshot('restore', `--data-dir=${this.#cluster.path('restored')}`));
+    const at = `--at=${this.#restorableTime}`;
+    await time(
+      'restore --at TIME',
+      snapshot('restore', at, `--data-dir=${this.#cluster.path('at')}`),
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
