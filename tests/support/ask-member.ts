@@ -31,6 +31,7 @@ export async function askMember<T>(
     listenPeerUrl: 'http://127.0.0.1:0',
   });
   await using client = await Client.open({
+    dialTimeoutMs: 60_000,
     endpoints: [url],
     ...(auth === undefined ? {} : { auth }),
   });
