@@ -72,6 +72,8 @@ it(
   async () => {
     await using member = await Member.start({ wrapper: ['prlimit', '--nofile=250'] });
     const { pid } = member.process;
+    await succeed('prlimit', [`--pid=${pid}`, '--nofile=249']);
+    expect(sumOf(await seriesOf(member), 'process_max_fds')).toBe(249);
     await member.client.put('key', 'value');
     const sockets = Array.from({ length: 80 }, () =>
       connect(Number(new URL(member.clientUrl).port), '127.0.0.1'),

@@ -145,11 +145,16 @@ export class ContinuousBackup {
     } = parts;
     const { signal } = this.#ending;
     this.#parts = parts;
-    this.#reports = new BackupReports(logger, metrics, parts.recipients !== undefined);
+    this.#reports = new BackupReports(
+      logger,
+      metrics,
+      parts.target.address,
+      parts.recipients !== undefined,
+    );
     this.#ownLog = new OwnLog(source);
     this.#marks = new AppliedMarks(source, this.#ownLog, clock);
     this.#ancestry = new Ancestry(this.#ownLog, lineage, logger, isForced);
-    this.#listing = new Listing({ ...parts, signal });
+    this.#listing = new Listing({ ...parts, keep: settings.keep, signal });
     this.#writer = new HistoryWriter({
       ...parts,
       random,
@@ -195,12 +200,14 @@ export class ContinuousBackup {
     const history = this.#history;
     const newest = history?.runs[0];
     const { plainFiles, encryptedFiles } = this.#listing.total();
+    const loss = this.#listing.lossIn(history);
     return {
       target: this.#parts.target.address,
       isWriter: this.#parts.source.isLeader(),
       backup: restorePointStatus(newest && { ...newest.end, timeMs: newest.untilMs }),
       trial: restorePointStatus(history && lastVerificationOf(history)),
       error: this.#reports.error,
+      ...(loss !== undefined && { loss }),
       history: history?.id ?? null,
       encryption: {
         recipients: this.#parts.recipients?.id ?? null,
@@ -441,7 +448,7 @@ export class ContinuousBackup {
     // that `contains` note, so the warning could be wrong.
     if (!(await this.#writer.noteContained(history, histories)) && history.reachesEnd) {
       const { bytes } = this.#listing.total(history);
-      this.#reports.otherHistories(history, histories, bytes, this.#parts.target.address);
+      this.#reports.otherHistories(history, histories, bytes);
     }
     if (history.reachesEnd) this.#reports.succeeded('backup', clock.wallMs());
     if (wasUploading || this.#fullBackups.isBusy || this.#closing !== undefined) return;

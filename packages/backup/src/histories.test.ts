@@ -350,3 +350,22 @@ describe('a backup that stops advancing', () => {
     await site.until(() => site.backup.status().error === '', 'it is up to date');
   });
 });
+
+it('reports the loss of the only full backup, until it is put back', async () => {
+  const site = (await Site.open(new MemoryTarget())).startBackup({
+    keep: 2,
+    fullIntervalMs: hourMs,
+  });
+  const { target, memory, backup, lines } = site;
+  await site.save('a', 'b', 'c');
+  const lost = [...target.files].filter(([name]) => name.endsWith('.db'));
+  for (const [name] of lost) target.files.delete(name);
+  await until(memory.clock, () => backup.status().loss !== undefined, 'a loss');
+  await memory.clock.advance(25 * INTERVAL_MS);
+  expect(backup.status().loss).toContain('nothing before revision 4');
+  expect(lines.filter((line) => line.startsWith('warn'))).toEqual([
+    expect.stringMatching(/older files of the backup are missing.*a full backup is missing/),
+  ]);
+  for (const [name, content] of lost) target.files.set(name, content);
+  await until(memory.clock, () => backup.status().loss === undefined, 'no loss');
+});

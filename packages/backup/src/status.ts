@@ -25,6 +25,8 @@ export interface BackupStatus {
    * outdated. It is empty if all is well.
    */
   readonly error: string;
+  /** The newest range of older restore points whose files are missing. Only the leader reports it. */
+  readonly loss?: string;
   /** The id of the backup history that this member's log continues; null if there is none. */
   readonly history?: string | null;
   /** Every release that can encrypt sends this, also without recipients. */
@@ -63,6 +65,7 @@ const withoutPaths = (message: string): string => message.replace(/\S*[/\\]\S*/g
 
 export class BackupReports {
   readonly #logger: Logger;
+  readonly #target: string;
   readonly #errors = new Map<Work, string>();
   readonly #failures: ReturnType<Metrics['counter']>;
   readonly #succeeded: ReturnType<Metrics['gauge']>;
@@ -72,8 +75,9 @@ export class BackupReports {
   #outdated = '';
   #others = '';
 
-  constructor(logger: Logger, metrics: Metrics, encrypts: boolean = false) {
+  constructor(logger: Logger, metrics: Metrics, target: string, encrypts: boolean = false) {
     this.#logger = logger;
+    this.#target = target;
     this.#failures = metrics.counter(
       'kv_backup_failures_total',
       'Failed attempts to write the backup, to verify a restore, or to check encrypted files.',
@@ -118,7 +122,10 @@ export class BackupReports {
   }
 
   get error(): string {
-    const texts = Array.from(this.#errors, ([work, text]) => FAILURES[work] + text);
+    // A failure to write has no prefix, so a reader can tell it from the others only if it comes first.
+    const texts = [...this.#errors]
+      .sort(([a], [b]) => Number(b === 'backup') - Number(a === 'backup'))
+      .map(([work, text]) => FAILURES[work] + text);
     return [...texts, this.#outdated]
       .filter((text) => text !== '')
       .join('; ')
@@ -141,12 +148,7 @@ export class BackupReports {
   }
 
   /** Logs a warning whenever the set of backup histories other than the cluster's own changes. */
-  otherHistories(
-    own: BackupHistory,
-    all: readonly BackupHistory[],
-    bytes: number,
-    target: string,
-  ): void {
+  otherHistories(own: BackupHistory, all: readonly BackupHistory[], bytes: number): void {
     const others = all.filter(({ id, end }) => id !== own.id && end !== undefined);
     const ids = others.map(({ id }) => id).join(',');
     this.#otherCount.set(others.length);
@@ -158,7 +160,7 @@ export class BackupReports {
       ? 'this cluster continues them, so they only hold older restore points'
       : 'if this cluster should have their data, stop it and restore one';
     this.#logger.log('warn', 'the backup holds other histories, which never expire', {
-      target,
+      target: this.#target,
       history: own.id,
       'other-histories': ids,
       'other-bytes': bytes,
@@ -177,6 +179,9 @@ export class BackupReports {
     const previous = this.#errors.get(work);
     this.#errors.set(work, error.message);
     if (previous !== undefined && withoutPaths(previous) === withoutPaths(error.message)) return;
-    this.#logger.log(work === 'backup' ? 'warn' : 'error', `the ${work} failed`, { error });
+    this.#logger.log(work === 'backup' ? 'warn' : 'error', `the ${work} failed`, {
+      error,
+      target: this.#target,
+    });
   }
 }

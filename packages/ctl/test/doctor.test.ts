@@ -433,6 +433,7 @@ describe('the judgement', () => {
       'backup-verification-failed',
       { backup: { error: 'the last restore verification failed: x' } },
     ],
+    ['backup-files-missing', { backup: { loss: 'a full backup is missing' } }],
     ['store-damaged', damage('a', 'damaged'), damage('a', 'damaged')],
     ['store-differs', damage('b', 'differs')],
     ['stores-disagree', damage('a', 'disputed')],
@@ -612,6 +613,14 @@ describe('free disk space', () => {
     expect(idsOf(withFree(needed, needed - 2e6))).toEqual([]);
     expect(idsOf(withFree(needed - 1, needed))).toEqual(['disk-space-low']);
     expect(idsOf(withFree(needed, 1e8))).toEqual(['disk-space-low']);
+  });
+
+  it('advises a defragmentation only if the store has free pages', () => {
+    const disks = { dataFreeBytes: 1e7, walFreeBytes: 1e7, setAsideBytes: 0 };
+    expect(judge({ state: { disks, sizeBytes: 51e6 } }).findings[0]?.advice).toMatch(
+      /defrag.* 50\.0 MB/,
+    );
+    expect(judge({ state: { disks } }).findings[0]?.advice).not.toContain('defrag');
   });
 
   it('names member/set-aside only if that takes room', () => {
@@ -909,4 +918,32 @@ it.each([
   const learner: Change = { member: { isLearner: true }, state: { isLearner: true, isEtcd } };
   const { findings } = judge({ state: { isEtcd } }, learner, learner);
   expect(findings.find(({ id }) => id === 'single-voter')?.advice).toContain(way);
+});
+
+it('finds that the backup has stopped, although its verification fails too', () => {
+  const diagnosis = judge({
+    backup: { error: 'ENOSPC; the last restore verification failed: ENOSPC' },
+  });
+  expect(idsOf(diagnosis)).toEqual(['backup-verification-failed', 'backup-outdated']);
+  for (const { advice } of diagnosis.findings) expect(advice).toMatch(/target .*has free space/);
+});
+
+it('reports each certificate once, with the members and flags that use it', () => {
+  const dates = { notBeforeMs: 0, notAfterMs: NOW_MS + HOUR_MS };
+  const certificate = { ...dates, subject: 'CN=a', names: '', uncoveredHosts: [] };
+  const certificates = ['--', '--peer-'].flatMap((prefix) => [
+    { ...certificate, source: `${prefix}cert-file` },
+    { ...dates, subject: 'CN=ca', source: `${prefix}trusted-ca-file` },
+  ]);
+  const { findings } = judge({
+    state: { certificates },
+    endpoint: { certificate },
+    peerCertificate: { url: 'https://a:2380', certificate: { value: certificate } },
+  });
+  expect(findings.map(({ summary, evidence }) => [summary, ...evidence].join())).toEqual([
+    expect.stringMatching(
+      /^The certificate at https:..a:2379 .*a:2380.*--cert-file of .*--peer-cert-file of /,
+    ),
+    expect.stringMatching(/--trusted-ca-file of .*--peer-trusted-ca-file of /),
+  ]);
 });

@@ -1,5 +1,5 @@
 // LevelDB keeps the contract of engines, and stores on it that of backends. Method: the shared cases, on files; a crash is a copy of them.
-import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openEngineBackend } from '@kv/engine';
@@ -53,4 +53,15 @@ it('refuses a store that has lost its file CURRENT, and deletes none of its file
   const repaired = await open();
   expect(Buffer.from(repaired.readRow('meta', key) ?? [])).toEqual(value);
   await repaired.close();
+});
+
+it('reports the exact size of small tables', async () => {
+  const path = mkdtempSync(join(folder, 'small-'));
+  const opened = await engine.open(path);
+  await opened.write([{ key: Buffer.from('key'), value: Buffer.from('value') }]);
+  await opened.compact();
+  const bytes = opened.fileBytes?.();
+  await opened.close();
+  const tables = readdirSync(path).filter((name) => name.endsWith('.ldb'));
+  expect(tables.map((name) => statSync(join(path, name)).size)).toEqual([bytes]);
 });

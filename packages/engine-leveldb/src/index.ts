@@ -5,6 +5,8 @@ import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
 
 /** What one part of a listing has at most. */
 const PART_PAIRS_MAX = 256;
+/** Below this size, whole MiB are too coarse, and there are few enough tables to list them all. */
+const EXACT_BYTES_MAX = 32 * 1024 * 1024;
 const ALL_KEYS = [Uint8Array.of(0), new Uint8Array(16).fill(0xff)] as const;
 
 /** See `EngineModule`. */
@@ -62,7 +64,11 @@ class LevelEngine implements StorageEngine {
   fileBytes(): number {
     // The row of a level begins with its number, the number of its files, and their size in MiB.
     const rows = this.#database.getProperty('leveldb.stats').matchAll(/^ *\d+ +\d+ +(\d+)/gm);
-    return [...rows].reduce((sum, [, size]) => sum + Number(size) * 1024 * 1024, 0);
+    const rounded = [...rows].reduce((sum, [, size]) => sum + Number(size) * 1024 * 1024, 0);
+    if (rounded > EXACT_BYTES_MAX) return rounded;
+    // The row of a table begins with its number and its size in bytes.
+    const tables = this.#database.getProperty('leveldb.sstables').matchAll(/^ \d+:(\d+)\[/gm);
+    return [...tables].reduce((sum, [, size]) => sum + Number(size), 0);
   }
 
   async close(): Promise<void> {

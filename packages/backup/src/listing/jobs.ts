@@ -2,12 +2,14 @@
 import { describeGap } from '../describe.js';
 import { expiredFiles, type Retention } from '../expired-files.js';
 import { storedNamesOf } from '../file-name.js';
+import type { BackupHistory } from '../history.js';
 import { SMALL_PAGE_FILES } from '../target/scan.js';
 import type { BackupTarget } from '../target/target.js';
 import {
   emptyOutline,
   historiesIn,
   isFolded,
+  isFullBackup,
   relisted,
   trimmed,
   unfolded,
@@ -19,14 +21,18 @@ export interface SurveyJob {
   readonly type: 'survey';
   readonly folder: string;
   readonly recentFiles: number;
+  /** The index of the oldest full backup that the member has seen, and how many full backups retention keeps. */
+  readonly expected?: { readonly oldest: number | undefined; readonly keep: number };
   /** Asks which files have expired now that the full backup `written` is complete. */
   readonly expiry?: Retention & { readonly written: string };
 }
 
 export interface Survey {
   readonly outline: Outline;
-  /** One message for each gap between two full backups that lost files have left. */
+  /** One message for each gap before a full backup that lost files have left. */
   readonly losses: readonly string[];
+  /** The index of the oldest full backup that should exist. */
+  readonly oldest: number | undefined;
   readonly expired: readonly Item[];
   /** The outline without the expired files. */
   readonly remaining: Outline;
@@ -56,7 +62,7 @@ export async function runListingJob(
 
 async function survey(
   target: BackupTarget,
-  { folder, recentFiles, expiry }: SurveyJob,
+  { folder, recentFiles, expiry, expected }: SurveyJob,
   pageFiles: number,
 ): Promise<Survey> {
   const whole = await relisted(target, emptyOutline(folder), 0, recentFiles, { pageFiles });
@@ -64,11 +70,35 @@ async function survey(
   const expired = history && expiry ? expiredFiles(history, expiry, expiry.written) : [];
   const gone = new Set(expired);
   const items = whole.items.filter((item) => !gone.has(item));
-  const losses = (historiesIn(items)[0]?.gaps() ?? []).flatMap((gap) =>
+  const [kept] = historiesIn(items);
+  const losses = (kept?.gaps() ?? []).flatMap((gap) =>
     gap.isLoss && gap.before !== undefined ? [describeGap(gap, gap.before)] : [],
   );
+  const lostStart = kept && expected && lossAtStart(kept, expected);
+  if (lostStart !== undefined) losses.unshift(lostStart);
+  const oldest = lostStart === undefined ? items.find(isFullBackup)?.index : expected?.oldest;
   const remaining = trimmed({ ...whole, items }, recentFiles);
-  return { outline: trimmed(whole, recentFiles), losses, expired, remaining };
+  return { outline: trimmed(whole, recentFiles), losses, oldest, expired, remaining };
+}
+
+/**
+ * The loss of the oldest full backup leaves no gap, only log files that follow nothing. So does a first upload that failed, but no member has
+ * seen that full backup. So does an interrupted retention, but it leaves `keep` full backups.
+ */
+function lossAtStart(
+  { files }: BackupHistory,
+  { oldest = Infinity, keep }: NonNullable<SurveyJob['expected']>,
+): string | undefined {
+  const fullBackups = files.filter(isFullBackup);
+  const [start] = fullBackups;
+  if (start === undefined || start.index <= oldest || fullBackups.length >= keep) return undefined;
+  // Another leader may keep fewer full backups, but it removes their log files too.
+  const hasOrphans = files.some(
+    ({ kind, first, index }) => kind === 'log' && (index < start.index || first <= oldest + 1),
+  );
+  return hasOrphans
+    ? `a full backup is missing, so nothing before revision ${start.revision} (entry ${start.index}) can be restored`
+    : undefined;
 }
 
 async function remove(

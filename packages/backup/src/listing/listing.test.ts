@@ -201,3 +201,17 @@ it('ignores saved outlines that are torn or describe another target', async () =
   writeFileSync(path, readFileSync(path, 'utf8').replace('short', 'a lon'));
   expect(await store.read()).toEqual([]);
 });
+
+it.each([
+  ['a loss', 14, true, true],
+  ['an interrupted or overdue retention', 13, true, false],
+  ['a first upload that failed', 14, false, false],
+])('recognizes log files without their full backup as %s', async (_, keep, wasSeen, isLoss) => {
+  const target = new PagedTarget();
+  new MadeUpHistory(target).days(14, 30);
+  const listing = open(target, { keep });
+  if (wasSeen) await listing.refresh();
+  target.files.delete([...target.files.keys()].find((name) => name.endsWith('.db')) ?? '');
+  await rounds(listing, 21);
+  expect(listing.lossIn(listing.histories[0]) !== undefined).toBe(isLoss);
+});

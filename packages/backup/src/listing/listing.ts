@@ -54,6 +54,8 @@ export interface ListingParts {
   readonly target: BackupTarget;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  /** How many full backups retention keeps. Without it, the loss of the oldest one is taken for retention. */
+  readonly keep?: number;
   /** Runs the jobs for large histories. Without it, they run on the calling thread, one page at a time. */
   readonly runListingJob?: RunListingJob | undefined;
   /** Without it, each start surveys the whole target. */
@@ -73,6 +75,8 @@ export class Listing {
   readonly #surveyed = new Map<string, Outline>();
   /** The folders whose next listing includes the newest run, and reaches back at least to this index. */
   readonly #stale = new Map<string, number>();
+  /** The index of the oldest full backup that each folder should have. */
+  readonly #oldest = new Map<string, number>();
   #histories: readonly BackupHistory[] = [];
   #refreshing: Promise<unknown> | undefined;
   /** The sweep or the retention that is running. They never overlap. */
@@ -81,7 +85,7 @@ export class Listing {
   #roundsSinceReview = 0;
   #isReviewDue = false;
   #saved = '';
-  #losses = '';
+  #reported: { readonly folder: string; readonly losses: readonly string[] } | undefined;
 
   constructor(parts: ListingParts) {
     this.#parts = parts;
@@ -95,6 +99,11 @@ export class Listing {
 
   get running(): Promise<unknown> | undefined {
     return this.#background;
+  }
+
+  /** Describes the newest loss that this leader's last survey of `own` found. */
+  lossIn(own: BackupHistory | undefined): string | undefined {
+    return this.#reported?.folder === own?.folder ? this.#reported?.losses.at(-1) : undefined;
   }
 
   /** Counts the files of all histories, including those that `histories` lacks. */
@@ -118,6 +127,7 @@ export class Listing {
 
   /** Call this once in each round. It paces the listings of the newest run and the sweep. */
   pace(own: BackupHistory | undefined, isLeader: boolean): void {
+    if (!isLeader) this.#reported = undefined;
     const runRounds = tallyOf(own?.runs[0]?.logs ?? []).files / REVIEWED_FILES_PER_ROUND;
     if (++this.#roundsSinceReview >= Math.max(ROUNDS_PER_REVIEW, runRounds)) this.review(own);
     const sweep = this.#sweep;
@@ -205,7 +215,7 @@ export class Listing {
     // If a history has not grown, the leader may have begun another.
     if (only === undefined || !(await this.#update(only))) {
       const folders = (await foldersOf(this.#parts.target)).filter(isHistoryFolder);
-      for (const map of [this.#outlines, this.#surveyed, this.#stale]) {
+      for (const map of [this.#outlines, this.#surveyed, this.#stale, this.#oldest]) {
         for (const folder of map.keys()) if (!folders.includes(folder)) map.delete(folder);
       }
       for (const folder of folders) {
@@ -225,6 +235,8 @@ export class Listing {
     this.#stale.delete(folder);
     try {
       const known = surveyed ?? before;
+      const oldest = this.#oldest.get(folder) ?? known?.items.find(isFullBackup)?.index;
+      if (oldest !== undefined) this.#oldest.set(folder, oldest);
       let outline = known && (await this.#relist(known, staleFrom));
       if (outline === undefined) {
         ({ outline } = await this.#survey(folder));
@@ -272,8 +284,17 @@ export class Listing {
   }
 
   async #survey(folder: string, more: Pick<SurveyJob, 'expiry'> = {}): Promise<Survey> {
-    const job: SurveyJob = { type: 'survey', folder, recentFiles: this.#recentFiles, ...more };
-    return (await this.#run(folder, job)) as Survey;
+    const expected = { oldest: this.#oldest.get(folder), keep: this.#parts.keep ?? 1 };
+    const job: SurveyJob = {
+      type: 'survey',
+      folder,
+      recentFiles: this.#recentFiles,
+      expected,
+      ...more,
+    };
+    const survey = (await this.#run(folder, job)) as Survey;
+    if (survey.oldest !== undefined) this.#oldest.set(folder, survey.oldest);
+    return survey;
   }
 
   async #run(folder: string, job: ListingJob): Promise<Survey | undefined> {
@@ -296,8 +317,8 @@ export class Listing {
   }
 
   #report(folder: string, losses: readonly string[]): void {
-    const before = this.#losses;
-    this.#losses = losses.join();
+    const before = this.#reported?.losses ?? [];
+    this.#reported = { folder, losses };
     if (losses.every((loss) => before.includes(loss))) return;
     this.#parts.logger.log('warn', 'older files of the backup are missing', {
       target: this.#parts.target.address,

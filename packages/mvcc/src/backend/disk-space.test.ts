@@ -152,3 +152,13 @@ describe('a file that comes from another member', () => {
     await store.close();
   });
 });
+
+it('names defrag, and no copy, if there is no room for shrinking', async () => {
+  const { disk, store } = await storeOf(1);
+  disk.free = 20 * MIB;
+  // A negative spare makes it take a step although no page is free.
+  await expect(store.shrink(-1)[Symbol.asyncIterator]().next()).rejects.toThrow(
+    /for a step of shrinking: it takes 8.0 MiB.*kvctl defrag/,
+  );
+  await store.close();
+});

@@ -1,5 +1,6 @@
 /** Returns the free space of a store to the file system, in steps that are short enough to run beside clients. The caller sets the pace. */
 import type { StoreCore } from '../core/store-core.js';
+import { MvccError } from '../errors.js';
 
 const MIB = 1024 * 1024;
 const STEP_BYTES_MAX = 128 * 1024;
@@ -12,6 +13,8 @@ const ROUND_LOG_BYTES = MIB;
 const BACKLOG_BYTES = 8 * MIB;
 /** Enough to shorten the largest write-ahead log. Under heavy writes it is needed, and does not get shorter. */
 const LOG_ROUNDS_MAX = 40;
+/** What a backend's `assertRoom` says that the room is for. */
+const COPY = 'a copy of the store';
 
 export interface ShrinkParts {
   readonly core: StoreCore;
@@ -25,6 +28,20 @@ export async function* shrinkInSteps(
   parts: ShrinkParts,
   spareBytes: number,
 ): AsyncGenerator<void, void> {
+  try {
+    yield* steps(parts, spareBytes);
+  } catch (error) {
+    if (!(error instanceof MvccError) || !error.message.includes(COPY)) throw error;
+    // The other engines defragment by rewriting their files, which needs even more room.
+    const advice =
+      parts.core.backend.releaseSpace === undefined
+        ? ''
+        : '. `kvctl defrag` needs no such reserve, and returns the free space now';
+    throw new MvccError(error.code, error.message.replace(COPY, 'a step of shrinking') + advice);
+  }
+}
+
+async function* steps(parts: ShrinkParts, spareBytes: number): AsyncGenerator<void, void> {
   const { core } = parts;
   const { backend } = core;
   const checkpoint = async (): Promise<void> => {

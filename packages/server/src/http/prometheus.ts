@@ -16,6 +16,7 @@ import {
   sampledFamily,
 } from './exposition.js';
 import type { Family, IsObsolete, Sample } from './exposition.js';
+import { descriptorsMax } from './process-metrics.js';
 
 /**
  * The approximate number of characters of a scrape that are produced in one event-loop iteration. That takes about a
@@ -227,12 +228,15 @@ function processText(metric: ProcessMetric, form: ExpositionForm): string {
       typeof value === 'number' && label === 'le' ? formatBound(value, form) : String(value),
     );
     const names = labels.map(([label]) => label);
-    const value = SAMPLED_LAG.test(name)
-      ? Math.max(0, sample.value - EXTRA_LAG_SECONDS)
-      : sample.value;
-    return line(name, labelText(names, values), value);
+    return line(name, labelText(names, values), corrected(name, sample.value));
   });
   return lines.length === 0 ? '' : head(metric.name, metric.help, type, form) + lines.join('');
+}
+
+function corrected(name: string, value: number): number {
+  // prom-client reads this limit only once, but `prlimit` can change it.
+  if (name === 'process_max_fds') return descriptorsMax() ?? value;
+  return SAMPLED_LAG.test(name) ? Math.max(0, value - EXTRA_LAG_SECONDS) : value;
 }
 
 const METRIC_TYPES = ['counter', 'gauge', 'histogram', 'summary'] as const;

@@ -37,7 +37,7 @@ function withAuthorities(...days: readonly number[]): {
 
 it('warns on each of the last 30 days, and afterwards', async () => {
   const { expiry, clock, lines } = withAuthorities(40);
-  expiry.start();
+  expiry.start(DAY_MS / 24);
   await clock.advance(9.9 * DAY_MS);
   expect(lines).toEqual([]);
   await clock.advance(30.5 * DAY_MS);
@@ -61,4 +61,21 @@ it.each([
       .map(({ subject }) => subject)
       .join(' '),
   ).toBe(subjects);
+});
+
+it('warns within a minute of a file that was replaced by an expired one', async () => {
+  using folder = temporaryDirectory();
+  const authority = new Authority(folder.path);
+  const { certFile } = authority.issue('own');
+  const [clock, lines] = [new FakeClock(START_MS), [] as string[]];
+  const source = { name: 'cert', isTrusted: false, read: () => readFileSync(certFile, 'utf8') };
+  const expiry = new CertificateExpiry([source], clock, {
+    enabled: () => true,
+    log: (_, message) => void lines.push(message),
+  });
+  expiry.start();
+  authority.issue('own', { notAfter: new Date(START_MS - DAY_MS) });
+  await clock.advance(61_000);
+  expiry.close();
+  expect(lines).toEqual(['a certificate has expired']);
 });

@@ -6,8 +6,9 @@ import type { X509Certificate } from 'node:crypto';
 import { PeriodicTask, type Clock, type Logger } from '@kv/base';
 import { certificateBlocks } from './certificate-blocks.js';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS: number = 24 * HOUR_MS;
+/** The files can be replaced at any time, and the operator who did that should soon learn of a bad one. */
+const CHECK_MS = 60_000;
+const DAY_MS = 86_400_000;
 /** The alert and `kvctl doctor` have the same rule. The fraction spares certificates that are short-lived and renewed automatically. */
 const NOTICE_MS: number = 30 * DAY_MS;
 const NOTICE_FRACTION = 0.2;
@@ -72,11 +73,11 @@ export class CertificateExpiry {
     this.#task = new PeriodicTask(clock);
   }
 
-  /** Checks now and every hour. Each problem is logged once a day. */
-  start(): void {
+  /** Checks now and periodically. Each problem is logged once a day. */
+  start(periodMs: number = CHECK_MS): void {
     if (this.#sources.length === 0) return;
     this.#check();
-    this.#task.every(HOUR_MS, () => {
+    this.#task.every(periodMs, () => {
       this.#check();
     });
   }

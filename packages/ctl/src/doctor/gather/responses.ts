@@ -107,7 +107,14 @@ export function backupOf(response: Observed<Page>): Observed<Backup> {
   };
   const isWriter = fieldOf(page.value, 'isWriter') === true;
   const times = { upToDateAtMs: timeOf('backup'), verifiedAtMs: timeOf('trial') };
-  const status = { target: where, isWriter, error, ...times };
+  const loss = fieldOf(page.value, 'loss');
+  const status = {
+    target: where,
+    isWriter,
+    error,
+    ...times,
+    ...(typeof loss === 'string' && { loss }),
+  };
   const plainFiles = fieldOf(page.value, 'encryption', 'plainFiles');
   if (typeof plainFiles !== 'number') return { value: status };
   const recipients = fieldOf(page.value, 'encryption', 'recipients');

@@ -20,6 +20,7 @@ import { bytesText, DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
 /** How a member's `error` begins to describe a failed restore verification. */
 const VERIFICATION_FAILED = 'the last restore verification failed';
 const CHECK_FAILED = 'the last check of the encrypted files failed';
+const OUTDATED = 'the backup is older than --backup-interval';
 
 /** The advice must not lead the operator of an encrypted backup to save a plain snapshot. */
 const stopgapFor = (keeper: Keeper): string =>
@@ -59,6 +60,15 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
     notes.find({ id: 'backup-partial', summary, evidence, advice, restarts });
   }
   checkAges(cluster, keeper, notes, limits);
+  if (keeper.backup.loss !== undefined) {
+    notes.find({
+      id: 'backup-files-missing',
+      summary: `Older files of the backup in ${keeper.backup.target} are missing.`,
+      evidence: [`${keeper.label} reports: ${keeper.backup.loss}`],
+      advice:
+        'Run `kvutl snapshot list` on the backup to see what it can still restore. Find out what deleted the files, and put them back if you have a copy.',
+    });
+  }
   checkEncryption(keepers, notes);
   const others = keeper.endpoint.now.metrics.value?.otherBackupHistories ?? 0;
   if (others === 0) return;
@@ -109,12 +119,15 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
   const reported = error === '' ? [] : [`${keeper.label} reports: ${error}`];
   const hasFailedVerification = error.includes(VERIFICATION_FAILED);
   const hasFailedCheck = error.includes(CHECK_FAILED);
+  // A member puts a failure to write before its other failures.
+  const cannotWrite =
+    error !== '' && !error.startsWith(VERIFICATION_FAILED) && !error.startsWith(CHECK_FAILED);
+  const targetFirst = cannotWrite
+    ? 'First check that the target is writable and has free space, because the leader records the result there. '
+    : '';
 
   const backupAgeMs = upToDateAtMs === undefined ? uptimeMs : nowMs - upToDateAtMs;
-  if (
-    backupAgeMs > limits.backupAgeMs ||
-    (error !== '' && !hasFailedVerification && !hasFailedCheck)
-  ) {
+  if (backupAgeMs > limits.backupAgeMs || cannotWrite || error.includes(OUTDATED)) {
     notes.find({
       id: 'backup-outdated',
       summary: `The backup in ${target} is not up to date.`,
@@ -133,7 +146,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
       id: 'backup-verification-failed',
       summary: `The backup in ${target} failed its restore verification.`,
       evidence: reported,
-      advice: `Run \`kvutl snapshot verify\` on the backup, and check that the leader has disk space for another copy of the store. ${stopgapFor(keeper)}`,
+      advice: `${targetFirst}Run \`kvutl snapshot verify\` on the backup, and check that the leader has disk space for another copy of the store. ${stopgapFor(keeper)}`,
     });
     return;
   }
@@ -142,7 +155,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
       id: 'backup-verification-failed',
       summary: `The encrypted backup in ${target} failed its check for damaged and missing files.`,
       evidence: reported,
-      advice: `Run \`kvutl snapshot list\` on the backup to see what it can still restore. ${stopgapFor(keeper)}`,
+      advice: `${targetFirst}Run \`kvutl snapshot list\` on the backup to see what it can still restore. ${stopgapFor(keeper)}`,
     });
     return;
   }

@@ -265,6 +265,8 @@ export interface Backup {
   readonly verifiedAtMs: number | undefined;
   /** Empty if the member reports no problem. */
   readonly error: string;
+  /** The newest range of older restore points whose files the leader has found missing. */
+  readonly loss?: string;
   /** Absent if the member's release cannot encrypt a backup. */
   readonly encryption?: BackupEncryption;
 }

@@ -80,6 +80,7 @@ export const SEVERITIES = {
   'backup-outdated': 'warning',
   'backup-unverified': 'warning',
   'backup-verification-failed': 'critical',
+  'backup-files-missing': 'warning',
   'backup-other-histories': 'info',
   'backup-plain-files': 'warning',
   'backup-recipients-differ': 'warning',

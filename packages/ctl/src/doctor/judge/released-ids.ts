@@ -26,6 +26,7 @@ type LaterId =
   | 'descriptors-nearly-used'
   | 'log-lines-dropped'
   | 'restart-required'
+  | 'backup-files-missing'
   | 'backup-plain-files'
   | 'backup-recipients-differ'
   | 'backup-older-release'
@@ -70,6 +71,7 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'descriptors-nearly-used': 'client-memory-nearly-full',
   'log-lines-dropped': 'slow-disk',
   'restart-required': 'mixed-versions',
+  'backup-files-missing': 'backup-partial',
   'backup-plain-files': 'backup-partial',
   'backup-recipients-differ': 'backup-partial',
   'backup-older-release': 'backup-partial',

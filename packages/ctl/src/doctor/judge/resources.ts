@@ -68,7 +68,8 @@ function findDescriptors(subject: string, { descriptors }: Metrics, notes: Notes
     id: 'descriptors-nearly-used',
     summary: `${subject} is near its limit of open files, at which it closes new connections.`,
     evidence: [
-      `it uses ${used} of ${limit} file descriptors, and keeps ${DESCRIPTORS_RESERVED} from clients`,
+      `it uses ${used} of ${limit} file descriptors`,
+      `${DESCRIPTORS_RESERVED} are reserved for its own files and its peers, so client connections cannot use them`,
     ],
     advice:
       'Look for a client that leaks connections, or raise LimitNOFILE or `ulimit -n` and restart the member.',

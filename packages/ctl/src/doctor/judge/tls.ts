@@ -16,10 +16,20 @@ const RENEW_AUTHORITY =
 const RENEW_SELF_SIGNED =
   'One member at a time, stop it, delete the folder fixtures in its data directory, and start it. It then generates new certificates.';
 
+/** One place where a certificate was found. */
+interface Use {
+  readonly certificate: Certificate;
+  readonly place: string;
+  readonly advice: string;
+  readonly isServed?: boolean;
+  readonly isReported?: boolean;
+}
+
 export function checkCertificates(cluster: Cluster, notes: Notes): void {
   const { endpoints, peerCertificates, localCertificates, nowMs } = cluster.facts;
+  const uses: Use[] = [];
   const checkServer = (url: string, certificate: ServerCertificate): void => {
-    checkValidity(`The certificate at ${url}`, certificate, RENEW_SERVER, nowMs, notes);
+    uses.push({ certificate, place: `at ${url}`, advice: RENEW_SERVER, isServed: true });
     checkIdentity(url, certificate, notes);
   };
   for (const { url, certificate } of endpoints) {
@@ -32,34 +42,30 @@ export function checkCertificates(cluster: Cluster, notes: Notes): void {
   for (const certificate of localCertificates) {
     const advice =
       certificate.flag === '--cert' ? 'Have a new client certificate issued.' : RENEW_AUTHORITY;
-    checkValidity(`A certificate in ${certificate.flag}`, certificate, advice, nowMs, notes);
+    uses.push({ certificate, place: `in ${certificate.flag}`, advice });
   }
-  checkReported(cluster, notes);
+  uses.push(...reportedUses(cluster, notes));
+  const keyOf = ({ certificate }: Use): string =>
+    `${certificate.subject} ${certificate.notBeforeMs} ${certificate.notAfterMs}`;
+  for (const key of new Set(uses.map(keyOf))) {
+    checkValidity(
+      uses.filter((use) => keyOf(use) === key),
+      nowMs,
+      notes,
+    );
+  }
 }
 
 /** A handshake shows neither the CAs of a member nor the certificates that it presents as a client, so the member reports them. */
-function checkReported(cluster: Cluster, notes: Notes): void {
-  const { endpoints, peerCertificates, nowMs } = cluster.facts;
-  const shown = [
-    ...endpoints.map(({ certificate }) => certificate),
-    ...peerCertificates.map(({ certificate }) => certificate.value),
-  ];
-  const keyOf = ({ subject, notAfterMs }: Certificate): string => `${subject} ${notAfterMs}`;
-  const uses = everyMetrics(cluster, notes).flatMap(({ label, metrics }) =>
+function reportedUses(cluster: Cluster, notes: Notes): readonly Use[] {
+  return everyMetrics(cluster, notes).flatMap(({ label, metrics }) =>
     (metrics.certificates ?? []).map((certificate) => ({
-      label,
       certificate,
-      key: `${certificate.source} ${keyOf(certificate)}`,
+      place: `in ${certificate.source} of ${label}`,
+      advice: renewalOf(certificate.source),
+      isReported: true,
     })),
   );
-  for (const { certificate, key } of new Map(uses.map((use) => [use.key, use])).values()) {
-    const { source } = certificate;
-    const isServed = source === '--cert-file' || source === '--peer-cert-file';
-    if (isServed && shown.some((each) => each && keyOf(each) === keyOf(certificate))) continue;
-    const labels = new Set(uses.filter((use) => use.key === key).map(({ label }) => label));
-    const what = `A certificate in ${source} of ${[...labels].join(', ')}`;
-    checkValidity(what, certificate, renewalOf(source), nowMs, notes);
-  }
 }
 
 function renewalOf(source: string): string {
@@ -70,14 +76,17 @@ function renewalOf(source: string): string {
   return `${RENEW_AUTHORITY} Then remove the old CA. Members read these files again without a restart. Do not restart one while its CA is expired, because it could not connect again.`;
 }
 
-function checkValidity(
-  what: string,
-  { subject, notBeforeMs, notAfterMs }: Certificate,
-  advice: string,
-  nowMs: number,
-  notes: Notes,
-): void {
-  const evidence = [`${subject} is valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`];
+/** Makes at most one finding for all uses of one certificate. */
+function checkValidity([first, ...others]: readonly Use[], nowMs: number, notes: Notes): void {
+  if (first === undefined) return;
+  const { subject, notBeforeMs, notAfterMs } = first.certificate;
+  const what = `${first.isServed === true ? 'The' : 'A'} certificate ${first.place}`;
+  // Only the member knows where its certificate comes from, and so how to renew it.
+  const { advice } = [first, ...others].find(({ isReported }) => isReported === true) ?? first;
+  const evidence = [
+    `${subject} is valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`,
+    ...others.map(({ place }) => `it is used ${place}`),
+  ];
   const leftMs = notAfterMs - nowMs;
   if (leftMs < 0 || nowMs < notBeforeMs) {
     notes.find({
