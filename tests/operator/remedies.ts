@@ -412,6 +412,8 @@ const REMARKS: readonly RegExp[] = [
   /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,
   /^etcd and release \S+ do not respond|^Two clusters were founded|^Find out which one holds|^Once you have that, follow the finding/,
   /^Move the leadership to|^Writes pause briefly|^Check that the leader can write to the target|^Until that is fixed, take backups/,
+  // The operator frees the disk anyway, as the sentence after these advises.
+  /^Run `?kvctl defrag`? on this member|^The rest of this advice applies/,
   // The operator verifies the backup with its key at the end of a seed.
   /^Run `?kvutl snapshot verify --identity/,
   /^compare the flags with|^Too many stores are damaged|^Remove no member|^The cluster is repairing|^It holds the damaged data/,
