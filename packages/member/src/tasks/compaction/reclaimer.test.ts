@@ -1,5 +1,5 @@
 // Goal: reclaiming is paced, stops when it must, and tells a full disk from a failed store. Method: a scripted store on a fake clock.
-import { sleep, type Logger } from '@kv/base';
+import type { Logger } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import { expect, it, vi } from 'vitest';
 import { FakeClock } from '../../testing/time/fake-clock.js';
@@ -76,7 +76,7 @@ it.each([
     const { clock, store, step } = setUp();
     step.mockImplementation(async () => {
       store.work.putBytes += putBytes;
-      await sleep(clock, 10);
+      await new Promise<void>((resolve) => clock.after(10, resolve));
     });
     await clock.advance(3990);
     expect(step).toHaveBeenCalledTimes(steps);
