@@ -6,7 +6,8 @@ import { eventually, type Member } from '@kv/harness';
 export const ALLOWANCES = {
   heap: 2,
   buffers: 4,
-  resident: 24,
+  resident: 12,
+  helpers: 4,
   store: 4,
   descriptors: 6,
   threads: 3,
@@ -17,7 +18,7 @@ export const ALLOWANCES = {
 
 export type Measure = keyof typeof ALLOWANCES;
 /** These level off only after some minutes, so the short form does not judge them. */
-export const SLOW_TO_SETTLE: readonly string[] = ['resident', 'backup files'];
+export const SLOW_TO_SETTLE: readonly string[] = ['resident', 'helpers', 'backup files'];
 export type Sample = Partial<Record<Measure, number>>;
 
 export const filesBelow = (folder: string): number =>
@@ -59,9 +60,11 @@ export async function measure(member: Member): Promise<Sample> {
     const series = await seriesOf(member);
     const total = (of: (pid: string) => number): number =>
       processesOf(daemon.pid).reduce((sum, pid) => sum + of(pid), 0);
+    const residentOf = (pid: string): number => statusOf(pid, 'RssAnon') / 1024;
     return {
       ...memory,
-      resident: total((pid) => statusOf(pid, 'RssAnon')) / 1024,
+      resident: total(residentOf),
+      helpers: total((pid) => (pid === String(daemon.pid) ? 0 : residentOf(pid))),
       store: sumOf(series, 'etcd_mvcc_db_total_size_in_bytes') / 2 ** 20,
       descriptors: total((pid) => readdirSync(`/proc/${pid}/fd`).length),
       threads: total((pid) => statusOf(pid, 'Threads')),

@@ -55,6 +55,8 @@ function known<T>(transfer: T | undefined): T {
 const COLLECT_EVERY_BYTES: number = 8 * 1024 * 1024;
 /** Between transfers, less garbage is worth a collection, because it would otherwise stay for long. */
 const IDLE_GARBAGE_BYTES_MAX: number = 512 * 1024;
+/** A request without chunks leaves garbage too. A member that does not lead sends only those, and its helper would grow for hours. */
+const REQUEST_GARBAGE_BYTES: number = 8 * 1024;
 let uncollectedBytes = 0;
 
 function collectFrom(bytes: number): void {
@@ -119,6 +121,10 @@ const terminate = (): unknown => process.kill(process.pid, 'SIGKILL');
 process.on('disconnect', terminate);
 if (!process.connected) terminate();
 process.on('message', ({ id, request }: ToHelper) => {
+  if (readers.size + uploads.size === 0) {
+    uncollectedBytes += REQUEST_GARBAGE_BYTES;
+    collectFrom(IDLE_GARBAGE_BYTES_MAX);
+  }
   handle(request).then(
     (value) => reply({ id, value }),
     (error: unknown) => reply({ id, error: encodeError(error) }),
