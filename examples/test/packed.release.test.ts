@@ -10,7 +10,7 @@ const TEST_MS = 600_000;
 async function install(page: string, cwd: string): Promise<void> {
   const [command = ''] = blockOf(page, 'sh').split('\n');
   const env = { PACKAGES: join(await packedFolder('packages'), 'packages') };
-  await succeed('bash', ['-c', `${command} --prefer-offline --no-audit --no-fund`], { cwd, env });
+  await succeed('bash', ['-c', `${command} --no-audit --no-fund`], { cwd, env });
 }
 
 test.each(EXAMPLES)(

@@ -72,7 +72,7 @@ async function installEmbedded(folder: string): Promise<string> {
   const cwd = mkdtempSync(join(folder, 'application-'));
   writeFileSync(join(cwd, 'package.json'), '{}\n');
   const tarballs = tarballsIn(await packedFolder('embedded'), 'kv-embedded', 'kv-client');
-  await succeed('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', ...tarballs], {
+  await succeed('npm', ['install', '--no-audit', '--no-fund', ...tarballs], {
     cwd,
   });
   return cwd;

@@ -29,8 +29,8 @@ export interface Manager {
 export const MANAGERS: readonly Manager[] = [
   {
     name: 'npm',
-    add: ['npm', 'install', '--prefer-offline'],
-    fromLockfile: ['npm', 'ci', '--prefer-offline'],
+    add: ['npm', 'install'],
+    fromLockfile: ['npm', 'ci'],
     exec: ['npm', 'exec', '--no', '--'],
   },
   {
