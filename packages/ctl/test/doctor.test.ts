@@ -928,6 +928,11 @@ it('finds that the backup has stopped, although its verification fails too', () 
   for (const { advice } of diagnosis.findings) expect(advice).toMatch(/target .*has free space/);
 });
 
+it('still names the target after a verification has run out of space', () => {
+  const { findings } = judge({ backup: { error: 'the last restore verification failed: ENOSPC' } });
+  expect(findings[0]?.advice).toMatch(/target .*has free space/);
+});
+
 it('reports each certificate once, with the members and flags that use it', () => {
   const dates = { notBeforeMs: 0, notAfterMs: NOW_MS + HOUR_MS };
   const certificate = { ...dates, subject: 'CN=a', names: '', uncoveredHosts: [] };

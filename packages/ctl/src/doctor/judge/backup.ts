@@ -122,9 +122,10 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
   // A member puts a failure to write before its other failures.
   const cannotWrite =
     error !== '' && !error.startsWith(VERIFICATION_FAILED) && !error.startsWith(CHECK_FAILED);
-  const targetFirst = cannotWrite
-    ? 'First check that the target is writable and has free space, because the leader records the result there. '
-    : '';
+  const targetFirst =
+    cannotWrite || error.includes('ENOSPC')
+      ? 'First check that the target is writable and has free space, because the leader records the result there. '
+      : '';
 
   const backupAgeMs = upToDateAtMs === undefined ? uptimeMs : nowMs - upToDateAtMs;
   if (backupAgeMs > limits.backupAgeMs || cannotWrite || error.includes(OUTDATED)) {

@@ -51,6 +51,8 @@ export function checkHealth(cluster: Cluster, responder: Responder, notes: Notes
   const isDisk = health.cause?.startsWith('disk-') === true;
   // The findings no-quorum and member-cut-off report such a member, with its judgement as evidence.
   if (!isDisk && !health.isAside && !(state.hasLeader && cluster.hasQuorum)) return;
+  const waiting =
+    pendingSyncMs > 0 ? `, and it has been waiting for its disk for ${pendingSyncMs} ms` : '';
   const hint =
     health.state === 'sick' && !health.isAside
       ? ' With --step-aside, such a member sends its clients to the others.'
@@ -60,11 +62,7 @@ export function checkHealth(cluster: Cluster, responder: Responder, notes: Notes
     summary,
     evidence: [
       `it reports the cause ${health.cause ?? 'unknown'}`,
-      ...(isDisk
-        ? [
-            `its recent WAL syncs took ${recentSyncMs} ms, and it has been waiting for its disk for ${pendingSyncMs} ms`,
-          ]
-        : []),
+      ...(isDisk ? [`its recent WAL syncs took ${recentSyncMs} ms${waiting}`] : []),
       ...(health.state === 'degraded'
         ? [
             'it knows of no other member that does better (etcd and releases up to 0.4.0 give no report)',
