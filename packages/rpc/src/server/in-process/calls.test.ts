@@ -1,5 +1,5 @@
 /** Goal: a call inside the process keeps the rules of `handler.ts` and is counted like any other. Method: handlers of our own, called directly. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { RpcCode, RpcError } from '../../errors.js';
 import { bytes, deferred, text } from '../../testing/deferred.js';
 import type { StreamHandler, UnaryHandler } from '../handler.js';
@@ -117,7 +117,11 @@ describe('a unary call', () => {
     const given = unary('', { signal: controller.signal });
     controller.abort();
     await expect(given).rejects.toMatchObject({ code: 1, message: 'context canceled' });
-    const late = unary('', { deadlineMs: performance.now() + 5 });
+    // A call whose deadline has already passed reaches no handler, so the clock stands still while this one begins.
+    const nowMs = performance.now();
+    const now = vi.spyOn(performance, 'now').mockReturnValue(nowMs);
+    const late = unary('', { deadlineMs: nowMs + 5 });
+    now.mockRestore();
     await expect(late).rejects.toMatchObject({ code: 4, message: 'context deadline exceeded' });
     expect(cancelled).toBe(2);
   });
