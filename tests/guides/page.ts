@@ -3,6 +3,7 @@
 export const NEEDS = [
   'age',
   'archive',
+  'cluster',
   'embedded',
   'etcd',
   'helm',
@@ -57,6 +58,8 @@ export function parseGuide(page: string): Guide {
         previous = undefined;
         isNextLeftOut = false;
       } else if (language === 'sh') {
+        if (/\beventually\b/.test(code.replace(/#.*/g, '')))
+          throw mistake('a reader does not have "eventually"');
         add(withoutIndent(code, indent.length));
         hasVisibleBlock = true;
       } else if (/^(sh|bash|shell|console|zsh)\b/.test(language)) {

@@ -65,6 +65,8 @@ export interface Provision {
   readonly env?: Readonly<Record<string, string>>;
   /** The paths of programs to put on the PATH. */
   readonly programs?: readonly string[];
+  /** Commands that run in the guide's shell, before its first block. */
+  readonly script?: string;
 }
 
 /** Packs the embedded store and the client, and installs them in an empty folder. A guide cannot do that, because it has no network. */
@@ -89,6 +91,10 @@ const onPath = (...names: readonly string[]): Provider => ({
   provide: () => ({ programs: names.map(find) }),
 });
 
+/** The commands with which install.md starts the practice cluster. */
+export const START_PRACTICE_CLUSTER = `export KVCTL_CLUSTER_DIR="$PWD/practice"
+kvutl cluster run practice --background`;
+
 const MOTO_SERVER = process.env['MOTO_SERVER'] ?? 'moto_server';
 
 export const PROVIDERS: Readonly<Record<Need, Provider>> = {
@@ -96,6 +102,10 @@ export const PROVIDERS: Readonly<Record<Need, Provider>> = {
   archive: {
     skipReason: () => need.available('the packed archive', PROGRAMS === undefined),
     provide: () => ({}),
+  },
+  cluster: {
+    skipReason: () => undefined,
+    provide: () => ({ script: START_PRACTICE_CLUSTER }),
   },
   embedded: {
     skipReason: () => undefined,

@@ -21,6 +21,7 @@ it.each([
   [`${sh('true')}<!-- not run: systemd -->`, /no block follows/],
   [`${sh('true')}<!-- not run: systemd -->\n${sh('a')}<!-- prints: a -->`, /does not follow/],
   [`${sh('true')}\`\`\`bash\nfalse\n\`\`\`\n`, /write "sh"/],
+  [sh('eventually true'), /a reader does not have/],
 ])('rejects the page %j', (page, message) => {
   expect(() => parseGuide(page)).toThrow(message);
 });

@@ -28,6 +28,10 @@ const LOOPBACK_UP = `(PATH=$KV_GUIDE_HOST_PATH:/usr/sbin:/sbin; ip link set lo u
 const SUPERVISOR =
   'exec 3<&0 </dev/null; { read -r _ <&3; kill -KILL 0; } & bash -e -o pipefail "$0" 3<&-';
 
+/** A hidden block uses this to wait for what has happened by the time a reader types the next command. */
+const EVENTUALLY =
+  'eventually() { local end=$((SECONDS + 120)); until "$@"; do ((SECONDS < end)) && sleep 0.5 || return; done; }\n';
+
 const HOST = { KV_GUIDE_HOST_PATH: process.env['PATH'] ?? '' };
 
 /** Returns the command that runs its arguments in a new network namespace, or undefined if this user cannot create one. */
@@ -121,7 +125,7 @@ export async function runBlocks(
     const outputOf = (n: number): string => join(top, `${n}.out`);
     const start = (n: number): string => `exec >>'${outputOf(n)}' 2>&1\n`;
     const parts = blocks.map((block, n) => `${start(n)}${block.script}\n`);
-    writeFileSync(script, parts.join('') + start(blocks.length));
+    writeFileSync(script, EVENTUALLY + parts.join('') + start(blocks.length));
     const env = { ...options.env, HOME: home, TMPDIR: home };
     const ending = await execute(script, cwd, { ...options, env });
     if (!existsSync(outputOf(0))) return `The script ${ending} before its first block.`;

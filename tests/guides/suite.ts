@@ -1,23 +1,20 @@
-/**
- * Goal: every guide in `docs/guides` works as printed. Method: run the shell blocks of each page against the packed archive, in an empty
- * folder and without Node.
- */
+/** Makes a test of each guide: its shell blocks run against the packed archive, in an empty folder and without Node. */
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { needs, ROOT } from '@kv/harness';
+import { needs } from '@kv/harness';
 import { afterAll, beforeAll, describe, it } from 'vitest';
+import { GROUPS, GUIDES } from './groups.js';
 import { parseGuide, type Guide } from './page.js';
 import { archiveSkipReason, linkSystemTools, provideArchive, PROVIDERS } from './programs.js';
 import { findNamespaceCommand, runBlocks } from './shell.js';
 
-/** A guide takes less than 25 s on a quiet machine. This limit only stops one that hangs. */
-const GUIDE_MS_MAX = 240_000;
+/** A guide takes less than a minute on a quiet machine. This limit only stops one that hangs. */
+const GUIDE_MS_MAX = 360_000;
 /** This includes packing, and the wait for other guides. */
 const TEST_MS_MAX = 30 * 60_000;
-const GUIDES = join(ROOT, 'docs/guides');
 
 const namespace = findNamespaceCommand();
 
@@ -48,7 +45,7 @@ async function requireFreePorts(): Promise<void> {
   }
 }
 
-describe('the guide', needs(archiveSkipReason()), () => {
+function defineTests(names: readonly string[]): void {
   let folder: string;
   let archive: string;
 
@@ -62,7 +59,7 @@ describe('the guide', needs(archiveSkipReason()), () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  for (const page of readdirSync(GUIDES).filter((name) => name.endsWith('.md'))) {
+  for (const page of names.map((name) => `${name}.md`)) {
     let guide: Guide;
     try {
       guide = parseGuide(readFileSync(join(GUIDES, page), 'utf8'));
@@ -86,17 +83,26 @@ describe('the guide', needs(archiveSkipReason()), () => {
         // A guide that forgets its S3 credentials must not ask the machine's cloud provider for some.
         AWS_EC2_METADATA_DISABLED: 'true',
       };
+      const blocks = [...guide.blocks];
       for (const { provide } of providers) {
         const provision = await provide(folder);
         Object.assign(env, provision.env);
+        if (provision.script !== undefined)
+          blocks.unshift({ line: 0, script: provision.script, prints: [] });
         for (const path of provision.programs ?? [])
           symlinkSync(path, join(extras, basename(path)));
       }
       const failure = await inSlot(async () => {
         if (namespace === undefined) await requireFreePorts();
-        return runBlocks(guide.blocks, { namespace, env, timeoutMs: GUIDE_MS_MAX });
+        return runBlocks(blocks, { namespace, env, timeoutMs: GUIDE_MS_MAX });
       });
       if (failure !== undefined) throw new Error(`docs/guides/${page}: ${failure}`);
     });
   }
-});
+}
+
+export function describeGuides(group: keyof typeof GROUPS): void {
+  describe('the guide', needs(archiveSkipReason()), () => {
+    defineTests(GROUPS[group]);
+  });
+}
