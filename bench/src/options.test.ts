@@ -74,7 +74,7 @@ test('further flags are split at spaces, and a commit window must be a duration'
   });
   expect(parseOptions(['--values=fake', '--commit-window=5'])).toEqual({
     problems: [
-      '--values is fake, not real, random or both',
+      '--values is fake, not real, random, mixed or both',
       '--commit-window is 5, not a duration such as 5ms',
     ],
   });

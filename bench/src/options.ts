@@ -51,7 +51,7 @@ export interface Options {
   readonly rate: number;
   /** Whether it runs without TLS, with TLS, or once each way. */
   readonly tls: (typeof TLS_CHOICES)[number];
-  /** Whether its objects are recorded ones, random ones, or each in turn. */
+  /** The kind of its objects. `both` stands for `real` and `random` in turn. */
   readonly values: (typeof VALUES_CHOICES)[number];
   /** Nodes of the real control plane. */
   readonly nodes: number;
@@ -81,7 +81,7 @@ const DEFAULTS = {
   port: '21700',
 };
 const TLS_CHOICES = ['off', 'on', 'both'] as const;
-const VALUES_CHOICES = ['real', 'random', 'both'] as const;
+const VALUES_CHOICES = ['real', 'random', 'mixed', 'both'] as const;
 /** 5,000 nodes make about 1,100 writes/s. Three members that share two cores would be too close to saturation at that rate. */
 const RATES = { single: '1100', cluster: '500' };
 
@@ -134,9 +134,9 @@ function benchCommand(): Command {
     )
     .addOption(
       preset(
-        '--values <real|random|both>',
+        '--values <real|random|mixed|both>',
         'values',
-        'kubernetes: recorded objects, or the worst case for compression',
+        'kubernetes: recorded objects; values that share nothing; custom resources, Helm releases and encrypted objects; or the first two',
       ),
     )
     .addOption(preset('--nodes <number>', 'nodes', 'control-plane: nodes, each with six pods'))
@@ -198,7 +198,8 @@ export function parseOptions(
   const tls = TLS_CHOICES.find((choice) => choice === values.tls);
   if (tls === undefined) problems.push(`--tls is ${values.tls}, not off, on or both`);
   const kind = VALUES_CHOICES.find((choice) => choice === values.values);
-  if (kind === undefined) problems.push(`--values is ${values.values}, not real, random or both`);
+  if (kind === undefined)
+    problems.push(`--values is ${values.values}, not real, random, mixed or both`);
   const { commitWindow } = values;
   if (commitWindow !== undefined && !/^\d+(\.\d+)?(us|ms|s)$/.test(commitWindow)) {
     problems.push(`--commit-window is ${commitWindow}, not a duration such as 5ms`);

@@ -1,11 +1,10 @@
-/** The worst case for compression: objects of realistic sizes whose replicas and versions have nothing in common but field names. */
+/** Objects with random names and generated values. */
 import type { ClusterSize, KubeObject, ObjectSource } from './objects.js';
 import type { Random } from './random.js';
 import { PREFIXES } from './resources.js';
 import type { Resource } from './resources.js';
-import { VALUE_BYTES_MAX, fillValue } from './values.js';
+import type { ValueForm, ValueForms } from './values.js';
 
-const VALUE_BYTES = { lease: 500, node: 6000, podMin: 4000, event: 700 };
 const NAMESPACES = 100;
 
 class RandomObject implements KubeObject {
@@ -14,13 +13,13 @@ class RandomObject implements KubeObject {
   readonly valueBytes: number;
   readonly isStarting = false;
   modRevision = 0;
-  readonly #random: Random;
+  readonly #form: ValueForm;
 
-  constructor(resource: Resource, name: string, valueBytes: number, random: Random) {
+  constructor(resource: Resource, name: string, form: ValueForm) {
     this.resource = resource;
     this.key = PREFIXES[resource] + name;
-    this.valueBytes = valueBytes;
-    this.#random = random;
+    this.valueBytes = form.bytes;
+    this.#form = form;
   }
 
   advance(): void {
@@ -28,16 +27,18 @@ class RandomObject implements KubeObject {
   }
 
   fill(value: Buffer): void {
-    fillValue(value, this.#random);
+    this.#form.fill(value);
   }
 }
 
 export class RandomObjects implements ObjectSource {
   readonly #size: ClusterSize;
   readonly #random: Random;
+  readonly #forms: ValueForms;
   #names = 0;
 
-  constructor(size: ClusterSize, random: Random) {
+  constructor(size: ClusterSize, random: Random, forms: ValueForms) {
+    this.#forms = forms;
     this.#size = size;
     this.#random = random;
   }
@@ -46,27 +47,27 @@ export class RandomObjects implements ObjectSource {
     const nodes = Array.from({ length: this.#size.nodes }, (_, number) => {
       const name = `node-${String(number).padStart(6, '0')}`;
       return [
-        new RandomObject('nodes', name, VALUE_BYTES.node, this.#random),
-        new RandomObject('leases', `kube-node-lease/${name}`, VALUE_BYTES.lease, this.#random),
+        new RandomObject('nodes', name, this.#forms.nodes()),
+        new RandomObject('leases', `kube-node-lease/${name}`, this.#forms.leases()),
       ];
     });
     return [...nodes.flat(), ...Array.from({ length: this.#size.pods }, () => this.newPod())];
   }
 
   newPod(): KubeObject {
-    const { podMin } = VALUE_BYTES;
-    return this.#named('pods', podMin + this.#random.below(VALUE_BYTES_MAX - podMin + 1));
+    return this.#named('pods');
   }
 
   newEvent(): KubeObject {
-    return this.#named('events', VALUE_BYTES.event);
+    return this.#named('events');
   }
 
   /** The random part scatters new keys over the key space, and the counter makes them unique. */
-  #named(resource: Resource, valueBytes: number): KubeObject {
+  #named(resource: Resource): KubeObject {
+    const form = this.#forms[resource]();
     const namespace = `namespace-${this.#random.below(NAMESPACES)}`;
     const hash = (this.#random.word() >>> 0).toString(16);
     const name = `${namespace}/deployment-${hash}-${(this.#names++).toString(36)}`;
-    return new RandomObject(resource, name, valueBytes, this.#random);
+    return new RandomObject(resource, name, form);
   }
 }

@@ -1,12 +1,16 @@
 /** Chooses the next write of a Kubernetes cluster. No object has two writes in flight, so every transaction must succeed. */
+import { mixedForms } from './mixed-values.js';
 import type { KubeObject, ObjectSource } from './objects.js';
 import { RandomObjects } from './random-objects.js';
 import { Random } from './random.js';
 import { RealObjects } from './real-objects.js';
 import type { Resource } from './resources.js';
+import { randomForms } from './values.js';
 
-/** `real` objects were recorded from kube-apiserver, and `random` ones are the worst case for compression. */
-export type Values = 'real' | 'random';
+/** `real` objects were recorded from kube-apiserver. The others are generated, and are unlike the store's dictionary. */
+export type Values = 'real' | 'random' | 'mixed';
+
+const FORMS = { random: randomForms, mixed: mixedForms };
 
 export interface Write {
   readonly object: KubeObject;
@@ -42,8 +46,11 @@ export class WriteMix {
   /** `pods` is greater than `IN_FLIGHT_MAX`. */
   constructor(pods: number, seed: number, values: Values) {
     this.#random = new Random(seed);
-    const Source = values === 'real' ? RealObjects : RandomObjects;
-    this.#source = new Source({ pods, nodes: nodesFor(pods) }, this.#random);
+    const size = { pods, nodes: nodesFor(pods) };
+    this.#source =
+      values === 'real'
+        ? new RealObjects(size, this.#random)
+        : new RandomObjects(size, this.#random, FORMS[values](this.#random));
     this.#unborn = this.#source.population().reverse();
     this.initialWrites = this.#unborn.length;
   }
