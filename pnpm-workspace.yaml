@@ -26,12 +26,15 @@ catalog:
   '@opentelemetry/otlp-transformer': 0.223.3
   '@opentelemetry/resources': 2.12.2
   '@opentelemetry/sdk-trace-node': 2.12.2
+  '@peculiar/asn1-schema': 3.3.0
+  '@peculiar/asn1-x509': 3.3.0
   '@types/better-sqlite3': ^9.6.0
   '@types/node': 26.6.6
   '@types/ws': 8.18.2
   '@typescript/native': npm:typescript@7.1.2
   '@vitest/expect': 5.1.1
   age-encryption: 0.3.1
+  asn1js: 4.1.0
   axe-core: 4.14.1
   bcryptjs: 3.0.3
   better-sqlite3: 13.2.0
