@@ -25,7 +25,8 @@ export interface RecipeInputs {
   readonly certFile: string;
   readonly keyFile: string;
   readonly caFile: string;
-  readonly rootPasswordFile: string;
+  /** Without it, root has no password, and logs in with its certificate. */
+  readonly rootPasswordFile?: string | undefined;
   /** The default is {@link MEMBER_COMMON_NAME}. */
   readonly memberCommonName?: string | undefined;
   /** `target` is a folder or an `s3://` URL, and `recipient` is a public key of age. */
@@ -112,11 +113,21 @@ export function recipeSettings(inputs: RecipeInputs): RecipeSetting[] {
         'The certificate of an application is refused on the peer port, where roles do not protect the data.',
       ],
     ),
-    ...partOf('authentication', 'ours', [
-      'initial-root-password-file',
-      inputs.rootPasswordFile,
-      'The cluster begins with the user root and with authentication on, and needs this file only for its founding.',
-    ]),
+    ...partOf(
+      'authentication',
+      'ours',
+      inputs.rootPasswordFile === undefined
+        ? [
+            'initial-root-without-password',
+            'true',
+            'The cluster begins with authentication on, and with the user root, who logs in with a certificate.',
+          ]
+        : [
+            'initial-root-password-file',
+            inputs.rootPasswordFile,
+            'The cluster begins with the user root and with authentication on, and needs this file only for its founding.',
+          ],
+    ),
     ...FIXED_SETTINGS,
     ...(backup === undefined
       ? []
