@@ -373,6 +373,12 @@ importers:
 
   bench:
     dependencies:
+      '@kv/age':
+        specifier: workspace:*
+        version: link:../packages/age
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../packages/base
       '@kv/harness':
         specifier: workspace:*
         version: link:../harness
@@ -1494,6 +1500,9 @@ importers:
       '@kv/age':
         specifier: workspace:*
         version: link:../packages/age
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../packages/base
       '@kv/cli':
         specifier: workspace:*
         version: link:../packages/cli

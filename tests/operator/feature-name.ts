@@ -1,5 +1,6 @@
 /** The rows of the table in `features.ts`. They are named here because that table depends on `Site`, which asks for features by name. */
 export type FeatureName =
+  | 'recipe'
   | 'join'
   | 'strict-founding'
   | 'static-list'
@@ -16,3 +17,17 @@ export type FeatureName =
   | 'quotas'
   | 'encryption'
   | 'aged';
+
+/** The recipe brings its own flags for these features. Actions and remedies treat them as present. */
+const IN_RECIPE: readonly FeatureName[] = [
+  'strict-founding',
+  'tls',
+  'users',
+  'autopilot',
+  'backup',
+  'compression',
+  'encryption',
+];
+
+export const hasFeature = (features: readonly FeatureName[], name: FeatureName): boolean =>
+  features.includes(name) || (features.includes('recipe') && IN_RECIPE.includes(name));

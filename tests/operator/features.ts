@@ -6,11 +6,12 @@ import type { FeatureName } from './feature-name.js';
 import { ROOT } from './gateway.js';
 import type { Machine } from './machine.js';
 import { checkQuotas, setQuotas } from './quotas.js';
+import { checkLogins, providePassword, recipeFlags, withdrawPassword } from './recipe.js';
 import type { Site } from './site.js';
 
 export interface Feature {
-  /** The probability that a seed has the feature, unless it already has one of those in `excludes`. */
-  readonly chance: number;
+  /** The probability that a seed has the feature, unless it already has one of those in `excludes`. A function names the seeds instead. */
+  readonly chance: number | ((seed: number) => boolean);
   /** Features in earlier rows that rule this one out. */
   readonly excludes?: readonly FeatureName[];
   /** Whether the seed decides about it after the steps. No action may depend on it, and adding it changes no other part of a plan. */
@@ -22,11 +23,11 @@ export interface Feature {
   /** The flags that it adds on a machine. */
   readonly flags?: (site: Site, machine: Machine) => readonly string[];
   /** Runs once, before the first member starts. */
-  readonly beforeFounding?: (site: Site) => Promise<void>;
+  readonly beforeFounding?: (site: Site) => Promise<void> | void;
   /** Runs whenever a cluster has been founded and serves. */
   readonly afterFounding?: (site: Site) => Promise<void> | void;
   /** Runs after each recovery, and throws a `Violation` if the feature has broken its promise. */
-  readonly check?: (site: Site) => Promise<void>;
+  readonly check?: (site: Site) => Promise<void> | void;
 }
 
 /** etcd refuses the flags that only this store has. */
@@ -38,12 +39,22 @@ const engine =
   (_, { program }) =>
     program === 'current' ? [`--storage-engine=${name}`] : [];
 
+const QUICK_BACKUP = ['--backup-interval=2s', '--backup-verify-interval=0'];
+
 export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
-  // Exactly one of the first three says how the cluster is founded. `Site` derives the flags from it.
-  join: { chance: 0.36 },
+  recipe: {
+    // It decides most other features, so it has seeds of its own: the last ten of every fifty.
+    chance: (seed) => (seed - 1) % 50 >= 40,
+    flags: (site, machine) => [...recipeFlags(site, machine), ...QUICK_BACKUP, '--bcrypt-cost=4'],
+    beforeFounding: providePassword,
+    afterFounding: withdrawPassword,
+    check: checkLogins,
+  },
+  // Exactly one of the next three says how the cluster is founded. `Site` derives the flags from it.
+  join: { chance: 0.36, excludes: ['recipe'] },
   'strict-founding': { chance: 0.36, excludes: ['join'] },
   'static-list': { chance: 1, excludes: ['join', 'strict-founding'] },
-  /** The operator follows "Prevent a start without data" in the production guide. */
+  /** After the founding, the operator gives every member flags with which it cannot found a cluster. */
   'safe-flags': {
     chance: 0.35,
     excludes: ['strict-founding'],
@@ -75,13 +86,7 @@ export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
   autopilot: { chance: 0.65, flags: (_, machine) => ours(machine, '--autopilot') },
   backup: {
     chance: 0.4,
-    flags: ({ backupDir }, machine) =>
-      ours(
-        machine,
-        `--backup-dir=${backupDir}`,
-        '--backup-interval=2s',
-        '--backup-verify-interval=0',
-      ),
+    flags: ({ backupDir }, machine) => ours(machine, `--backup-dir=${backupDir}`, ...QUICK_BACKUP),
   },
   compression: {
     chance: 0.25,
@@ -109,7 +114,7 @@ export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
   },
   aged: {
     chance: 0.35,
-    excludes: ['etcd-member', 'previous-release'],
+    excludes: ['etcd-member', 'previous-release', 'recipe'],
     isDrawnApart: true,
     flags: (site) => (site.has('backup') ? ['--backup-keep=400'] : []),
     beforeFounding: ageFounders,

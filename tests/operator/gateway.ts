@@ -52,6 +52,7 @@ export const decode = (encoded: string): string => Buffer.from(encoded, 'base64'
 export const hexOf = (id: string): string => BigInt(id).toString(16);
 
 export class Gateway {
+  hasWrittenWithoutLogin = false;
   readonly #url: string;
   readonly #agent: Agent;
   #token: string | undefined;
@@ -108,9 +109,11 @@ export class Gateway {
   }
 
   async #call(path: string, body: object, ms: number): Promise<Response> {
+    const isAnonymous = this.#token === undefined;
     const response = await this.#post(path, body, AbortSignal.timeout(ms));
     const content = await text(response);
     if (response.statusCode !== 200) throw new Error(content);
+    if (isAnonymous && path === 'kv/txn') this.hasWrittenWithoutLogin = true;
     return JSON.parse(content) as Response;
   }
 

@@ -14,6 +14,7 @@ export type PromiseName =
   | 'a stranger stays outside'
   | 'no readable copy is given up'
   | 'no repair without room'
+  | 'every write needs a login'
   | 'quotas hold'
   | 'a backup stays encrypted'
   | 'no member crashes';

@@ -5,9 +5,9 @@ import { DEFECT_NAMES, plantingModule } from './defects.js';
 import { FEATURE_NAMES } from './features.js';
 import { argumentsOf, parsePlan, planOf } from './plan.js';
 
-const PLANS = Array.from({ length: 40 }, (_, n) => planOf(n + 1));
+const PLANS = Array.from({ length: 50 }, (_, n) => planOf(n + 1));
 
-test('seeds 1 to 40 have every feature and every action at least five times', () => {
+test('seeds 1 to 50 have every feature and every action at least five times', () => {
   const all = PLANS.flatMap(({ features, steps }) => [
     ...features,
     ...steps.map(({ action }) => action),

@@ -1,7 +1,7 @@
 /** Turns a seed into a plan, and a plan into the command line that repeats it. A plan is fixed, but real processes may react differently each time. */
 import { Random } from '../chaos/random.js';
 import { ACTIONS, ACTION_NAMES, type ActionName } from './actions.js';
-import type { FeatureName } from './feature-name.js';
+import { hasFeature, type FeatureName } from './feature-name.js';
 import { FEATURES, FEATURE_NAMES } from './features.js';
 
 export interface Step {
@@ -27,7 +27,7 @@ export function planOf(seed: number): Plan {
   // A feature that needs another has its own source of chance, so that adding one leaves the plans without it as they are.
   const forDependents = new Random(Math.imul(seed, 0x85ebca6b));
   const features: FeatureName[] = [];
-  const has = (name: string): boolean => features.some((feature) => feature === name);
+  const has = (name: FeatureName): boolean => hasFeature(features, name);
   const chooseFeatures = (isLast: boolean): void => {
     for (const name of FEATURE_NAMES) {
       const {
@@ -37,10 +37,12 @@ export function planOf(seed: number): Plan {
         isChosenLast = false,
         isDrawnApart = needs !== undefined,
       } = FEATURES[name];
-      if (isChosenLast !== isLast) continue;
+      if (isChosenLast !== isLast || has(name)) continue;
       const isDrawn =
         (needs === undefined || has(needs)) &&
-        (isDrawnApart ? forDependents : random).next() < chance;
+        (typeof chance === 'number'
+          ? (isDrawnApart ? forDependents : random).next() < chance
+          : chance(seed));
       if (isDrawn && !excludes.some(has)) features.push(name);
     }
   };

@@ -155,7 +155,8 @@ const isSameCluster = (a: Written, b: Written): boolean =>
   a.origin === b.origin && a.clusterId === b.clusterId;
 
 export async function afterFounding(site: Site): Promise<void> {
-  for (const name of FEATURE_NAMES) if (site.has(name)) await FEATURES[name].afterFounding?.(site);
+  for (const name of FEATURE_NAMES)
+    if (site.features.includes(name)) await FEATURES[name].afterFounding?.(site);
 }
 
 /** If two clusters accept writes at the fleet's endpoints before and after a run of `doctor`, that run must have a critical finding. */
@@ -197,7 +198,7 @@ async function checkpoint(site: Site): Promise<void> {
     if (store === undefined) return recover(site);
     excused = ledger.verify(machine.label, store, count);
   }
-  for (const name of FEATURE_NAMES) if (site.has(name)) await FEATURES[name].check?.(site);
+  for (const name of site.features) await FEATURES[name].check?.(site);
   ledger.settleOn(ledger.production ?? '');
   site.note(
     `healthy; ${count} writes and events checked, ${excused} writes lost with an excuse so far`,

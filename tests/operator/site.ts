@@ -2,6 +2,7 @@
 import { globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { MEMBER_COMMON_NAME } from '@kv/base/recipe';
 import {
   Authority,
   Cluster,
@@ -16,7 +17,7 @@ import {
   type Output,
 } from '@kv/harness';
 import { write, type Written } from './clients.js';
-import type { FeatureName } from './feature-name.js';
+import { hasFeature, type FeatureName } from './feature-name.js';
 import { ROOT, type ListedMember, type Response } from './gateway.js';
 import { Ledger, Violation } from './ledger.js';
 import { Machine } from './machine.js';
@@ -81,9 +82,14 @@ export class Site implements AsyncDisposable {
     this.#options = options;
     this.#cluster = cluster;
     if (!this.has('tls')) return;
+    const authority = new Authority(this.directory);
     // The gateway refuses a client certificate with a common name while authentication is on.
-    const files = new Authority(this.directory).issue('', { file: 'member' });
+    const files = authority.issue('', { file: 'member' });
     this.#tls = { client: files, peer: files };
+    if (!this.has('recipe')) return;
+    // The recipe's flags give the members this certificate, which leaves the one above to the clients.
+    authority.issue(MEMBER_COMMON_NAME);
+    authority.issue(ROOT.name, { usage: 'client' });
   }
 
   /** Prepares the machines, and starts nothing. */
@@ -134,7 +140,12 @@ export class Site implements AsyncDisposable {
   }
 
   has(feature: FeatureName): boolean {
-    return this.#options.features.includes(feature);
+    return hasFeature(this.features, feature);
+  }
+
+  /** The features that the plan names, without those that the recipe includes. */
+  get features(): readonly FeatureName[] {
+    return this.#options.features;
   }
 
   get directory(): string {
@@ -337,8 +348,11 @@ export class Site implements AsyncDisposable {
 
   /** Returns the start of a `kvctl` command for these machines, with the site's credentials. */
   kvctl(machines: readonly Machine[]): string {
+    const start = `kvctl --endpoints=${machines.map(({ member }) => member.clientUrl).join()}`;
+    if (this.has('recipe'))
+      return `${start} --cacert=authority.pem --cert=root.pem --key=root-key.pem`;
     return [
-      `kvctl --endpoints=${machines.map(({ member }) => member.clientUrl).join()}`,
+      start,
       ...(this.has('tls') ? ['--cacert=authority.pem --cert=member.pem --key=member-key.pem'] : []),
       ...(this.has('users') ? [`--user=${ROOT.name} --password-file=password`] : []),
     ].join(' ');
