@@ -1,8 +1,17 @@
 /** A certificate authority for tests (RFC 5280, section 4.1). It needs no other program. */
-import { generateKeyPairSync, randomBytes, sign, type KeyObject } from 'node:crypto';
+import {
+  X509Certificate,
+  generateKeyPairSync,
+  randomBytes,
+  sign,
+  type KeyObject,
+} from 'node:crypto';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
+import type * as Schema from '@peculiar/asn1-schema';
+import type * as X509 from '@peculiar/asn1-x509';
 
 export interface TlsFiles {
   readonly authorityFile: string;
@@ -22,57 +31,63 @@ export interface IssueOptions {
   readonly file?: string | undefined;
 }
 
-function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
-  const content = Buffer.concat(parts);
-  const { length } = content;
-  if (length < 0x80) return Buffer.concat([Buffer.of(tag, length), content]);
-  if (length < 0x100) return Buffer.concat([Buffer.of(tag, 0x81, length), content]);
-  return Buffer.concat([Buffer.of(tag, 0x82, length >> 8, length & 0xff), content]);
+const require = createRequire(import.meta.url);
+let loaded: (typeof Schema & typeof X509) | undefined;
+/** Loads the X.509 library on first use, because most tests need no certificate. */
+const library = (): typeof Schema & typeof X509 =>
+  (loaded ??= {
+    ...(require('@peculiar/asn1-schema') as typeof Schema),
+    ...(require('@peculiar/asn1-x509') as typeof X509),
+  });
+
+const encode = (value: unknown): Uint8Array =>
+  new Uint8Array(library().AsnConvert.serialize(value));
+
+function nameOf(text: string, isCommonName = true): X509.Name {
+  const x509 = library();
+  const attribute = new x509.AttributeTypeAndValue({
+    type: isCommonName ? '2.5.4.3' : '2.5.4.10',
+    value: new x509.AttributeValue({ utf8String: text }),
+  });
+  return new x509.Name([new x509.RelativeDistinguishedName([attribute])]);
 }
 
-const sequence = (...parts: readonly Uint8Array[]): Buffer => der(0x30, ...parts);
-const oid = (hex: string): Buffer => der(0x06, Buffer.from(hex, 'hex'));
-const octets = (value: Uint8Array): Buffer => der(0x04, value);
-const yes = der(0x01, Buffer.of(0xff));
+function extension(extnID: string, value: unknown, critical = false): X509.Extension {
+  const { Extension, OctetString } = library();
+  return new Extension({ extnID, critical, extnValue: new OctetString(encode(value)) });
+}
 
-const nameOf = (text: string, isCommonName = true): Buffer =>
-  sequence(
-    der(0x31, sequence(oid(isCommonName ? '550403' : '55040a'), der(0x0c, Buffer.from(text)))),
-  );
-const utcTime = (date: Date): Buffer =>
-  der(0x17, Buffer.from(date.toISOString().replace(/^\d\d|[-:T]|\.\d+/g, '')));
-const validity = (notAfter = new Date('2049-12-31T23:59:59Z')): Buffer =>
-  sequence(utcTime(new Date('2020-01-01T00:00:00Z')), utcTime(notAfter));
+function authorityExtensions(): X509.Extension[] {
+  const x509 = library();
+  return [
+    extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }), true),
+    extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign), true),
+  ];
+}
 
-/** basicConstraints CA, keyUsage keyCertSign: both critical. */
-const ofAuthority = sequence(
-  sequence(oid('551d13'), yes, octets(sequence(yes))),
-  sequence(oid('551d0f'), yes, octets(der(0x03, Buffer.of(2, 0b0000_0100)))),
-);
-
-/** Returns extendedKeyUsage and subjectAltName. */
 function extensionsOf({
   usage,
   hosts = usage === 'client' ? [] : ['localhost', '127.0.0.1'],
-}: IssueOptions): Buffer {
-  const purposes = { server: oid('2b06010505070301'), client: oid('2b06010505070302') };
+}: IssueOptions): X509.Extension[] {
+  const x509 = library();
+  const purposes = { server: x509.id_kp_serverAuth, client: x509.id_kp_clientAuth };
   const chosen = usage === undefined ? Object.values(purposes) : [purposes[usage]];
-  const names = hosts.map((host) =>
-    isIPv4(host)
-      ? der(0x87, Buffer.from(host.split('.').map(Number)))
-      : der(0x82, Buffer.from(host)),
+  const names = new x509.SubjectAlternativeName(
+    hosts.map(
+      (host) => new x509.GeneralName(isIPv4(host) ? { iPAddress: host } : { dNSName: host }),
+    ),
   );
-  return sequence(
-    sequence(oid('551d25'), octets(sequence(...chosen))),
-    ...(names.length === 0 ? [] : [sequence(oid('551d11'), octets(sequence(...names)))]),
-  );
+  return [
+    extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(chosen)),
+    ...(hosts.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, names)]),
+  ];
 }
 
 export type KeyType = 'P-256' | 'RSA';
 
 const SIGNATURE_WITH_SHA256 = {
-  'P-256': sequence(oid('2a8648ce3d040302')),
-  RSA: sequence(oid('2a864886f70d01010b'), der(0x05)),
+  'P-256': { algorithm: '1.2.840.10045.4.3.2' },
+  RSA: { algorithm: '1.2.840.113549.1.1.11', parameters: null },
 };
 
 const generateKeys = (type: KeyType): { publicKey: KeyObject; privateKey: KeyObject } =>
@@ -103,7 +118,7 @@ export class Authority {
     this.#keyType = keyType;
     this.#key = privateKey;
     mkdirSync(directory, { recursive: true });
-    this.file = this.#write(name, this.#sign(name, publicKey, ofAuthority, { notAfter }));
+    this.file = this.#write(name, this.#sign(name, publicKey, authorityExtensions(), { notAfter }));
   }
 
   /** Writes a new key and a certificate with this common name. */
@@ -120,28 +135,31 @@ export class Authority {
   #sign(
     name: string,
     publicKey: KeyObject,
-    extensions: Buffer,
-    { notAfter, hasCommonName }: IssueOptions = {},
+    extensions: X509.Extension[],
+    { notAfter = new Date('2049-12-31T23:59:59Z'), hasCommonName }: IssueOptions = {},
   ): string {
-    const algorithm = SIGNATURE_WITH_SHA256[this.#keyType];
-    const version = der(0xa0, der(0x02, Buffer.of(2)));
-    const serial = der(0x02, Buffer.of(1), randomBytes(8));
+    const x509 = library();
+    const signatureAlgorithm = new x509.AlgorithmIdentifier(SIGNATURE_WITH_SHA256[this.#keyType]);
     const key = publicKey.export({ type: 'spki', format: 'der' });
-    const body = sequence(
-      version,
-      serial,
-      algorithm,
-      nameOf(this.#name),
-      validity(notAfter),
-      nameOf(name, hasCommonName),
-      key,
-      der(0xa3, extensions),
-    );
-    const signature = der(0x03, Buffer.of(0), sign('sha256', body, this.#key));
-    const lines = sequence(body, algorithm, signature)
-      .toString('base64')
-      .replaceAll(/(.{64})(?=.)/g, '$1\n');
-    return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
+    const tbsCertificate = new x509.TBSCertificate({
+      version: x509.Version.v3,
+      serialNumber: Uint8Array.of(1, ...randomBytes(8)).buffer,
+      signature: signatureAlgorithm,
+      issuer: nameOf(this.#name),
+      validity: new x509.Validity({ notBefore: new Date('2020-01-01T00:00:00Z'), notAfter }),
+      subject: nameOf(name, hasCommonName),
+      subjectPublicKeyInfo: x509.AsnConvert.parse(key, x509.SubjectPublicKeyInfo),
+      extensions: new x509.Extensions(extensions),
+    });
+    const signatureValue = Uint8Array.from(
+      sign('sha256', encode(tbsCertificate), this.#key),
+    ).buffer;
+    const certificate = new x509.Certificate({
+      tbsCertificate,
+      signatureAlgorithm,
+      signatureValue,
+    });
+    return new X509Certificate(encode(certificate)).toString();
   }
 
   #write(file: string, pem: string): string {
