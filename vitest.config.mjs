@@ -8,7 +8,8 @@ import { LongestFirst } from './scripts/test/durations.mjs';
 
 // The user's settings for etcd would change the programs under test, and npm's settings for this script would change nested npm calls.
 for (const name of Object.keys(process.env)) {
-  if (/^ETCD(CTL|UTL)?_(?!34$)|^npm_(?!config_registry$)/.test(name)) delete process.env[name];
+  if (/^ETCD(CTL|UTL)?_(?!34$)|^KVCTL_|^npm_(?!config_registry$)/.test(name))
+    delete process.env[name];
 }
 
 // The programs report paths without symbolic links, and the temporary folder of macOS lies behind one.

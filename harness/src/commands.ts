@@ -29,7 +29,9 @@ export function run(
   options: RunOptions = {},
 ): Promise<Output> {
   const [file, ...words] = commandOf(program);
-  const inherited = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL|UTL)?_/.test(name));
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(ETCD(CTL|UTL)?|KVCTL)_/.test(name),
+  );
   const env = {
     ...Object.fromEntries(inherited),
     ...([KVCTL, KVUTL].includes(program) && withCompileCache()),

@@ -1,4 +1,4 @@
-/** The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, tables, and the export format. */
+/** The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, tables, the export format, and `client.env`. */
 export {
   findCommand,
   FlagError,
@@ -18,5 +18,6 @@ export { parsePoint, POINT_FORMS } from './changes/point.js';
 export { spanOfPrefix } from './changes/store.js';
 export { propose } from './completion/propose.js';
 export { completionScript } from './completion/scripts.js';
+export { hasClientFile, readClientFile } from './connect/client-file.js';
 export { Progress } from './print/progress.js';
 export { table } from './print/table.js';

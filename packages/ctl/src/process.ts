@@ -29,7 +29,7 @@ function originalArguments(count: number): readonly ByteString[] | undefined {
 export function processEnvironment(): Environment {
   const variables = new Map<string, ByteString>();
   for (const [name, value] of Object.entries(process.env)) {
-    if (value !== undefined && name.startsWith('ETCDCTL_')) variables.set(name, fromText(value));
+    if (value !== undefined && /^(ETCD|KV)CTL_/.test(name)) variables.set(name, fromText(value));
   }
   return variables;
 }

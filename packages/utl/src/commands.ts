@@ -1,5 +1,6 @@
 /** Every command of kvutl: usage, help texts and flags as etcdutl 3.7.1 has them. What is ours stands under a title of its own. */
 import { FlagError, pathText, type CommandSpec, type FlagSpec } from '@kv/ctl/grammar';
+import { acceptingClusterDir } from './cluster-backup.js';
 import type { UtilityCommand } from './utility.js';
 
 const text = (name: string, usage: string, value = ''): FlagSpec => ({
@@ -138,7 +139,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
       use: 'restore <filename> --data-dir {output dir} [options]',
       short: 'Restores an etcd member snapshot to an etcd directory',
       flags: restoreFlags,
-      load: async () => (await import('./commands/restore.js')).restore,
+      load: async () => acceptingClusterDir((await import('./commands/restore.js')).restore),
     },
     {
       use: 'status <filename>',
@@ -155,7 +156,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
         identity,
       ],
       checkArgs: exactlyOne,
-      load: async () => (await import('./commands/verify.js')).verify,
+      load: async () => acceptingClusterDir((await import('./commands/verify.js')).verify),
     },
     {
       use: 'dump <filename, folder or bucket> [options]',
@@ -180,7 +181,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
         yes('skip-hash-check', 'Accept a file without an integrity hash'),
       ],
       checkArgs: exactlyOne,
-      load: async () => (await import('./commands/dump.js')).dump,
+      load: async () => acceptingClusterDir((await import('./commands/dump.js')).dump),
     },
     {
       use: 'list <folder or bucket>',
@@ -191,7 +192,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
         yes('skip-hash-check', 'Read only the names of the files, which show gaps but no damage'),
       ],
       checkArgs: exactlyOne,
-      load: async () => (await import('./commands/histories.js')).list,
+      load: async () => acceptingClusterDir((await import('./commands/histories.js')).list),
     },
     {
       use: 'delete <folder or bucket> --history {id}',
@@ -202,7 +203,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
         yes('force', 'Delete it even if it is the newest usable history of its cluster'),
       ],
       checkArgs: exactlyOne,
-      load: async () => (await import('./commands/histories.js')).remove,
+      load: async () => acceptingClusterDir((await import('./commands/histories.js')).remove),
     },
   ],
   groups: [BEYOND],

@@ -7,12 +7,13 @@ import { doctorCommand } from './table-doctor.js';
 import { promoteCommand, trialCommand } from './table-follower.js';
 import { historyCommands } from './table-history.js';
 import { topCommand } from './table-top.js';
-import { commandTree } from './table.js';
+import { commandTree, envCommand } from './table.js';
 
 /** For example, `do` has always meant `downgrade` and `u` has meant `user`. They would be ambiguous with `doctor` and `undo`. */
 const NEWCOMERS = [
   consoleCommand,
   doctorCommand,
+  envCommand,
   promoteCommand,
   topCommand,
   trialCommand,

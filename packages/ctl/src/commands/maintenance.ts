@@ -52,7 +52,7 @@ export async function defrag(context: CommandContext): Promise<ExitCode> {
 export async function moveLeader(context: CommandContext): Promise<ExitCode> {
   const text = oneArgument(context.args, 'move-leader command needs 1 argument');
   const target = numberArgument(() => parseUint64(text, 16), String);
-  const configuration = await context.configure();
+  const configuration = await context.configure({ needsOneMember: true });
   const { config, printer } = configuration;
   const settings = { timeoutMs: config.commandTimeoutMs };
   const { client, id } = await findLeader(configuration);

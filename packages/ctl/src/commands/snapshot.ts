@@ -46,7 +46,7 @@ export async function save(context: CommandContext): Promise<ExitCode> {
       `Warning: ${path} will not be encrypted, because --recipient is not given.\n`,
     );
   }
-  const configuration = await context.configure();
+  const configuration = await context.configure({ needsOneMember: true });
   const timeout = limit(explicitTimeoutMs(context.flags, configuration.config));
   const silence = setTimeout(() => {
     context.io.stderr(SILENCE_HINT);

@@ -106,7 +106,7 @@ export const historyCommands: readonly CommandEntry[] = [
       ),
       string(
         'backup',
-        'Read the namespace from this snapshot, or from the continuous backup in this folder or bucket',
+        "Read the namespace from this snapshot, or from the continuous backup in this folder or bucket. A cluster's folder gives its backup and key",
       ),
       string('history', 'From a --backup with several histories, read this one'),
       repeated(

@@ -166,6 +166,15 @@ function onlyValidArgument(args: readonly ByteString[], path: CommandPath): void
   throw new FlagError(`invalid argument ${quote(shell)} for ${quote(pathText(path))}`);
 }
 
+export const envCommand: CommandEntry = {
+  use: 'env',
+  short: 'Prints the endpoints and credentials of --cluster-dir as variables for etcdctl and curl',
+  group: UTILITY,
+  // Such a short name would be suggested for most short typing mistakes.
+  isUnsuggested: true,
+  load: async () => (await import('./env.js')).env,
+};
+
 /** The root. */
 export const commandTree: CommandEntry = {
   use: 'etcdctl',
@@ -185,6 +194,7 @@ export const commandTree: CommandEntry = {
     consoleCommand,
     doctorCommand,
     endpointCommand,
+    envCommand,
     featureCommand,
     moveLeaderCommand,
     quotaCommand,

@@ -34,7 +34,7 @@ import {
   type ClientConfig,
   type TlsConfig,
 } from './config.js';
-import { applyEnvironment, variableOf } from './environment.js';
+import { applyEnvironment, clusterDirOf, variableOf } from './environment.js';
 import { errorText, isAsideRefusal, statusText } from './error-text.js';
 
 /** Variables that `watch` reads itself. */
@@ -51,6 +51,7 @@ export async function configure(
     opened,
     asksPassword = true,
     logsFailedAttempts = true,
+    needsOneMember = false,
   }: {
     readonly environment: Environment;
     readonly io: Io;
@@ -59,22 +60,35 @@ export async function configure(
   } & ConfigureOptions,
 ): Promise<{ readonly configuration: Configuration; readonly close: () => Promise<void> }> {
   const known = nameOf(last(path)) === 'watch' ? WATCH_VARIABLES : [];
-  applyEnvironment(environment, flags, inherited, known, (line) => {
+  const dir = clusterDirOf(flags, environment);
+  const folder =
+    dir === undefined
+      ? undefined
+      : (await import('./cluster-dir.js')).applyClusterDir(dir, flags, environment, io);
+  const isFromFolder = (name: string): boolean => folder?.flagNames.includes(name) === true;
+  const withVariables = inherited.filter(({ name }) => name !== 'cluster-dir');
+  applyEnvironment(folder?.environment ?? environment, flags, withVariables, known, (line) => {
     io.stderr(line);
   });
-  if (flags.bool('debug')) printSettings(flags, inherited, io);
-  const config = await clientConfig(flags, io, asksPassword);
+  if (flags.bool('debug')) printSettings(flags, withVariables, io);
+  const given = await clientConfig(flags, io, asksPassword);
+  // Without a password there is no login, and the command would run as the folder's user, who is usually root.
+  if (isFromFolder('cert') && asksPassword && given.auth?.password === '')
+    throw badArgs("--user needs a password when a cluster's folder gives the certificate");
   const options = {
     hex: flags.bool('hex'),
     showsSecrets: flags.find('show-secrets') && flags.bool('show-secrets'),
   };
   const printer = await openPrinter(flags.string('write-out'), options, io);
   if (printer === undefined) throw new ExitError(ExitCode.badFeature, 'unsupported output format');
+  const config =
+    needsOneMember && isFromFolder('endpoints') ? await withOneMember(given, io) : given;
   const clients = new Clients(config, io, opened, logsFailedAttempts);
   return {
     configuration: {
       config,
       printer,
+      folder,
       connect: (endpoints, other) => {
         checkSizes(flags);
         return clients.connect(endpoints, other);
@@ -82,6 +96,17 @@ export async function configure(
     },
     close: () => clients.close(),
   };
+}
+
+async function withOneMember(config: ClientConfig, io: Io): Promise<ClientConfig> {
+  const { chooseMember } = await import('./choose-member.js');
+  const clients = new Clients(config, io, () => undefined, false);
+  try {
+    const endpoint = await chooseMember({ config, connect: (each) => clients.connect(each) }, io);
+    return { ...config, endpoints: [endpoint] };
+  } finally {
+    await clients.close();
+  }
 }
 
 function printSettings(flags: FlagSet, inherited: readonly FlagSpec[], io: Io): void {

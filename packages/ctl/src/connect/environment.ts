@@ -2,7 +2,8 @@
  * Reads the `ETCDCTL_…` variables as values of global flags, and reports conflicts with the command line and unknown
  * names.
  */
-import { FlagError, type FlagSet, type FlagSpec } from '@kv/cli';
+import { FlagError, type ByteString, type FlagSet, type FlagSpec } from '@kv/cli';
+import { CLUSTER_DIR_VARIABLE } from './options.js';
 import type { Environment } from './session.js';
 import { ExitCode, ExitError } from '../exit.js';
 import { logLine } from '../io.js';
@@ -13,6 +14,13 @@ const CONFLICT =
 
 export function variableOf(flagName: string): string {
   return PREFIX + flagName.toUpperCase().replaceAll('-', '_');
+}
+
+/** The flag overrides the variable, and an empty variable counts as unset. */
+export function clusterDirOf(flags: FlagSet, environment: Environment): ByteString | undefined {
+  if (flags.isSet('cluster-dir')) return flags.string('cluster-dir');
+  const folder = environment.get(CLUSTER_DIR_VARIABLE);
+  return folder === '' ? undefined : folder;
 }
 
 /**

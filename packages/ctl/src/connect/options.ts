@@ -3,8 +3,18 @@ import type { FlagSpec } from '@kv/cli';
 
 const SECOND = 1_000_000_000n;
 
+/** etcdctl would warn about an unknown variable with its own prefix. */
+export const CLUSTER_DIR_VARIABLE = 'KVCTL_CLUSTER_DIR';
+
 export const GLOBAL_FLAGS: readonly FlagSpec[] = [
   { name: 'endpoints', type: 'strings', default: ['127.0.0.1:2379'], usage: 'gRPC endpoints' },
+  {
+    name: 'cluster-dir',
+    type: 'string',
+    default: '',
+    usage:
+      'folder of kvutl cluster, or of one of its users, that gives the endpoints and credentials (or set KVCTL_CLUSTER_DIR)',
+  },
   { name: 'debug', type: 'bool', default: false, usage: 'enable client-side debug logging' },
   {
     name: 'write-out',

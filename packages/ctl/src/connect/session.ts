@@ -12,6 +12,16 @@ export interface ConfigureOptions {
   readonly asksPassword?: boolean;
   /** Set to false by a command that expects some of its requests to be refused. By default, each failed attempt is logged. */
   readonly logsFailedAttempts?: boolean;
+  /** Set by a command that addresses a single member. If a cluster's folder gives the endpoints, one of them is chosen. */
+  readonly needsOneMember?: boolean;
+}
+
+/** What `--cluster-dir` has contributed to a run. */
+export interface AppliedFolder {
+  /** The flags whose values come from the folder. */
+  readonly flagNames: readonly string[];
+  /** The variables that still apply. */
+  readonly environment: Environment;
 }
 
 export interface Session extends Configuration {
@@ -21,6 +31,7 @@ export interface Session extends Configuration {
 export interface Configuration {
   readonly config: ClientConfig;
   readonly printer: Printer;
+  readonly folder?: AppliedFolder | undefined;
   /** Opens one more client, with `config` or another one. The run closes it. */
   readonly connect: (endpoints: readonly ByteString[], other?: ClientConfig) => Promise<RawClient>;
 }

@@ -1,11 +1,11 @@
 /** Writes the steps of a remedy as one shell command that connects as this run did. It never contains a password or a token. */
 import { toText, type FlagSet } from '@kv/cli';
 import { variableOf } from '../connect/environment.js';
-import type { Environment } from '../connect/session.js';
+import type { AppliedFolder, Environment } from '../connect/session.js';
 import type { Step } from './judge/finding.js';
 import { printable, shellWord } from './judge/text.js';
 
-const PATH_FLAGS = ['cacert', 'cert', 'key', 'password-file'];
+const PATH_FLAGS = ['cluster-dir', 'cacert', 'cert', 'key', 'password-file'];
 const SWITCHES = ['insecure-transport', 'insecure-skip-tls-verify'];
 
 /** `flags` has the values of the environment too. */
@@ -13,10 +13,13 @@ export function commandLine(
   steps: readonly Step[],
   flags: FlagSet,
   environment: Environment,
+  folder?: AppliedFolder,
 ): string {
   // kvctl refuses a flag whose variable is set as well. The user's shell still has the variables, so those settings are left to it.
-  const isVariable = (name: string): boolean => environment.has(variableOf(name));
-  const isTyped = (name: string): boolean => flags.isSet(name) && !isVariable(name);
+  const isVariable = (name: string): boolean =>
+    (folder?.environment ?? environment).has(variableOf(name));
+  const isTyped = (name: string): boolean =>
+    flags.isSet(name) && !isVariable(name) && folder?.flagNames.includes(name) !== true;
   const flag = (name: string, value: string): string =>
     `--${name}=${shellWord(printable(toText(value)))}`;
   const carried = [

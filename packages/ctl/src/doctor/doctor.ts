@@ -31,7 +31,7 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
     verificationAgeMs: durationMs(flags, 'max-verification-age'),
   };
   const sampleMs = Math.min(durationMs(flags, 'sample-interval'), TIMER_MS_MAX);
-  const { config, printer } = await context.configure();
+  const { config, printer, folder } = await context.configure();
   if (printer.format !== 'simple' && printer.format !== 'json') unsupported(printer.format);
   const given = givenPlaces(config);
   if ((config.tls.cert === '') !== (config.tls.key === '')) {
@@ -53,7 +53,7 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
   try {
     const facts = await gather({ given, material, connect, roundMs, sampleMs });
     const diagnosis = diagnose(facts, limits, ignored);
-    printer.report(reportOf(diagnosis, (steps) => commandLine(steps, flags, environment)));
+    printer.report(reportOf(diagnosis, (steps) => commandLine(steps, flags, environment, folder)));
     return EXIT_CODES[diagnosis.status];
   } finally {
     await clients.close();
