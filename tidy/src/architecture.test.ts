@@ -407,6 +407,8 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
       [...text.matchAll(/\.resolve\('(@kv\/[\w-]+)/g)].map(([, name]) => name),
     );
     const used = new Set([...sources.flatMap(external), ...resolved]);
+    // This is a peer dependency, which Yarn does not install by itself.
+    if (used.has('@peculiar/asn1-schema')) used.add('asn1js');
     expect([...declared].filter((name) => !used.has(name))).toEqual([]);
   });
 

@@ -1,6 +1,6 @@
 /**
- * Issues X.509 certificates (RFC 5280 §4.1), which Node cannot do. Only what `--auto-tls` and tests need is here, which is far less code
- * than a library for it would load.
+ * Issues X.509 certificates (RFC 5280 §4.1), which Node cannot do. Only what `--auto-tls` and tests need is here. DESIGN.md says why
+ * this package uses no library for it.
  */
 import { randomBytes, sign, type KeyObject } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
