@@ -45,7 +45,7 @@ it.each([
 
 it('leaves out the hidden commands of a guide, and has the files that the guides link to', () => {
   const page = readFileSync(join(HTML, 'docs', 'guides', 'restore.html'), 'utf8');
-  expect(page).toContain('restore_member');
-  expect(page).not.toContain('old.log');
+  expect(page).toContain('--set-aside-data');
+  expect(page).not.toContain('backed_up');
   expect(existsSync(join(HTML, 'deploy', 'etcd.service'))).toBe(true);
 });
