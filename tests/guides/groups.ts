@@ -6,9 +6,9 @@ export const GUIDES = join(ROOT, 'docs/guides');
 
 export const GROUPS = {
   // Every run of CI has this group: install, and the five pages with which the index leads.
-  leading: ['install', 'production', 'replace-a-member', 'restore', 'undo', 'monitor'],
+  leading: ['install', 'production', 'backup', 'members', 'undo', 'restore'],
   kubernetes: ['bitnami', 'helm', 'kubeadm', 'kubernetes', 'namespace', 'tenants'],
   moving: ['embed', 'follow', 'migrate', 'promote', 'upgrade'],
-  operating: ['autopilot', 'backup', 'encrypt-backups', 'troubleshoot', 'tune'],
+  operating: ['by-hand', 'encrypt-backups', 'monitor', 'troubleshoot', 'tune'],
   using: ['console', 'proxies', 'tour', 'users'],
 } as const;

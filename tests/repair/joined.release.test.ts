@@ -69,7 +69,7 @@ it(
   },
 );
 
-it('needs only the peer certificate with TLS, as in the production guide', SETTINGS, async () => {
+it('needs only the peer certificate with TLS', SETTINGS, async () => {
   await using cluster = await Cluster.create({ members: 0 });
   const server = cluster.authority.issue('localhost', { usage: 'server' });
   const member = cluster.authority.issue('member', { usage: 'client' });
@@ -86,7 +86,7 @@ it('needs only the peer certificate with TLS, as in the production guide', SETTI
   });
   await wipe.happen(c);
   await expectRepaired(c, joining);
-  // The guide has the operator delete root's certificate once the member has joined.
+  // The manual has the operator delete root's certificate once the member has joined.
   await wipe.happen(c);
   await expectRepaired(c, [...joining, '--join-cert=deleted.crt', '--join-key=deleted.key']);
 });
