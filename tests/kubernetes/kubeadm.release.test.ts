@@ -1,9 +1,10 @@
 /**
- * Goal: the stacked example of `docs/guides/kubeadm.md` gives a member with autopilot, compression and a backup. Method: the real kubeadm makes
+ * Goal: the stacked example of `docs/guides/kubeadm.md` gives a member with the production recipe, less its stated exceptions. Method: the real kubeadm makes
  * the certificates and the static Pod in a root folder of its own, and the Pod's command runs with its mounts mapped into that folder.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { recipeSettings, variableOf } from '@kv/base/recipe';
 import { DaemonProcess, freePorts, KVCTL, need, needs, run, temporaryDirectory } from '@kv/harness';
 import { expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
@@ -11,6 +12,15 @@ import { parse } from 'yaml';
 const SETTINGS = { timeout: 300_000 };
 /** kubeadm refuses a loopback address. This one is reserved for documentation, and nothing connects to it. */
 const NODE_ADDRESS = '192.0.2.1';
+const RECIPIENT = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
+/** docs/reference/recipe.md gives the reason for each. */
+const EXCEPTIONS = [
+  'auto-compaction-retention',
+  'initial-root-without-password',
+  'peer-cert-allowed-cn',
+  'step-aside',
+  'strict-founding',
+];
 const guide = readFileSync(join(import.meta.dirname, '../../docs/guides/kubeadm.md'), 'utf8');
 
 interface StaticPod {
@@ -36,7 +46,10 @@ async function generate(root: string): Promise<StaticPod> {
     mkdirSync(join(root, folder), { recursive: true });
   }
   const patch = 'etcd+strategic.yaml';
-  writeFileSync(join(root, 'etc/kubernetes/patches', patch), fileInGuide(patch));
+  writeFileSync(
+    join(root, 'etc/kubernetes/patches', patch),
+    fileInGuide(patch).replace('age1...', RECIPIENT),
+  );
   // Without these, kubeadm would look for a container runtime, and ask the internet for the newest version.
   const node = `localAPIEndpoint: { advertiseAddress: ${NODE_ADDRESS} }\nnodeRegistration: { name: node1, criSocket: 'unix:///none' }`;
   const config = fileInGuide('kubeadm-stacked.yaml').replace('---', `${node}\n---`);
@@ -54,7 +67,7 @@ async function generate(root: string): Promise<StaticPod> {
 }
 
 it(
-  "runs kubeadm's static Pod with autopilot, compression and a backup",
+  "runs kubeadm's static Pod with the production recipe",
   { ...needs(need.programs('kubeadm'), need.root()), ...SETTINGS },
   async () => {
     using directory = temporaryDirectory();
@@ -63,7 +76,17 @@ it(
     const [{ image, command, env, volumeMounts, startupProbe }] = containers;
     expect(image).toMatch(/^localhost\/etcd:3\.7\./);
     expect(startupProbe.httpGet.path).toBe('/livez');
-    expect(command).toContain('--autopilot=true');
+    const files = { certFile: '', keyFile: '', caFile: '' };
+    const given = [...command, ...env.map(({ name, value }) => `${name}=${value}`)];
+    const lacking = recipeSettings({
+      ...files,
+      backup: { target: '/backup', recipient: RECIPIENT },
+    }).filter((setting) =>
+      [`--${setting.flag}`, variableOf(setting)].every(
+        (name) => !given.some((each) => each.startsWith(`${name}=${setting.value}`)),
+      ),
+    );
+    expect(lacking.map(({ flag }) => flag).sort()).toEqual(EXCEPTIONS);
     const onNode = (path: string): string => {
       const mount = volumeMounts.find(({ mountPath }) => path.startsWith(mountPath));
       const volume = volumes.find(({ name }) => name === mount?.name);
@@ -78,7 +101,9 @@ it(
         .replaceAll(NODE_ADDRESS, '127.0.0.1')
         .replace(/(?<=:)23(79|80|81)$/, (port) => String(ports[Number(port) - 2379])),
     );
-    const variables = Object.fromEntries(env.map(({ name, value }) => [name, onNode(value)]));
+    const variables = Object.fromEntries(
+      env.map(({ name, value }) => [name, value.replace(/^\/.*/, onNode)]),
+    );
     await using daemon = new DaemonProcess({ args, env: variables });
     const pki = onNode('/etc/kubernetes/pki/etcd');
     const kvctl = [
@@ -90,7 +115,7 @@ it(
         const { stdout } = await run(KVCTL, [...kvctl, 'feature', 'list']);
         expect(stdout).toMatch(/^compression, enabled/m);
         const backup = readdirSync(join(root, 'mnt/etcd-backup'), { recursive: true });
-        expect(backup).toContainEqual(expect.stringMatching(/\.db$/));
+        expect(backup).toContainEqual(expect.stringMatching(/\.db\.age$/));
       },
       { ...SETTINGS, interval: 500 },
     );
