@@ -28,7 +28,7 @@ export interface InitialState {
   readonly config: FounderConfig & { readonly dataDir: string };
   /** A backup in etcd's database format, and the number of revisions to skip after it. */
   readonly backup?: { readonly database: ByteSource; readonly bumpRevision: number } | undefined;
-  /** The bcrypt hash of root's password. */
+  /** The bcrypt hash of root's password, or an empty text for a root without one. */
   readonly rootHash?: string | undefined;
 }
 

@@ -11,12 +11,13 @@ const ROOT = 'root';
 /**
  * Appends those entries, if there is a hash. They name no caller. So a restored store that has authentication on rejects them all, and keeps
  * its users. One that has it off may have the user or the role already, which is why the password is also set on its own.
+ * An empty hash means that root has no password.
  */
 export function withRoot(founding: Founding, hash: string | undefined): Founding {
   if (hash === undefined) return founding;
   const user = { name: ROOT, password: '', hashedPassword: Buffer.from(hash).toString('base64') };
   const requests: readonly Partial<InternalRaftRequest>[] = [
-    { authUserAdd: { ...user, options: { noPassword: false } } },
+    { authUserAdd: { ...user, options: { noPassword: hash === '' } } },
     { authUserChangePassword: user },
     { authRoleAdd: { name: ROOT } },
     { authUserGrantRole: { user: ROOT, role: ROOT } },

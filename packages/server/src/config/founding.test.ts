@@ -53,6 +53,15 @@ it.each([
     'is a revision, or a time',
   ],
   [[...STRICT, '--initial-restore-from=/b', '--wal-dir=/w'], 'cannot be combined with --wal-dir'],
+  [
+    [...FOUNDER, '--initial-root-without-password', '--client-cert-auth'],
+    'needs --strict-founding',
+  ],
+  [[...STRICT, '--initial-root-without-password'], 'needs --client-cert-auth'],
+  [
+    [...STRICT, '--initial-root-without-password', '--initial-root-password-file=/p'],
+    'set only one of',
+  ],
   [[...STRICT, JOIN], 'cannot be combined with --initial-cluster'],
   [[...STRICT, '--autopilot', '--instance-id=uid'], '--instance-id needs --join'],
   [[...STRICT, '--join-allowed-names=a'], '--join-allowed-names needs --join'],

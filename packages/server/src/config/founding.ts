@@ -5,9 +5,10 @@ import { isJoiningFounder } from './join.js';
 import { invalid, type Problem } from './report.js';
 import type { Settings } from './settings.js';
 
-/** The state with which a strict founding begins. At least one of the two is set. */
+/** The state with which a strict founding begins. At least one field is set. */
 export interface InitialStateConfig {
   readonly rootPasswordFile?: string;
+  readonly hasRootWithoutPassword?: true;
   readonly restore?: Pick<
     FoundingRestore,
     'address' | 'history' | 'at' | 'bumpRevision' | 'repeatsBump' | 'identityFile'
@@ -21,7 +22,8 @@ const BUMP_MAX = 2n ** 52n;
 export function initialStateConfig(settings: Settings): InitialStateConfig | undefined {
   const rootPasswordFile = settings.text('initial-root-password-file');
   const address = settings.text('initial-restore-from');
-  if (rootPasswordFile === '' && address === '') return undefined;
+  const hasRootWithoutPassword = settings.isOn('initial-root-without-password');
+  if (rootPasswordFile === '' && !hasRootWithoutPassword && address === '') return undefined;
   const restore = {
     address,
     history: settings.text('initial-restore-history') || undefined,
@@ -32,6 +34,7 @@ export function initialStateConfig(settings: Settings): InitialStateConfig | und
   };
   return {
     ...(rootPasswordFile !== '' && { rootPasswordFile }),
+    ...(hasRootWithoutPassword && { hasRootWithoutPassword }),
     ...(address !== '' && { restore }),
   };
 }
@@ -41,8 +44,19 @@ export function checkFounding(settings: Settings, problems: Problem[]): void {
 }
 
 function* errorsIn(settings: Settings): Iterable<string> {
-  for (const name of ['initial-root-password-file', 'initial-restore-from'] as const) {
-    if (settings.text(name) === '') continue;
+  const given: string[] = (['initial-root-password-file', 'initial-restore-from'] as const).filter(
+    (name) => settings.text(name) !== '',
+  );
+  if (settings.isOn('initial-root-without-password')) {
+    given.push('initial-root-without-password');
+    if (given.includes('initial-root-password-file')) {
+      yield 'set only one of --initial-root-password-file and --initial-root-without-password';
+    }
+    if (!settings.isOn('client-cert-auth')) {
+      yield '--initial-root-without-password needs --client-cert-auth, because root could not log in otherwise';
+    }
+  }
+  for (const name of given) {
     if (!settings.isOn('strict-founding')) {
       yield `--${name} needs --strict-founding, in which the founders agree on the state that they begin with`;
     }

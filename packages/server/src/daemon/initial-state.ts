@@ -18,15 +18,17 @@ const SALT_BYTES = 16;
 /** See `RepairHost.prepareInitialState`. */
 export async function prepareInitialState(
   member: MemberConfig,
-  { initialState: { rootPasswordFile, restore } = {}, backup, bcryptCost }: DaemonConfig,
+  { initialState = {}, backup, bcryptCost }: DaemonConfig,
   logger: Logger,
   report: (progress: StartProgress) => void,
 ): Promise<string> {
   const { name, dataDir, initialCluster, initialClusterToken } = member;
   const config = { name, dataDir, initialCluster, initialClusterToken };
+  const { rootPasswordFile, hasRootWithoutPassword, restore } = initialState;
+  const withoutFile = hasRootWithoutPassword === true ? '' : undefined;
   const rootHash =
     rootPasswordFile === undefined
-      ? undefined
+      ? withoutFile
       : await hashOf(readRootPassword(rootPasswordFile, logger), member, bcryptCost);
   if (restore === undefined) {
     await rm(initialStateFolder(dataDir), { recursive: true, force: true });

@@ -4,23 +4,16 @@ import type { RequestListener } from 'node:http';
 import { systemClock, type Logger } from '@kv/base';
 import { enforce, PreflightError, type CheckResult } from '@kv/base/preflight';
 import type { Member } from '@kv/member';
-import type {
-  BootstrapNetwork,
-  ClusterId,
-  Joining,
-  MemberConfig,
-  MemberId,
-  StartProgress,
-} from '@kv/member';
+import type { BootstrapNetwork, Joining, MemberConfig, StartProgress } from '@kv/member';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { ClusterClient } from '../join/cluster-client.js';
 import type { JoinSettings } from '../join/credentials.js';
 import { PROBE_PATH, askAsPeer, peerChecks } from '../join/peer-checks.js';
 import { JoinError, UrlInUseError, type MemberList } from '../join/ports.js';
 import { joinAsLearner } from '../join/procedure.js';
-import { becomeVoter } from '../join/promotion.js';
 import { recordFile } from '../join/record-file.js';
 import { examineJoin } from '../preflight/join.js';
+import { Promoter } from './promoter.js';
 import { StartError } from './start-error.js';
 
 /** Why a join has ended, and what it has learned about the cluster. */
@@ -40,7 +33,7 @@ export class Joiner {
   /** The addresses of `--join` without this member's own, so that all members can be given the same list. */
   readonly #addresses: readonly string[];
   readonly #probeText: string = randomUUID();
-  #wasDialled = false;
+  readonly #promoter: Promoter;
   /** The outcomes that the checks have logged. They run again before each attempt to add the learner. */
   readonly #logged = new Set<string>();
 
@@ -52,6 +45,7 @@ export class Joiner {
     report: (progress: StartProgress) => void,
   ) {
     this.addresses = settings.addresses;
+    this.#promoter = new Promoter(config, logger, report);
     this.#report = report;
     this.#config = config;
     this.#daemon = daemon;
@@ -67,13 +61,13 @@ export class Joiner {
 
   /** Wraps the handler of the peer listeners, to respond to this member's own probe and to notice connections of other members. */
   observe(next: RequestListener): RequestListener {
+    const observed = this.#promoter.observe(next);
     return (request, response) => {
       if (request.url === PROBE_PATH) {
         response.end(this.#probeText);
         return;
       }
-      this.#wasDialled ||= request.url?.startsWith('/raft/stream/') === true;
-      next(request, response);
+      observed(request, response);
     };
   }
 
@@ -122,27 +116,8 @@ export class Joiner {
 
   /** Resolves when the started member is a voter, or has failed or withdrawn. */
   async promote(member: Member): Promise<void> {
-    const { memberId, clusterId } = member.view();
-    let hasCaughtUp = false;
-    let hasFailed = false;
-    // Neither promise ever rejects.
-    void member.ready.then(() => (hasCaughtUp = true));
-    void member.failed.then(() => (hasFailed = true));
     try {
-      await becomeVoter(this.#addresses, {
-        cluster: this.#cluster,
-        clock: systemClock,
-        logger: this.#logger,
-        report: this.#report,
-        learner: {
-          memberId: memberId as MemberId,
-          clusterId: clusterId as ClusterId,
-          members: () => member.peerApi.members(),
-          hasCaughtUp: () => hasCaughtUp,
-          wasDialled: () => this.#wasDialled,
-          hasFailed: () => hasFailed || member.startProgress()?.phase === 'withdrawn',
-        },
-      });
+      await this.#promoter.promote(member, { urls: this.#addresses, cluster: this.#cluster });
     } finally {
       this.#cluster.close();
     }

@@ -94,10 +94,11 @@ async function prepareStage(
   prepare.createDirectories(host);
   prepare.reportPhase(host, plan);
   const joiner = plan.join && (await prepare.loadJoiner(host, plan.join));
-  if (follow === undefined) prepare.listenToPeers(host, joiner);
+  const promoter = joiner ?? (await prepare.loadPromoter(host));
+  if (follow === undefined) prepare.listenToPeers(host, promoter);
   const config = await prepare.discoverCluster(host, plan);
   const repair = await prepare.repairDamage(host, plan, config);
-  return { plan, config, following, joiner, repair };
+  return { plan, config, following, joiner, promoter, repair };
 }
 
 /** Stage 4: open. Afterwards the WAL holds the member's identity, but the member has sent no Raft message. */
@@ -126,7 +127,7 @@ async function serveStage<T>(
   await serve.startMember(running, plan);
   const api = serve.buildClientApi(running, plan);
   serve.logListeners(running);
-  // This needs a quorum. With `--join`, it includes the promotion of a learner.
+  // This needs a quorum. With `--join` or `--auto-promote`, it includes the promotion of a learner.
   const outcome = await serve.awaitReady(running, prepared);
   // A joining member has its store only now, and the store says whether access is restricted.
   await serve.protectCopy(running);

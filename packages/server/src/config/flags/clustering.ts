@@ -41,6 +41,14 @@ export const CLUSTERING_FLAGS = [
     fields: { member: 'strictFounding' },
   },
   {
+    name: 'auto-promote',
+    type: 'bool',
+    default: 'false',
+    text: 'If this member was added as a learner, it has itself promoted once it has caught up, and serves clients only then. It needs no login for that, unless the leader is etcd with authentication on.',
+    isOwn: true,
+    fields: { daemon: 'autoPromote' },
+  },
+  {
     name: 'initial-cluster-token',
     type: 'string',
     default: 'etcd-cluster',

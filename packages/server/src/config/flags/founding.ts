@@ -9,6 +9,13 @@ export const FOUNDING_FLAGS = [
     isOwn: true,
   },
   {
+    name: 'initial-root-without-password',
+    type: 'bool',
+    default: 'false',
+    text: 'With --strict-founding, a new cluster begins with authentication on, and with a user root who has no password and logs in with a client certificate. It needs --client-cert-auth.',
+    isOwn: true,
+  },
+  {
     name: 'initial-restore-from',
     type: 'string',
     default: '',

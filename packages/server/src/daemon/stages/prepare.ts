@@ -9,6 +9,7 @@ import { checkBackupAddress } from '../backup.js';
 import { prepareDataDir, type DataDirState } from '../data-dir.js';
 import type { Following } from '../following.js';
 import type { Joiner } from '../joiner.js';
+import type { Promoter } from '../promoter.js';
 import { systemResolver } from '../names.js';
 import { initialStateHost, repairHost } from '../repair-host.js';
 import { refuseMarkedDataDir } from '../second-founding.js';
@@ -24,6 +25,7 @@ export interface Prepared {
   readonly config: MemberConfig;
   readonly following: Following | undefined;
   readonly joiner: Joiner | undefined;
+  readonly promoter: Joiner | Promoter | undefined;
   readonly repair: SelfRepair;
 }
 
@@ -48,8 +50,8 @@ export async function checkLaterSettings({ options: { member, daemon } }: Host):
   }
 }
 
-export function listenToPeers({ listeners, peerHttp }: Host, joiner?: Joiner): void {
-  const http = joiner?.observe(peerHttp.listener) ?? peerHttp.listener;
+export function listenToPeers({ listeners, peerHttp }: Host, promoter?: Joiner | Promoter): void {
+  const http = promoter?.observe(peerHttp.listener) ?? peerHttp.listener;
   for (const listener of listeners.peer) listener.serve({ http });
 }
 
@@ -104,6 +106,12 @@ export async function loadJoiner(
 ): Promise<Joiner> {
   const { Joiner } = await import('../joiner.js');
   return new Joiner(settings, options, peers, options.logger, report);
+}
+
+export async function loadPromoter({ options, report }: Host): Promise<Promoter | undefined> {
+  if (options.daemon.autoPromote !== true) return undefined;
+  const { Promoter } = await import('../promoter.js');
+  return new Promoter(options.member, options.logger, report);
 }
 
 /** Returns the member's settings, with the initial cluster that discovery has found if it runs. */

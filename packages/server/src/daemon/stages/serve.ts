@@ -78,7 +78,7 @@ export function logListeners(running: Running): void {
 /** Waits until the member is ready or has withdrawn, and rejects if it fails first. With `--join`, it has a learner promoted. */
 export async function awaitReady(
   running: Running,
-  { plan, config, joiner, repair }: Prepared,
+  { plan, config, promoter, repair }: Prepared,
 ): Promise<'ready' | 'withdrawn'> {
   const { member, withdrawn } = running;
   const { logger } = running.options;
@@ -91,7 +91,7 @@ export async function awaitReady(
       )
     : member.ready;
   // A learner refuses most requests, so a member that is joining serves clients only once it is a voter.
-  const promoted = Promise.resolve(joiner?.promote(member))
+  const promoted = Promise.resolve(promoter?.promote(member))
     .then(() => ready)
     .then(() => repair.noteReady());
   // A member that withdraws never becomes ready, but it must serve the client that saves its data.
