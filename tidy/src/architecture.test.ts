@@ -120,6 +120,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/threads',
     '@kv/backup',
     '@kv/bolt',
+    '@kv/client',
     '@kv/ctl',
     '@kv/engine',
     '@kv/member',

@@ -83,6 +83,20 @@ export function chooseHistory(
   );
 }
 
+/** Returns those of `histories` which show that another cluster has run after `restored`, or in its place. */
+export function historiesAfter(
+  restored: BackupHistory,
+  histories: readonly BackupHistory[],
+): readonly BackupHistory[] {
+  const own = histories.find(({ id }) => id === restored.id);
+  // The clocks of two clusters may differ, so a history that descends from the restored one counts whatever its time.
+  return histories.filter(
+    (each) =>
+      each !== own &&
+      (own === undefined || each.untilMs >= own.untilMs || each.origin?.parent?.id === own.id),
+  );
+}
+
 export const notInHistory = (history: BackupHistory, query: RestoreQuery): BackupError =>
   new BackupError(
     'missing',

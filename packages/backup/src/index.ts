@@ -3,12 +3,12 @@ export { AgeError, parseRecipients, readIdentities } from '@kv/age';
 export type { Identities, Recipients } from '@kv/age';
 export { Catalogue } from './catalogue.js';
 export type { MomentQuery } from './catalogue.js';
-export { parseQuery } from './choose-history.js';
+export { historiesAfter, parseQuery } from './choose-history.js';
 export type { RestoreQuery } from './choose-history.js';
 export { ContinuousBackup } from './continuous-backup.js';
 export type { BackupParts, BackupSettings } from './continuous-backup.js';
 export { deleteHistory } from './delete-history.js';
-export { describeGap, describeOrigin, describeSpans } from './describe.js';
+export { describeGap, describeHistories, describeOrigin, describeSpans } from './describe.js';
 export { withIdentities } from './encrypted-files.js';
 export { encryptionSpansOf } from './encryption-state.js';
 export { BackupError, LockedFile } from './errors.js';
@@ -21,6 +21,7 @@ export { lineageFile, lineageOfRestore } from './lineage.js';
 export { outlineFile } from './listing/saved-outlines.js';
 export { restoreMoment, storeIn } from './replay-run.js';
 export {
+  bumpAbove,
   checkFounderUrls,
   checkLaterUsers,
   checkRestoreSpace,
@@ -33,6 +34,7 @@ export type { RestorePoint, RestoreRequest } from './restore-point.js';
 export type { Run } from './runs.js';
 export type { BackupStatus, MomentStatus } from './status.js';
 export { openPlace, openTarget } from './target/open-target.js';
+export { parseBucket } from './target/s3.js';
 export type { BackupTarget, ScanRange, StoredFile } from './target/target.js';
 export { recordVerification } from './verification/record.js';
 export { runTrial } from './verification/restore-and-hash.js';

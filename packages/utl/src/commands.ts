@@ -1,6 +1,7 @@
 /** Every command of kvutl: usage, help texts and flags as etcdutl 3.7.1 has them. What is ours stands under a title of its own. */
 import { FlagError, pathText, type CommandSpec, type FlagSpec } from '@kv/ctl/grammar';
 import { acceptingClusterDir } from './cluster-backup.js';
+import { clusterCommand } from './cluster/commands.js';
 import type { UtilityCommand } from './utility.js';
 
 const text = (name: string, usage: string, value = ''): FlagSpec => ({
@@ -254,6 +255,7 @@ export const commandTree: CommandSpec<UtilityCommand> = {
   persistentFlags: globalFlags,
   groups: [BEYOND],
   commands: [
+    { ...clusterCommand, group: BEYOND },
     convertCommand,
     exportCommand,
     walCommand,

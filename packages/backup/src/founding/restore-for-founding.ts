@@ -15,7 +15,7 @@ import {
 import { SqliteBackend, StoreContents } from '@kv/mvcc';
 import { writeDatabase } from '@kv/snapshot';
 import type { Catalogue } from '../catalogue.js';
-import { historyNamed, type RestoreQuery } from '../choose-history.js';
+import { historiesAfter, historyNamed, type RestoreQuery } from '../choose-history.js';
 import { describeHistories } from '../describe.js';
 import { withIdentities } from '../encrypted-files.js';
 import { BackupError } from '../errors.js';
@@ -153,13 +153,7 @@ async function assertNotRestoredYet(
   const target = await openTarget(backupAddress);
   try {
     const { histories } = earlier.among(await target.list());
-    const own = histories.find(({ id }) => id === restored.id);
-    // The clocks of two clusters may differ, so a history that descends from the restored one counts whatever its time.
-    const later = histories.filter(
-      (each) =>
-        each !== own &&
-        (own === undefined || each.untilMs >= own.untilMs || each.origin?.parent?.id === own.id),
-    );
+    const later = historiesAfter(restored, histories);
     if (later.length === 0) return;
     throw new BackupError(
       'missing',

@@ -1,0 +1,10 @@
+/** The command group `kvutl cluster`. */
+import type { CommandSpec } from '@kv/ctl/grammar';
+import type { UtilityCommand } from '../utility.js';
+import { folderCommands } from './folder/commands.js';
+
+export const clusterCommand: CommandSpec<UtilityCommand> = {
+  use: 'cluster',
+  short: 'Sets up and maintains a cluster from one folder',
+  commands: [...folderCommands],
+};

@@ -1,0 +1,116 @@
+/** Declares the commands that write a cluster's folder. */
+import { FlagError, type CommandSpec, type FlagSpec } from '@kv/ctl/grammar';
+import type { UtilityCommand } from '../../utility.js';
+import type { FolderCommand } from './handlers.js';
+
+const text = (name: string, usage: string): FlagSpec => ({
+  name,
+  usage,
+  type: 'string',
+  default: '',
+});
+const yes = (name: string, usage: string): FlagSpec => ({
+  name,
+  usage,
+  type: 'bool',
+  default: false,
+});
+const list = (name: string, usage: string): FlagSpec => ({
+  name,
+  usage: `${usage} (may be repeated)`,
+  type: 'strings',
+  default: [],
+  isLiteral: true,
+});
+
+const days = text('days', 'Number of days for which new certificates are valid (default: 365)');
+const existingCa = [
+  text('ca-cert', 'Certificate of an existing CA, to use instead of a new one'),
+  text('ca-key', 'Private key of that CA, which is copied into the folder'),
+];
+
+/** In `usage`, an argument in angle brackets is required, and one with three dots may be repeated. */
+function command(
+  name: FolderCommand,
+  usage: string,
+  short: string,
+  flags: readonly FlagSpec[] = [],
+): CommandSpec<UtilityCommand> {
+  const required = usage.split('<').length - 1;
+  return {
+    use: `${name} ${usage}`,
+    short,
+    flags,
+    checkArgs: ({ length }) => {
+      if (length === required || (length > required && usage.endsWith('...'))) return;
+      throw new FlagError(`expects ${usage}, received ${length} arg(s)`);
+    },
+    load: async () => (await import('./handlers.js')).handlerOf(name),
+  };
+}
+
+export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
+  command(
+    'init',
+    '<folder> <name=host[:port][,alias]>...',
+    'Writes the certificates, keys and settings of a new production cluster',
+    [
+      text(
+        'backup',
+        'Target of an encrypted backup: s3://bucket/prefix, or a folder that all members share',
+      ),
+      list('set', 'A setting for all members, as for cluster set'),
+      ...existingCa,
+      days,
+    ],
+  ),
+  command(
+    'set',
+    '<folder> [setting=value]...',
+    'Sets a flag, such as log-level=debug, or a variable for all members',
+    [list('unset', 'Return this setting to the value that it has in a new cluster')],
+  ),
+  command(
+    'add',
+    '<folder> <name=host>',
+    'Adds a member to the running cluster, and writes its folder',
+  ),
+  command(
+    'replace',
+    '<folder> <name[=host]>',
+    'Replaces a member of the running cluster by an empty one, and writes its folder',
+  ),
+  command('remove', '<folder> <name>', 'Removes a member from the running cluster'),
+  command('issue', '<folder> <user>', 'Issues a certificate for an application', [
+    list(
+      'prefix',
+      'Also create the user in the running cluster, with access to the keys with this prefix',
+    ),
+    yes('read-only', 'Let the user only read those keys'),
+    list('role', 'Also create the user in the running cluster, with this existing role'),
+    yes('no-user', 'Leave out the common name, as the HTTP gateway and the gRPC proxy require'),
+    days,
+  ]),
+  command('renew', '<folder>', 'Renews the certificates of all members and users', [days]),
+  command('replace-ca', '<folder>', 'Takes the next step of replacing the CA without downtime', [
+    ...existingCa,
+    yes('users-updated', 'Confirm that all applications use the files of the previous step'),
+    yes('at-once', 'Replace an expired, lost or stolen CA in one step, with downtime'),
+  ]),
+  command(
+    'restore',
+    '<folder> [name=host]...',
+    "Checks the backup, and prepares the members' folders to restore it",
+    [
+      text(
+        'at',
+        'Restore this revision, a time such as 2030-01-31T12:00:00Z, or entry:INDEX (default: the newest state)',
+      ),
+      text('history', 'Restore this history (default: the newest; see snapshot list)'),
+      text('from', "Restore this continuous backup (default: the cluster's own)"),
+      text('backup', 'New, empty target for the backup of the restored cluster'),
+      list('identity', 'File with a secret key of the backup, to use instead of backup.key'),
+      yes('skip-check', 'Do not test the restore, because only the members can read the backup'),
+    ],
+  ),
+];

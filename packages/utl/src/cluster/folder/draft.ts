@@ -1,0 +1,59 @@
+/** The changes that a command will make. It collects them all first, so that an error in its input changes no file. */
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { failure } from '../../utility.js';
+import type { Ports } from './ports.js';
+
+export const digestOf = (text: string): string =>
+  createHash('sha256').update(text).digest('hex').slice(0, 16);
+
+export class Draft {
+  readonly ports: Ports;
+  /** What the operator should know about these changes. */
+  readonly notes: string[] = [];
+  readonly #changes: { readonly path: string; readonly text: string | undefined }[] = [];
+
+  constructor(ports: Ports) {
+    this.ports = ports;
+  }
+
+  /** The path as the operator would type it. */
+  shown(path: string): string {
+    return join(this.ports.dir, path);
+  }
+
+  read(path: string): string | undefined {
+    const change = this.#changes.findLast((each) => each.path === path);
+    return change === undefined ? this.ports.files.read(path) : change.text;
+  }
+
+  need(path: string): string {
+    const text = this.read(path);
+    if (text !== undefined) return text;
+    throw failure(
+      `this command needs ${this.shown(path)}; put it back from your copy of the folder`,
+    );
+  }
+
+  /** Undefined removes the file. */
+  put(path: string, text: string | undefined): void {
+    if (this.read(path) !== text) this.#changes.push({ path, text });
+  }
+
+  /** Like `put`, but first saves the present content in `retired`. Every key is written this way. */
+  supersede(path: string, text: string | undefined): void {
+    const old = this.read(path);
+    if (old !== undefined && old !== text) {
+      this.put(`retired/${digestOf(old)}-${path.replaceAll('/', '-')}`, old);
+    }
+    this.put(path, text);
+  }
+
+  /** Makes the changes in the order in which they were collected. */
+  write(): void {
+    for (const { path, text } of this.#changes.splice(0)) {
+      if (text === undefined) this.ports.files.remove(path);
+      else this.ports.files.write(path, text);
+    }
+  }
+}

@@ -1,0 +1,121 @@
+/** Reads the command lines of the folder's commands, and prints their reports. */
+import { readSecretKeys } from '@kv/age';
+import { errorOf } from '@kv/base';
+import { readSecretFile } from '@kv/base/secrets';
+import { ExitCode } from '@kv/ctl';
+import { fromText, toText, type FlagSet } from '@kv/ctl/grammar';
+import { textOfFile } from '@kv/wire';
+import { failure, type UtilityCommand } from '../../utility.js';
+import type { Credentials } from '../certificates/index.js';
+import type { Draft } from './draft.js';
+import { init } from './init.js';
+import { issue, renew } from './issue.js';
+import { add, remove, replace } from './membership.js';
+import type { Report } from './next-steps.js';
+import { readDescription, withFolder } from './open.js';
+import { noFolder } from './render.js';
+import { replaceCa } from './replace-ca.js';
+import { dropRestoreKeys, restore } from './restore.js';
+import { parseSettings, set, variableNamed } from './set.js';
+
+export type FolderCommand =
+  'init' | 'set' | 'add' | 'replace' | 'remove' | 'issue' | 'renew' | 'replace-ca' | 'restore';
+
+/** `args` are those after the folder. */
+type Handler = (draft: Draft, args: readonly string[], flags: FlagSet) => Report | Promise<Report>;
+
+const DAYS_MAX = 36_500;
+
+/** An empty value is an error, because an unset shell variable must not mean "no backup" or "the newest state". */
+function textOf(flags: FlagSet, name: string): string | undefined {
+  if (!flags.isSet(name)) return undefined;
+  if (flags.string(name) === '') throw failure(`--${name} must not be empty`);
+  return toText(flags.string(name));
+}
+
+const listOf = (flags: FlagSet, name: string): string[] => flags.strings(name).map(toText);
+
+function daysOf(flags: FlagSet): number | undefined {
+  const text = textOf(flags, 'days');
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= DAYS_MAX) return Number(text);
+  throw failure(`--days must be a number from 1 to ${DAYS_MAX}`);
+}
+
+function caOf(flags: FlagSet): Credentials | undefined {
+  if (!flags.isSet('ca-cert') && !flags.isSet('ca-key')) return undefined;
+  const read = (name: string): string => {
+    const path = textOf(flags, name);
+    if (path === undefined) throw failure('--ca-cert and --ca-key must be given together');
+    try {
+      return textOfFile(readSecretFile(path));
+    } catch (error) {
+      throw failure(`--${name}: ${errorOf(error).message}`, error);
+    }
+  };
+  return { cert: read('ca-cert'), key: read('ca-key') };
+}
+
+const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
+  init: (draft, members, flags) =>
+    init(draft, {
+      members,
+      backup: textOf(flags, 'backup'),
+      settings: parseSettings(listOf(flags, 'set'), process.env),
+      ca: caOf(flags),
+      days: daysOf(flags),
+    }),
+  set: (draft, args, flags) =>
+    set(draft, {
+      ...Object.fromEntries(listOf(flags, 'unset').map((name) => [variableNamed(name), undefined])),
+      ...parseSettings(args, process.env),
+    }),
+  add: (draft, [member = '']) => add(draft, member),
+  replace: (draft, [member = '']) => replace(draft, member),
+  remove: (draft, [name = '']) => remove(draft, name),
+  issue: (draft, [name = ''], flags) =>
+    issue(draft, name, {
+      prefixes: listOf(flags, 'prefix'),
+      roles: listOf(flags, 'role'),
+      isNameless: flags.bool('no-user'),
+      isReadOnly: flags.bool('read-only'),
+      days: daysOf(flags),
+    }),
+  renew: (draft, _, flags) => renew(draft, daysOf(flags)),
+  'replace-ca': (draft, _, flags) =>
+    replaceCa(draft, {
+      ca: caOf(flags),
+      areUsersUpdated: flags.bool('users-updated'),
+      isAtOnce: flags.bool('at-once'),
+    }),
+  restore: async (draft, members, flags) => {
+    const at = textOf(flags, 'at');
+    (await import('../../continuous-backup.js')).parseRestoreQuery(at ?? '');
+    const keys = await readSecretKeys(listOf(flags, 'identity'));
+    return restore(draft, {
+      members,
+      at,
+      history: textOf(flags, 'history'),
+      from: textOf(flags, 'from'),
+      backup: textOf(flags, 'backup'),
+      keys: keys.length === 0 ? undefined : `${keys.join('\n')}\n`,
+      skipsCheck: flags.bool('skip-check'),
+    });
+  },
+};
+
+export function handlerOf(name: FolderCommand): UtilityCommand {
+  return async ({ args: [dir = '', ...args], flags, io }) => {
+    const exists = dir !== '' && readDescription(dir) !== undefined;
+    if (!exists && /^$|^[^/\\]*=/.test(dir)) {
+      throw failure(`the first argument is the cluster's folder, and not ${JSON.stringify(dir)}`);
+    }
+    if (!exists && name !== 'init') throw noFolder(dir);
+    const report = await withFolder(dir, async (draft) => {
+      if (name !== 'init' && name !== 'restore') await dropRestoreKeys(draft);
+      return HANDLERS[name](draft, args, flags);
+    });
+    io.stdout(fromText(`${report.join('\n')}\n`));
+    return ExitCode.success;
+  };
+}

@@ -1,0 +1,87 @@
+/** The keys that never leave a cluster's folder: those of its CAs, of root and of the backup. */
+import { newKeyPair } from '@kv/age';
+import { failure, Hint } from '../../utility.js';
+import {
+  createAuthority,
+  describeCertificate,
+  loadAuthority,
+  type Authority,
+  type Credentials,
+} from '../certificates/index.js';
+import { checkBackupTarget, urlsOf, type MemberAddress } from './addresses.js';
+import type { Description } from './description.js';
+import type { Draft } from './draft.js';
+import type { Connection } from './ports.js';
+
+export const BACKUP_KEY_FILE = 'backup.key';
+
+/** Stores the operator's CA under this number, or else a new one. */
+export function putAuthority(draft: Draft, number: number, given: Credentials | undefined): void {
+  const { nowMs, newId } = draft.ports;
+  const { cert, key } =
+    given === undefined
+      ? createAuthority({ name: `etcd CA ${newId()}`, nowMs })
+      : loadAuthority({ ...given, nowMs });
+  draft.supersede(`ca/${number}/ca.key`, key);
+  draft.supersede(`ca/${number}/ca.crt`, cert);
+}
+
+/** The CA's own certificate without its issuers, which members must not trust. */
+export const certificateOfCa = (draft: Draft, number: number): string =>
+  draft.need(`ca/${number}/ca.crt`).replace(/(-----END CERTIFICATE-----).*/s, '$1\n');
+
+export const hasExpired = (draft: Draft, cert: string): boolean =>
+  describeCertificate(cert).expiresMs <= draft.ports.nowMs;
+
+export function authorityOf(draft: Draft, number: number): Authority {
+  const { nowMs, dir } = draft.ports;
+  const cert = draft.need(`ca/${number}/ca.crt`);
+  if (hasExpired(draft, cert)) {
+    const hint = new Hint(`run \`kvutl cluster replace-ca ${dir} --at-once\`.`);
+    throw failure(`the CA in ${draft.shown(`ca/${number}`)} has expired`, hint);
+  }
+  return loadAuthority({ cert, key: draft.need(`ca/${number}/ca.key`), nowMs });
+}
+
+/** The number of the CA that issues certificates. */
+export const signerOf = ({ ca, caStep }: Description): number => ((caStep ?? 0) < 2 ? ca : ca + 1);
+
+/** The content of every `ca.crt` of a member or a user. */
+export function trustedOf(draft: Draft, description: Description): string {
+  const { ca, caStep } = description;
+  const numbers = caStep === 1 || caStep === 2 ? [ca, ca + 1] : [signerOf(description)];
+  return numbers.map((number) => certificateOfCa(draft, number)).join('');
+}
+
+export function asRoot(draft: Draft, members: readonly MemberAddress[]): Connection {
+  const read = (name: string): string => draft.need(`users/root/${name}`);
+  return {
+    endpoints: members.map((member) => urlsOf(member).clientUrl),
+    tls: { ca: read('ca.crt'), cert: read('client.crt'), key: read('client.key') },
+  };
+}
+
+/** A cluster keeps the key of its backup when the target changes. */
+export async function withBackupTarget(
+  draft: Draft,
+  description: Description,
+  target: string,
+): Promise<Description> {
+  await checkBackupTarget(target);
+  const recipient = description.backup?.recipient ?? (await ensureBackupKey(draft));
+  return { ...description, backup: { target, recipient } };
+}
+
+async function ensureBackupKey(draft: Draft): Promise<string> {
+  const text = draft.read(BACKUP_KEY_FILE);
+  if (text === undefined) {
+    const { identity, recipient } = await newKeyPair();
+    draft.supersede(BACKUP_KEY_FILE, `# public key: ${recipient}\n${identity}\n`);
+    return recipient;
+  }
+  const recipient = /^# public key: (age1\w+)\s+AGE-SECRET-KEY-1\w{58}/m.exec(text)?.[1];
+  if (recipient !== undefined) return recipient;
+  throw failure(
+    `${draft.shown(BACKUP_KEY_FILE)} is not a key as age-keygen writes it; move it away`,
+  );
+}

@@ -1,0 +1,166 @@
+/**
+ * `kvutl cluster add`, `replace` and `remove`. They change the membership from the workstation, so no member needs a credential of root.
+ * Each changes the cluster before the folder, and can be repeated if it was interrupted in between.
+ */
+import type { Member } from '@kv/client';
+import { failure, Hint } from '../../utility.js';
+import {
+  checkMembers,
+  checkName,
+  formatMember,
+  parseMember,
+  urlsOf,
+  type MemberAddress,
+} from './addresses.js';
+import { memberNamed, type Description } from './description.js';
+import type { Draft } from './draft.js';
+import { asRoot } from './keys.js';
+import { doctorSteps, installSteps, sizeNotes, type Report } from './next-steps.js';
+import { load, manifestOf, render } from './render.js';
+
+/** A member has no name in the cluster until it has started. */
+const isPlaceOf = (member: MemberAddress, { name, peerUrls }: Member): boolean =>
+  name === member.name || peerUrls.includes(urlsOf(member).peerUrl);
+
+const describe = ({ name, peerUrls }: Member): string =>
+  `${name || 'a member that has not started'} at ${peerUrls.join(',')}`;
+
+const listNotes = (description: Description): Report => [
+  '',
+  `Give your applications the new endpoints: ${description.members.map((each) => urlsOf(each).clientUrl).join(',')}`,
+  description.members.length === 2
+    ? "Install the other member's folder again too, so that both have the new list of members."
+    : 'The other members keep running, and get the new list of members with their next install.',
+  ...sizeNotes(description),
+];
+
+/** Makes `member` a learner, in place of `former`. It checks for obstacles first, so that it does not remove a member in vain. */
+async function enrol(
+  draft: Draft,
+  { members }: Description,
+  member: MemberAddress,
+  former?: MemberAddress,
+): Promise<void> {
+  const { cluster } = draft.ports;
+  const root = asRoot(
+    draft,
+    members.filter(({ name }) => name !== member.name),
+  );
+  const running = await cluster.members(root);
+  const leaving = running.filter((each) => former !== undefined && isPlaceOf(former, each));
+  for (const other of running.filter((each) => !leaving.includes(each))) {
+    const removal = `\`kvctl member remove ${other.id.toString(16)}\``;
+    if (isPlaceOf(member, other) && other.name !== '') {
+      throw failure(
+        `the cluster already has ${describe(other)}`,
+        new Hint(`choose another name and address, or run ${removal}.`),
+      );
+    }
+    if (!isPlaceOf(member, other) && other.isLearner) {
+      throw failure(
+        `members join one at a time, and ${describe(other)} is still a learner`,
+        new Hint(`install that member first. If it will never start, run ${removal}.`),
+      );
+    }
+  }
+  // A dead voter counts towards the size of the majority, so it leaves first.
+  for (const { id } of leaving) await cluster.remove(root, id);
+  await cluster.addLearner(root, urlsOf(member).peerUrl);
+}
+
+export async function add(draft: Draft, argument: string): Promise<Report> {
+  const { cluster, newId, dir } = draft.ports;
+  const member = { ...parseMember(argument), dataId: newId() };
+  let description = load(draft);
+  const listed = description.members.find(({ name }) => name === member.name);
+  if (listed === undefined) {
+    description = { ...description, members: [...description.members, member] };
+    checkMembers(description.members);
+    render(draft, description);
+    await enrol(draft, description, member);
+    draft.write();
+  } else {
+    const isRepeated =
+      formatMember(listed) === formatMember(member) &&
+      (await cluster.members(asRoot(draft, description.members))).some((each) =>
+        isPlaceOf(listed, each),
+      );
+    if (!isRepeated) {
+      throw failure(
+        `${dir} already has ${formatMember(listed)}`,
+        new Hint(
+          `to bring it back or to move it, run \`kvutl cluster replace ${dir} ${argument}\`.`,
+        ),
+      );
+    }
+  }
+  return [
+    `${member.name} is added. It votes once it has started and caught up.`,
+    ...installSteps(draft, [member]),
+    ...doctorSteps(draft),
+    ...listNotes(description),
+  ];
+}
+
+/** `argument` is a name, or a name with a new address. */
+export async function replace(draft: Draft, argument: string): Promise<Report> {
+  const { cluster, newId } = draft.ports;
+  const description = load(draft);
+  const address = argument.includes('=') ? parseMember(argument) : undefined;
+  const former = memberNamed(description, address?.name ?? argument);
+  const { name } = former;
+  if (description.members.length === 1) {
+    throw failure(
+      `${name} is the only member, so no other has its data; use \`kvutl cluster restore\``,
+    );
+  }
+  const member = { ...former, ...address, dataId: newId() };
+  const next = {
+    ...description,
+    members: description.members.map((each) => (each === former ? member : each)),
+  };
+  checkMembers(next.members);
+  const hasMoved = urlsOf(member).peerUrl !== urlsOf(former).peerUrl;
+  // Otherwise, repeating the command would remove the replacement.
+  if ((await cluster.probe(asRoot(draft, [former]))).outcome === 'serves') {
+    throw failure(
+      `${name} is running at ${urlsOf(former).clientUrl}; to replace it all the same, stop it first`,
+    );
+  }
+  render(draft, next);
+  await enrol(draft, next, member, former);
+  draft.write();
+  return [
+    `${name} is replaced. The cluster refuses its old data, and has one voter fewer until the new ${name} has caught up.`,
+    ...installSteps(draft, [member], '--set-aside-data'),
+    ...doctorSteps(draft),
+    ...(hasMoved ? listNotes(next) : []),
+  ];
+}
+
+export async function remove(draft: Draft, name: string): Promise<Report> {
+  const { cluster } = draft.ports;
+  checkName(name, 'member');
+  const description = load(draft);
+  const next = {
+    ...description,
+    members: description.members.filter((each) => each.name !== name),
+  };
+  if (manifestOf(draft, name)?.isRemoved !== true) {
+    const member = memberNamed(description, name);
+    if (next.members.length === 0)
+      throw failure(`${name} is the only member, and cannot be removed`);
+    render(draft, next);
+    const root = asRoot(draft, next.members);
+    for (const each of await cluster.members(root)) {
+      if (isPlaceOf(member, each)) await cluster.remove(root, each.id);
+    }
+    draft.write();
+  }
+  return [
+    `${name} is removed, and exits by itself. Its machine still has its key and a copy of the data.`,
+    'If it runs under systemd, run this on its machine:',
+    '  systemctl disable --now etcd',
+    ...listNotes(next),
+  ];
+}

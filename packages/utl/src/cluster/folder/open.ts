@@ -1,0 +1,39 @@
+/** Connects the commands on a cluster's folder to the disk, the clock and the network. */
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { systemClock } from '@kv/base';
+import { DESCRIPTION_FILE, parseDescription, type Description } from './description.js';
+import { diskFiles, lockFolder } from './disk.js';
+import { Draft } from './draft.js';
+import { init, type InitOptions } from './init.js';
+import type { Report } from './next-steps.js';
+import { runningCluster } from './running-cluster.js';
+import { set, type Settings } from './set.js';
+
+/** Runs `work` under the folder's lock. */
+export async function withFolder(
+  dir: string,
+  work: (draft: Draft) => Report | Promise<Report>,
+): Promise<Report> {
+  using _lock = lockFolder(dir);
+  const draft = new Draft({
+    dir,
+    files: diskFiles(dir),
+    cluster: runningCluster,
+    nowMs: systemClock.wallMs(),
+    newId: () => randomBytes(8).toString('hex'),
+    tryRestore: async (trial) => (await import('./try-restore.js')).tryRestore(trial),
+  });
+  return [...(await work(draft)), ...draft.notes];
+}
+
+export function readDescription(dir: string): Description | undefined {
+  const text = diskFiles(dir).read(DESCRIPTION_FILE);
+  return text === undefined ? undefined : parseDescription(text, join(dir, DESCRIPTION_FILE));
+}
+
+export const createCluster = (dir: string, options: InitOptions): Promise<Report> =>
+  withFolder(dir, (draft) => init(draft, options));
+
+export const changeSettings = (dir: string, changes: Settings): Promise<Report> =>
+  withFolder(dir, (draft) => set(draft, changes));

@@ -1,0 +1,85 @@
+/** `kvutl cluster set`: changes a setting of all members. */
+import { variableOf } from '@kv/base/recipe';
+import { failure } from '../../utility.js';
+import type { Description } from './description.js';
+import type { Draft } from './draft.js';
+import { withBackupTarget } from './keys.js';
+import { backupSteps, installSteps, type Report } from './next-steps.js';
+import { load, render } from './render.js';
+
+/** Values by the names of their variables. Undefined returns a variable to the recipe, or to its default. */
+export type Settings = Readonly<Record<string, string | undefined>>;
+
+const REFUSALS: readonly (readonly [RegExp, string])[] = [
+  [/^ETCD_(NAME|ADVERTISE_CLIENT_URLS|INITIAL_ADVERTISE_PEER_URLS)$/, 'each member has its own'],
+  [
+    /^ETCD_(INITIAL_CLUSTER.*|JOIN)$/,
+    'change the members with `kvutl cluster add`, `replace` and `remove`',
+  ],
+  [/^ETCD_INITIAL_RESTORE_/, 'use `kvutl cluster restore`'],
+  [/^ETCD_FORCE_NEW_CLUSTER$/, 'each of them would become a cluster of its own'],
+  [/^ETCD_CONFIG_FILE$/, 'they would ignore all their other settings'],
+  [
+    /^ETCD_WAL_DIR$/,
+    'a cluster that begins with root or from a backup keeps its WAL in the data directory',
+  ],
+];
+
+/** Accepts the name of a variable, or that of a flag without its dashes. */
+export function variableNamed(name: string): string {
+  if (/^[A-Z][A-Z\d_]*$/.test(name)) return name;
+  if (/^[a-z][a-z\d-]*$/.test(name)) return variableOf({ flag: name });
+  throw failure(
+    `${JSON.stringify(name)} is neither a flag such as log-level nor a variable such as AWS_REGION`,
+  );
+}
+
+/** Reads `NAME=VALUE` arguments. A bare name takes its value from `env`, which keeps a secret off the command line. */
+export function parseSettings(args: readonly string[], env: Settings): Settings {
+  return Object.fromEntries(
+    args.map((argument) => {
+      const [given = '', ...parts] = argument.split('=');
+      const name = variableNamed(given);
+      const value = (parts.length > 0 ? parts.join('=') : env[given]) ?? '';
+      if (value !== '') return [name, value];
+      throw failure(
+        `${given} has no value: write ${given}=VALUE, or remove the setting with --unset`,
+      );
+    }),
+  );
+}
+
+export async function withSettings(
+  draft: Draft,
+  description: Description,
+  changes: Settings,
+): Promise<Description> {
+  const { ETCD_BACKUP_DIR: target, ...others } = changes;
+  const settings = new Map(Object.entries(description.settings));
+  for (const [name, value] of Object.entries(others)) {
+    if (value === undefined) {
+      settings.delete(name);
+      continue;
+    }
+    const reason = REFUSALS.find(([names]) => names.test(name))?.[1];
+    if (reason !== undefined) throw failure(`${name} cannot be set for all members: ${reason}`);
+    settings.set(name, value);
+  }
+  const next = { ...description, settings: Object.fromEntries(settings) };
+  if (target !== undefined) return withBackupTarget(draft, next, target);
+  return 'ETCD_BACKUP_DIR' in changes ? { ...next, backup: undefined } : next;
+}
+
+export async function set(draft: Draft, changes: Settings): Promise<Report> {
+  const overrides = Object.keys(changes);
+  if (overrides.length === 0)
+    throw failure('name a setting, as in log-level=debug, or give --unset');
+  const next = await withSettings(draft, load(draft), changes);
+  render(draft, next, { overrides });
+  draft.write();
+  return [
+    `The settings are written: ${overrides.join(', ')}.`,
+    ...('ETCD_BACKUP_DIR' in changes ? backupSteps(draft, next) : []),
+    ...installSteps(draft, next.members),
+  ];
+}
