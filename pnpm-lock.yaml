@@ -1349,6 +1349,9 @@ importers:
       '@kv/bolt':
         specifier: workspace:*
         version: link:../bolt
+      '@kv/client':
+        specifier: workspace:*
+        version: link:../client
       '@kv/ctl':
         specifier: workspace:*
         version: link:../ctl

@@ -52,7 +52,7 @@ export function issueMember(
 /** The common name is the user's name. The certificate is not valid for a server. */
 export function issueUser(
   authority: Authority,
-  { name, ...lifetime }: { readonly name: string } & Lifetime,
+  { name, ...lifetime }: { readonly name: string | undefined } & Lifetime,
 ): Credentials {
   return issue(authority, { commonName: name, hosts: [], usages: ['client'] }, lifetime);
 }

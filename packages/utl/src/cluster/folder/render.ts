@@ -156,7 +156,7 @@ class Renderer {
   }
 
   #user(name: string): void {
-    const commonName = this.#description.nameless?.includes(name) === true ? '' : name;
+    const commonName = this.#description.nameless?.includes(name) === true ? undefined : name;
     this.#credentials(`users/${name}`, 'client', false, (ca, lifetime) =>
       issueUser(ca, { name: commonName, ...lifetime }),
     );
