@@ -104,7 +104,7 @@ it('cures unequal quotas, and a backup and autopilot that only one member has', 
   for (const check of ['quota', 'backup', 'autopilot']) await expectPassed(kvctl, check);
 });
 
-it('has no finding for three members with autopilot and a backup', async () => {
+it('misses only the rest of the recipe on three members with autopilot and a backup', async () => {
   using directory = temporaryDirectory();
   const args = [
     '--autopilot',
@@ -114,8 +114,8 @@ it('has no finding for three members with autopilot and a backup', async () => {
   await using cluster = await Cluster.start({ args: [HEARTBEAT, ...args] });
   const member = cluster.member(0);
   await eventually(async () => {
-    const { code, findings, checks } = await examine(kvctlFor(member));
-    expect([code, findings]).toEqual([0, []]);
+    const { code, ids, checks } = await examine(kvctlFor(member));
+    expect([code, ids]).toEqual([0, ['recipe']]);
     expect(checks.filter(({ status }) => status !== 'passed')).toEqual([]);
   });
 });

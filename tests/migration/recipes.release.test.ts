@@ -46,7 +46,7 @@ function folder(): string {
 
 async function expectHealthy(member: Member): Promise<void> {
   // These follow from the migration itself, or from a busy test machine.
-  const accepted = /^(mixed-versions|backup-|slow-|frequent-elections|compaction-missing)/;
+  const accepted = /^(recipe|mixed-versions|backup-|slow-|frequent-elections|compaction-missing)/;
   await eventually(async () => {
     const { findings, checks, examined } = await doctor(member);
     expect(examined).toHaveLength(3);

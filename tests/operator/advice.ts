@@ -26,6 +26,7 @@ export interface Finding {
 /** The findings that follow from the seed's features or from a busy test machine, and not from an action. */
 const ACCEPTED = [
   ...[
+    'recipe',
     'mixed-versions',
     'autopilot-partial',
     'repair-disabled',

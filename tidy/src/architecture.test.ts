@@ -90,6 +90,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/sizes',
     '@kv/base/terminal',
     '@kv/base/preflight',
+    '@kv/base/recipe',
     '@kv/cli',
     '@kv/client',
     '@kv/proto',

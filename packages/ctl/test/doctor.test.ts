@@ -1,5 +1,6 @@
 /** Goal: the judgements of `doctor` that real processes cannot show cheaply, and the form of its commands. Method: plant them in facts. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { FIXED_SETTINGS } from '@kv/base/recipe';
 import { flagSetOf, pathText } from '@kv/cli';
 import { describe, expect, it } from 'vitest';
 import { findKvctlCommand } from '../src/commands/find.js';
@@ -9,12 +10,13 @@ import { diagnose, type Diagnosis } from '../src/doctor/judge/diagnose.js';
 import type {
   Backup,
   EndpointFacts,
+  Facts,
   Member,
   Metrics,
   PeerCertificate,
   Status,
 } from '../src/doctor/judge/facts.js';
-import { SEVERITIES } from '../src/doctor/judge/finding.js';
+import { SEVERITIES, type FindingId } from '../src/doctor/judge/finding.js';
 
 const NOW_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
@@ -27,8 +29,14 @@ interface Change {
   readonly peerCertificate?: PeerCertificate;
 }
 
-/** Judges a healthy cluster with one change for each member. The first member leads. */
-function judge(...changes: readonly Change[]): Diagnosis {
+const LIMITS = { backupAgeMs: 600_000, verificationAgeMs: 48 * HOUR_MS };
+
+/** The cluster has no autopilot and no encryption, so the note about the recipe is left to its own tests. */
+const judge = (...changes: readonly Change[]): Diagnosis =>
+  diagnose(factsOf(changes), LIMITS, ['recipe']);
+
+/** Describes a healthy cluster with one change for each member. The first member leads. */
+function factsOf(changes: readonly Change[]): Facts {
   const ids = ['a', 'b', 'c', 'd'].slice(0, Math.max(3, changes.length));
   const members = ids.map((id, at) => ({
     ...{ id, name: id, isLearner: false },
@@ -67,6 +75,7 @@ function judge(...changes: readonly Change[]): Diagnosis {
       clientMemory: undefined,
       otherBackupHistories: 0,
       hasAutopilot: false,
+      recipeFlags: {},
       repairsInProgress: [],
       repairsRefused: [],
       damage: [],
@@ -100,8 +109,7 @@ function judge(...changes: readonly Change[]): Diagnosis {
     };
   });
   const peerCertificates = changes.flatMap((change) => change.peerCertificate ?? []);
-  const facts = { nowMs: NOW_MS, endpoints, peerCertificates, localCertificates: [] };
-  return diagnose(facts, { backupAgeMs: 600_000, verificationAgeMs: 48 * HOUR_MS });
+  return { nowMs: NOW_MS, endpoints, peerCertificates, localCertificates: [] };
 }
 
 const failed = { failure: { kind: 'unreachable', reason: 'no response in time' } } as const;
@@ -514,7 +522,7 @@ describe('the judgement', () => {
     const folder = new URL('../src/doctor/judge/', import.meta.url);
     for (const name of readdirSync(folder)) {
       expect(readFileSync(new URL(name, folder), 'utf8')).not.toMatch(
-        /from '(?!\.\/|@kv\/base\/preflight')|\bBuffer\b|Date\.now/,
+        /from '(?!\.\/|@kv\/base\/(preflight|recipe)')|\bBuffer\b|Date\.now/,
       );
     }
   });
@@ -951,4 +959,132 @@ it('reports each certificate once, with the members and flags that use it', () =
     ),
     expect.stringMatching(/--trusted-ca-file of .*--peer-trusted-ca-file of /),
   ]);
+});
+
+describe('the recipe', () => {
+  const flags = [
+    ...FIXED_SETTINGS.map(({ flag }) => flag),
+    'client-cert-auth',
+    'peer-client-cert-auth',
+    'peer-cert-allowed-cn',
+  ];
+  const encryption = { recipients: 'r', isInUse: true, plainFiles: 0, checkedAtMs: NOW_MS };
+  const lacking = (missing: readonly string[], more: Change = {}): Change => ({
+    backup: { encryption },
+    ...more,
+    state: {
+      recipeFlags: Object.fromEntries(flags.map((flag) => [flag, !missing.includes(flag)])),
+      hasAutopilot: !missing.includes('autopilot'),
+      hasAuthentication: true,
+      compactedAtMs: 0,
+      ...more.state,
+    },
+  });
+  const whole = lacking([]);
+  const all = (change: Change): Change[] => [change, change, change];
+  const examine = (changes: readonly Change[]): Diagnosis => diagnose(factsOf(changes), LIMITS);
+  const evidenceOf = (changes: readonly Change[]): readonly string[] | undefined =>
+    examine(changes).findings.find(({ id }) => id === 'recipe')?.evidence;
+
+  it('is one note that names the members which differ', () => {
+    const { status, findings } = examine([
+      lacking(['compression']),
+      lacking(['compression', 'step-aside']),
+      lacking(['compression']),
+    ]);
+    expect(status).toBe('ok');
+    expect(findings).toMatchObject([
+      {
+        summary:
+          'The cluster lacks these parts of the production recipe: stepping aside, compression.',
+        evidence: [
+          '--step-aside is missing on member b (b)',
+          '--compression is missing on every member',
+        ],
+        restarts: [],
+      },
+    ]);
+    expect(findings[0]?.advice).toContain('kubeadm');
+  });
+
+  it.each<[string, Change]>([
+    ...flags.map((flag): [string, Change] => [`--${flag}`, lacking([flag])]),
+    ['authentication is off', lacking([], { state: { hasAuthentication: false } })],
+    ['--backup-recipient', lacking([], { backup: {} })],
+    ['TLS at a peer URL', lacking([], { member: { peerUrls: ['http://127.0.0.1:2380'] } })],
+    [
+      'revision-times as disabled',
+      lacking([], { endpoint: { disabledFeatures: { value: ['revision-times'] } } }),
+    ],
+  ])('reports %s', (text, change) => {
+    expect(evidenceOf(all(change))).toEqual([expect.stringContaining(text)]);
+  });
+
+  it.each<[FindingId, Change[]]>([
+    ['autopilot-partial', [whole, whole, lacking(['autopilot'])]],
+    ['plaintext', all(lacking(['peer-client-cert-auth'], plainPeer))],
+    ['mixed-tls', [whole, whole, lacking([], plainPeer)]],
+    [
+      'compaction-missing',
+      all(lacking(['auto-compaction-retention'], { state: { revision: 50_000, quotaBytes: -1 } })),
+    ],
+    [
+      'backup-missing',
+      all(lacking([], { endpoint: { backup: { failure: { kind: 'absent', reason: '' } } } })),
+    ],
+    ['backup-older-release', [whole, whole, lacking([], { backup: {} })]],
+  ])('does not repeat %s, even if that is ignored', (id, changes) => {
+    expect(idsOf(examine(changes))).toEqual([id]);
+    expect(idsOf(diagnose(factsOf(changes), LIMITS, [id]))).toEqual([]);
+  });
+
+  it('accepts the compactions of Kubernetes, but not those of one member', () => {
+    const compacted = lacking(['auto-compaction-retention'], { state: { compactedAtMs: NOW_MS } });
+    expect(evidenceOf(all(compacted))).toBeUndefined();
+    expect(evidenceOf([whole, whole, compacted])).toHaveLength(1);
+  });
+
+  it('claims nothing about an older release, a silent member or etcd', () => {
+    const older: Change = { ...whole, state: { hasAutopilot: true, recipeFlags: undefined } };
+    const statusWith = (third: Change): string | undefined =>
+      examine([whole, whole, third]).checks.find(({ name }) => name === 'recipe')?.status;
+    expect([whole, older, silent, { state: { isEtcd: true } }].map(statusWith)).toEqual([
+      'passed',
+      'incomplete',
+      'incomplete',
+      undefined,
+    ]);
+    expect(evidenceOf([lacking(['step-aside']), older, silent])).toEqual([
+      '--step-aside is missing on member a (a)',
+    ]);
+  });
+});
+
+describe("with a cluster's folder", () => {
+  const expiring = (source: string): Change[] => [
+    {
+      state: {
+        certificates: [{ source, subject: 'CN=a', notBeforeMs: 0, notAfterMs: NOW_MS + HOUR_MS }],
+      },
+    },
+  ];
+  const lonely: Change = { state: { connectedPeers: ['c'] } };
+
+  it.each<[FindingId, string | undefined, Change[]]>([
+    ['certificate-expiring', 'renew', expiring('--peer-cert-file')],
+    ['certificate-expiring', 'replace-ca', expiring('--trusted-ca-file')],
+    ['certificate-expiring', undefined, expiring('AWS_CA_BUNDLE')],
+    ['member-down', 'start', [lonely, silent]],
+    ['member-not-started', 'install', [lonely, { ...silent, member: { name: '' } }]],
+    ['repair-refused', 'replace', [{ state: { repairsRefused: ['b'] } }]],
+  ])('the advice for %s names the command %s', (id, command, changes) => {
+    const [usual, found] = [false, true].map((hasClusterFolder) =>
+      diagnose({ ...factsOf(changes), hasClusterFolder }, LIMITS).findings.find(
+        (each) => each.id === id,
+      ),
+    );
+    expect(usual?.advice).not.toContain('kvutl cluster');
+    expect(/kvutl cluster ([\w-]+)/.exec(found?.advice ?? '')?.[1]).toBe(command);
+    expect(found?.steps).toEqual([]);
+  });
 });

@@ -187,6 +187,9 @@ function describeMember(metrics: Metrics, parts: MeasuredParts): void {
     'The auth revision. It starts at 1 and rises with each change of users, roles or permissions.',
     () => auth.revision,
   );
+  metrics.gaugeOf('kv_auth_enabled', 'Whether authentication is enabled (1) or not (0).', () =>
+    auth.isEnabled ? 1 : 0,
+  );
   metrics.gaugeOf('etcd_server_is_learner', 'Whether this member is a learner.', () =>
     membership.find(memberId)?.isLearner === true ? 1 : 0,
   );

@@ -4,6 +4,7 @@ import type { Metrics, Observed, PrefixQuota, Usage } from '../judge/facts.js';
 const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
 const FREE = 'kv_disk_free_bytes';
 const FINDINGS = 'kv_integrity_finding';
+const RECIPE = 'kv_server_recipe_setting';
 const QUOTA_BYTES = 'kv_prefix_quota_used_bytes';
 
 /** A time beyond this range could not be printed as a date. */
@@ -176,6 +177,12 @@ export function metricsOf(families: Families): Observed<Metrics> {
     otherBackupHistories: one('kv_backup_other_histories'),
     otherBackupBytes: one('kv_backup_other_histories_bytes'),
     hasAutopilot: isOn('kv_autopilot_enabled'),
+    ...(families.has('kv_auth_enabled') && { hasAuthentication: one('kv_auth_enabled') === 1 }),
+    ...(families.has(RECIPE) && {
+      recipeFlags: Object.fromEntries(
+        all(RECIPE).map((series) => [labelOf(series, 'flag') ?? '', series.value === 1]),
+      ),
+    }),
     repairsInProgress: flaggedMembers('kv_repair_in_progress'),
     repairsRefused: flaggedMembers('kv_repair_refused'),
     ...(families.has(QUOTA_BYTES) && { prefixQuotas: prefixQuotasOf(families) }),

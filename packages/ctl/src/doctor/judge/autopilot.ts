@@ -10,6 +10,7 @@ import {
   type Cluster,
 } from './cluster.js';
 import type { Notes } from './finding.js';
+import { remedyInFolder } from './folder-advice.js';
 import { isConnectedToLeader } from './quorum.js';
 import { capitalized } from './text.js';
 
@@ -31,6 +32,7 @@ export function checkAutopilot(cluster: Cluster, notes: Notes): void {
       advice:
         'Check its disk, which is probably failing. Then replace the member: remove it, and add a new one with an empty data directory on a sound disk. A removed member cannot rejoin.',
       ...(isDown && { steps: [clusterStep(cluster, ['member', 'remove', id])] }),
+      ...remedyInFolder(cluster, 'failing'),
     });
   }
 }

@@ -15,6 +15,7 @@ import {
   type Responder,
 } from './cluster.js';
 import type { Finding, Limits, Notes } from './finding.js';
+import { remedyInFolder } from './folder-advice.js';
 import { bytesText, DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
 
 /** How a member's `error` begins to describe a failed restore verification. */
@@ -47,6 +48,7 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
       summary: 'The cluster keeps no continuous backup.',
       evidence,
       advice: `${advice} Ignore this if you save snapshots on a schedule.`,
+      ...remedyInFolder(cluster, 'noBackup'),
     });
     return;
   }

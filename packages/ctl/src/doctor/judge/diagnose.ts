@@ -1,4 +1,4 @@
-/** Runs every check on the facts. This folder imports only `@kv/base/preflight` and does no I/O, so that it also runs in a browser. */
+/** Runs every check on the facts. This folder imports only `@kv/base/preflight` and `@kv/base/recipe`, and does no I/O, so that it also runs in a browser. */
 import { checkAlarms } from './alarms.js';
 import { checkAutopilot } from './autopilot.js';
 import { checkBackup } from './backup.js';
@@ -25,6 +25,7 @@ import { checkMemory } from './memory.js';
 import { checkPrefixQuotas } from './prefix-quotas.js';
 import { checkPromotion } from './promotion.js';
 import { checkQuorum } from './quorum.js';
+import { checkRecipe } from './recipe.js';
 import { checkResources } from './resources.js';
 import { checkCompaction, checkQuota } from './space.js';
 import { checkBeforeTakeover, hasEtcd } from './takeover.js';
@@ -34,7 +35,13 @@ import { checkCertificates, checkEncryption } from './tls.js';
 import { checkVersions } from './versions.js';
 import { checkWatchers } from './watchers.js';
 
-type Check = (cluster: Cluster, notes: Notes, limits: Limits) => void;
+/** `found` has the findings of the checks before this one. */
+type Check = (
+  cluster: Cluster,
+  notes: Notes,
+  limits: Limits,
+  found: ReadonlySet<FindingId>,
+) => void;
 
 /** Scripts depend on these names. */
 const CHECKS: Readonly<Record<string, Check>> = {
@@ -65,15 +72,21 @@ const CHECKS: Readonly<Record<string, Check>> = {
   backup: checkBackup,
 };
 
+const recipe: Check = (cluster, notes, _, found) => {
+  checkRecipe(cluster, notes, found);
+};
+
 /**
  * A follower is always one member, fails linearizable reads whenever its source is down, and compacts by itself. The advice of the checks
- * for those subjects would be wrong for it.
+ * for those subjects would be wrong for it. The recipe applies only after a migration or a promotion.
  */
 function checksOf(cluster: Cluster): readonly (readonly [string, Check])[] {
   const { responders } = cluster;
   const all = Object.entries(CHECKS);
   if (hasEtcd(cluster)) all.push(['takeover', checkBeforeTakeover]);
-  if (!responders.some(({ endpoint }) => endpoint.now.metrics.value?.following)) return all;
+  if (!responders.some(({ endpoint }) => endpoint.now.metrics.value?.following)) {
+    return hasEtcd(cluster) ? all : [...all, ['recipe', recipe]];
+  }
   const others = all.filter(([name]) => !['quorum', 'members', 'compaction'].includes(name));
   return [...others, ['follower', checkFollower], ['promotion', checkPromotion]];
 }
@@ -122,9 +135,11 @@ export function diagnose(
 ): Diagnosis {
   const cluster = clusterOf(facts);
   const findings: ReportedFinding[] = [];
+  const found = new Set<FindingId>();
   const checks = checksOf(cluster).map(([name, check]): CheckResult => {
     const notes = new Notes();
-    check(cluster, notes, limits);
+    check(cluster, notes, limits, found);
+    for (const { id } of notes.findings) found.add(id);
     const kept = notes.findings.filter(({ id }) => !ignored.includes(id));
     findings.push(...kept.map((finding) => reported(name, finding)));
     return { name, status: statusOf(notes, kept), notChecked: [...notes.gaps].map(printable) };

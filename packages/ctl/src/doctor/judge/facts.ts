@@ -38,6 +38,8 @@ export interface Facts {
   readonly peerCertificates: readonly PeerCertificate[];
   /** The certificates in the files of `--cert` and `--cacert`. */
   readonly localCertificates: readonly LocalCertificate[];
+  /** Whether the user has named a folder of `kvutl cluster init`. The advice then names the commands for that folder. */
+  readonly hasClusterFolder?: boolean;
 }
 
 export interface EndpointFacts {
@@ -203,6 +205,9 @@ export interface Metrics extends MemberState {
   readonly descriptors?: { readonly used: number; readonly limit: number };
   /** The certificates and CAs that the member uses. The source is the flag that names the file. */
   readonly certificates?: readonly (Certificate & { readonly source: string })[];
+  /** Whether the member has each flag of the production recipe. Absent for etcd, and for releases up to 0.4.0. */
+  readonly recipeFlags?: Readonly<Record<string, boolean>> | undefined;
+  readonly hasAuthentication?: boolean;
   readonly droppedLogLines?: number;
   /** Whether the member's installation has changed since it started. */
   readonly needsRestart?: boolean;

@@ -85,6 +85,7 @@ export const SEVERITIES = {
   'backup-plain-files': 'warning',
   'backup-recipients-differ': 'warning',
   'backup-older-release': 'warning',
+  recipe: 'info',
 } as const;
 
 export type FindingId = keyof typeof SEVERITIES;

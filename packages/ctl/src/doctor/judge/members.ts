@@ -13,6 +13,7 @@ import {
 } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
+import { remedyInFolder } from './folder-advice.js';
 import { checkHealth, ownJudgement } from './health.js';
 import { mustBeReplaced } from './integrity.js';
 import { checkLinks } from './links.js';
@@ -61,6 +62,7 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
           ? 'It runs, and the leader is connected to it, so wait until it has caught up. To see what it waits for, add its client URL to --endpoints.'
           : 'Start it with --initial-cluster-state=existing, and wait until it has caught up. If it was added by mistake, remove it.',
       ...removal,
+      ...(isConnected !== true && remedyInFolder(cluster, 'notStarted')),
     });
     return;
   }
@@ -79,6 +81,7 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
         : 'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
       // The member may be waiting for its repair where this machine cannot reach it, and a removal would end that.
       ...(isRepaired ? {} : removal),
+      ...remedyInFolder(cluster, isRepaired ? 'repairable' : 'down'),
     });
     return;
   }

@@ -10,6 +10,7 @@ import {
 } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
+import { GROW_IN_FOLDER } from './folder-advice.js';
 import { ownJudgement } from './health.js';
 import { counted } from './text.js';
 
@@ -107,10 +108,11 @@ function checkTolerance(
   for (const voter of unknown) notes.gap(`${labelOf(voter)} could not be examined`);
   const size = `a quorum is ${majority} of ${counted(voters.length, 'voter')}`;
   // etcd has no --join.
-  const grow =
+  const growByHand =
     cluster.leader?.endpoint.now.metrics.value?.isEtcd === false
       ? 'start a new member with `--join` and the client URL of a running one'
       : 'add a learner with `kvctl member add --learner`, start it, and promote it';
+  const grow = cluster.facts.hasClusterFolder === true ? GROW_IN_FOLDER : growByHand;
   // A repair takes a voter away for a while, and brings it back.
   const isRepairing = cluster.repairing.size > 0;
   if (voters.length === 1 && !isRepairing) {

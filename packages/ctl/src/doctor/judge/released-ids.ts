@@ -7,6 +7,7 @@ import type { Facts } from './facts.js';
 import type { FindingId, Limits } from './finding.js';
 
 type LaterId =
+  | 'recipe'
   | 'prefix-quota-nearly-full'
   | 'prefix-history-large'
   | 'cluster-forked'
@@ -54,6 +55,7 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'takeover-refused': 'mixed-versions',
   'takeover-risk': 'mixed-versions',
   'member-waiting': 'member-down',
+  recipe: 'single-voter',
   follower: 'single-voter',
   'follower-lagging': 'member-lagging',
   'follower-history-short': 'quota-nearly-full',

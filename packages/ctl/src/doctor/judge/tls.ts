@@ -1,6 +1,6 @@
 /** Checks the certificates, and that traffic between machines is encrypted. */
 import { everyMetrics, labelOf, listedMembers, type Cluster } from './cluster.js';
-import type { Certificate, ServerCertificate } from './facts.js';
+import type { Certificate, Facts, Member, ServerCertificate } from './facts.js';
 import type { Notes } from './finding.js';
 import { DAY_MS, durationText, timeText } from './text.js';
 import { isLocal, isTlsUrl } from './urls.js';
@@ -16,20 +16,32 @@ const RENEW_AUTHORITY =
 const RENEW_SELF_SIGNED =
   'One member at a time, stop it, delete the folder fixtures in its data directory, and start it. It then generates new certificates.';
 
+const INSTALL =
+  'copy the folder of each member to its machine, and run `kvutl cluster install` on it there';
+const RENEW_IN_FOLDER = `Run \`kvutl cluster renew\` on the cluster's folder. Then ${INSTALL}. Give the applications their new certificates too.`;
+const REPLACE_CA_IN_FOLDER = `Run \`kvutl cluster replace-ca\` on the cluster's folder, which makes one step at a time and prints the next. After each step, ${INSTALL}. If the CA has already expired, add --at-once.`;
+
+/** Returns the advice for a certificate that `kvutl cluster` manages, by the flag that names its file. */
+function renewalInFolder(flag: string): string | undefined {
+  if (/^--(cert|(peer-)?cert-file)$/.test(flag)) return RENEW_IN_FOLDER;
+  return /^--(cacert|(peer-)?trusted-ca-file)$/.test(flag) ? REPLACE_CA_IN_FOLDER : undefined;
+}
+
 /** One place where a certificate was found. */
 interface Use {
   readonly certificate: Certificate;
   readonly place: string;
-  readonly advice: string;
+  /** The flag or variable that names its file. */
+  readonly source: string;
   readonly isServed?: boolean;
   readonly isReported?: boolean;
 }
 
 export function checkCertificates(cluster: Cluster, notes: Notes): void {
-  const { endpoints, peerCertificates, localCertificates, nowMs } = cluster.facts;
+  const { endpoints, peerCertificates, localCertificates } = cluster.facts;
   const uses: Use[] = [];
   const checkServer = (url: string, certificate: ServerCertificate): void => {
-    uses.push({ certificate, place: `at ${url}`, advice: RENEW_SERVER, isServed: true });
+    uses.push({ certificate, place: `at ${url}`, source: '--cert-file', isServed: true });
     checkIdentity(url, certificate, notes);
   };
   for (const { url, certificate } of endpoints) {
@@ -40,9 +52,7 @@ export function checkCertificates(cluster: Cluster, notes: Notes): void {
     else notes.gap(`the peer certificate at ${url} is unavailable: ${certificate.failure.reason}`);
   }
   for (const certificate of localCertificates) {
-    const advice =
-      certificate.flag === '--cert' ? 'Have a new client certificate issued.' : RENEW_AUTHORITY;
-    uses.push({ certificate, place: `in ${certificate.flag}`, advice });
+    uses.push({ certificate, place: `in ${certificate.flag}`, source: certificate.flag });
   }
   uses.push(...reportedUses(cluster, notes));
   const keyOf = ({ certificate }: Use): string =>
@@ -50,7 +60,7 @@ export function checkCertificates(cluster: Cluster, notes: Notes): void {
   for (const key of new Set(uses.map(keyOf))) {
     checkValidity(
       uses.filter((use) => keyOf(use) === key),
-      nowMs,
+      cluster.facts,
       notes,
     );
   }
@@ -62,13 +72,15 @@ function reportedUses(cluster: Cluster, notes: Notes): readonly Use[] {
     (metrics.certificates ?? []).map((certificate) => ({
       certificate,
       place: `in ${certificate.source} of ${label}`,
-      advice: renewalOf(certificate.source),
+      source: certificate.source,
       isReported: true,
     })),
   );
 }
 
 function renewalOf(source: string): string {
+  if (source === '--cert') return 'Have a new client certificate issued.';
+  if (source === '--cacert') return RENEW_AUTHORITY;
   if (source.endsWith('auto-tls')) return RENEW_SELF_SIGNED;
   if (source === 'AWS_CA_BUNDLE')
     return "Put the S3 server's next CA into that file, and restart the member.";
@@ -77,12 +89,18 @@ function renewalOf(source: string): string {
 }
 
 /** Makes at most one finding for all uses of one certificate. */
-function checkValidity([first, ...others]: readonly Use[], nowMs: number, notes: Notes): void {
+function checkValidity(
+  [first, ...others]: readonly Use[],
+  { nowMs, hasClusterFolder }: Facts,
+  notes: Notes,
+): void {
   if (first === undefined) return;
   const { subject, notBeforeMs, notAfterMs } = first.certificate;
   const what = `${first.isServed === true ? 'The' : 'A'} certificate ${first.place}`;
   // Only the member knows where its certificate comes from, and so how to renew it.
-  const { advice } = [first, ...others].find(({ isReported }) => isReported === true) ?? first;
+  const { source } = [first, ...others].find(({ isReported }) => isReported === true) ?? first;
+  const advice =
+    (hasClusterFolder === true ? renewalInFolder(source) : undefined) ?? renewalOf(source);
   const evidence = [
     `${subject} is valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`,
     ...others.map(({ place }) => `it is used ${place}`),
@@ -125,6 +143,20 @@ function checkIdentity(url: string, certificate: ServerCertificate, notes: Notes
   }
 }
 
+type UrlField = 'clientUrls' | 'peerUrls';
+
+const isExposed = (url: string): boolean => !isTlsUrl(url) && !isLocal(url);
+
+/** A member may add a plaintext URL on loopback to its TLS URLs, so only a member without any TLS URL is the odd one. */
+function isMixed(members: readonly Member[], field: UrlField): boolean {
+  const lists = members.map((member) => member[field]).filter((urls) => urls.length > 0);
+  return new Set(lists.map((urls) => urls.some(isTlsUrl))).size > 1;
+}
+
+/** Whether `checkEncryption` has a finding about these URLs. */
+export const isReportedAsPlain = (members: readonly Member[], field: UrlField): boolean =>
+  isMixed(members, field) || members.some((member) => member[field].some(isExposed));
+
 export function checkEncryption(cluster: Cluster, notes: Notes): void {
   const members = listedMembers(cluster, notes);
   for (const [traffic, field] of [
@@ -132,18 +164,14 @@ export function checkEncryption(cluster: Cluster, notes: Notes): void {
     ['peer', 'peerUrls'],
   ] as const) {
     const urls = members.flatMap((member) => member[field].map((url) => ({ member, url })));
-    const plain = urls.filter(({ url }) => !isTlsUrl(url));
     const line = ({ member, url }: (typeof urls)[number]): string =>
       `${labelOf(member)} advertises ${url}`;
     const advice =
       traffic === 'client'
         ? 'Set --cert-file and --key-file, and write https:// in --listen-client-urls and --advertise-client-urls.'
         : 'One member at a time, set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, write https:// in --listen-peer-urls, and announce the new URL with `kvctl member update`.';
-    const exposed = plain.filter(({ url }) => !isLocal(url));
-    // A member may add a plaintext URL on loopback to its TLS URLs, so only a member without any TLS URL is the odd one.
-    const isMixed =
-      plain.length < urls.length && plain.some(({ member }) => !member[field].some(isTlsUrl));
-    if (isMixed) {
+    const exposed = urls.filter(({ url }) => isExposed(url));
+    if (isMixed(members, field)) {
       const summary = `Only some members use TLS for ${traffic} traffic.`;
       notes.find({ id: 'mixed-tls', summary, evidence: urls.map(line), advice });
     } else if (exposed.length > 0) {

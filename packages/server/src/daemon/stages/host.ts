@@ -16,6 +16,7 @@ import { LateRoutes } from '../late-routes.js';
 import { allOf, openListeners, type Listeners } from '../listeners.js';
 import { systemResolver } from '../names.js';
 import { serveProbes, type Probes } from '../probes.js';
+import { recipeMetrics } from '../recipe-metrics.js';
 import { StartError } from '../start-error.js';
 import { damageOf } from './decide.js';
 import type { StartOptions } from './options.js';
@@ -68,6 +69,7 @@ export function answerProbes(
   { listeners, metrics, clients }: Sockets,
 ): Probes {
   processMetrics(metrics, options.daemon.effectiveGates);
+  recipeMetrics(metrics, options.member, options.daemon);
   metrics.counterOf(
     'kv_log_dropped_lines_total',
     'Log lines that could not be written, because an output was stalled, closed or full.',
