@@ -261,7 +261,7 @@ export class Run {
       const daemonOf: ControlPlaneSetting['daemonOf'] = (name) => this.#daemonOf(name);
       this.rows.push(...(await compareControlPlanes({ options, daemonOf, say })));
       this.notes.push(
-        'control-plane: three members with mutual TLS and users, ours with --join, --autopilot, --compression and a continuous backup; every deployment converged, and the members agreed',
+        'control-plane: three members with the production recipe and an encrypted backup, of which etcd has mutual TLS, users and compaction; every deployment converged, and the members agreed',
       );
     });
   }

@@ -27,6 +27,11 @@ compaction:
   retention: 1h
 compression: false
 
+# production.values.yaml turns these on. The last two are durations.
+stepAside: false
+revisionTimes: ''
+idempotencyKeys: ''
+
 # The user root is created when the cluster is founded. Without existingSecret, the chart generates its password.
 auth:
   enabled: false

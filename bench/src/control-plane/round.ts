@@ -10,6 +10,7 @@ import {
   type ControlPlaneOptions,
 } from '@kv/harness/kubernetes';
 import { anonymousBytesOf, familyAnonymousBytesOf, familyMicrosOf } from '../proc.js';
+import { recipeFlags } from './recipe.js';
 
 export interface Plan {
   readonly nodes: number;
@@ -147,6 +148,11 @@ export async function runRound(
 ): Promise<Figures> {
   // The API server's own compaction would fall into a different phase in every round.
   const apiServerFlags = ['--etcd-compaction-interval=0'];
-  await using plane = await ControlPlane.start({ ...side, nodes: plan.nodes, apiServerFlags });
+  await using plane = await ControlPlane.start({
+    ...side,
+    recipe: recipeFlags,
+    nodes: plan.nodes,
+    apiServerFlags,
+  });
   return await new Round(plane, plan).run();
 }

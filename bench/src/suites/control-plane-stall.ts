@@ -10,6 +10,7 @@ import {
 } from '@kv/harness/kubernetes';
 import type { Comparison } from '../comparison.js';
 import { runContest } from '../contenders.js';
+import { recipeFlags } from '../control-plane/recipe.js';
 import { countReactions, REACTION_ROWS, type Reactions } from '../member-metrics.js';
 import type { ControlPlaneSetting } from './control-plane.js';
 
@@ -27,6 +28,7 @@ async function stallLeader(
 ): Promise<Figures> {
   await using plane = await ControlPlane.start({
     ...side,
+    recipe: recipeFlags,
     nodes: NODES,
     hasDiskFaults: true,
     hasDefaultLeases: true,

@@ -56,14 +56,28 @@
 {{- /* A survivor that turns out to have no data exits, and founds no empty cluster. */}}
 - --initial-cluster-state=existing
 - --autopilot
-{{- if .Values.compression }}
-- --compression
-{{- end }}
+{{- include "etcd.featureFlags" . }}
 {{- else }}
 {{- include "etcd.autonomyFlags" . }}
 {{- end }}
 {{- range .Values.extraFlags }}
 - {{ quote . }}
+{{- end }}
+{{- end -}}
+
+{{/* The optional features that etcd lacks. A takeover leaves them out. */}}
+{{- define "etcd.featureFlags" }}
+{{- if .Values.compression }}
+- --compression
+{{- end }}
+{{- if .Values.stepAside }}
+- --step-aside
+{{- end }}
+{{- with .Values.revisionTimes }}
+- --revision-times={{ . }}
+{{- end }}
+{{- with .Values.idempotencyKeys }}
+- --idempotency-keys={{ . }}
 {{- end }}
 {{- end -}}
 
@@ -82,9 +96,7 @@
 - --join-user=root
 - --join-password-file=/auth/password
 {{- end }}
-{{- if .Values.compression }}
-- --compression
-{{- end }}
+{{- include "etcd.featureFlags" . }}
 {{- with .Values.restore }}
 {{- if .enabled }}
 {{- $source := .existingClaim | empty | ternary (include "etcd.backupTarget" $) "/restore" }}

@@ -10,6 +10,7 @@ export {
   PATIENT_FLAGS,
   revisionOf,
   startProductionCluster,
+  type MemberSetup,
   storeAccessOf,
 } from './production-cluster.js';
 export { kubernetesProgram, needApiServer, needControlPlane } from './programs.js';

@@ -1,8 +1,9 @@
 /**
- * Three members as the guides for production and for Kubernetes set them up: mutual TLS, and users who log in with certificates. A program
+ * Three members with mutual TLS, and users who log in with certificates. Without the option `recipe`, a program
  * that has `--autopilot` also gets that, `--join`, `--compression` and a continuous backup to `cluster.path('backup')`.
  */
 import { join } from 'node:path';
+import type { TlsFiles } from '../certificates.js';
 import { TestClient } from '../client.js';
 import { Cluster } from '../cluster.js';
 import { run } from '../commands.js';
@@ -23,7 +24,16 @@ export const PATIENT_FLAGS: readonly string[] = [
 
 const MEMBER_NAME = 'etcd-member';
 
+export interface MemberSetup {
+  /** What the program prints for `--help`. */
+  readonly help: string;
+  readonly tls: TlsFiles;
+  readonly backupDir: string;
+}
+
 export interface ProductionOptions {
+  /** Returns the flags of the production recipe, which the harness may not import. The members then list each other as founders. */
+  readonly recipe?: ((setup: MemberSetup) => Promise<readonly string[]>) | undefined;
   readonly ports?: PortSource | undefined;
   /** The daemon. The default is `bin/etcd` of this workspace. */
   readonly program?: string | undefined;
@@ -65,12 +75,15 @@ export async function startProductionCluster(
 /** Returns the members' metrics URLs. */
 async function prepareMembers(
   cluster: Cluster,
-  { ports = freePorts, program = join(BIN, 'etcd'), memberFlags = [] }: ProductionOptions,
+  { ports = freePorts, program = join(BIN, 'etcd'), memberFlags = [], recipe }: ProductionOptions,
 ): Promise<readonly string[]> {
   const { stdout, stderr } = await run(program, ['--help']);
-  const hasAutopilot = (stdout + stderr).includes('--autopilot');
-  const features = ['--autopilot', '--compression', `--backup-dir=${cluster.path('backup')}`];
+  const [help, backupDir] = [stdout + stderr, cluster.path('backup')];
   const files = cluster.authority.issue(MEMBER_NAME);
+  const joins = recipe === undefined && help.includes('--autopilot');
+  const features = joins
+    ? ['--autopilot', '--compression', `--backup-dir=${backupDir}`]
+    : await recipe?.({ help, tls: files, backupDir });
   const credentials = cluster.authority.issue('root');
   const metricsUrls: string[] = [];
   for (const name of ['m1', 'm2', 'm3']) {
@@ -91,7 +104,7 @@ async function prepareMembers(
         '--initial-cluster-token=production-1',
         `--listen-metrics-urls=${metricsUrl}`,
         `--peer-cert-allowed-cn=${MEMBER_NAME}`,
-        ...(hasAutopilot ? features : []),
+        ...(features ?? []),
         ...memberFlags,
       ],
     });
@@ -99,7 +112,7 @@ async function prepareMembers(
     metricsUrls.push(metricsUrl);
   }
   for (const [n, member] of cluster.members.entries()) {
-    if (!hasAutopilot) member.clusterArgs = initialClusterArgs(cluster.members);
+    if (!joins) member.clusterArgs = initialClusterArgs(cluster.members);
     else if (n > 0) member.clusterArgs = [`--join=${cluster.clientUrls.join()}`];
   }
   return metricsUrls;

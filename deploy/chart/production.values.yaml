@@ -1,0 +1,20 @@
+# The production recipe, which docs/reference/recipe.md explains. Pass this file to every `helm install` and `helm upgrade` with --values,
+# before your own. The chart always sets strict founding and autopilot.
+
+# This needs cert-manager. To bring your own certificates, turn it off, and set tls.client and tls.peer with tls.peer.allowedCommonName.
+tls:
+  certManager: { enabled: true }
+auth: { enabled: true }
+
+stepAside: true
+compaction: { mode: periodic, retention: 1h }
+compression: true
+revisionTimes: 10s
+idempotencyKeys: 5m
+
+# Only you know the backup's target and its public key, so add them to your own values:
+#
+# backup:
+#   enabled: true
+#   s3Url: s3://BUCKET/PREFIX
+#   recipients: [age1...]
