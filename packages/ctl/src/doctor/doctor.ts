@@ -52,7 +52,11 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
   };
   try {
     const facts = await gather({ given, material, connect, roundMs, sampleMs });
-    const diagnosis = diagnose(facts, limits, ignored);
+    const diagnosis = diagnose(
+      { ...facts, hasClusterFolder: folder !== undefined },
+      limits,
+      ignored,
+    );
     printer.report(reportOf(diagnosis, (steps) => commandLine(steps, flags, environment, folder)));
     return EXIT_CODES[diagnosis.status];
   } finally {

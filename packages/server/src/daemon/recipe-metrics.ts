@@ -14,7 +14,9 @@ export function recipeMetrics(metrics: Metrics, member: MemberConfig, daemon: Da
     autopilot: member.autopilot,
     'step-aside': member.stepAside,
     'auto-compaction-retention': member.autoCompaction.mode !== 'off',
-    compression: member.compression,
+    // These engines compress by themselves.
+    compression:
+      member.compression === true || ['rocksdb', 'leveldb'].includes(daemon.storageEngine ?? ''),
     'revision-times': (member.revisionTimesIntervalMs ?? 0) > 0,
     'idempotency-keys': (member.idempotencyRetentionMs ?? 0) > 0,
   };

@@ -176,6 +176,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
       ],
       advice:
         'Run `kvutl snapshot verify --identity` on the backup every day, on a machine that has the key.',
+      ...remedyInFolder(cluster, 'unverified'),
     });
     return;
   }

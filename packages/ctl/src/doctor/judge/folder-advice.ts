@@ -12,6 +12,8 @@ const ADVICE = {
   down: `${START}. Only if its data or its machine are lost, ${REPLACE}.`,
   failing: `Check its disk, which is probably failing. Then stop the member, ${REPLACE}.`,
   notStarted: `To start it, ${INSTALL}. If it was added by mistake, run \`kvutl cluster remove DIR NAME\` with the cluster's folder.`,
+  unverified:
+    "Run `kvutl snapshot verify DIR` with the cluster's folder every day, on a machine that can reach the backup.",
   noBackup: `Run \`kvutl cluster set DIR backup-dir=URL\` with the cluster's folder. Then, one member at a time, ${INSTALL}.`,
 };
 
@@ -20,7 +22,7 @@ export const GROW_IN_FOLDER: string = `run \`kvutl cluster add DIR NAME=HOST\` w
 /** Returns the fields that replace the usual remedy of a finding, or none for a cluster without a folder. */
 export function remedyInFolder(
   { facts }: Cluster,
-  problem: 'repairable' | 'down' | 'failing' | 'notStarted' | 'noBackup',
+  problem: 'repairable' | 'down' | 'failing' | 'notStarted' | 'unverified' | 'noBackup',
 ): Pick<Finding, 'advice' | 'steps'> | undefined {
   return facts.hasClusterFolder === true ? { advice: ADVICE[problem], steps: [] } : undefined;
 }
