@@ -9,7 +9,6 @@ export const NEEDS = [
   'helm',
   'kube-apiserver',
   'moto',
-  'previous',
   'promtool',
 ] as const;
 export type Need = (typeof NEEDS)[number];

@@ -19,5 +19,6 @@ it.each(pages)('%s runs on macOS', (path) => {
   // The blocks that the runner leaves out are those for systemd and the like.
   const commands = text.match(/(?<!<!-- not run:.*\s+)^```sh$[^]*?^```/gm)?.join('\n') ?? '';
   expect(commands.split('\n').filter((line) => BASH_4.test(line) || GNU.test(line))).toEqual([]);
-  if (/127\.0\.0\.(?!1\b)/.test(commands)) expect(text).toContain('systems.md#the-guides-on-macos');
+  // macOS has no other loopback address than 127.0.0.1.
+  expect(commands).not.toMatch(/127\.0\.0\.(?!1\b)/);
 });

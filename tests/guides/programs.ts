@@ -13,7 +13,6 @@ import {
   etcdFolder,
   need,
   packedFolder,
-  releaseFolder,
   ROOT,
   succeed,
   tarballsIn,
@@ -123,10 +122,6 @@ export const PROVIDERS: Readonly<Record<Need, Provider>> = {
   moto: {
     skipReason: () => need.available('moto', spawnSync(MOTO_SERVER, ['--help']).status === 0),
     provide: () => ({ env: { MOTO_SERVER: find(MOTO_SERVER) } }),
-  },
-  previous: {
-    skipReason: () => need.release(),
-    provide: () => ({ env: { PREVIOUS: join(releaseFolder(), 'bin') } }),
   },
   promtool: onPath('promtool'),
 };
