@@ -31,7 +31,7 @@ export { imitating, REFUSED_BY_WINDOWS } from './imitation/environment.js';
 export { Member, type MemberOptions } from './member.js';
 export { needs, need, type SkipReason, type SkipOptions } from './needs.js';
 export { PeerNetwork } from './peer-network.js';
-export { freePort, freePorts } from './ports.js';
+export { freePort, freePortRange, freePorts } from './ports.js';
 export {
   RELEASES,
   ROOT,

@@ -9,10 +9,17 @@ const PORT_MIN = 23_000;
 const PORT_MAX = 31_999;
 
 /** Returns a free port of 127.0.0.1, which no other test gets while this process lives. */
-export async function freePort(): Promise<number> {
+export function freePort(): Promise<number> {
+  return freePortRange(1);
+}
+
+/** Returns the first of `count` consecutive ports, for a program that derives its other ports from one. */
+export async function freePortRange(count: number): Promise<number> {
   for (;;) {
-    const port = randomInt(PORT_MIN, PORT_MAX + 1);
-    if (await reserve(port)) return port;
+    const first = randomInt(PORT_MIN, PORT_MAX + 2 - count);
+    let reserved = 0;
+    while (reserved < count && (await reserve(first + reserved))) reserved++;
+    if (reserved === count) return first;
   }
 }
 

@@ -1,8 +1,8 @@
 #!/bin/bash
-# Runs as root inside the guest of systemd.mjs, with the archive and the certificates in /mnt. Never run it on a real machine: it installs
+# Runs as root inside the guest of systemd.mjs, with the archive in /mnt. Never run it on a real machine: it installs
 # and starts the unit there. Each step relies on those before it, because a start takes minutes under emulation.
 [ "$(systemd-detect-virt)" = qemu ] && [ "$0" = /mnt/check.sh ] || { echo 'Use npm run check:systemd.'; exit 2; }
-export PATH=/opt/kv/bin:$PATH ETCDCTL_COMMAND_TIMEOUT=10m ETCDCTL_DIAL_TIMEOUT=10m
+export PATH="/opt/kv/bin:/opt/kv 2/bin:$PATH" ETCDCTL_COMMAND_TIMEOUT=10m ETCDCTL_DIAL_TIMEOUT=10m
 cd /mnt || exit
 # Debian's installer writes this file, but debootstrap does not.
 echo '127.0.0.1 localhost' >/etc/hosts
@@ -76,33 +76,68 @@ stops_cleanly() {
   equal "$(property Result) $(property ActiveState)" 'success inactive'
 }
 
-# The production guide's commands, on the same data: a user of its own, private TLS files, and a backup outside the data directory.
-runs_as_in_production() {
-  mkdir -p /root/m1 /etc/systemd/system/etcd.service.d
-  cp ca.crt member.crt member.key /root/m1
-  commands=$(commands_of production.md)
-  [ -n "$commands" ]
-  cd /root/m1
-  cat >etcd.env <<EOF
-ETCD_LISTEN_CLIENT_URLS=https://127.0.0.1:2379
-ETCD_ADVERTISE_CLIENT_URLS=https://127.0.0.1:2379
-ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381
-ETCD_CERT_FILE=/etc/etcd/member.crt
-ETCD_KEY_FILE=/etc/etcd/member.key
-ETCD_BACKUP_DIR=/srv/backup
-EOF
-  useradd --system --user-group --no-create-home etcd
-  install -d -o etcd /srv/backup
-  printf '[Service]\nReadWritePaths=/srv/backup\n' >/etc/systemd/system/etcd.service.d/override.conf
+# Succeeds if the command fails with the text of the first argument.
+refuses() {
+  if output=$("${@:2}" 2>&1); then return 1; fi
+  [[ $output == *"$1"* ]] || { echo "check: expected '$1', but found '$output'"; return 1; }
+}
+
+# Copies the member's folder and installs it, as the production guide does. One member is enough to try the unit.
+install_m1() { cp -r /root/cluster/m1 /root && kvutl cluster install /root/m1 --wait=15m "$@"; }
+as_root() { kvctl --cluster-dir=/root/cluster "$@"; }
+
+# The machine still has the data of the steps above. The names of the archive and the backup need quoting in the drop-in.
+installs_from_the_clusters_folder() {
+  mv /opt/kv '/opt/kv 2'
+  mkdir '/srv/100% backup'
+  mount -t tmpfs -o mode=755 none '/srv/100% backup'
+  kvutl cluster init /root/cluster m1=127.0.0.1 --backup '/srv/100% backup' --set backup-interval=1s
+  refuses 'did not install: /var/lib/etcd' install_m1
   systemctl set-property etcd MemoryMax=256M CPUQuota=80%
-  bash -c "$commands"
-  await systemctl --quiet is-active etcd
-  equal "$(status_of Uid)" "$(id -u etcd)"
-  equal "$(kvctl --endpoints=https://127.0.0.1:2379 --cacert=ca.crt get greeting --print-value-only)" hello
+  install_m1 --set-aside-data
+  ls /var/lib/etcd/set-aside-*/member/snap/db
+  cmp '/opt/kv 2/deploy/etcd.service' /etc/systemd/system/etcd.service
+  equal "$(status_of Uid) $(property UnitFileState)" "$(id -u etcd) enabled"
+  property Requires | grep -F backup.mount
+  as_root put greeting again
   await sees_the_limit 2381 256
-  await log_has 'verified a restore of the backup'
   equal "$(property NRestarts)" 0
   grep -x 'oom_kill 0' $CGROUP/memory.events
+  systemctl set-property etcd CPUQuota=
+}
+
+restarts_for_settings_but_not_for_certificates() {
+  pid=$(property MainPID)
+  kvutl cluster renew /root/cluster
+  install_m1
+  cmp /root/cluster/m1/member.crt /etc/etcd/member.crt
+  equal "$(property MainPID)" "$pid"
+  echo ETCD_QUOTA_BACKEND_BYTES=1000000000 >>/root/cluster/m1/etcd.env
+  install_m1
+  equal "$(printf %.0f "$(http 2381 GET /metrics | sed -n 's/^etcd_server_quota_backend_bytes //p')")" 1000000000
+  sed -i /QUOTA_BACKEND/d /root/cluster/m1/etcd.env
+}
+
+# The command returns before the member is ready, so only the unit can delete the key.
+restores_and_deletes_the_key() {
+  kvutl cluster stop m1
+  kvutl cluster restore /root/cluster
+  refuses 'not ready yet' install_m1 --set-aside-data --wait=1ms
+  await systemctl --quiet is-active etcd
+  equal "$(grep -rl AGE-SECRET-KEY /etc/etcd /root/m1)" ''
+  equal "$(as_root get greeting --print-value-only)" again
+}
+
+forces_a_new_cluster_once() {
+  kvutl cluster start m1 --force-new-cluster --wait=15m
+  journalctl --sync
+  equal "$(journalctl -u etcd -o cat | grep -oP '"force-new-cluster":\K\w+' | tail -n 2 | xargs)" 'true false'
+}
+
+reports_a_bad_setting() {
+  echo ETCD_QUOTA_BACKEND_BYTES=plenty >>/root/cluster/m1/etcd.env
+  refuses plenty install_m1
+  kvutl cluster stop m1
 }
 
 logged_no_error() { ! journalctl -u etcd -o cat | grep -E '"level":"(error|fatal|panic)"'; }
@@ -110,7 +145,8 @@ logged_no_error() { ! journalctl -u etcd -o cat | grep -E '"level":"(error|fatal
 echo "check: $(systemctl --version | head -n 1), Linux $(uname -r)"
 result=passed
 for name in installs_as_the_manual_says runs_without_privileges keeps_serving_within_new_limits restarts_after_a_crash stops_cleanly \
-  runs_as_in_production stops_cleanly logged_no_error; do
+  installs_from_the_clusters_folder runs_without_privileges restarts_for_settings_but_not_for_certificates restores_and_deletes_the_key \
+  stops_cleanly forces_a_new_cluster_once logged_no_error reports_a_bad_setting; do
   SECONDS=0
   # The subshell must not be part of a condition, where bash would ignore -e.
   (
@@ -121,7 +157,7 @@ for name in installs_as_the_manual_says runs_without_privileges keeps_serving_wi
   if [ $? = 0 ]; then word='ok  '; else word=FAIL result=failed; fi
   echo "check: $word ${name//_/ } ($SECONDS s)"
   # Without an installed unit, the other steps would only wait.
-  [ "$word $name" = 'FAIL installs_as_the_manual_says' ] && break
+  [[ "$word $name" == 'FAIL installs_'* ]] && break
 done
 journalctl -u etcd -o cat --no-pager
 echo "check: $result"

@@ -70,23 +70,16 @@ function addUnits(image, work) {
   });
 }
 
-/** Collects what the guest needs: the archive, the script, and the files that the production guide copies to a machine. */
+/** Collects what the guest needs: the archive, the script, and the guide whose commands it runs. */
 function gatherFiles(work) {
   const folder = join(work, 'files');
   mkdirSync(folder);
   // The manual names a compressed archive. tar recognizes an uncompressed one under that name.
   const archive = join(folder, `kv-${version}-linux-x64.tar.gz`);
   cpSync(archiveFor('x64', options.from, work), archive);
-  const guides = ['install', 'production'].map(
-    (name) => `kv-${version}-linux-x64/docs/guides/${name}.md`,
-  );
-  run('tar', ['-xf', archive, '-C', folder, '--strip-components=3', ...guides]);
+  const guide = `kv-${version}-linux-x64/docs/guides/install.md`;
+  run('tar', ['-xf', archive, '-C', folder, '--strip-components=3', guide]);
   cpSync(join(import.meta.dirname, 'systemd-guest.sh'), join(folder, 'check.sh'));
-  const request =
-    'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=etcd-member';
-  const files = '-addext subjectAltName=IP:127.0.0.1 -keyout member.key -out member.crt';
-  run('openssl', `${request} ${files}`.split(' '), { cwd: folder, stdio: 'pipe' });
-  cpSync(join(folder, 'member.crt'), join(folder, 'ca.crt'));
   return folder;
 }
 
@@ -116,7 +109,6 @@ await runCheck(async (work) => {
   requirePackages({
     'qemu-system-x86': has('qemu-system-x86_64'),
     e2fsprogs: has('mke2fs'),
-    openssl: has('openssl'),
   });
   const debian = resolve(options.debian);
   const files = bootFiles(debian);

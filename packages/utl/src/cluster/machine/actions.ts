@@ -1,0 +1,174 @@
+/** What `kvutl cluster install`, `run`, `start`, `stop` and `wipe` do with their arguments. */
+import { basename, dirname, join } from 'node:path';
+import { fromText } from '@kv/ctl/grammar';
+import { followLinks, remove } from '@kv/mvcc/offline';
+import { failure, type Utility } from '../../utility.js';
+import { dataFolders, requireUnused, setDataAside } from './data.js';
+import { forceNewCluster } from './force-new-cluster.js';
+import { applyPlan, ensureStarted, lockMachine } from './install.js';
+import { isPracticeCluster, machinesFolder, practiceMachine } from './laptop/machines.js';
+import type { Machine, Print } from './machine.js';
+import { readManifestIn, readMemberCopy } from './member-copy.js';
+import { planInstall } from './plan.js';
+import { awaitMember, requireInstalled } from './readiness.js';
+import { runInForeground, thisServer } from './server/server.js';
+import { endSupervisor } from './supervisor/control.js';
+
+const printer =
+  ({ io }: Utility, stream: 'stdout' | 'stderr' = 'stdout'): Print =>
+  (line) => {
+    io[stream](fromText(`${line}\n`));
+  };
+
+const waitMsOf = ({ flags }: Utility): number => Number(flags.duration('wait') / 1_000_000n);
+
+/** A bare name can mean a member of the practice cluster, so that a command which is meant for a real machine works there unchanged. */
+function foldersOf({ args }: Utility): string[] {
+  const dir = process.env['KVCTL_CLUSTER_DIR'];
+  if (!dir || !isPracticeCluster(dir)) return [...args];
+  return args.map((each) =>
+    basename(each) === each && readManifestIn(each) === undefined ? join(dir, each) : each,
+  );
+}
+
+function machineOf(folder: string, { args }: Utility, isForeground = false): Machine {
+  const path = followLinks(folder);
+  if (isPracticeCluster(path))
+    throw failure(`${folder} is a whole cluster. Name one of its members, such as ${folder}/m1`);
+  if (isPracticeCluster(dirname(path))) {
+    if (isForeground)
+      throw failure(
+        '"kvutl cluster run" runs the members of a practice cluster. Leave out --foreground',
+      );
+    return practiceMachine(dirname(path), basename(path));
+  }
+  if (args.length > 1)
+    throw failure(
+      'a machine runs one member. Run the command on each machine, with the folder of its member',
+    );
+  return thisServer(isForeground);
+}
+
+/** A bare name is accepted because the copied folder may be gone. A mistyped path of the practice cluster must not reach a real member. */
+function installedMember(
+  folder: string,
+  utility: Utility,
+  isForeground = false,
+): { name: string; machine: Machine } {
+  const manifest = readManifestIn(folder);
+  if (manifest === undefined && basename(folder) !== folder)
+    throw failure(`${folder} is not the folder of a member`);
+  const machine = machineOf(folder, utility, isForeground);
+  const { name, clusterId } = requireInstalled(machine).manifest;
+  if (manifest !== undefined && manifest.clusterId !== clusterId) {
+    throw failure(`the member ${name} on this machine belongs to another cluster than ${folder}`);
+  }
+  const wanted = manifest?.name ?? folder;
+  if (wanted !== name) throw failure(`this machine has the member ${name}, not ${wanted}`);
+  return { name, machine };
+}
+
+function requireService({ service, isPractice }: Machine): void {
+  if (service.isAvailable()) return;
+  throw failure(
+    isPractice
+      ? 'the practice cluster is not running. Start it with "kvutl cluster run" and its folder'
+      : 'this machine does not run systemd. Add --foreground, and this command runs the member itself',
+  );
+}
+
+async function startMember(machine: Machine, utility: Utility): Promise<void> {
+  const print = printer(utility);
+  if (utility.flags.bool('foreground'))
+    return runInForeground(machine, print, printer(utility, 'stderr'));
+  await ensureStarted(machine);
+  await awaitMember(machine, { waitMs: waitMsOf(utility) }, print);
+}
+
+export async function install(utility: Utility): Promise<void> {
+  const { flags } = utility;
+  const print = printer(utility);
+  const isForeground = flags.bool('foreground');
+  const plans = [];
+  for (const folder of foldersOf(utility)) {
+    const copy = readMemberCopy(folder);
+    const machine = machineOf(folder, utility, isForeground);
+    if (!isForeground && !machine.isPractice) requireService(machine);
+    plans.push(await planInstall(copy, machine, flags.bool('set-aside-data')));
+  }
+  for (const plan of plans) {
+    await applyPlan(plan, print);
+    if (isForeground || plan.machine.service.isAvailable())
+      await startMember(plan.machine, utility);
+    else print('It will start with "kvutl cluster run".');
+  }
+}
+
+export async function start(utility: Utility): Promise<void> {
+  const isForeground = utility.flags.bool('foreground');
+  const isForced = utility.flags.bool('force-new-cluster');
+  if (isForced && (isForeground || utility.args.length > 1)) {
+    throw failure(
+      '--force-new-cluster takes one member, and no --foreground. Without systemd, run it beside the command with --foreground',
+    );
+  }
+  for (const { machine } of foldersOf(utility).map((each) =>
+    installedMember(each, utility, isForeground),
+  )) {
+    if (!isForeground) requireService(machine);
+    if (isForced) await forceNewCluster(machine, waitMsOf(utility), printer(utility));
+    else await startMember(machine, utility);
+  }
+}
+
+export async function stop(utility: Utility): Promise<void> {
+  const print = printer(utility);
+  const [first = '', ...more] = utility.args;
+  if (more.length === 0 && isPracticeCluster(first)) {
+    await endSupervisor(machinesFolder(first));
+    print('The cluster has stopped.');
+    return;
+  }
+  for (const { name, machine } of foldersOf(utility).map((each) =>
+    installedMember(each, utility),
+  )) {
+    await machine.service.stop();
+    print(`${name} has stopped.`);
+  }
+}
+
+export async function wipe(utility: Utility): Promise<void> {
+  const print = printer(utility);
+  const setsAside = utility.flags.bool('set-aside-data');
+  for (const { name, machine } of foldersOf(utility).map((each) =>
+    installedMember(each, utility),
+  )) {
+    const { places, isPractice, service } = machine;
+    if (!isPractice && !setsAside) {
+      throw failure(
+        `${name} is not in a practice cluster. Only a healthy majority of the other members can repair it, so run "kvctl doctor" first. ` +
+          'Then repeat the command with --set-aside-data, which deletes nothing',
+      );
+    }
+    using _lock = lockMachine(machine);
+    await service.stop();
+    const folders = dataFolders(requireInstalled(machine).settings, places);
+    requireUnused(folders);
+    // A folder that the user has chosen is never deleted.
+    if (setsAside || folders.some((each) => each !== places.data)) setDataAside(folders, print);
+    else remove(places.data);
+    print(`${name} has lost its data. It stays stopped until "kvutl cluster start".`);
+  }
+}
+
+export async function run(utility: Utility): Promise<void> {
+  const { args, flags } = utility;
+  const { runPractice } = await import('./laptop/run.js');
+  const options = {
+    folder: args[0] ?? 'cluster',
+    port: flags.isSet('port') ? Number(flags.uint('port')) : undefined,
+    isBackground: flags.bool('background'),
+    waitMs: waitMsOf(utility),
+  };
+  await runPractice(options, printer(utility));
+}

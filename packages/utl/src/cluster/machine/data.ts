@@ -1,0 +1,64 @@
+/** Finds the data on a machine, and sets them aside. */
+import { existsSync } from 'node:fs';
+import { join, resolve, sep } from 'node:path';
+import { isLockedByEtcd, makeDirectory, rename, sync } from '@kv/mvcc/offline';
+import { failure } from '../../utility.js';
+import { asidePath, isLocked, namesIn, SET_ASIDE } from './files.js';
+import type { Places, Print, Settings } from './machine.js';
+
+export const dataDirOf = (settings: Settings, places: Places): string =>
+  resolve(places.control, settings.get('ETCD_DATA_DIR') || places.data);
+
+/** Returns the WAL's folder if it has one of its own, and the data directory. */
+export function dataFolders(settings: Settings, places: Places): string[] {
+  const wal = settings.get('ETCD_WAL_DIR');
+  return [...(wal ? [resolve(places.control, wal)] : []), dataDirOf(settings, places)];
+}
+
+const holdsSegments = (folder: string): boolean =>
+  namesIn(folder).some((name) => name.endsWith('.wal'));
+
+export const hasWal = (folders: readonly string[]): boolean =>
+  folders.some((folder) => holdsSegments(folder) || holdsSegments(join(folder, 'member', 'wal')));
+
+/** Includes the subfolders, because distributions keep etcd's data in one, such as `default`. */
+const storesIn = (folder: string): string[] =>
+  ['.', ...namesIn(folder).filter((name) => !name.startsWith(SET_ASIDE))].filter((name) =>
+    existsSync(join(folder, name, 'member', 'snap', 'db')),
+  );
+
+export const holdsData = (folder: string): boolean =>
+  hasWal([folder]) || storesIn(folder).length > 0;
+
+/** Throws if any process has a store in these folders open. */
+export function requireUnused(folders: readonly string[]): void {
+  for (const folder of folders) {
+    for (const name of storesIn(folder)) {
+      const store = join(folder, name, 'member', 'snap', 'db');
+      if (isLocked(`${store}.lock`) || isLockedByEtcd(store)) {
+        throw failure(`a running process uses the data in ${folder}. Stop it first`);
+      }
+    }
+  }
+}
+
+/**
+ * Moves a member's files into a subfolder, which is on the same disk even if the folder is a mount point. Other files stay, because the
+ * operator may keep a log or a backup there.
+ */
+export function setDataAside(folders: readonly string[], print: Print): void {
+  requireUnused(folders);
+  for (const folder of folders) {
+    const stores = storesIn(folder);
+    const names = namesIn(folder).filter(
+      (name) => /^member(\.|$)|\.wal$/.test(name) || stores.includes(name),
+    );
+    if (names.length === 0) continue;
+    const target = asidePath(folder + sep);
+    makeDirectory(target);
+    for (const name of names) rename(join(folder, name), join(target, name));
+    sync(target);
+    sync(folder);
+    print(`The old data are set aside in ${target}. Delete them when you no longer need them.`);
+  }
+}

@@ -1,0 +1,40 @@
+/** Recovers from a lost quorum without a setting that the operator would have to take out again. */
+import { failure } from '../../utility.js';
+import { dataFolders, hasWal } from './data.js';
+import { ensureStarted, markForRestart } from './install.js';
+import type { Machine, Print } from './machine.js';
+import { conditionOf, peersOf } from './probes.js';
+import { awaitMember, requireInstalled } from './readiness.js';
+
+export async function forceNewCluster(
+  machine: Machine,
+  waitMs: number,
+  print: Print,
+): Promise<void> {
+  const { places, service } = machine;
+  const {
+    manifest: { name },
+    settings,
+  } = requireInstalled(machine);
+  if (!hasWal(dataFolders(settings, places))) {
+    throw failure(`${name} has no data. Recover from a member that has, or restore a backup`);
+  }
+  if ((await conditionOf(settings)).state === 'ready') {
+    throw failure(`${name} is in a cluster that has its quorum. Leave out --force-new-cluster`);
+  }
+  const running = (await peersOf(settings)).filter(({ problem }) => problem === undefined);
+  if (running.length > 0) {
+    throw failure(
+      `other members are still running: ${running.map((peer) => peer.name).join(', ')}. Stop them first`,
+    );
+  }
+  await service.stop();
+  // A repair starts the member again within its process, with the same flags. So the process that has this flag must not stay.
+  markForRestart(places);
+  await service.forceNewCluster();
+  const patience = { waitMs, ignoresPeers: true };
+  await awaitMember(machine, patience, () => undefined);
+  print(`${name} is now the only member of its cluster.`);
+  await ensureStarted(machine);
+  await awaitMember(machine, patience, print);
+}

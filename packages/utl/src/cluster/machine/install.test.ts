@@ -1,0 +1,313 @@
+/** Installs members' folders on a machine whose files are in a temporary folder, and whose service only records what it has started. */
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { createServer } from 'node:net';
+import { dirname, join } from 'node:path';
+import { freePort, temporaryDirectory } from '@kv/harness';
+import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
+import { describe, expect, it } from 'vitest';
+import { tryLock } from './files.js';
+import { applyPlan, ensureStarted, lockMachine } from './install.js';
+import { readInstalled } from './installed.js';
+import { practiceMachine } from './laptop/machines.js';
+import type { Machine } from './machine.js';
+import { readMemberCopy } from './member-copy.js';
+import { planInstall } from './plan.js';
+import type { Condition } from './probes.js';
+import { awaitMember } from './readiness.js';
+
+interface Folder {
+  readonly name?: string;
+  readonly clusterId?: string;
+  readonly version?: number;
+  readonly dataId?: string;
+  readonly setting?: string;
+  readonly files?: Record<string, string>;
+}
+
+const RESTORE: Folder = { version: 6, dataId: 'restored', files: { 'restore.key': 'secret' } };
+const DATA = 'machines/m1/data';
+const INSTALLED = 'machines/m1/installed';
+const WAL = `${DATA}/member/wal/0.wal`;
+
+class Rig implements Disposable {
+  readonly directory = temporaryDirectory();
+  readonly lines: string[] = [];
+  /** The installed settings at each start. */
+  readonly starts: string[] = [];
+  isRunning = false;
+  readonly machine: Machine = {
+    ...practiceMachine(this.directory.path, 'm1'),
+    service: {
+      isAvailable: () => true,
+      currentRun: () => (this.isRunning ? String(this.starts.length) : undefined),
+      restart: () => this.boot(),
+      forceNewCluster: () => this.boot(),
+      stop: () => {
+        this.isRunning = false;
+        return Promise.resolve();
+      },
+      describeExit: () => 'The disk is full.',
+    },
+  };
+
+  /** Starts what is installed. A member without data labels its new WAL with the data ID, and with the key that it could read. */
+  boot(): Promise<void> {
+    const files = this.files();
+    const dataId = readInstalled(this.machine.places)?.manifest.dataId ?? '';
+    if (!(WAL in files))
+      this.write(WAL, `${dataId} ${files[`${INSTALLED}/restore.key`] ?? 'without a key'}`);
+    this.starts.push(files[`${INSTALLED}/etcd.env`] ?? '');
+    this.isRunning = true;
+    return Promise.resolve();
+  }
+
+  path = (name: string): string => join(this.directory.path, name);
+  print = (line: string): void => void this.lines.push(line);
+
+  write(name: string, text: string): void {
+    fs.mkdirSync(dirname(this.path(name)), { recursive: true });
+    fs.writeFileSync(this.path(name), text);
+  }
+
+  files(): Record<string, string> {
+    return Object.fromEntries(
+      fs
+        .readdirSync(this.directory.path, { recursive: true, encoding: 'utf8' })
+        .filter((name) => !name.endsWith('.lock') && fs.statSync(this.path(name)).isFile())
+        .map((name) => [name.replaceAll('\\', '/'), fs.readFileSync(this.path(name), 'utf8')]),
+    );
+  }
+
+  copy({ name = 'm1', setting = '', files, ...changes }: Folder = {}): this {
+    const urls = { clientUrl: '', peerUrl: '', metricsUrl: '' };
+    const manifest = {
+      format: 1,
+      name,
+      clusterId: 'a',
+      version: 5,
+      dataId: 'first',
+      secrets: ['restore.key'],
+      ...urls,
+      ...changes,
+    };
+    const paths =
+      'ETCD_TRUSTED_CA_FILE=/etc/etcd/ca.crt\nETCD_INITIAL_RESTORE_IDENTITY=/etc/etcd/restore.key';
+    const all = {
+      'member.json': JSON.stringify(manifest),
+      'etcd.env': `ETCD_NAME=${name}\n${paths}\n${setting}\n`,
+      'ca.crt': 'first CA',
+      ...files,
+    };
+    for (const [file, text] of Object.entries(all)) this.write(`copy/${file}`, text);
+    return this;
+  }
+
+  async install(setsAside = false): Promise<void> {
+    await applyPlan(
+      await planInstall(readMemberCopy(this.path('copy')), this.machine, setsAside),
+      this.print,
+    );
+    await ensureStarted(this.machine);
+  }
+
+  async expectRefusal(message: string, setsAside = false): Promise<void> {
+    const state = (): unknown => [this.files(), this.isRunning, this.starts.length];
+    const before = state();
+    await expect(this.install(setsAside)).rejects.toThrow(message);
+    expect(state()).toEqual(before);
+  }
+
+  /** Returns false if the install has fewer steps. */
+  killAt(step: number): Promise<boolean> {
+    let count = 0;
+    const hook = (): void => {
+      if (count++ === step) throw new SimulatedKill();
+    };
+    return withStepHook(hook, () => this.install(true)).then(
+      () => false,
+      (error: unknown) => {
+        expect(error).toBeInstanceOf(SimulatedKill);
+        return true;
+      },
+    );
+  }
+
+  [Symbol.dispose](): void {
+    this.directory.remove();
+  }
+}
+
+async function installed(): Promise<Rig> {
+  const rig = new Rig();
+  await rig.copy().install();
+  return rig;
+}
+
+describe('install', () => {
+  it('restarts a member only for a setting that has an effect', async () => {
+    using rig = await installed();
+    await rig.install();
+    await rig
+      .copy({
+        version: 6,
+        setting: '# a comment\nETCD_INITIAL_CLUSTER=x',
+        files: { 'ca.crt': 'next CA' },
+      })
+      .install();
+    expect(rig.files()[`${INSTALLED}/ca.crt`]).toBe('next CA');
+    expect(rig.starts).toHaveLength(1);
+    await rig.copy({ version: 6, setting: 'ETCD_LOG_LEVEL=warn' }).install();
+    await rig.copy({ version: 6 }).install();
+    expect(rig.starts.map((text) => text.includes('=warn'))).toEqual([false, true, false]);
+  });
+
+  it.each<[string, Folder]>([
+    ['an older copy', { version: 4 }],
+    ['the member m1 of another cluster', { clusterId: 'b' }],
+    ['the member m1 of this cluster', { name: 'm2' }],
+    ['still has the data from before', RESTORE],
+    ['move its data first', { setting: 'ETCD_DATA_DIR=elsewhere' }],
+    ['ca.crt, which is missing or empty', { files: { 'ca.crt': '' } }],
+    [
+      'jwt.key, which is missing',
+      { setting: 'ETCD_AUTH_TOKEN=jwt,priv-key=/etc/etcd/jwt.key,ttl=5m' },
+    ],
+    [
+      'key is unusable',
+      { setting: 'ETCD_CERT_FILE=/etc/etcd/ca.crt\nETCD_KEY_FILE=/etc/etcd/ca.crt' },
+    ],
+  ])('changes nothing and says: %s', async (message, folder) => {
+    using rig = await installed();
+    await rig.copy(folder).expectRefusal(message);
+  });
+
+  it('yields to a busy port, to another command, and to the member of another cluster', async () => {
+    using rig = await installed();
+    const port = await freePort();
+    await using server = createServer().listen(port, '127.0.0.1');
+    await once(server, 'listening');
+    await rig
+      .copy({ setting: `ETCD_LISTEN_PEER_URLS=https://127.0.0.1:${port}` })
+      .expectRefusal(`needs 127.0.0.1:${port}`);
+    await rig.copy({ clusterId: 'b' }).expectRefusal('another member is running', true);
+    using _lock = lockMachine(rig.machine);
+    await rig.copy({ version: 6 }).expectRefusal('another command');
+  });
+
+  it("sets etcd's data and files aside only on request, and not while they are in use", async () => {
+    using rig = new Rig().copy();
+    const store = `${DATA}/default/member/snap/db`;
+    rig.write(store, 'their data');
+    await rig.expectRefusal('did not install');
+    rig.write(`${INSTALLED}/ca.crt`, 'their CA');
+    rig.write(`${INSTALLED}/etcd.env`, 'their settings');
+    {
+      using _lock = tryLock(rig.path(`${store}.lock`));
+      await rig.expectRefusal('a running process', true);
+    }
+    await rig.install(true);
+    const aside = Object.entries(rig.files()).filter(([name]) => name.includes('set-aside-'));
+    expect(aside.map(([, text]) => text).sort()).toEqual([
+      'their CA',
+      'their data',
+      'their settings',
+    ]);
+  });
+
+  it('keeps a copy of settings that were edited on the machine', async () => {
+    using rig = await installed();
+    fs.appendFileSync(rig.machine.places.settings, 'ETCD_LOG_LEVEL=debug\n');
+    await rig.install();
+    expect(rig.lines.join()).toContain('was edited');
+    expect(Object.values(rig.files()).join()).toContain('=debug');
+    expect(rig.starts[1]).not.toContain('=debug');
+  });
+
+  it('clears the record of the old cluster before a restore, and does not install the key again afterwards', async () => {
+    using rig = await installed();
+    fs.renameSync(rig.path(WAL), rig.path(`${DATA}/member/cluster.json`));
+    await rig.copy(RESTORE).install();
+    expect(rig.files()[`${DATA}/member/cluster.json`]).toBeUndefined();
+    await wait(rig, [{ state: 'ready' }], 2);
+    await rig.copy(RESTORE).install();
+    expect(Object.values(rig.files())).not.toContain('secret');
+  });
+});
+
+describe('an install that is killed at each of its steps', () => {
+  it('does not forget the restart', async () => {
+    using rig = await installed();
+    let step = 0;
+    for (; await rig.copy({ setting: `ETCD_BACKUP_KEEP=${step}` }).killAt(step); step++) {
+      await rig.install();
+      expect(rig.starts.at(-1)).toContain(`KEEP=${step}\n`);
+    }
+    expect(step).toBeGreaterThan(5);
+  });
+
+  it.each([false, true])(
+    'keeps the old data, and restores once (the machine reboots: %s)',
+    async (reboots) => {
+      let step = 0;
+      for (; ; step++) {
+        using rig = await installed();
+        rig.write(WAL, 'old data');
+        if (!(await rig.copy(RESTORE).killAt(step))) break;
+        if (reboots) await rig.boot();
+        await rig.install(true);
+        await wait(rig, [{ state: 'ready' }], 2);
+        const { [WAL]: wal, ...others } = rig.files();
+        expect(wal).toBe('restored secret');
+        expect(
+          Object.values(others).filter((text) => /^(old data|secret|restored)/.test(text)),
+        ).toEqual(['old data']);
+      }
+      expect(step).toBeGreaterThan(15);
+    },
+  );
+});
+
+/** The member goes through `conditions`, one each second, while `running` of the two other members respond. */
+function wait(rig: Rig, conditions: readonly Condition[], running: number): Promise<void> {
+  let second = 0;
+  return awaitMember(rig.machine, { waitMs: 60_000 }, rig.print, {
+    conditionOf: () =>
+      Promise.resolve(conditions[second] ?? { state: 'silent', reason: 'no response' }),
+    peersOf: () =>
+      Promise.resolve(
+        ['m2', 'm3'].map((name, index) => ({
+          name,
+          problem: index < running ? undefined : 'not running',
+        })),
+      ),
+    pause: () => Promise.resolve(void second++),
+    nowMs: () => second * 1000,
+  });
+}
+
+describe('the wait for a member', () => {
+  it.each([
+    ['founding', 2],
+    ['repairing', 2],
+    ['starting', 1],
+  ])('in the phase %s lasts only if %i of the others run', async (phase, needed) => {
+    using rig = await installed();
+    const conditions: Condition[] = [
+      ...Array<Condition>(5).fill({ state: 'waiting', reason: 'it waits', phase }),
+      { state: 'ready' },
+    ];
+    await wait(rig, conditions, needed - 1);
+    expect(rig.lines.at(-1)).toBe('  m3: not running');
+    await wait(rig, conditions, needed);
+    expect(rig.lines.slice(-2)).toEqual(['m1: it waits', 'm1 is ready.']);
+  });
+
+  it('fails after its time, and when the member exits', async () => {
+    using rig = await installed();
+    await expect(wait(rig, [], 2)).rejects.toThrow('not ready yet: no response');
+    const waiting = wait(rig, [], 2);
+    await rig.boot();
+    await expect(waiting).rejects.toThrow('m1 has exited. The disk is full.');
+  });
+});

@@ -1,0 +1,60 @@
+/**
+ * The installed settings. A comment in them records which member they belong to, so one rename changes both. With a separate record, a crash
+ * could leave a restored member's new data labelled as the old, and the next install would set those aside.
+ */
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { parseEnv } from '../folder/env-file.js';
+import { parseManifest, type MemberManifest } from '../folder/member-folder.js';
+import { readIfPresent } from './files.js';
+import type { Places, Settings } from './machine.js';
+import { INSTALLED_PATH, type MemberCopy } from './member-copy.js';
+
+export interface Installed {
+  readonly manifest: MemberManifest;
+  /** The settings, with the paths that the files have on this machine. */
+  readonly settings: Settings;
+  /** Whether a setting has been changed in the installed file. */
+  readonly isEdited: boolean;
+}
+
+const NOTICE = `# "kvutl cluster install" replaces this file, and needs the next line. Edit etcd.env in the member's folder instead.`;
+const RECORD = /^# installed: (\w+) (\{.*\})\r?$/m;
+
+const digestOf = (settings: Settings): string =>
+  createHash('sha256')
+    .update(JSON.stringify([...settings].sort()))
+    .digest('hex');
+
+export const installedText = ({ manifest, settings, text }: MemberCopy): string =>
+  `${NOTICE}\n# installed: ${digestOf(settings)} ${JSON.stringify({ ...manifest, generated: undefined })}\n\n${text}`;
+
+/** Points the settings to the files of this machine. On a real server that changes nothing. */
+export function localSettings(settings: Settings, places: Places): Settings {
+  const local = (value: string): string =>
+    value.replace(INSTALLED_PATH, (_, name: string) => join(places.files, name));
+  return new Map([...settings].map(([name, value]) => [name, local(value)]));
+}
+
+/** Returns undefined if the machine has no settings, or some that we have not installed. */
+export function readInstalled(places: Places): Installed | undefined {
+  const text = readIfPresent(places.settings)?.toString() ?? '';
+  const [, digest, record] = RECORD.exec(text) ?? [];
+  if (record === undefined) return undefined;
+  const settings = parseEnv(text, places.settings);
+  return {
+    manifest: parseManifest(record, places.settings),
+    settings: localSettings(settings, places),
+    isEdited: digestOf(settings) !== digest,
+  };
+}
+
+export const secretPaths = ({ secrets }: MemberManifest, places: Places): string[] =>
+  secrets.map((name) => join(places.files, name));
+
+/** Whether a member has to restart to get from one to the other. A member with a WAL ignores the initial settings. */
+export function differInEffect(before: Settings, after: Settings, hasWal: boolean): boolean {
+  return [...before.keys(), ...after.keys()]
+    .filter((name) => !(hasWal && name.startsWith('ETCD_INITIAL_')))
+    .some((name) => before.get(name) !== after.get(name));
+}

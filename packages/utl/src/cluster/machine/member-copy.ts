@@ -1,0 +1,87 @@
+/** Reads a member's folder as it has arrived on a machine, and checks that it is complete. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { SocketAddress } from 'node:net';
+import { join } from 'node:path';
+import { errorOf } from '@kv/base';
+import { failure } from '../../utility.js';
+import { parseEnv } from '../folder/env-file.js';
+import { INSTALLED_DIR, MANIFEST_FILE, parseManifest } from '../folder/member-folder.js';
+import type { MemberManifest } from '../folder/member-folder.js';
+import { readIfPresent } from './files.js';
+import type { Settings } from './machine.js';
+
+export interface MemberCopy {
+  readonly folder: string;
+  readonly manifest: MemberManifest;
+  /** The text of `etcd.env`. */
+  readonly text: string;
+  readonly settings: Settings;
+  /** The files that the settings name, by their names. A one-time secret is absent once it has been installed. */
+  readonly files: ReadonlyMap<string, Buffer>;
+  /** The IP addresses in the member's certificate. */
+  readonly certifiedAddresses: readonly string[];
+}
+
+/** Matches the path of an installed file in a setting, also in a list such as that of `--auth-token`. */
+export const INSTALLED_PATH = new RegExp(`(?<=^|[=,])${INSTALLED_DIR}/([^/,]+)(?=,|$)`, 'g');
+
+const namesInSetting = (value = ''): string[] =>
+  [...value.matchAll(INSTALLED_PATH)].flatMap((match) => match.slice(1));
+
+export function readManifestIn(folder: string): MemberManifest | undefined {
+  const path = join(folder, MANIFEST_FILE);
+  const text = readIfPresent(path)?.toString();
+  return text === undefined ? undefined : parseManifest(text, path);
+}
+
+export function readMemberCopy(folder: string): MemberCopy {
+  const manifest = readManifestIn(folder);
+  if (manifest === undefined) {
+    throw failure(
+      `${folder} is not the folder of a member, because it has no ${MANIFEST_FILE}. Name a folder that "kvutl cluster init" has written, such as DIR/m1`,
+    );
+  }
+  if (manifest.isRemoved) throw failure(`${manifest.name} was removed from its cluster`);
+  const incomplete = (what: string): Error =>
+    failure(`${folder} is incomplete: ${what}. Copy the whole folder again`);
+  const text = readIfPresent(join(folder, 'etcd.env'))?.toString();
+  if (text === undefined) throw incomplete('etcd.env is missing');
+  const settings = parseEnv(text, join(folder, 'etcd.env'));
+  if (settings.get('ETCD_NAME') !== manifest.name) {
+    throw incomplete(`etcd.env lacks ETCD_NAME=${manifest.name}`);
+  }
+  const files = new Map<string, Buffer>();
+  for (const name of new Set([...settings.values()].flatMap(namesInSetting))) {
+    const content = readIfPresent(join(folder, name));
+    if (content !== undefined && content.length > 0) files.set(name, content);
+    else if (content !== undefined || !manifest.secrets.includes(name)) {
+      throw incomplete(`etcd.env names the file ${name}, which is missing or empty`);
+    }
+  }
+  try {
+    return {
+      folder,
+      manifest,
+      text,
+      settings,
+      files,
+      certifiedAddresses: checkCertificate(settings, files),
+    };
+  } catch (error) {
+    throw incomplete(`the certificate or its key is unusable (${errorOf(error).message})`);
+  }
+}
+
+/** Returns its IP addresses. A running member would ignore an unusable certificate, and fail only at its next start. */
+function checkCertificate(settings: Settings, files: MemberCopy['files']): string[] {
+  const [cert, key] = ['ETCD_CERT_FILE', 'ETCD_KEY_FILE'].map((variable) =>
+    files.get(namesInSetting(settings.get(variable))[0] ?? ''),
+  );
+  if (cert === undefined || key === undefined) return [];
+  const certificate = new X509Certificate(cert);
+  if (!certificate.checkPrivateKey(createPrivateKey(key))) throw new Error('they do not match');
+  return (certificate.subjectAltName?.match(/(?<=IP Address:)[\dA-F.:]+/g) ?? []).map((address) =>
+    // OpenSSL writes an IPv6 address in full.
+    address.includes(':') ? new SocketAddress({ address, family: 'ipv6' }).address : address,
+  );
+}

@@ -1,0 +1,139 @@
+/** Decides what installing a member's folder would do on a machine, and refuses what would do harm. It changes nothing. */
+import { join } from 'node:path';
+import { exists } from '@kv/mvcc/offline';
+import { failure } from '../../utility.js';
+import { busyAddresses, listenUrls, requireOwnAddress } from './addresses.js';
+import { dataFolders, hasWal, holdsData, requireUnused } from './data.js';
+import { isCurrent } from './files.js';
+import {
+  differInEffect,
+  localSettings,
+  readInstalled,
+  secretPaths,
+  type Installed,
+} from './installed.js';
+import type { Machine, Preparation } from './machine.js';
+import type { MemberCopy } from './member-copy.js';
+
+export interface Plan {
+  readonly machine: Machine;
+  readonly copy: MemberCopy;
+  readonly installed: Installed | undefined;
+  readonly preparation: Preparation;
+  /** Whether the member of the folder is the one that is installed, so that it continues with its data. */
+  readonly keepsData: boolean;
+  readonly dataFolders: readonly string[];
+  /** Files that are in the way and that no install has written. */
+  readonly foreignFiles: readonly string[];
+  readonly needsSecrets: boolean;
+  readonly needsRestart: boolean;
+}
+
+export async function planInstall(
+  copy: MemberCopy,
+  machine: Machine,
+  setsAside: boolean,
+): Promise<Plan> {
+  const { places, service } = machine;
+  const { manifest } = copy;
+  const settings = localSettings(copy.settings, places);
+  await requireOwnAddress(copy);
+
+  const installed = readInstalled(places);
+  const isSameMember =
+    installed?.manifest.clusterId === manifest.clusterId &&
+    installed.manifest.name === manifest.name;
+  if (isSameMember && manifest.version < installed.manifest.version) {
+    throw failure(
+      `${copy.folder} is an older copy (version ${manifest.version}) than the installed one (version ${installed.manifest.version}). ` +
+        `Copy the member's folder again. If the target exists, "cp -r" and "scp -r" put the new copy inside the old one`,
+    );
+  }
+  const keepsData = isSameMember && installed.manifest.dataId === manifest.dataId;
+  const folders = dataFolders(settings, places);
+  if (keepsData) requireDataMoved(dataFolders(installed.settings, places), folders);
+
+  const hasStarted = keepsData && hasWal(folders);
+  const preparation = machine.prepare({
+    settings,
+    secrets: secretPaths(manifest, places),
+    isFirstInstall: installed === undefined,
+    isRestoring: !hasStarted && manifest.secrets.some((name) => copy.files.has(name)),
+  });
+  const plan: Plan = {
+    machine,
+    copy,
+    installed,
+    preparation,
+    keepsData,
+    dataFolders: folders,
+    foreignFiles: installed ? [] : [...preparation.foreignFiles, ...filesInTheWay(copy, machine)],
+    needsSecrets: !hasStarted,
+    needsRestart:
+      !keepsData ||
+      installed.isEdited ||
+      preparation.needsRestart ||
+      differInEffect(installed.settings, settings, hasStarted),
+  };
+  if (!keepsData && !setsAside) requireVacancy(plan, isSameMember);
+
+  const isRunning = service.currentRun() !== undefined;
+  if (isRunning && !isSameMember) {
+    const how = installed ? `kvutl cluster stop ${installed.manifest.name}` : 'systemctl stop etcd';
+    throw failure(`another member is running on this machine. Stop it first, with "${how}"`);
+  }
+  const ownPorts =
+    isRunning && installed ? listenUrls(installed.settings).map(({ port }) => port) : [];
+  const busy = await busyAddresses(
+    listenUrls(settings).filter(({ port }) => !ownPorts.includes(port)),
+  );
+  if (busy.length > 0) {
+    throw failure(
+      `${manifest.name} needs ${busy.join(', ')}, where another process listens. Stop that process first`,
+    );
+  }
+  if (!isRunning && !keepsData) requireUnused(folders);
+  return plan;
+}
+
+function filesInTheWay({ files }: MemberCopy, { places }: Machine): string[] {
+  const differing = [...files]
+    .map(([name, content]) => ({ path: join(places.files, name), content }))
+    .filter((file) => !isCurrent(file));
+  return [places.settings, ...differing.map(({ path }) => path)].filter(exists);
+}
+
+/** A member that is pointed to an empty directory would act as if it had lost its disk. */
+function requireDataMoved(before: readonly string[], after: readonly string[]): void {
+  const left = before.find((folder) => !after.includes(folder) && holdsData(folder));
+  if (left === undefined || after.every(holdsData)) return;
+  throw failure(
+    `the member has data in ${left}, but the new settings use ${after.join(' and ')}. Stop the member and move its data first`,
+  );
+}
+
+function requireVacancy(plan: Plan, isSameMember: boolean): void {
+  const { installed, copy } = plan;
+  const data = plan.dataFolders.filter(holdsData);
+  const remedy = 'repeat the command with --set-aside-data, which deletes nothing';
+  if (installed === undefined) {
+    const found = [...data, ...plan.foreignFiles];
+    if (found.length === 0) return;
+    throw failure(
+      `this machine already has the data or files of an etcd that this command did not install: ${found.join(', ')}. ` +
+        `To keep using them, follow docs/guides/migrate.md. To begin without them, ${remedy}`,
+    );
+  }
+  const { name, clusterId } = installed.manifest;
+  if (!isSameMember) {
+    const cluster = clusterId === copy.manifest.clusterId ? 'this' : 'another';
+    throw failure(
+      `this machine already has the member ${name} of ${cluster} cluster. To put ${copy.manifest.name} in its place, stop it and ${remedy}`,
+    );
+  }
+  if (data.length === 0) return;
+  throw failure(
+    `${data.join(' and ')} still has the data from before ${name} was restored or replaced. ` +
+      `Run "kvutl cluster install ${copy.folder} --set-aside-data", which deletes nothing`,
+  );
+}

@@ -1,0 +1,25 @@
+/** Finds the other parts of the installation that this kvutl belongs to. */
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, resolve } from 'node:path';
+import { failure } from '../../utility.js';
+
+/** The folder that has this package: `packages` in a checkout, and `lib` in the archive and the npm tarball. */
+const PACKAGES = resolve(import.meta.dirname, '../../../..');
+
+/** The folder that has `bin` and `deploy`, if this is the archive or a checkout. */
+export const INSTALLATION = resolve(PACKAGES, '..');
+
+/** Returns the entry module of the daemon. The PATH is not searched, because the `etcd` there may be the original. */
+export function findDaemon(): string {
+  const moduleFolders = createRequire(import.meta.url).resolve.paths('etcd') ?? [];
+  const found = [
+    join(PACKAGES, 'etcd'),
+    join(INSTALLATION, 'apps', 'etcd'),
+    ...moduleFolders.map((folder) => join(folder, '@kv', 'etcd')),
+  ]
+    .map((folder) => join(folder, 'dist', 'main.js'))
+    .find((path) => existsSync(path));
+  if (found !== undefined) return found;
+  throw failure('the daemon is not installed beside kvutl. Install the package @kv/etcd too');
+}

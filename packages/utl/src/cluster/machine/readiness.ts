@@ -1,0 +1,79 @@
+/** Waits until a member that has been started is ready, unless that depends on members which do not run. */
+import { systemClock } from '@kv/base';
+import { failure } from '../../utility.js';
+import { deleteFiles } from './files.js';
+import { readInstalled, secretPaths, type Installed } from './installed.js';
+import { pause, type Machine, type Print } from './machine.js';
+import { conditionOf, peersOf, type Peer } from './probes.js';
+
+export interface Patience {
+  /** With 0, there is no limit. */
+  readonly waitMs: number;
+  /** Whether to wait even if the other members do not respond, for example because they are starting too. */
+  readonly ignoresPeers?: boolean;
+}
+
+const REAL_WORLD = { conditionOf, peersOf, pause, nowMs: () => systemClock.monotonicMs() };
+export type World = typeof REAL_WORLD;
+
+/** The others are tried twice, this far apart. In between, a member without data learns whether it founds a cluster or returns to one. */
+const PEER_INTERVAL_MS = 1000;
+
+export function requireInstalled({ places }: Pick<Machine, 'places'>): Installed {
+  const installed = readInstalled(places);
+  if (installed !== undefined) return installed;
+  throw failure('no member is installed here. Run "kvutl cluster install" with its folder');
+}
+
+/** A founding needs all members. Otherwise a majority is enough, to which a member without a vote does not count. */
+function canBecomeReady(phase: string | undefined, peers: readonly Peer[]): boolean {
+  const running = peers.filter(({ problem }) => problem === undefined).length;
+  if (phase === 'founding') return running === peers.length;
+  if (phase === 'joining') return running > peers.length / 2;
+  return running + (phase === 'repairing' ? 0 : 1) > (peers.length + 1) / 2;
+}
+
+/** Prints the member's progress. Throws if the member exits, or if it could be ready but is not in time. */
+export async function awaitMember(
+  machine: Machine,
+  { waitMs, ignoresPeers = false }: Patience,
+  print: Print,
+  world: World = REAL_WORLD,
+): Promise<void> {
+  const { service, places } = machine;
+  const { manifest, settings } = requireInstalled(machine);
+  const { name } = manifest;
+  const run = service.currentRun();
+  const deadlineMs = world.nowMs() + (waitMs || Infinity);
+  const printed = new Set<string>();
+  let peersDueMs = 0;
+  let wasStuck = false;
+  for (; ; await world.pause()) {
+    const condition = await world.conditionOf(settings);
+    if (run === undefined || service.currentRun() !== run) {
+      throw failure(`${name} has exited. ${service.describeExit()}`);
+    }
+    if (condition.state === 'ready') break;
+    if (world.nowMs() >= deadlineMs) {
+      throw failure(
+        `${name} keeps running, but is not ready yet: ${condition.reason}. Repeat the command to wait longer`,
+      );
+    }
+    if (condition.state === 'silent' || ignoresPeers) continue;
+    if (!printed.has(condition.reason)) print(`${name}: ${condition.reason}`);
+    printed.add(condition.reason);
+    if (world.nowMs() < peersDueMs) continue;
+    const peers = await world.peersOf(settings);
+    const isStuck = !canBecomeReady(condition.phase, peers);
+    if (isStuck && wasStuck) {
+      print(`${name} has started, and waits for the other members.`);
+      for (const peer of peers) if (peer.problem) print(`  ${peer.name}: ${peer.problem}`);
+      return;
+    }
+    wasStuck = isStuck;
+    peersDueMs = world.nowMs() + PEER_INTERVAL_MS;
+  }
+  // The service deletes them too, but perhaps only after this command has returned.
+  deleteFiles(secretPaths(manifest, places));
+  print(`${name} is ready.`);
+}

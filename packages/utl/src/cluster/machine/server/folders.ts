@@ -1,0 +1,136 @@
+/** The folders outside its data directory that a member uses, and whether its user can. */
+import { spawnSync } from 'node:child_process';
+import { chmodSync, chownSync, statSync } from 'node:fs';
+import { dirname, isAbsolute } from 'node:path';
+import { errorOf } from '@kv/base';
+import { flagsAgainstDebugger } from '@kv/base/signals';
+import { failure } from '../../../utility.js';
+import { namesIn } from '../files.js';
+import type { Account, Needs } from '../machine.js';
+import { USER } from './account.js';
+
+export interface UsedFolder {
+  /** The setting that names it. */
+  readonly variable: string;
+  readonly path: string;
+  readonly isWritten: boolean;
+}
+
+export const DEFAULT_DATA_DIR = '/var/lib/etcd';
+
+/** Matches the values that name no path: a bucket, or a stream for a log. */
+const NO_PATH = /^(\w+:\/\/.*|default|stderr|stdout|systemd\/journal|\/dev\/.*|)$/;
+
+export function usedFolders({
+  settings,
+  isRestoring,
+}: Pick<Needs, 'settings' | 'isRestoring'>): UsedFolder[] {
+  const named = (variable: string, values = [settings.get(variable) ?? '']): UsedFolder[] =>
+    values
+      .filter((path) => !NO_PATH.test(path))
+      .map((path) => {
+        if (!isAbsolute(path))
+          throw failure(`${variable} must be an absolute path, but is ${path}`);
+        return { variable, path, isWritten: true };
+      });
+  const logs = [
+    ...named('ETCD_AUDIT_LOG'),
+    ...named('ETCD_LOG_OUTPUTS', settings.get('ETCD_LOG_OUTPUTS')?.split(',')),
+  ];
+  return [
+    ...['ETCD_BACKUP_DIR', 'ETCD_DATA_DIR', 'ETCD_WAL_DIR'].flatMap((variable) => named(variable)),
+    ...logs.map((log) => ({ ...log, path: dirname(log.path) })),
+    ...(isRestoring ? named('ETCD_INITIAL_RESTORE_FROM') : []).map((each) => ({
+      ...each,
+      isWritten: false,
+    })),
+  ].filter(({ path }) => !`${path}/`.startsWith(`${DEFAULT_DATA_DIR}/`));
+}
+
+export const ownerOf = (path: string): number | undefined =>
+  statSync(path, { throwIfNoEntry: false })?.uid;
+
+/**
+ * Prints the first path that the user cannot access. It includes the subfolders of a folder to read or write: even where anyone may write, the
+ * backup that a member with another uid has begun is private.
+ */
+const PROBE = `
+const fs = require('node:fs');
+const { uid, gid, user, path, mode } = JSON.parse(process.argv[1]);
+try { user ? process.initgroups(user, gid) : process.setgroups([]); } catch { process.setgroups([]); }
+process.setgid(gid);
+process.setuid(uid);
+try {
+  fs.accessSync(path, mode);
+  for (const entry of mode > 4 ? fs.readdirSync(path, { withFileTypes: true }) : []) {
+    if (entry.isDirectory() && !/^(lost\\+found|set-aside-|\\.)/.test(entry.name)) fs.accessSync(path + '/' + entry.name, mode);
+  }
+} catch (error) {
+  fs.writeSync(1, error.path);
+}`;
+const PROBE_MS_MAX = 60_000;
+const MODES = { enter: 1, open: 4, read: 5, write: 7 };
+
+export interface Identity extends Account {
+  /** Whether the member gets the supplementary groups of its user, as it does under systemd. */
+  readonly hasGroups: boolean;
+}
+
+/** Asks the kernel as that user, because modes do not show access control lists, read-only mounts, or what a file server decides. */
+export function deniedPath(
+  who: Identity,
+  access: keyof typeof MODES,
+  path: string,
+): string | undefined {
+  const task = JSON.stringify({ ...who, user: who.hasGroups && USER, path, mode: MODES[access] });
+  const { status, error, stdout, stderr } = spawnSync(
+    process.execPath,
+    [...flagsAgainstDebugger(), '--eval', PROBE, task],
+    {
+      encoding: 'utf8',
+      timeout: PROBE_MS_MAX,
+      killSignal: 'SIGKILL',
+    },
+  );
+  if (status === 0) return stdout || undefined;
+  const reason = error?.message ?? /^Error: (.*)/m.exec(stderr)?.[1] ?? stderr;
+  throw failure(`cannot test the access of the uid ${who.uid} to ${path}: ${reason}`);
+}
+
+/** Returns whether the folder has to be given to the user, which is done only with an empty one of root. Throws if it is unusable. */
+export function checkFolder({ variable, path, isWritten }: UsedFolder, who: Identity): boolean {
+  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    const shared = variable === 'ETCD_BACKUP_DIR' ? ' All members must share it.' : '';
+    throw failure(
+      `the folder ${path} of ${variable} does not exist on this machine.${shared} Mount or create it, and repeat the command`,
+    );
+  }
+  const access = isWritten ? 'write' : 'read';
+  const denied = deniedPath(who, access, path);
+  if (denied === undefined) return false;
+  const problem = `the member runs as the user ${USER} (uid ${who.uid}), who cannot ${access} ${denied} of ${variable}`;
+  if (deniedPath(who, 'enter', dirname(path)) !== undefined) {
+    throw failure(
+      `${problem}. Let that user enter ${dirname(path)} and the folders above it, or choose another folder`,
+    );
+  }
+  const owner = ownerOf(denied) ?? 0;
+  if (isWritten && owner === 0 && namesIn(path).every((name) => name === 'lost+found')) return true;
+  if (owner === who.uid)
+    throw failure(`${problem}. Check its mode, and whether it is mounted read-only`);
+  throw failure(
+    `${problem}, which belongs to the uid ${owner}. If members on other machines use that uid, give it to ${USER} here too. ` +
+      `Otherwise give the member a folder of its own, with "chown -R ${who.uid} FOLDER"`,
+  );
+}
+
+export function giveFolder(path: string, { uid, gid }: Account): void {
+  try {
+    chownSync(path, uid, gid);
+    chmodSync(path, 0o700);
+  } catch (error) {
+    throw failure(
+      `cannot give ${path} to the user ${USER}: ${errorOf(error).message}. Mount it writable, or give it to the uid ${uid} on its file server`,
+    );
+  }
+}

@@ -1,0 +1,109 @@
+/** A real machine, on which the member runs as a user of its own, under systemd or under `--foreground`. */
+import { existsSync } from 'node:fs';
+import { system } from '@kv/base/system';
+import { failure } from '../../../utility.js';
+import { INSTALLED_DIR } from '../../folder/member-folder.js';
+import { makeFolder } from '../files.js';
+import { ensureStarted } from '../install.js';
+import type { Account, Machine, Needs, Places, Preparation, Print, Settings } from '../machine.js';
+import { findDaemon } from '../programs.js';
+import { isSupervised, supervisedService } from '../supervisor/control.js';
+import { supervise } from '../supervisor/supervise.js';
+import { createAccount, planAccount, USER } from './account.js';
+import {
+  checkFolder,
+  DEFAULT_DATA_DIR,
+  deniedPath,
+  giveFolder,
+  ownerOf,
+  usedFolders,
+} from './folders.js';
+import { hasSystemd, prepareUnit, systemdService } from './systemd.js';
+import { PRIVATE_DATA_DIR } from './unit.js';
+
+/** This is not in /run, because containers that share /run would then share one supervisor. */
+const CONTROL = '/var/lib/kvutl';
+
+export function thisServer(isForeground: boolean): Machine {
+  if (!system.hasLinuxInterfaces) {
+    throw failure(
+      'a member can be installed only on Linux. "kvutl cluster run" starts a practice cluster on this system',
+    );
+  }
+  if (process.getuid?.() !== 0) {
+    throw failure(
+      "only root can install, start and stop this machine's member. Repeat the command with sudo",
+    );
+  }
+  const hasSupervisor = isSupervised(CONTROL);
+  if (isForeground && hasSupervisor) {
+    throw failure(
+      'another kvutl already runs the member in the foreground. Repeat the command without --foreground',
+    );
+  }
+  const usesSystemd = !isForeground && !hasSupervisor && hasSystemd();
+  // Deleting the link /var/lib/etcd does not delete the data, and systemd would bring them back.
+  const isUnlinked = usesSystemd && !existsSync(DEFAULT_DATA_DIR);
+  const places: Places = {
+    files: INSTALLED_DIR,
+    settings: '/etc/default/etcd',
+    data: isUnlinked ? PRIVATE_DATA_DIR : DEFAULT_DATA_DIR,
+    control: CONTROL,
+  };
+  return {
+    isPractice: false,
+    places,
+    service: usesSystemd
+      ? systemdService
+      : supervisedService(CONTROL, places, 'the output of the command with --foreground'),
+    prepare: (needs) => prepare(needs, usesSystemd),
+  };
+}
+
+/** A new user gets the uid of the data that a container has kept, or that of the other members in the backup folder. */
+function accountFor(settings: Settings): Account {
+  const paths = usedFolders({ settings, isRestoring: false }).map(({ path }) => path);
+  return planAccount([...paths, DEFAULT_DATA_DIR].flatMap((path) => ownerOf(path) ?? []));
+}
+
+function prepare(needs: Needs, usesSystemd: boolean): Preparation {
+  const folders = usedFolders(needs);
+  const unit = usesSystemd
+    ? prepareUnit(needs, folders)
+    : { foreignFiles: [], needsRestart: false, register: () => undefined };
+  const who = { ...accountFor(needs.settings), hasGroups: usesSystemd };
+  const denied =
+    deniedPath(who, 'open', findDaemon()) ?? deniedPath(who, 'enter', process.execPath);
+  if (denied !== undefined) {
+    throw failure(
+      `the member runs as the user ${USER}, who cannot run ${denied}. Unpack the archive in /opt/kv, readable for all, and run its kvutl`,
+    );
+  }
+  const unclaimed = folders.filter((folder) => checkFolder(folder, who));
+  return {
+    ...unit,
+    provide() {
+      const account = createAccount({ uid: who.uid, gid: who.gid }, usesSystemd);
+      for (const { path } of unclaimed) giveFolder(path, account);
+      return account;
+    },
+  };
+}
+
+/** Runs the installed member until a signal arrives. */
+export function runInForeground(machine: Machine, print: Print, log: Print): Promise<void> {
+  // Like StateDirectory of the unit, this provides the data directory at every start, because its disk may be new.
+  const account = (settings: Settings): Account => {
+    const user = accountFor(settings);
+    makeFolder(DEFAULT_DATA_DIR, 0o700);
+    giveFolder(DEFAULT_DATA_DIR, user);
+    return user;
+  };
+  makeFolder(CONTROL, 0o700);
+  return supervise({
+    home: CONTROL,
+    launches: () => [{ places: machine.places, workingDirectory: '/', account, log }],
+    begin: () => ensureStarted(machine),
+    print,
+  });
+}

@@ -1,0 +1,92 @@
+/** Runs the member as the unit `etcd`. */
+import { existsSync } from 'node:fs';
+import { exists } from '@kv/mvcc/offline';
+import { failure } from '../../../utility.js';
+import { deleteFiles, isCurrent, replaceFiles } from '../files.js';
+import { exitReason } from '../log-lines.js';
+import { pause, type Needs, type Preparation, type Service } from '../machine.js';
+import type { UsedFolder } from './folders.js';
+import { runTool } from './tools.js';
+import { ONE_START_PATH, UNIT_PATH, unitFiles } from './unit.js';
+
+const UNIT = 'etcd.service';
+
+/** This is the test of sd_booted(3). */
+export const hasSystemd = (): boolean => existsSync('/run/systemd/system');
+
+function systemctl(...args: string[]): string {
+  const output = runTool('systemctl', args);
+  if (output === undefined) throw failure('systemctl is not on the PATH');
+  return output;
+}
+
+function show(...properties: string[]): string[] {
+  const output = systemctl('show', `--property=${properties.join(',')}`, UNIT);
+  return properties.map((name) => new RegExp(`^${name}=(.*)`, 'm').exec(output)?.[1] ?? '');
+}
+
+async function restartUnit(): Promise<void> {
+  const [before] = show('InvocationID');
+  // systemd completes this job even if the command is interrupted. The job lasts until the member is ready, which may need other machines.
+  systemctl('restart', '--no-block', UNIT);
+  for (; ; await pause()) {
+    const [invocation, pid, job] = show('InvocationID', 'MainPID', 'Job');
+    if ((invocation !== before && Number(pid) > 0) || !(Number(job) > 0)) return;
+  }
+}
+
+export const systemdService: Service = {
+  isAvailable: () => true,
+  currentRun() {
+    const [pid, invocation] = show('MainPID', 'InvocationID');
+    return Number(pid) > 0 ? invocation : undefined;
+  },
+  restart() {
+    deleteFiles([ONE_START_PATH]);
+    return restartUnit();
+  },
+  async forceNewCluster() {
+    replaceFiles([{ path: ONE_START_PATH, content: 'ETCD_FORCE_NEW_CLUSTER=true\n', mode: 0o600 }]);
+    try {
+      await restartUnit();
+    } finally {
+      deleteFiles([ONE_START_PATH]);
+    }
+  },
+  stop() {
+    if (show('ActiveState')[0] !== 'inactive') systemctl('stop', UNIT);
+    return Promise.resolve();
+  },
+  describeExit() {
+    const [invocation = ''] = show('InvocationID');
+    const filter = invocation === '' ? `--unit=${UNIT}` : `_SYSTEMD_INVOCATION_ID=${invocation}`;
+    const log = runTool('journalctl', [filter, '--output=cat', '--lines=20', '--quiet']) ?? '';
+    return `"journalctl -u etcd" shows its log.\n${exitReason(log.trim().split('\n'))}`.trim();
+  },
+};
+
+export function prepareUnit(
+  { secrets, isFirstInstall }: Needs,
+  folders: readonly UsedFolder[],
+): Omit<Preparation, 'provide'> {
+  const files = unitFiles(folders, secrets);
+  const [fragment = '', state] = show('FragmentPath', 'LoadState');
+  if (state === 'masked')
+    throw failure('the unit etcd is masked. Run "systemctl unmask etcd" first');
+  const isForeign = isFirstInstall && fragment !== '' && !isCurrent(files[0]);
+  if (isForeign && fragment !== UNIT_PATH) {
+    // An upgrade or a removal of that package would restart our member, or delete its settings and data.
+    throw failure(
+      `a package has installed etcd's unit ${fragment}. To keep using its data, follow docs/guides/migrate.md. Otherwise remove that package first`,
+    );
+  }
+  return {
+    foreignFiles: isForeign ? [`${UNIT_PATH}.d`, UNIT_PATH].filter(exists) : [],
+    needsRestart: !files.every(isCurrent),
+    register() {
+      replaceFiles(files);
+      // This also makes systemd load the files again.
+      systemctl('enable', UNIT);
+    },
+  };
+}

@@ -1,0 +1,95 @@
+/** The released systemd unit, and the drop-in that fits it to one machine. */
+import { lstatSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { followLinks, isInside } from '@kv/mvcc/offline';
+import { failure } from '../../../utility.js';
+import { readIfPresent, type NewFile } from '../files.js';
+import { INSTALLATION } from '../programs.js';
+import { DEFAULT_DATA_DIR, type UsedFolder } from './folders.js';
+
+export const UNIT_PATH = '/etc/systemd/system/etcd.service';
+/** The number puts it before the `override.conf` of "systemctl edit", so the operator's own settings win. */
+const DROP_IN_PATH = `${UNIT_PATH}.d/10-kvutl.conf`;
+/** Where systemd keeps the data of a unit with DynamicUser. */
+export const PRIVATE_DATA_DIR = '/var/lib/private/etcd';
+/** Settings for one start. The file exists for a moment only, and in /run it cannot survive a power failure. */
+export const ONE_START_PATH = '/run/etcd-one-start.env';
+const USUAL_INSTALLATION = '/opt/kv';
+
+const HIDDEN_BY = {
+  ProtectHome: ['/home', '/root', '/run/user'],
+  PrivateTmp: ['/tmp', '/var/tmp'],
+};
+
+function requireVisible(path: string, remedy: string): void {
+  for (const [option, folders] of Object.entries(HIDDEN_BY)) {
+    const hidden =
+      folders.find((each) => isInside(each, path)) ??
+      folders.find((each) => isInside(each, followLinks(path)));
+    if (hidden === undefined) continue;
+    throw failure(
+      `the member cannot use ${path}, because its unit hides ${hidden} from it (${option}). ${remedy}`,
+    );
+  }
+}
+
+/** The options of a unit differ in how they unescape, so the few characters that would need it are refused. */
+function quoted(path: string): string {
+  if (/["'\\$\p{Cc}]/u.test(path)) {
+    throw failure(
+      `the path ${path} cannot be used in a systemd unit. Choose one without quotes, backslashes and dollar signs`,
+    );
+  }
+  return `"${path.replaceAll('%', '%%')}"`;
+}
+
+export function dropInText(
+  installation: string,
+  folders: readonly UsedFolder[],
+  secrets: readonly string[],
+): string {
+  requireVisible(installation, `Unpack the archive in ${USUAL_INSTALLATION}, and run its kvutl`);
+  for (const { path, variable } of folders) {
+    requireVisible(path, `Choose another folder for ${variable}, such as one in /srv or /mnt`);
+  }
+  const written = folders.filter(({ isWritten }) => isWritten).map(({ path }) => path);
+  // If /opt/kv is a link to this release, the unit has to follow it to the next one.
+  const isUsual = followLinks(USUAL_INSTALLATION) === installation;
+  return [
+    '# "kvutl cluster install" replaces this file. Make your own changes with "systemctl edit etcd".',
+    '[Unit]',
+    '# Without its mounts, the member would write to the disk below them.',
+    ...[PRIVATE_DATA_DIR, ...written].map((path) => `RequiresMountsFor=${quoted(path)}`),
+    '',
+    '[Service]',
+    ...(isUsual ? [] : ['ExecStart=', `ExecStart=${quoted(join(installation, 'bin', 'etcd'))}`]),
+    ...written.map((path) => `ReadWritePaths=${quoted(path)}`),
+    `EnvironmentFile=-${ONE_START_PATH}`,
+    '# When the member has become ready, root deletes what only that start has needed.',
+    `ExecStartPost=-+/bin/rm -f ${[ONE_START_PATH, ...secrets].map(quoted).join(' ')}`,
+    '',
+  ].join('\n');
+}
+
+/** Returns the unit and its drop-in. Throws if the member could not run under them. */
+export function unitFiles(
+  folders: readonly UsedFolder[],
+  secrets: readonly string[],
+): [NewFile, NewFile] {
+  const unit = readIfPresent(join(INSTALLATION, 'deploy', 'etcd.service'));
+  if (unit === undefined) {
+    throw failure(
+      `this installation has no systemd unit. Unpack the archive in ${USUAL_INSTALLATION} and run its kvutl, or use --foreground`,
+    );
+  }
+  const data = lstatSync(DEFAULT_DATA_DIR, { throwIfNoEntry: false });
+  if (data?.isDirectory() === true && data.dev !== statSync(dirname(DEFAULT_DATA_DIR)).dev) {
+    throw failure(
+      `${DEFAULT_DATA_DIR} is a mount point, but systemd has to make it a link. Mount that disk at ${PRIVATE_DATA_DIR}, and remove the empty ${DEFAULT_DATA_DIR}`,
+    );
+  }
+  return [
+    { path: UNIT_PATH, content: unit, mode: 0o644 },
+    { path: DROP_IN_PATH, content: dropInText(INSTALLATION, folders, secrets), mode: 0o644 },
+  ];
+}

@@ -1,0 +1,80 @@
+/** One process of an installed member under the supervisor. */
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { systemClock } from '@kv/base';
+import { flagsAgainstDebugger } from '@kv/base/signals';
+import { dataDirOf } from '../data.js';
+import { exitReason } from '../log-lines.js';
+import type { Account, Places, Print, Settings } from '../machine.js';
+import { findDaemon } from '../programs.js';
+
+export interface Launch {
+  readonly places: Places;
+  readonly workingDirectory: string;
+  /** Called before each start. Without it, the member runs as the supervisor's user. */
+  readonly account?: (settings: Settings) => Account;
+  /** Receives each line of the member's output. */
+  readonly log: Print;
+}
+
+export interface MemberProcess {
+  readonly id: string;
+  /** Returns undefined while the process runs. */
+  exit(): { readonly isClean: boolean; readonly reason: string } | undefined;
+  stop(): Promise<void>;
+}
+
+/** As with systemd, a member that does not stop in this time is killed. */
+const STOP_MS_MAX = 90_000;
+const LINES_KEPT = 20;
+
+/** The variables of the user's shell must not change the member's settings. */
+const NOT_INHERITED = /^(ETCD_.*|NOTIFY_SOCKET|KV_WORKING_DIRECTORIES)$/i;
+
+export function startProcess(launch: Launch, settings: Settings): MemberProcess {
+  const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
+  const entry = join(import.meta.dirname, 'member', 'main.js');
+  const child = spawn(process.execPath, [...flagsAgainstDebugger(), entry, findDaemon()], {
+    ...launch.account?.(settings),
+    cwd: launch.workingDirectory,
+    env: {
+      ...Object.fromEntries([...inherited, ...settings]),
+      ETCD_DATA_DIR: dataDirOf(settings, launch.places),
+    },
+    windowsHide: true,
+  });
+  const lines: string[] = [];
+  const onLine = (line: string): void => {
+    if (lines.push(line) > LINES_KEPT) lines.shift();
+    try {
+      launch.log(line);
+    } catch {
+      // A log that cannot be written is no reason to stop the member.
+    }
+  };
+  for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', onLine);
+  child.on('error', ({ message }) => {
+    onLine(message);
+  });
+  let exit: ReturnType<MemberProcess['exit']>;
+  const closed = new Promise<void>((resolve) => {
+    child.once('close', (code, signal) => {
+      const isClean = code === 0 || signal === 'SIGINT' || signal === 'SIGTERM';
+      const reason = signal ? `it received ${signal}` : exitReason(lines);
+      exit = { isClean, reason: reason || `exit code ${String(code)}` };
+      resolve();
+    });
+  });
+  return {
+    id: randomUUID(),
+    exit: () => exit,
+    async stop() {
+      child.stdin.destroy();
+      const timer = systemClock.after(STOP_MS_MAX, () => child.kill('SIGKILL'));
+      await closed;
+      timer.cancel();
+    },
+  };
+}

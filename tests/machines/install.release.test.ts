@@ -1,0 +1,89 @@
+/** `kvutl cluster install` on servers without systemd. `npm run check:systemd` tries it with systemd. */
+import { eventually, need, needs, temporaryDirectory } from '@kv/harness';
+import { expect, test } from 'vitest';
+import { canMakeServers, startServer, type Server } from './servers.js';
+
+const options = {
+  ...needs(need.root(), need.that(canMakeServers(), 'needs unshare, ip and overlayfs')),
+  timeout: 300_000,
+};
+
+const init = (first: string): string =>
+  `chmod 755 /srv; kvutl cluster init /srv/c m1=${first} m2=10.0.0.2 m3=10.0.0.3,10.0.0.4 --backup /srv/backup --set backup-interval=1s`;
+const ADDRESSES = 'for n in 1 2 3; do ip address add 10.0.0.$n/32 dev lo; done';
+
+test('refuses an unfit machine before it changes anything', options, async () => {
+  using shared = temporaryDirectory();
+  await using server = await startServer(shared.path);
+  await server.shell(`${ADDRESSES}; ${init('10.0.0.9')}; cp -r /srv/c/m? .; chmod -R a+rX .`);
+  const install = 'kvutl cluster install m2 --foreground';
+  for (const [script, message] of Object.entries({
+    [`setpriv --reuid=65534 ${install}`]: 'only root can',
+    'kvutl cluster install m2': 'does not run systemd',
+    'kvutl cluster install m1 --foreground': 'does not have that address',
+    'kvutl cluster run /srv/c': 'not a practice cluster',
+    [install]: 'Mount or create it',
+    [`mkdir -m 777 /srv/backup; install -d -m 700 -o 65534 /srv/backup/a; ${install}`]:
+      'belongs to the uid 65534',
+    [`rmdir /srv/backup/a; install -D /dev/null /var/lib/etcd/member/snap/db; ${install}`]:
+      'did not install: /var/lib/etcd.',
+  })) {
+    await expect(server.shell(script)).rejects.toThrow(message);
+  }
+  expect(
+    await server.shell('ls /var/lib; ls -d /etc/etcd /etc/default/etcd || id etcd || true'),
+  ).toBe('etcd\n');
+});
+
+test(
+  'founds, renews and restores a cluster, and leaves no secret on its machines',
+  options,
+  async () => {
+    using shared = temporaryDirectory();
+    await using m1 = await startServer(shared.path);
+    await using m2 = await startServer(shared.path, m1);
+    await using m3 = await startServer(shared.path, m1);
+    const onAll = (script: string): Promise<string[]> =>
+      Promise.all(
+        [m1, m2, m3].map((server, index) => server.shell(`name=m${index + 1}; ${script}`)),
+      );
+    const pidOn = (server: Server): Promise<string> => server.shell('pidof etcd');
+
+    await m1.shell(`${ADDRESSES}; ${init('10.0.0.1')}; mkdir /srv/backup`);
+    await onAll(
+      'umask 077; cp -r /srv/c/$name .; kvutl cluster install $name --foreground >output 2>log &',
+    );
+    await eventually(() => onAll('grep "is ready" output || { tail log; false; }'), {
+      intervalMs: 500,
+    });
+    await m1.shell('kvctl --cluster-dir=/srv/c put greeting hello');
+    expect(
+      await m2.shell(
+        'stat -c "%a %U:%G" /etc/etcd /etc/etcd/member.key /etc/default/etcd /var/lib/etcd/member',
+      ),
+    ).toBe('750 root:etcd\n640 root:etcd\n600 root:root\n700 etcd:etcd\n');
+
+    const pid = await pidOn(m2);
+    await m2.shell(
+      'kvutl cluster renew /srv/c; cp -r /srv/c/m2 .; kvutl cluster install m2; cmp m2/member.crt /etc/etcd/member.crt',
+    );
+    await expect(m2.shell('kvutl cluster wipe m2')).rejects.toThrow('not in a practice cluster');
+    expect(await pidOn(m2)).toBe(pid);
+    await m2.shell(`kill -KILL ${pid}`);
+    await eventually(() => m2.shell('[ $(grep -c "is ready" output) = 2 ]'), { intervalMs: 500 });
+
+    await onAll('rm -r $name; kvutl cluster stop $name');
+    await m1.shell('kvutl cluster restore /srv/c');
+    await onAll('cp -r /srv/c/$name .');
+    for (const [name, server] of Object.entries({ m1, m2, m3 })) {
+      expect(await server.shell(`kvutl cluster install ${name} --set-aside-data`)).toContain(
+        server === m3 ? 'm3 is ready.' : 'waits for the other members.',
+      );
+    }
+    expect(await m1.shell('kvctl --cluster-dir=/srv/c get greeting')).toContain('hello');
+    await onAll('ls /var/lib/etcd/set-aside-*/member/snap/db');
+    await eventually(() =>
+      onAll('! grep -rl AGE-SECRET-KEY . /etc/etcd /etc/default /var/lib/kvutl'),
+    );
+  },
+);

@@ -1,0 +1,124 @@
+/** The practice cluster of `kvutl cluster run`, as its user sees it. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, existsSync, readFileSync, renameSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import {
+  eventually,
+  freePortRange,
+  imitating,
+  KVCTL,
+  KVUTL,
+  need,
+  needs,
+  succeed,
+  temporaryDirectory,
+  withCompileCache,
+} from '@kv/harness';
+import { expect, test } from 'vitest';
+
+const options = { ...needs(need.posix()), timeout: 300_000 };
+
+/** Removing the folder ends a cluster that a failed test has left. */
+async function laptop(variables: NodeJS.ProcessEnv = {}) {
+  const directory = temporaryDirectory();
+  const cwd = directory.path;
+  const port = await freePortRange(23);
+  const env = {
+    ...withCompileCache(),
+    KV_WARM_UP: 'off',
+    KVCTL_CLUSTER_DIR: 'cluster',
+    ETCD_WAL_DIR: join(cwd, 'stray'),
+    ...variables,
+  };
+  const responds = (offset: number): Promise<number> =>
+    fetch(`http://127.0.0.1:${port + offset}/livez`).then(
+      () => 1,
+      () => 0,
+    );
+  return {
+    ...directory,
+    port,
+    cluster: (line: string) => succeed(KVUTL, ['cluster', ...line.split(' ')], { cwd, env }),
+    kvctl: (line: string) =>
+      succeed(KVCTL, ['--command-timeout=60s', '--dial-timeout=60s', ...line.split(' ')], {
+        cwd,
+        env,
+      }),
+    countMembers: async () => (await responds(2)) + (await responds(12)) + (await responds(22)),
+    async foreground(argument: string) {
+      const child = spawn(process.execPath, [KVUTL, 'cluster', 'run', argument], {
+        cwd,
+        env: { ...process.env, ...env },
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      let output = '';
+      child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
+      await eventually(() => {
+        expect(output).toContain('The cluster is ready.');
+      });
+      return { child, output: () => output };
+    },
+  };
+}
+
+test(
+  'shows a repair, ends with Ctrl+C, resumes in a moved folder, and leaves no member when it is killed',
+  options,
+  async () => {
+    using user = await laptop();
+    {
+      await using other = createServer().listen(user.port + 11, '127.0.0.1');
+      await once(other, 'listening');
+      await expect(user.cluster(`run --port=${user.port}`)).rejects.toThrow(
+        `listens on 127.0.0.1:${user.port + 11}.`,
+      );
+      expect(existsSync(join(user.path, 'cluster'))).toBe(false);
+    }
+    const first = await user.foreground(`--port=${user.port}`);
+    await user.kvctl('put greeting hello');
+    await user.cluster('wipe cluster/m2');
+    expect(await user.countMembers()).toBe(2);
+    expect(await user.cluster('start m2')).toContain('m2 is ready.');
+    expect(first.output()).toContain('m2: autopilot gave this member a new ID');
+    first.child.kill('SIGINT');
+    expect(await once(first.child, 'exit')).toEqual([0, null]);
+    expect(await user.countMembers()).toBe(0);
+
+    renameSync(join(user.path, 'cluster'), join(user.path, 'moved away'));
+    const second = await user.foreground('moved away');
+    expect(
+      await succeed(KVCTL, ['--cluster-dir=moved away', 'get', 'greeting'], { cwd: user.path }),
+    ).toContain('hello');
+    second.child.kill('SIGKILL');
+    await eventually(async () => {
+      expect(await user.countMembers()).toBe(0);
+    });
+    expect(['cluster', 'stray'].filter((name) => existsSync(join(user.path, name)))).toEqual([]);
+  },
+);
+
+test(
+  'in the background and by the rules of Windows, reports a bad setting and recovers a lost quorum',
+  options,
+  async () => {
+    using user = await laptop(imitating('win32'));
+    expect(await user.cluster(`run --background --port=${user.port}`)).toContain(
+      '$env:KVCTL_CLUSTER_DIR=',
+    );
+    await user.kvctl('put greeting hello');
+    await expect(user.cluster('start m1 --force-new-cluster')).rejects.toThrow('has its quorum');
+    appendFileSync(join(user.path, 'cluster/m3/etcd.env'), 'ETCD_QUOTA_BACKEND_BYTES=plenty\n');
+    await expect(user.cluster('install m3')).rejects.toThrow(/m3 has exited.*plenty/s);
+    await user.cluster('wipe m2 m3');
+    await expect(user.cluster('start m2 --force-new-cluster')).rejects.toThrow('has no data');
+    expect(await user.cluster('start m1 --force-new-cluster')).toContain('m1 is ready.');
+    expect(await user.kvctl('get greeting')).toContain('hello');
+    await user.cluster('stop cluster');
+    expect(await user.countMembers()).toBe(0);
+    const log = readFileSync(join(user.path, 'cluster/machines/m1/etcd.log'), 'utf8');
+    expect(log.match(/(?<="force-new-cluster":)\w+/g)).toEqual(['false', 'true', 'false']);
+    expect(log.match(/received signal; shutting down/g)).toHaveLength(3);
+  },
+);
