@@ -26,6 +26,11 @@ export interface Description {
   readonly version: number;
   readonly token: string;
   readonly members: readonly ListedMember[];
+  /**
+   * The `--initial-cluster` of the member that was last added. It must match the running cluster, which may differ from `members`, as after
+   * `--force-new-cluster`.
+   */
+  readonly joining?: { readonly name: string; readonly list: string } | undefined;
   readonly users: readonly string[];
   /** Those of `users` whose certificates have no common name. */
   readonly nameless?: readonly string[] | undefined;

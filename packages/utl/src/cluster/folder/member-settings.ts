@@ -29,10 +29,13 @@ const restoreSettings = ({ from, history, at, bumpRevision }: Restore): Variable
 ];
 
 export function variablesOf(description: Description, member: MemberAddress): Variable[] {
-  const { members, token, backup, restore, settings } = description;
+  const { members, joining, token, backup, restore, settings } = description;
   const own = urlsOf(member);
   const listen = urlsOf({ ...member, host: listenHostOf(member) });
-  const list = members.map((each) => `${each.name}=${urlsOf(each).peerUrl}`).join(',');
+  const list =
+    joining?.name === member.name
+      ? joining.list
+      : members.map((each) => `${each.name}=${urlsOf(each).peerUrl}`).join(',');
   const recipe = recipeSettings({
     certFile: `${INSTALLED_DIR}/member.crt`,
     keyFile: `${INSTALLED_DIR}/member.key`,

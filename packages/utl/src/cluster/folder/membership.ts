@@ -34,13 +34,14 @@ const listNotes = (description: Description): Report => [
   ...sizeNotes(description),
 ];
 
-/** Makes `member` a learner, in place of `former`. It checks for obstacles first, so that it does not remove a member in vain. */
+/** Makes `member` a learner, in place of `former`, and writes the folder. It checks for obstacles first, so that it does not remove a member in vain. */
 async function enrol(
   draft: Draft,
-  { members }: Description,
+  description: Description,
   member: MemberAddress,
   former?: MemberAddress,
 ): Promise<void> {
+  const { members } = description;
   const { cluster } = draft.ports;
   const root = asRoot(
     draft,
@@ -63,9 +64,18 @@ async function enrol(
       );
     }
   }
+  const { peerUrl } = urlsOf(member);
+  const others = running
+    .filter((each) => !leaving.includes(each) && !isPlaceOf(member, each))
+    .flatMap(({ id, name, peerUrls }) =>
+      peerUrls.map((url) => `${name || id.toString(16)}=${url}`),
+    );
+  const list = [...others, `${member.name}=${peerUrl}`].sort().join(',');
+  render(draft, { ...description, joining: { name: member.name, list } });
   // A dead voter counts towards the size of the majority, so it leaves first.
   for (const { id } of leaving) await cluster.remove(root, id);
-  await cluster.addLearner(root, urlsOf(member).peerUrl);
+  await cluster.addLearner(root, peerUrl);
+  draft.write();
 }
 
 export async function add(draft: Draft, argument: string): Promise<Report> {
@@ -76,9 +86,7 @@ export async function add(draft: Draft, argument: string): Promise<Report> {
   if (listed === undefined) {
     description = { ...description, members: [...description.members, member] };
     checkMembers(description.members);
-    render(draft, description);
     await enrol(draft, description, member);
-    draft.write();
   } else {
     const isRepeated =
       formatMember(listed) === formatMember(member) &&
@@ -127,9 +135,7 @@ export async function replace(draft: Draft, argument: string): Promise<Report> {
       `${name} is running at ${urlsOf(former).clientUrl}; to replace it all the same, stop it first`,
     );
   }
-  render(draft, next);
   await enrol(draft, next, member, former);
-  draft.write();
   return [
     `${name} is replaced. The cluster refuses its old data, and has one voter fewer until the new ${name} has caught up.`,
     ...installSteps(draft, [member], '--set-aside-data'),
@@ -150,7 +156,7 @@ export async function remove(draft: Draft, name: string): Promise<Report> {
     const member = memberNamed(description, name);
     if (next.members.length === 0)
       throw failure(`${name} is the only member, and cannot be removed`);
-    render(draft, next);
+    render(draft, { ...next, joining: undefined });
     const root = asRoot(draft, next.members);
     for (const each of await cluster.members(root)) {
       if (isPlaceOf(member, each)) await cluster.remove(root, each.id);

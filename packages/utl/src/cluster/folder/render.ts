@@ -71,8 +71,10 @@ export function load(draft: Draft): Description {
   const description = parseDescription(text, draft.shown(DESCRIPTION_FILE));
   const { members, version } = description;
   const isUnfinished = members.some(({ name }) => manifestOf(draft, name)?.version !== version);
-  // An expired CA can finish nothing, and must not block its own replacement.
-  if (isUnfinished && !hasExpired(draft, certificateOfCa(draft, signerOf(description)))) {
+  const signer = signerOf(description);
+  const hasKey = draft.read(`ca/${signer}/ca.key`) !== undefined;
+  // A lost or expired CA can finish nothing, and must not block its own replacement.
+  if (isUnfinished && hasKey && !hasExpired(draft, certificateOfCa(draft, signer))) {
     new Renderer(draft, description, {}).render();
     draft.write();
   }

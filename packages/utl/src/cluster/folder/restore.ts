@@ -106,7 +106,7 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
   // The new token gives the cluster a new ID, so it refuses a machine of the old one that comes back.
   render(
     draft,
-    { ...next, members, token: `cluster-${newId()}`, restore: checked.restore },
+    { ...next, members, joining: undefined, token: `cluster-${newId()}`, restore: checked.restore },
     { renews },
   );
   draft.write();
