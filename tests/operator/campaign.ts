@@ -119,6 +119,7 @@ async function found(site: Site): Promise<void> {
     else machine.clusterFlags = site.listFlags(fleet);
     site.start(machine);
   }
+  for (const feature of site.features) await FEATURES[feature].duringFounding?.(site);
   await site.until(
     'the cluster is founded',
     async () => (await site.serving()).length === fleet.length,

@@ -6,7 +6,7 @@ import type { FeatureName } from './feature-name.js';
 import { ROOT } from './gateway.js';
 import type { Machine } from './machine.js';
 import { checkQuotas, setQuotas } from './quotas.js';
-import { checkLogins, providePassword, recipeFlags, withdrawPassword } from './recipe.js';
+import { addClientUser, checkLogins, recipeFlags } from './recipe.js';
 import type { Site } from './site.js';
 
 export interface Feature {
@@ -23,7 +23,9 @@ export interface Feature {
   /** The flags that it adds on a machine. */
   readonly flags?: (site: Site, machine: Machine) => readonly string[];
   /** Runs once, before the first member starts. */
-  readonly beforeFounding?: (site: Site) => Promise<void> | void;
+  readonly beforeFounding?: (site: Site) => Promise<void>;
+  /** Runs once, when the founders have been started. */
+  readonly duringFounding?: (site: Site) => Promise<void>;
   /** Runs whenever a cluster has been founded and serves. */
   readonly afterFounding?: (site: Site) => Promise<void> | void;
   /** Runs after each recovery, and throws a `Violation` if the feature has broken its promise. */
@@ -46,8 +48,7 @@ export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
     // It decides most other features, so it has seeds of its own: the last ten of every fifty.
     chance: (seed) => (seed - 1) % 50 >= 40,
     flags: (site, machine) => [...recipeFlags(site, machine), ...QUICK_BACKUP, '--bcrypt-cost=4'],
-    beforeFounding: providePassword,
-    afterFounding: withdrawPassword,
+    duringFounding: addClientUser,
     check: checkLogins,
   },
   // Exactly one of the next three says how the cluster is founded. `Site` derives the flags from it.

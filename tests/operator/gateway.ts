@@ -9,7 +9,9 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import type { TlsFiles } from '@kv/harness';
 
-export const ROOT = { name: 'root', password: 'secret' } as const;
+export type Login = Readonly<Record<'name' | 'password', string>>;
+
+export const ROOT: Login = { name: 'root', password: 'secret' };
 
 const CALL_MS = 8000;
 const NEEDS_LOGIN = /user name is empty|invalid auth token|revision of auth store is old/;
@@ -55,9 +57,11 @@ export class Gateway {
   hasWrittenWithoutLogin = false;
   readonly #url: string;
   readonly #agent: Agent;
+  readonly #login: Login;
   #token: string | undefined;
 
-  constructor(url: string, tls: TlsFiles | undefined) {
+  constructor(url: string, tls: TlsFiles | undefined, login: Login) {
+    this.#login = login;
     this.#url = url;
     this.#agent = tls
       ? new TlsAgent({
@@ -77,7 +81,7 @@ export class Gateway {
       // After a restore, a member waits for the log index in an old token, so a timeout can be due to the token too.
       this.#token = undefined;
       if (!NEEDS_LOGIN.test(String(error))) throw error;
-      this.#token = (await this.#call('auth/authenticate', ROOT, ms)).token;
+      this.#token = (await this.#call('auth/authenticate', this.#login, ms)).token;
       return this.#call(path, body, ms);
     }
   }

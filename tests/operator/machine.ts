@@ -10,7 +10,7 @@ import {
   type Member,
   type SmallDisk,
 } from '@kv/harness';
-import { Gateway } from './gateway.js';
+import { Gateway, type Login } from './gateway.js';
 
 export type Program = 'current' | 'previous' | 'etcd';
 
@@ -50,11 +50,11 @@ export class Machine {
   /** The position in the logs at which the data directory was last changed from outside. */
   #changedAt = { process: 0, line: 0 };
 
-  constructor(member: Member, disk: SmallDisk | undefined) {
+  constructor(member: Member, disk: SmallDisk | undefined, login: Login) {
     this.label = member.name;
     this.member = member;
     this.disk = disk;
-    this.gateway = new Gateway(member.clientUrl, member.tls.client);
+    this.gateway = new Gateway(member.clientUrl, member.tls.client, login);
   }
 
   /** The last process, or undefined if the machine has not been used yet. */

@@ -1,7 +1,6 @@
 /** The action that moves production to a follower, and builds a new cluster around it. */
 import { join } from 'node:path';
 import { RunningKvctl, STOP_THE_SOURCE } from '../promotion/running-command.js';
-import { ROOT } from './gateway.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
 import { addMember, clear, forgetBackups } from './procedures.js';
@@ -45,7 +44,7 @@ function followFlags(site: Site): readonly string[] {
     ...Object.entries(site.has('tls') ? files : {}).map(
       ([flag, file]) => `--follow-${flag}=${join(site.directory, file)}`,
     ),
-    ...(site.has('users') ? [`--follow-user=${ROOT.name}:${ROOT.password}`] : []),
+    ...(site.has('users') ? [`--follow-user=${site.login.name}:${site.login.password}`] : []),
   ];
 }
 

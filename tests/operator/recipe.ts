@@ -1,21 +1,16 @@
-/** The feature `recipe` of the campaign: the members have the whole production recipe, and no credential of root after the founding. */
-import { rmSync, writeFileSync } from 'node:fs';
+/** The feature `recipe` of the campaign: the members have the whole production recipe, and no credential of root. */
 import { join } from 'node:path';
 import { argumentOf, MEMBER_COMMON_NAME, recipeSettings } from '@kv/base/recipe';
 import { recipientFlags } from './backup-keys.js';
-import { ROOT } from './gateway.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
 import type { Site } from './site.js';
-
-const passwordFileOf = (site: Site): string => join(site.directory, 'founding-password');
 
 export function recipeFlags(site: Site, machine: Machine): readonly string[] {
   const settings = recipeSettings({
     certFile: join(site.directory, `${MEMBER_COMMON_NAME}.pem`),
     keyFile: join(site.directory, `${MEMBER_COMMON_NAME}-key.pem`),
     caFile: join(site.directory, 'authority.pem'),
-    rootPasswordFile: passwordFileOf(site),
     backup: { target: site.backupDir, recipient: '' },
   });
   const isFollower = machine.clusterFlags.some((flag) => flag.startsWith('--follow='));
@@ -26,14 +21,18 @@ export function recipeFlags(site: Site, machine: Machine): readonly string[] {
   });
 }
 
-export function providePassword(site: Site): void {
-  writeFileSync(passwordFileOf(site), ROOT.password, { mode: 0o600 });
-}
-
-/** Deletes the password as `kvutl cluster install` does, so every later start and repair must work without it. */
-export async function withdrawPassword(site: Site): Promise<void> {
-  rmSync(passwordFileOf(site), { force: true });
-  await site.until('the backup has begun', () => site.hasBackupFiles);
+/** Root has only a certificate, which does not log in at the JSON gateway. So the campaign's clients get a user with a password. */
+export async function addClientUser(site: Site): Promise<void> {
+  const { name, password } = site.login;
+  await site.until('the founders are ready', () => site.fleet.every(({ isReady }) => isReady));
+  const kvctl = site.kvctl(site.fleet);
+  const line = `${kvctl} user add ${name}:${password}; ${kvctl} user grant-role ${name} root`;
+  await site.until(`${name} is a user`, async () => (await site.shell(line)).code === 0);
+  // Every write comes after that user, so a restore point with a write has the user too.
+  await site.until('the backup has a write', async () => {
+    const { stdout } = await site.shell(`${kvctl} backup status -w json`);
+    return Number(/"backup":\{"revision":(\d+)/.exec(stdout)?.[1]) > 1;
+  });
 }
 
 /** The operator never enables authentication, so it must come from the founding, and survive every repair and restore. */

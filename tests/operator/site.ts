@@ -18,7 +18,7 @@ import {
 } from '@kv/harness';
 import { write, type Written } from './clients.js';
 import { hasFeature, type FeatureName } from './feature-name.js';
-import { ROOT, type ListedMember, type Response } from './gateway.js';
+import { ROOT, type ListedMember, type Login, type Response } from './gateway.js';
 import { Ledger, Violation } from './ledger.js';
 import { Machine } from './machine.js';
 
@@ -127,6 +127,7 @@ export class Site implements AsyncDisposable {
     const machine = new Machine(
       await this.#cluster.prepare({ name, dataDir, tls: this.#tls }),
       disk,
+      this.login,
     );
     this.machines.push(machine);
     return machine;
@@ -146,6 +147,11 @@ export class Site implements AsyncDisposable {
   /** The features that the plan names, without those that the recipe includes. */
   get features(): readonly FeatureName[] {
     return this.#options.features;
+  }
+
+  /** The user of the clients, if the cluster has authentication. */
+  get login(): Login {
+    return this.has('recipe') ? { ...ROOT, name: 'app' } : ROOT;
   }
 
   get directory(): string {
