@@ -10,7 +10,8 @@ const options = {
 
 const init = (first: string): string =>
   `chmod 755 /srv; kvutl cluster init /srv/c m1=${first} m2=10.0.0.2 m3=10.0.0.3,10.0.0.4 --backup /srv/backup --set backup-interval=1s`;
-const ADDRESSES = 'for n in 1 2 3; do ip address add 10.0.0.$n/32 dev lo; done';
+/** The servers share one interface, so they connect from the address that is in every member's certificate. */
+const ADDRESSES = 'for n in 1 2 3; do ip route add local 10.0.0.$n dev lo src 127.0.0.1; done';
 
 test('refuses an unfit machine before it changes anything', options, async () => {
   using shared = temporaryDirectory();

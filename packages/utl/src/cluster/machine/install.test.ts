@@ -215,6 +215,14 @@ describe('install', () => {
     ]);
   });
 
+  it("keeps a practice member out of the laptop's own /var/lib/etcd", async () => {
+    using rig = new Rig();
+    await rig.copy({ setting: 'ETCD_AUDIT_LOG=/var/lib/etcd/audit.log' }).install();
+    expect(readInstalled(rig.machine.places)?.settings.get('ETCD_AUDIT_LOG')).toBe(
+      `${rig.path(DATA)}/audit.log`,
+    );
+  });
+
   it('keeps a copy of settings that were edited on the machine', async () => {
     using rig = await installed();
     fs.appendFileSync(rig.machine.places.settings, 'ETCD_LOG_LEVEL=debug\n');

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { parseEnv } from '../folder/env-file.js';
 import { parseManifest, type MemberManifest } from '../folder/member-folder.js';
 import { readIfPresent } from './files.js';
-import type { Places, Settings } from './machine.js';
+import { DEFAULT_DATA_DIR, type Places, type Settings } from './machine.js';
 import { INSTALLED_PATH, type MemberCopy } from './member-copy.js';
 
 export interface Installed {
@@ -21,6 +21,8 @@ export interface Installed {
 const NOTICE = `# "kvutl cluster install" replaces this file, and needs the next line. Edit etcd.env in the member's folder instead.`;
 const RECORD = /^# installed: (\w+) (\{.*\})\r?$/m;
 
+const DATA_PATH = new RegExp(`(?<=^|,)${DEFAULT_DATA_DIR}(?=/|$)`, 'g');
+
 const digestOf = (settings: Settings): string =>
   createHash('sha256')
     .update(JSON.stringify([...settings].sort()))
@@ -29,10 +31,12 @@ const digestOf = (settings: Settings): string =>
 export const installedText = ({ manifest, settings, text }: MemberCopy): string =>
   `${NOTICE}\n# installed: ${digestOf(settings)} ${JSON.stringify({ ...manifest, generated: undefined })}\n\n${text}`;
 
-/** Points the settings to the files of this machine. On a real server that changes nothing. */
+/** Replaces a server's paths with this machine's, so that the same settings work in the practice cluster. */
 export function localSettings(settings: Settings, places: Places): Settings {
   const local = (value: string): string =>
-    value.replace(INSTALLED_PATH, (_, name: string) => join(places.files, name));
+    value
+      .replace(DATA_PATH, () => places.data)
+      .replace(INSTALLED_PATH, (_, name: string) => join(places.files, name));
   return new Map([...settings].map(([name, value]) => [name, local(value)]));
 }
 

@@ -7,6 +7,11 @@ export type Settings = ReadonlyMap<string, string>;
 /** Prints one line for the user. */
 export type Print = (line: string) => void;
 
+/** The data directory on a server. */
+export const DEFAULT_DATA_DIR = '/var/lib/etcd';
+/** Where systemd really keeps that directory, because the unit has DynamicUser. */
+export const PRIVATE_DATA_DIR = '/var/lib/private/etcd';
+
 export interface Places {
   /** The folder of the installed certificates and keys. */
   readonly files: string;

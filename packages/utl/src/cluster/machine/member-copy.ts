@@ -23,7 +23,10 @@ export interface MemberCopy {
 }
 
 /** Matches the path of an installed file in a setting, also in a list such as that of `--auth-token`. */
-export const INSTALLED_PATH = new RegExp(`(?<=^|[=,])${INSTALLED_DIR}/([^/,]+)(?=,|$)`, 'g');
+export const INSTALLED_PATH: RegExp = new RegExp(
+  `(?<=^|[=,])${INSTALLED_DIR}/([^/,]+)(?=,|$)`,
+  'g',
+);
 
 const namesInSetting = (value = ''): string[] =>
   [...value.matchAll(INSTALLED_PATH)].flatMap((match) => match.slice(1));

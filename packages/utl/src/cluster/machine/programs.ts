@@ -8,7 +8,7 @@ import { failure } from '../../utility.js';
 const PACKAGES = resolve(import.meta.dirname, '../../../..');
 
 /** The folder that has `bin` and `deploy`, if this is the archive or a checkout. */
-export const INSTALLATION = resolve(PACKAGES, '..');
+export const INSTALLATION: string = resolve(PACKAGES, '..');
 
 /** Returns the entry module of the daemon. The PATH is not searched, because the `etcd` there may be the original. */
 export function findDaemon(): string {

@@ -13,8 +13,14 @@ export interface Patience {
   readonly ignoresPeers?: boolean;
 }
 
-const REAL_WORLD = { conditionOf, peersOf, pause, nowMs: () => systemClock.monotonicMs() };
-export type World = typeof REAL_WORLD;
+export interface World {
+  readonly conditionOf: typeof conditionOf;
+  readonly peersOf: typeof peersOf;
+  readonly pause: typeof pause;
+  readonly nowMs: () => number;
+}
+
+const REAL_WORLD: World = { conditionOf, peersOf, pause, nowMs: () => systemClock.monotonicMs() };
 
 /** The others are tried twice, this far apart. In between, a member without data learns whether it founds a cluster or returns to one. */
 const PEER_INTERVAL_MS = 1000;

@@ -4,9 +4,10 @@ import { chmodSync, chownSync, statSync } from 'node:fs';
 import { dirname, isAbsolute } from 'node:path';
 import { errorOf } from '@kv/base';
 import { flagsAgainstDebugger } from '@kv/base/signals';
+import { isInside } from '@kv/mvcc/offline';
 import { failure } from '../../../utility.js';
 import { namesIn } from '../files.js';
-import type { Account, Needs } from '../machine.js';
+import { DEFAULT_DATA_DIR, PRIVATE_DATA_DIR, type Account, type Needs } from '../machine.js';
 import { USER } from './account.js';
 
 export interface UsedFolder {
@@ -15,8 +16,6 @@ export interface UsedFolder {
   readonly path: string;
   readonly isWritten: boolean;
 }
-
-export const DEFAULT_DATA_DIR = '/var/lib/etcd';
 
 /** Matches the values that name no path: a bucket, or a stream for a log. */
 const NO_PATH = /^(\w+:\/\/.*|default|stderr|stdout|systemd\/journal|\/dev\/.*|)$/;
@@ -44,7 +43,7 @@ export function usedFolders({
       ...each,
       isWritten: false,
     })),
-  ].filter(({ path }) => !`${path}/`.startsWith(`${DEFAULT_DATA_DIR}/`));
+  ].filter(({ path }) => !isInside(DEFAULT_DATA_DIR, path) && !isInside(PRIVATE_DATA_DIR, path));
 }
 
 export const ownerOf = (path: string): number | undefined =>

@@ -5,21 +5,14 @@ import { failure } from '../../../utility.js';
 import { INSTALLED_DIR } from '../../folder/member-folder.js';
 import { makeFolder } from '../files.js';
 import { ensureStarted } from '../install.js';
+import { DEFAULT_DATA_DIR, PRIVATE_DATA_DIR } from '../machine.js';
 import type { Account, Machine, Needs, Places, Preparation, Print, Settings } from '../machine.js';
 import { findDaemon } from '../programs.js';
 import { isSupervised, supervisedService } from '../supervisor/control.js';
 import { supervise } from '../supervisor/supervise.js';
 import { createAccount, planAccount, USER } from './account.js';
-import {
-  checkFolder,
-  DEFAULT_DATA_DIR,
-  deniedPath,
-  giveFolder,
-  ownerOf,
-  usedFolders,
-} from './folders.js';
+import { checkFolder, deniedPath, giveFolder, ownerOf, usedFolders } from './folders.js';
 import { hasSystemd, prepareUnit, systemdService } from './systemd.js';
-import { PRIVATE_DATA_DIR } from './unit.js';
 
 /** This is not in /run, because containers that share /run would then share one supervisor. */
 const CONTROL = '/var/lib/kvutl';
@@ -92,10 +85,8 @@ function prepare(needs: Needs, usesSystemd: boolean): Preparation {
 
 /** Runs the installed member until a signal arrives. */
 export function runInForeground(machine: Machine, print: Print, log: Print): Promise<void> {
-  // Like StateDirectory of the unit, this provides the data directory at every start, because its disk may be new.
   const account = (settings: Settings): Account => {
     const user = accountFor(settings);
-    makeFolder(DEFAULT_DATA_DIR, 0o700);
     giveFolder(DEFAULT_DATA_DIR, user);
     return user;
   };

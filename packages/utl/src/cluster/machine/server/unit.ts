@@ -4,14 +4,13 @@ import { dirname, join } from 'node:path';
 import { followLinks, isInside } from '@kv/mvcc/offline';
 import { failure } from '../../../utility.js';
 import { readIfPresent, type NewFile } from '../files.js';
+import { DEFAULT_DATA_DIR, PRIVATE_DATA_DIR } from '../machine.js';
 import { INSTALLATION } from '../programs.js';
-import { DEFAULT_DATA_DIR, type UsedFolder } from './folders.js';
+import type { UsedFolder } from './folders.js';
 
 export const UNIT_PATH = '/etc/systemd/system/etcd.service';
 /** The number puts it before the `override.conf` of "systemctl edit", so the operator's own settings win. */
 const DROP_IN_PATH = `${UNIT_PATH}.d/10-kvutl.conf`;
-/** Where systemd keeps the data of a unit with DynamicUser. */
-export const PRIVATE_DATA_DIR = '/var/lib/private/etcd';
 /** Settings for one start. The file exists for a moment only, and in /run it cannot survive a power failure. */
 export const ONE_START_PATH = '/run/etcd-one-start.env';
 const USUAL_INSTALLATION = '/opt/kv';

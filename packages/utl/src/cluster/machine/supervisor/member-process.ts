@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline';
 import { systemClock } from '@kv/base';
 import { flagsAgainstDebugger } from '@kv/base/signals';
 import { dataDirOf } from '../data.js';
+import { makeFolder } from '../files.js';
 import { exitReason } from '../log-lines.js';
 import type { Account, Places, Print, Settings } from '../machine.js';
 import { findDaemon } from '../programs.js';
@@ -13,7 +14,7 @@ import { findDaemon } from '../programs.js';
 export interface Launch {
   readonly places: Places;
   readonly workingDirectory: string;
-  /** Called before each start. Without it, the member runs as the supervisor's user. */
+  /** Gives the data directory to the member's user, and returns that user. Without it, the member runs as the supervisor's user. */
   readonly account?: (settings: Settings) => Account;
   /** Receives each line of the member's output. */
   readonly log: Print;
@@ -34,6 +35,8 @@ const LINES_KEPT = 20;
 const NOT_INHERITED = /^(ETCD_.*|NOTIFY_SOCKET|KV_WORKING_DIRECTORIES)$/i;
 
 export function startProcess(launch: Launch, settings: Settings): MemberProcess {
+  // Like StateDirectory of the unit, this provides the data directory at every start, because its disk may be new.
+  makeFolder(launch.places.data, 0o700);
   const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
   const entry = join(import.meta.dirname, 'member', 'main.js');
   const child = spawn(process.execPath, [...flagsAgainstDebugger(), entry, findDaemon()], {
