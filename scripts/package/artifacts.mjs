@@ -118,6 +118,14 @@ async function checkBackupAndTracing(installation, bucket) {
   });
 }
 
+/** kvutl has to find the daemon in each kind of installation. The ports are below the ephemeral ones and those of the tests. */
+function checkPracticeCluster(installation) {
+  if (options.quick) return;
+  const cluster = (...args) => runIn(installation, 'kvutl', 'cluster', ...args);
+  expect(cluster('run', 'practice', '--background', '--port=22579'), 'The cluster is ready.');
+  cluster('stop', 'practice');
+}
+
 /** A member on each engine. `addBinding` is called with the error of a member that lacks one. */
 async function checkEngines(installation, addBinding) {
   for (const engine of options.quick ? [] : ['rocksdb', 'leveldb']) {
@@ -147,6 +155,7 @@ async function checkArchive({ folder, from, bucket }) {
   };
   await checkEngines(installation);
   await checkBackupAndTracing(installation, bucket);
+  checkPracticeCluster(installation);
 }
 
 async function checkImage({ folder, from, bucket }) {
@@ -155,9 +164,13 @@ async function checkImage({ folder, from, bucket }) {
   mkdirSync(files);
   const [{ Layers: layers }] = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'));
   for (const layer of layers) run('tar', ['-xf', join(folder, layer), '-C', files]);
+  // A container runtime would provide this device, which Node opens for the unused streams of a child.
+  mkdirSync(join(files, 'dev'), { recursive: true });
+  writeFileSync(join(files, 'dev', 'null'), '');
   const installation = inImage(files, AWS_ENV);
   await checkEngines(installation);
   await checkBackupAndTracing(installation, bucket);
+  checkPracticeCluster(installation);
 }
 
 const READ_WITH_CLIENT = `
@@ -226,6 +239,7 @@ async function checkNpm(source, { folder, bucket }, mayLackNode) {
   if (options.quick) return;
   await checkEngines(installation, follow(/npm install( [@\w/-]+@[\d.]+)+/));
   await checkBackupAndTracing(installation, bucket);
+  checkPracticeCluster(installation);
 }
 
 const checks = {

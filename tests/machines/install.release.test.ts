@@ -3,13 +3,14 @@ import { eventually, need, needs, temporaryDirectory } from '@kv/harness';
 import { expect, test } from 'vitest';
 import { canMakeServers, startServer, type Server } from './servers.js';
 
+const servers = need.that(canMakeServers(), 'needs root, unshare, ip and overlayfs');
 const options = {
-  ...needs(need.root(), need.that(canMakeServers(), 'needs unshare, ip and overlayfs')),
+  ...needs(servers),
   timeout: 300_000,
 };
 
 const init = (first: string): string =>
-  `chmod 755 /srv; kvutl cluster init /srv/c m1=${first} m2=10.0.0.2 m3=10.0.0.3,10.0.0.4 --backup /srv/backup --set backup-interval=1s`;
+  `chmod 755 /srv; kvutl cluster init /srv/c m1=${first} m2=10.0.0.2 m3=10.0.0.3 --backup /srv/backup --set backup-interval=1s`;
 /** The servers share one interface, so they connect from the address that is in every member's certificate. */
 const ADDRESSES = 'for n in 1 2 3; do ip route add local 10.0.0.$n dev lo src 127.0.0.1; done';
 
@@ -54,9 +55,12 @@ test(
     await onAll(
       'umask 077; cp -r /srv/c/$name .; kvutl cluster install $name --foreground >output 2>log &',
     );
-    await eventually(() => onAll('grep "is ready" output || { tail log; false; }'), {
-      intervalMs: 500,
-    });
+    const outcomes = await eventually(
+      () =>
+        onAll('grep -h -e "is ready" -e "has failed" -e ^Error output log || { tail log; false; }'),
+      { intervalMs: 500 },
+    );
+    expect(outcomes).toEqual(['m1 is ready.\n', 'm2 is ready.\n', 'm3 is ready.\n']);
     await m1.shell('kvctl --cluster-dir=/srv/c put greeting hello');
     expect(
       await m2.shell(
@@ -86,5 +90,41 @@ test(
     await eventually(() =>
       onAll('! grep -rl AGE-SECRET-KEY . /etc/etcd /etc/default /var/lib/kvutl'),
     );
+  },
+);
+
+/** Records its commands, and reports a unit that exits at once. */
+const FAKE_SYSTEMD = `
+mkdir -p /run/systemd/system bin
+echo '[ $1 = show ] && echo ActiveState=inactive || echo "$@" >>/run/home/calls' >bin/systemctl
+echo 'echo the last line of the journal' >bin/journalctl
+sed -i '1i#!/bin/sh' bin/*
+chmod +x bin/*
+PATH=$PWD/bin:$PATH`;
+
+test(
+  'writes a unit that systemd accepts, for a member behind NAT with the uid of the backup',
+  { ...options, ...needs(servers, need.programs('systemd-analyze')) },
+  async () => {
+    using shared = temporaryDirectory();
+    await using server = await startServer(shared.path);
+    await server.shell(
+      `${ADDRESSES}; ${init('10.0.0.9,10.0.0.1')}; install -d -m 700 -o 54321 /srv/backup`,
+    );
+    await expect(server.shell(`${FAKE_SYSTEMD}; kvutl cluster install /srv/c/m1`)).rejects.toThrow(
+      /m1 has exited.*\nthe last line of the journal/,
+    );
+    expect(await server.shell('cat calls; id -u etcd')).toBe(
+      'enable etcd.service\nrestart --no-block etcd.service\n54321\n',
+    );
+    await server.shell('cmp /opt/kv/deploy/etcd.service /etc/systemd/system/etcd.service');
+    const unit = await server.shell('SYSTEMD_LOG_LEVEL=debug systemd-analyze verify etcd.service');
+    for (const line of [
+      'ReadWritePaths: /srv/backup',
+      'RequiresMountsFor: /srv/backup',
+      '/bin/rm -f /run/etcd-one-start.env /etc/etcd/restore.key',
+    ]) {
+      expect(unit).toContain(line);
+    }
   },
 );

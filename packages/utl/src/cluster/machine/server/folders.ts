@@ -105,6 +105,7 @@ export function checkFolder({ variable, path, isWritten }: UsedFolder, who: Iden
     );
   }
   const access = isWritten ? 'write' : 'read';
+  const ownerBefore = ownerOf(path);
   const denied = deniedPath(who, access, path);
   if (denied === undefined) return false;
   const problem = `the member runs as the user ${USER} (uid ${who.uid}), who cannot ${access} ${denied} of ${variable}`;
@@ -114,6 +115,8 @@ export function checkFolder({ variable, path, isWritten }: UsedFolder, who: Iden
     );
   }
   const owner = ownerOf(denied) ?? 0;
+  // An install on another machine may just have claimed the shared folder.
+  if (ownerOf(path) !== ownerBefore) return checkFolder({ variable, path, isWritten }, who);
   if (isWritten && owner === 0 && namesIn(path).every((name) => name === 'lost+found')) return true;
   if (owner === who.uid)
     throw failure(`${problem}. Check its mode, and whether it is mounted read-only`);

@@ -77,7 +77,11 @@ function prepare(needs: Needs, usesSystemd: boolean): Preparation {
     ...unit,
     provide() {
       const account = createAccount({ uid: who.uid, gid: who.gid }, usesSystemd);
-      for (const { path } of unclaimed) giveFolder(path, account);
+      for (const folder of unclaimed) {
+        // A folder that another machine has claimed meanwhile must not be taken from it.
+        if (ownerOf(folder.path) === 0) giveFolder(folder.path, account);
+        else checkFolder(folder, who);
+      }
       return account;
     },
   };
