@@ -22,6 +22,7 @@ import {
   step,
   until,
   withMember,
+  writeClusterFolder,
 } from './programs.mjs';
 import { run } from './run.mjs';
 
@@ -136,6 +137,7 @@ async function checkEngines(installation, addBinding) {
       return withMember(installation, flags, putAndGet);
     });
   }
+  writeClusterFolder(installation);
   // After the engines, because adding one must not remove SQLite's driver.
   await withMember(installation, ['--data-dir=sqlite'], async (member) => {
     putAndGet(member);

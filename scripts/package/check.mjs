@@ -17,6 +17,7 @@ import {
   putAndGet,
   restoreNamespace,
   withMember,
+  writeClusterFolder,
 } from './programs.mjs';
 import { run } from './run.mjs';
 
@@ -31,6 +32,7 @@ async function checkImage(folder, system, work) {
     restoreNamespace(member);
     await openConsole(member);
   });
+  writeClusterFolder(inImage(system));
   // The data are where etcd's image keeps them. They are also found where earlier images of ours kept them.
   renameSync(join(system, 'var/lib/etcd/default.etcd'), join(system, 'default.etcd'));
   await withMember(inImage(system), [], ({ kvctl }) => expect(kvctl('get', 'greeting'), 'hello'));

@@ -168,3 +168,9 @@ export function restoreNamespace({ kvctl }) {
   kvctl('del', '/registry/namespaces/shop');
   expect(kvctl('undo', '--namespace=shop', '--backup=namespace.db', '--yes'), 'Done: 1 object.');
 }
+
+/** Only `kvutl cluster` loads the X.509 library, so nothing else shows that an installation has all of it. */
+export function writeClusterFolder(installation) {
+  runIn(installation, 'kvutl', 'cluster', 'init', 'checked-cluster', 'm1=127.0.0.1');
+  expect(runIn(installation, 'kvctl', '--cluster-dir=checked-cluster', 'env'), 'client.crt');
+}
