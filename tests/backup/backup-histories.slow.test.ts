@@ -3,7 +3,7 @@
  * command to run. Method: run the manual's commands on real processes, starting with the daemon of release 0.2.0.
  * Promises: separate, restorable
  */
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   DaemonProcess,
@@ -90,6 +90,12 @@ it(
     expect(ambiguous.failed).toBe(true);
     expect(ambiguous.text).toContain(upgraded);
     expect(ambiguous.text).toContain('Choose one with --history');
+
+    // Through a cluster's folder, only a verification chooses the newest history by itself.
+    const unused = ['ENDPOINTS', 'CACERT', 'CERT', 'KEY'].map((name) => `ETCDCTL_${name}=x\n`);
+    writeFileSync(join(directory.path, 'client.env'), `${unused.join('')}KVCTL_BACKUP=backup\n`);
+    expect((await kvutl('verify', directory.path)).text).toMatch(/is intact: .*, 0 keys/);
+    expect((await kvutl('dump', directory.path)).text).toContain('Choose one with --history');
 
     const remove = ['delete', folder, '--history', empty];
     expect((await kvutl(...remove)).text).toContain('Nothing was deleted');

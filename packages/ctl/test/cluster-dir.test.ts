@@ -93,7 +93,7 @@ test('bad input never falls back to the default endpoint or to root', async () =
   writeFileSync(join(dir, 'client.env'), '');
   await expect(configured()).rejects.toThrow('does not set ETCDCTL_ENDPOINTS');
   writeFileSync(join(dir, 'client.env'), FILE.slice(0, 40));
-  await expect(configured()).rejects.toThrow('line 2 of');
+  await expect(configured()).rejects.toThrow('client.env, line 2');
 });
 
 test('env replaces leftover variables, and leaves `en` to endpoint', async () => {

@@ -18,5 +18,5 @@ export const acceptingClusterDir =
     const identity = flags.find('identity');
     if (identity !== undefined && backupKeyFile !== undefined && !flags.isSet('identity'))
       flags.set(identity, fromText(backupKeyFile));
-    return command({ ...utility, args: [backup, ...others] });
+    return command({ ...utility, args: [backup, ...others], isClusterBackup: true });
   };

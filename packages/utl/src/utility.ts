@@ -8,6 +8,8 @@ export interface Utility {
   readonly flags: FlagSet;
   readonly args: readonly string[];
   readonly io: Io;
+  /** Whether the user named a cluster's folder, for which `args` has the backup. */
+  readonly isClusterBackup?: boolean;
 }
 
 export type UtilityCommand = (utility: Utility) => Promise<ExitCode>;

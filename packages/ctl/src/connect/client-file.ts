@@ -1,11 +1,11 @@
 /** Reads `client.env`, in which `kvutl cluster` records how to reach a cluster. Everything here is text, not bytes. */
 import { errnoText } from '../go/errno.js';
+import { parseVariables } from './variables-file.js';
 
 const fs = process.getBuiltinModule('node:fs');
 const paths = process.getBuiltinModule('node:path');
 
 const CLIENT_FILE = 'client.env';
-const ASSIGNMENT = /^(\w+)=(?:'([^']*)'|"((?:[^"\\]|\\.)*)"|([^'"]*))$/;
 
 /** All paths are absolute. */
 export interface ClientFile {
@@ -23,16 +23,7 @@ function readVariables(path: string): ReadonlyMap<string, string> {
   } catch (cause) {
     throw new Error(`open ${path}: ${errnoText(cause)}`, { cause });
   }
-  const variables = new Map<string, string>();
-  for (const [at, line] of text.split('\n').entries()) {
-    if (/^\s*(#|$)/.test(line)) continue;
-    const [, name, single, double, bare = ''] = ASSIGNMENT.exec(line.trim()) ?? [];
-    if (name === undefined)
-      throw new Error(`line ${at + 1} of ${path} does not have the form NAME=value`);
-    const value = single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? bare;
-    if (value !== '') variables.set(name, value);
-  }
-  return variables;
+  return new Map([...parseVariables(text, path)].filter(([, value]) => value !== ''));
 }
 
 export const hasClientFile = (folder: string): boolean =>

@@ -1,7 +1,13 @@
 /** `snapshot verify`: whether a member could be made of a backup. Nothing is left out: what restoring would read is read, and compared. */
 import { join } from 'node:path';
 import { isAgeFile, type Identities } from '@kv/age';
-import { checkHistory, describeSpans, historyFor, recordVerification } from '@kv/backup';
+import {
+  checkHistory,
+  describeSpans,
+  historiesAfter,
+  historyFor,
+  recordVerification,
+} from '@kv/backup';
 import { errorOf, systemClock } from '@kv/base';
 import { BoltReader, checkDatabase, type ByteSource } from '@kv/bolt';
 import { ExitCode, type Io } from '@kv/ctl';
@@ -33,7 +39,11 @@ async function verifyWith(utility: Utility, identities: Identities | undefined):
   const history = historyOf(utility);
   if (history !== undefined) assertContinuous(path, '--history');
   if (isContinuous(path)) {
-    const found = await withBackup(path, (backup) => checkBackup(io, backup, history), identities);
+    const found = await withBackup(
+      path,
+      (backup) => checkBackup(io, backup, history ?? defaultHistory(utility, backup)),
+      identities,
+    );
     io.stdout(fromText(`${path} is intact: ${found}\n`));
     return ExitCode.success;
   }
@@ -54,6 +64,17 @@ async function verifyWith(utility: Utility, identities: Identities | undefined):
   }
   io.stdout(fromText(`${path} is intact: revision ${revision}, ${liveKeys} keys\n`));
   return ExitCode.success;
+}
+
+/** A cluster's daily check must keep working after a restore. Commands that return data still make the user choose. */
+function defaultHistory(
+  { io, isClusterBackup }: Utility,
+  { catalogue: { histories } }: OpenBackup,
+): string | undefined {
+  if (isClusterBackup !== true || histories.length === 1) return undefined;
+  const history = histories.find((each) => historiesAfter(each, histories).length === 0)?.id;
+  if (history !== undefined) logTo(io, 'info', 'checking only the newest history', { history });
+  return history;
 }
 
 /** A continuous backup is intact if no file is damaged or missing, and a restore gives the newest state that was backed up. */
