@@ -171,7 +171,9 @@ test(
       await site.cluster('install c/m2 --set-aside-data');
       // The settings on this machine still list the old address of m2.
       await site.cluster('wipe c/m1');
-      await site.cluster('start c/m1');
+      await eventually(async () => {
+        expect(await site.cluster('start c/m1')).toContain('m1 is ready.');
+      });
     });
     await site.expectWhole(3);
     await changeCertificates(site);

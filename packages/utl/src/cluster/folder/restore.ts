@@ -74,7 +74,13 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
   const next = await withBackupTarget(draft, description, target);
   const keys = options.keys ?? draft.need(BACKUP_KEY_FILE);
   // Even a member without data would tell the new founders that a cluster exists, after which they never restore.
-  const running = await namesWith(draft, description.members, 'serves', 'waits', 'refused');
+  // An address that a member leaves may belong to somebody else by now, so an unknown certificate there does not count.
+  const left = description.members.filter(({ name }) => moved.some((each) => each.name === name));
+  const kept = description.members.filter((member) => !left.includes(member));
+  const running = [
+    ...(await namesWith(draft, kept, 'serves', 'waits', 'refused')),
+    ...(await namesWith(draft, left, 'serves', 'waits')),
+  ];
   if (running.length > 0) {
     throw failure(
       `these members are still running: ${running.join(', ')}`,

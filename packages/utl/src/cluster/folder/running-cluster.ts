@@ -82,7 +82,9 @@ export const runningCluster: RunningCluster = {
           'clientCertificateRefused',
           'certificateUntrusted',
           'certificateExpired',
-        ]) || reason.includes('connection closed by the server');
+        ]) ||
+        (obstacle === undefined &&
+          /closed by the server|ECONNRESET|EPIPE|connection reset|broken pipe/.test(reason));
       if (isRefused) return { outcome: 'refused', reason };
       return { outcome: obstacle === undefined ? 'waits' : 'silent', reason };
     }
