@@ -21,7 +21,7 @@ export interface MeasuredParts {
   readonly pending: Pending;
   readonly watch: WatchEngine;
   readonly wal: Pick<Wal, 'bytesWritten'>;
-  readonly auth: { readonly revision: number };
+  readonly auth: { readonly revision: number; readonly isEnabled: boolean };
 }
 
 export function assembleMetrics(context: MemberContext, watch: WatchEngine): MemberMetrics {
