@@ -1,5 +1,5 @@
-# The production recipe, which docs/reference/recipe.md explains. Pass this file to every `helm install` and `helm upgrade` with --values,
-# before your own. The chart always sets strict founding and autopilot.
+# The production recipe, which docs/reference/recipe.md explains. Copy this file, add your own values, and pass it to every
+# `helm install` and `helm upgrade` with --values. The chart always sets strict founding and autopilot.
 
 # This needs cert-manager. To bring your own certificates, turn it off, and set tls.client and tls.peer with tls.peer.allowedCommonName.
 tls:
@@ -12,7 +12,7 @@ compression: true
 revisionTimes: 10s
 idempotencyKeys: 5m
 
-# Only you know the backup's target and its public key, so add them to your own values:
+# Only you know the backup's target and its public key, so add them:
 #
 # backup:
 #   enabled: true
