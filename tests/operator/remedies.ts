@@ -323,7 +323,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     }),
   ],
   [
-    /free some space|^check the disk and the permissions|^Delete the folder member\/set-aside|^Enlarge (?:that|the) disk|on a disk with free space/i,
+    /free some space|^check the (?:disk|free space) and the permissions|^Delete the folder member\/set-aside|^Enlarge (?:that|the) disk|on a disk with free space/i,
     about(({ site, machine }) => {
       if (!machine.isDiskFull) return start(site, machine);
       return {
@@ -399,7 +399,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
 
 /** Sentences that explain, warn or ask for patience, and those that leave the remedy to a more specific finding. */
 const REMARKS: readonly RegExp[] = [
-  /^(?:Wait until|Until then,|Do not |do not |Keep a copy|keep a copy of the data directory before|Check its disk$|Check --data-dir$)/,
+  /^(?:Wait until|Until then,|Until the file is saved,|Do not |do not |Keep a copy|keep a copy of the data directory before|Check its disk$|Check --data-dir$)/,
   /^A removed member cannot rejoin|^It has forgotten votes|^A member that has had no leader since/,
   /^With --autopilot(?: on all members)?, a (?:cluster repairs|member that has lost)|^Autopilot repairs the member/,
   /^(?:its|that member's) log says what|^Look in its log|^you may delete it|^wait for it to catch up/,

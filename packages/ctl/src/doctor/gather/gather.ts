@@ -49,16 +49,21 @@ export async function gather(plan: Plan): Promise<Facts> {
   if (known.some(({ before }) => stateOf(before) !== undefined)) await setTimeout(plan.sampleMs);
   const sampled = await round([...given, ...others], plan.roundMs, revisit);
   // A load balancer may show only in the second sample. The member for which it was taken has then not been visited yet.
-  const missed = await visitAll(
-    otherPlaces(
-      members,
-      sampled.map(({ facts }) => facts),
-    ).slice(0, URLS_MAX - others.length),
-  );
+  const unvisited = otherPlaces(
+    members,
+    sampled.map(({ facts }) => facts),
+  ).slice(0, URLS_MAX - others.length);
+  // A member that had withdrawn and now has another ID was repaired meanwhile. Its old facts would lead to the advice to replace it.
+  const outdated = sampled.filter(({ facts }) => facts.waiting !== undefined && isBalanced(facts));
+  const missed = await visitAll([
+    ...outdated.map(({ facts: { url, isGiven, isTls } }) => ({ url, isGiven, isTls })),
+    ...unvisited,
+  ]);
   if (missed.length > 0) await setTimeout(plan.sampleMs);
   const late = await round(missed, plan.roundMs, revisit);
   const nowMs = Date.now();
-  const visits = await withQuotaHistory([...sampled, ...late]);
+  const current = sampled.map((each) => late[outdated.indexOf(each)] ?? each);
+  const visits = await withQuotaHistory([...current, ...late.slice(outdated.length)]);
   return {
     nowMs,
     endpoints: visits.map((each) => withCertificate(each, members, material)),
