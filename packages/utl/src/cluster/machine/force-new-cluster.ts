@@ -22,7 +22,7 @@ export async function forceNewCluster(
   if ((await conditionOf(settings)).state === 'ready') {
     throw failure(`${name} is in a cluster that has its quorum. Leave out --force-new-cluster`);
   }
-  const running = (await peersOf(settings)).filter(({ problem }) => problem === undefined);
+  const running = (await peersOf(settings, places)).filter(({ problem }) => problem === undefined);
   if (running.length > 0) {
     throw failure(
       `other members are still running: ${running.map((peer) => peer.name).join(', ')}. Stop them first`,

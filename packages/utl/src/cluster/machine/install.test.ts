@@ -13,7 +13,7 @@ import { practiceMachine } from './laptop/machines.js';
 import type { Machine } from './machine.js';
 import { readMemberCopy } from './member-copy.js';
 import { planInstall } from './plan.js';
-import type { Condition } from './probes.js';
+import { otherMembers, type Condition } from './probes.js';
 import { awaitMember } from './readiness.js';
 
 interface Folder {
@@ -289,7 +289,10 @@ function wait(rig: Rig, conditions: readonly Condition[], running: number): Prom
           problem: index < running ? undefined : 'not running',
         })),
       ),
-    pause: () => Promise.resolve(void second++),
+    pause: () => {
+      second++;
+      return Promise.resolve();
+    },
     nowMs: () => second * 1000,
   });
 }
@@ -309,6 +312,19 @@ describe('the wait for a member', () => {
     expect(rig.lines.at(-1)).toBe('  m3: not running');
     await wait(rig, conditions, needed);
     expect(rig.lines.slice(-2)).toEqual(['m1: it waits', 'm1 is ready.']);
+  });
+
+  it('follows a member that has moved since the install', () => {
+    using rig = new Rig();
+    const settings = new Map([
+      ['ETCD_NAME', 'm1'],
+      ['ETCD_INITIAL_CLUSTER', 'm1=https://a:1,m2=https://b:1,m3=https://c:1'],
+    ]);
+    const names = (): string[] =>
+      otherMembers(settings, rig.machine.places).map(({ name }) => name);
+    expect(names()).toEqual(['m2', 'm3']);
+    rig.write(`${DATA}/member/cluster.json`, '{"peerUrls":["https://d:1","https://c:1"]}');
+    expect(names()).toEqual(['d:1', 'm3']);
   });
 
   it('fails after its time, and when the member exits', async () => {

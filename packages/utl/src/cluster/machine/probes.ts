@@ -2,12 +2,14 @@
 import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { errorOf, fieldsOf, parseJson, textIn } from '@kv/base';
+import { errorOf, fieldsOf, parseJson, textIn, textsIn } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { isWildcard, urlsIn } from './addresses.js';
+import { dataDirOf } from './data.js';
 import { readIfPresent } from './files.js';
-import type { Settings } from './machine.js';
+import type { Places, Settings } from './machine.js';
 
 export type Condition =
   | { readonly state: 'ready' }
@@ -80,14 +82,24 @@ export async function conditionOf(settings: Settings): Promise<Condition> {
   return { state: 'unhealthy', reason: failed ?? 'its health check does not complete' };
 }
 
-/** Tries the peer URL of each other member, as this member would. */
-export function peersOf(settings: Settings): Promise<Peer[]> {
-  const others = (settings.get('ETCD_INITIAL_CLUSTER') ?? '')
+/** The member's own record comes first, because the installed list is out of date after another member was added or has moved. */
+export function otherMembers(settings: Settings, places: Places): { name: string; url: URL }[] {
+  const listed = (settings.get('ETCD_INITIAL_CLUSTER') ?? '')
     .split(',')
-    .flatMap((entry) => urlsIn(entry).map((url) => ({ name: entry.replace(/=.*/, ''), url })))
-    .filter(({ name }) => name !== settings.get('ETCD_NAME'));
+    .flatMap((entry) => urlsIn(entry).map((url) => ({ name: entry.replace(/=.*/, ''), url })));
+  const record = readIfPresent(join(dataDirOf(settings, places), 'member', 'cluster.json'));
+  const recorded = textsIn(fieldsOf(parseJson(record?.toString() ?? ''))['peerUrls'])
+    .flatMap((each) => urlsIn(each))
+    .map((url) => listed.find((each) => each.url.host === url.host) ?? { name: url.host, url });
+  return (recorded.length > 0 ? recorded : listed).filter(
+    ({ name }) => name !== settings.get('ETCD_NAME'),
+  );
+}
+
+/** Tries the peer URL of each other member, as this member would. */
+export function peersOf(settings: Settings, places: Places): Promise<Peer[]> {
   return Promise.all(
-    others.map(async ({ name, url }) => ({
+    otherMembers(settings, places).map(async ({ name, url }) => ({
       name,
       problem: await request(new URL('/version', url), settings, 'ETCD_PEER_').then(
         () => undefined,

@@ -35,8 +35,8 @@ export function requireInstalled({ places }: Pick<Machine, 'places'>): Installed
 function canBecomeReady(phase: string | undefined, peers: readonly Peer[]): boolean {
   const running = peers.filter(({ problem }) => problem === undefined).length;
   if (phase === 'founding') return running === peers.length;
-  if (phase === 'joining') return running > peers.length / 2;
-  return running + (phase === 'repairing' ? 0 : 1) > (peers.length + 1) / 2;
+  if (phase === 'joining' || phase === 'repairing') return running > peers.length / 2;
+  return running + 1 > (peers.length + 1) / 2;
 }
 
 /** Prints the member's progress. Throws if the member exits, or if it could be ready but is not in time. */
@@ -54,7 +54,8 @@ export async function awaitMember(
   const printed = new Set<string>();
   let peersDueMs = 0;
   let wasStuck = false;
-  for (; ; await world.pause()) {
+  for (let isFirst = true; ; isFirst = false) {
+    if (!isFirst) await world.pause();
     const condition = await world.conditionOf(settings);
     if (run === undefined || service.currentRun() !== run) {
       throw failure(`${name} has exited. ${service.describeExit()}`);
@@ -69,7 +70,7 @@ export async function awaitMember(
     if (!printed.has(condition.reason)) print(`${name}: ${condition.reason}`);
     printed.add(condition.reason);
     if (world.nowMs() < peersDueMs) continue;
-    const peers = await world.peersOf(settings);
+    const peers = await world.peersOf(settings, places);
     const isStuck = !canBecomeReady(condition.phase, peers);
     if (isStuck && wasStuck) {
       print(`${name} has started, and waits for the other members.`);

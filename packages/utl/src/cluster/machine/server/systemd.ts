@@ -29,9 +29,10 @@ async function restartUnit(): Promise<void> {
   const [before] = show('InvocationID');
   // systemd completes this job even if the command is interrupted. The job lasts until the member is ready, which may need other machines.
   systemctl('restart', '--no-block', UNIT);
-  for (; ; await pause()) {
+  for (;;) {
     const [invocation, pid, job] = show('InvocationID', 'MainPID', 'Job');
     if ((invocation !== before && Number(pid) > 0) || !(Number(job) > 0)) return;
+    await pause();
   }
 }
 

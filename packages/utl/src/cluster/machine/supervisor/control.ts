@@ -71,7 +71,10 @@ export function clearControl(places: Places): void {
 
 /** Resolves when the supervisor and all its members have exited. */
 export async function endSupervisor(home: string): Promise<void> {
-  for (; isSupervised(home); await pause()) rmSync(keepRunningPath(home), { force: true });
+  while (isSupervised(home)) {
+    rmSync(keepRunningPath(home), { force: true });
+    await pause();
+  }
 }
 
 /** `log` completes the sentence "Its log is …". */
@@ -81,10 +84,11 @@ export function supervisedService(home: string, places: Places, log: string): Se
     if (!isSupervised(home)) return;
     const id = randomUUID();
     await write(places, REQUEST, { id, action });
-    for (; status('requestId') !== id && isSupervised(home); await pause()) {
+    while (status('requestId') !== id && isSupervised(home)) {
       if (readRequest(places)?.id !== id) {
         throw failure('another command has stopped or started this member meanwhile');
       }
+      await pause();
     }
   };
   return {

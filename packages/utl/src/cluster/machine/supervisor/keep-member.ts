@@ -25,7 +25,7 @@ export async function keepMember(launch: Launch, signal: AbortSignal, print: Pri
   let startAtMs = Infinity;
   let written: Status | undefined;
   try {
-    for (; !signal.aborted; await pause()) {
+    while (!signal.aborted) {
       const request = readRequest(places);
       const isNew = request !== undefined && request.id !== requestId;
       if (isNew) {
@@ -67,6 +67,7 @@ export async function keepMember(launch: Launch, signal: AbortSignal, print: Pri
         exitReason = undefined;
         print(`${running.manifest.name} is ready.`);
       }
+      await pause();
     }
   } finally {
     await running?.process.stop();

@@ -20,9 +20,10 @@ export interface Supervision {
 
 /** A command that tests whether a supervisor runs holds the lock for a moment, so one failure to get it proves nothing. */
 async function lockHome(home: string): Promise<Disposable> {
-  for (let count = 0; count < 3; count++, await pause()) {
+  for (let count = 0; count < 3; count++) {
     const lock = tryLock(lockPath(home));
     if (lock !== undefined) return lock;
+    await pause();
   }
   throw failure(`another kvutl already runs the members of ${home}`);
 }
@@ -48,10 +49,11 @@ export async function supervise({ home, launches, begin, print }: Supervision): 
     begun = Promise.resolve().then(begin).catch(fail);
     const kept = new Map<string, Promise<void>>();
     try {
-      for (; !ending.signal.aborted && existsSync(keepRunningPath(home)); await pause()) {
+      while (!ending.signal.aborted && existsSync(keepRunningPath(home))) {
         for (const launch of launches().filter(({ places }) => !kept.has(places.control))) {
           kept.set(launch.places.control, keepMember(launch, ending.signal, print).catch(fail));
         }
+        await pause();
       }
     } finally {
       ending.abort();
