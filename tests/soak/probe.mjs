@@ -1,9 +1,11 @@
 // Preloaded into the members of a soak. At SIGUSR2 it collects the garbage and prints the memory that is still in use, which shows a leak
 // long before resident memory does. With KV_SOAK_LEAK, it also leaks the amounts in that JSON object each time.
 import { openSync, writeFileSync, writeSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
-import { getHeapSpaceStatistics } from 'node:v8';
+import threads from 'node:worker_threads';
+import { CHANNEL, memoryInUse } from './probe-thread.mjs';
 
 const MIB = 2 ** 20;
 const leak = JSON.parse(process.env.KV_SOAK_LEAK ?? 'null');
@@ -29,13 +31,31 @@ if (leak !== null) {
   process.getActiveResourcesInfo = () => [...original(), ...leaked.series];
 }
 
-process.on('SIGUSR2', () => {
+// An I/O thread has a heap of its own, with the state of its connections.
+const ioThreads = [];
+threads.Worker = class extends threads.Worker {
+  constructor(module, options) {
+    if (options.workerData?.listener === undefined) {
+      super(module, options);
+      return;
+    }
+    const probe = `--import=${new URL('probe-thread.mjs', import.meta.url).href}`;
+    super(module, { ...options, execArgv: [...options.execArgv, probe] });
+    ioThreads.push(new threads.BroadcastChannel(`${CHANNEL} ${this.threadId}`).unref());
+  }
+};
+syncBuiltinESMExports();
+
+function memoryOf(channel) {
+  return new Promise((resolve) => {
+    channel.onmessage = ({ data }) => resolve(data);
+    channel.postMessage('measure');
+  });
+}
+
+process.on('SIGUSR2', async () => {
   if (leak !== null) leakMore();
-  globalThis.gc();
-  // Buffers are freed in the background, and the next collection waits for that.
-  globalThis.gc({ type: 'minor' });
-  // Compiled code comes and goes for hours.
-  const spaces = getHeapSpaceStatistics().filter((space) => !/code|trusted/.test(space.space_name));
-  const heap = spaces.reduce((sum, space) => sum + space.space_used_size, 0) / MIB;
-  writeSync(1, `${JSON.stringify({ heap, buffers: process.memoryUsage().external / MIB })}\n`);
+  const all = [memoryInUse(), ...(await Promise.all(ioThreads.map(memoryOf)))];
+  const total = (kind) => all.reduce((sum, memory) => sum + memory[kind], 0) / MIB;
+  writeSync(1, `${JSON.stringify({ heap: total('heap'), buffers: total('buffers') })}\n`);
 });
