@@ -12,7 +12,7 @@ import { archiveSkipReason, linkSystemTools, provideArchive, PROVIDERS } from '.
 import { findNamespaceCommand, runBlocks } from './shell.js';
 
 /** A guide takes less than a minute on a quiet machine. This limit only stops one that hangs. */
-const GUIDE_MS_MAX = 360_000;
+const GUIDE_MS_MAX = 240_000;
 /** This includes packing, and the wait for other guides. */
 const TEST_MS_MAX = 30 * 60_000;
 
