@@ -20,6 +20,8 @@ export interface MemberManifest extends MemberUrls {
   /** The files that must not stay on the machine. They may be absent. */
   readonly secrets: readonly string[];
   readonly isRemoved?: true;
+  /** The folder does not know the installed `dataId`, because it was an outdated copy. The member keeps the data that it has. */
+  readonly adoptsData?: true | undefined;
   /** A digest of each value that was last generated for `etcd.env`. A line with another value is the operator's edit. */
   readonly generated?: Readonly<Record<string, string>>;
 }

@@ -10,7 +10,8 @@ import { BACKUP_KEY_FILE, certificateOfCa, signerOf } from './keys.js';
 export type Report = readonly string[];
 
 /** Backslashes stay bare, because cmd.exe does not understand single quotes. */
-const asArgument = (path: string): string => (/^[\w:.\\-]+$/.test(path) ? path : quoted(path));
+export const asArgument = (path: string): string =>
+  /^[\w:.\\-]+$/.test(path) ? path : quoted(path);
 
 export const commandOf = (draft: Draft, name: string, ...args: string[]): string =>
   ['  kvutl cluster', name, asArgument(draft.ports.dir), ...args].join(' ');
