@@ -13,7 +13,8 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
   connectionRefused:
     'Nothing is listening at that address: check --endpoints, and that the member is running.',
   hostNotFound: 'That host name does not resolve: check --endpoints.',
-  tlsRequired: 'The member uses TLS: write https:// in --endpoints, and give --cacert.',
+  tlsRequired:
+    'The member uses TLS: write https:// in --endpoints, and give --cacert. For a cluster of `kvutl cluster`, name its folder with --cluster-dir instead.',
   tlsNotSupported:
     'The member does not use TLS: write http:// in --endpoints, and leave out --cacert, --cert and --key.',
   certificateUntrusted:

@@ -1088,3 +1088,22 @@ describe("with a cluster's folder", () => {
     expect(found?.steps).toEqual([]);
   });
 });
+
+describe('a backup folder that the members do not share', () => {
+  const stale = { backup: { error: 'the backup is older than --backup-interval: ask the leader' } };
+
+  it('is reported if a follower finds no new files while the leader writes', () => {
+    expect(idsOf(judge({}, stale))).toEqual(['backup-partial']);
+  });
+
+  it('is not suspected if the leader does not write either', () => {
+    expect(idsOf(judge(stale, stale, stale))).toEqual(['backup-outdated']);
+  });
+});
+
+it('does not advise adding a member while a learner can become the third voter', () => {
+  const { findings } = judge({}, {}, { member: { isLearner: true }, state: { isLearner: true } });
+  expect(findings.find(({ id }) => id === 'no-fault-tolerance')?.advice).toBe(
+    'Grow the cluster to three voters: the learner can become the third.',
+  );
+});

@@ -61,6 +61,7 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
       : [];
     notes.find({ id: 'backup-partial', summary, evidence, advice, restarts });
   }
+  checkSharing(keeper, keepers, notes);
   checkAges(cluster, keeper, notes, limits);
   if (keeper.backup.loss !== undefined) {
     notes.find({
@@ -82,6 +83,26 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
     evidence: [`${keeper.backup.target} holds ${others} of them${size}`],
     advice:
       'This is expected after a restore. Otherwise the cluster may have started without its data, or two clusters share the target. Compare them with `kvutl snapshot list`.',
+  });
+}
+
+/** Every member lists the target. If the leader writes and another member sees no new files, they probably have different folders. */
+function checkSharing(writer: Keeper, keepers: readonly Keeper[], notes: Notes): void {
+  const { isWriter, error, upToDateAtMs, target } = writer.backup;
+  if (!isWriter || error !== '' || upToDateAtMs === undefined) return;
+  const apart = keepers.filter(
+    ({ backup, endpoint }) => endpoint.read.value === true && backup.error.includes(OUTDATED),
+  );
+  if (apart.length === 0) return;
+  notes.find({
+    id: 'backup-partial',
+    summary: 'Not every member sees the backup that the leader writes.',
+    evidence: [
+      `${writer.label} writes to ${target}`,
+      ...apart.map(({ label, backup }) => `${label} finds no new files in ${backup.target}`),
+    ],
+    advice:
+      'Give all members the same target. A folder must be on shared storage, and mounted on every machine. If the backup has only just begun or resumed, run doctor again in a minute.',
   });
 }
 

@@ -123,10 +123,13 @@ function checkTolerance(
       advice: `To tolerate a failure, grow it to three voters. For each, ${grow}.`,
     });
   } else if (voters.length - failed.length <= majority) {
+    const complete = listedMembers(cluster, notes).some(({ isLearner }) => isLearner)
+      ? 'the learner can become the third'
+      : grow;
     const restore =
       failed.length > 0
         ? 'Bring the failed voters back, or replace them. Until then, do not restart any other member.'
-        : `Grow the cluster to three voters: ${grow}.`;
+        : `Grow the cluster to three voters: ${complete}.`;
     const onlyWait = failed.length > 0 && failed.every(({ id }) => isWaiting(cluster, id));
     notes.find({
       id: 'no-fault-tolerance',
