@@ -33,9 +33,13 @@ export class StartStatus implements WaitingSource, HealthSource {
   started(member: Member, phase: StartProgress['phase']): void {
     const isRepaired = this.#reported().phase === 'repairing';
     this.#member = member;
+    const { memberId } = member.view();
+    // The view reads the store, which is closed while a member that has failed to start is shutting down.
+    const isLearner = (): boolean =>
+      member.peerApi.members().some((each) => each.id === memberId && each.isLearner);
     this.report(() => ({
       phase: isRepaired ? 'repairing' : phase,
-      reason: member.view().isLearner
+      reason: isLearner()
         ? 'it catches up with the leader, and waits to be promoted to a voter'
         : 'it catches up with the leader',
     }));
