@@ -2,7 +2,7 @@
  * Goal: the commands on a cluster's folder lose no write, need no downtime, and leave no secret on a member.
  * Method: one practice cluster goes through all of them, while an application writes with the files of its folder.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setInterval } from 'node:timers/promises';
 import { newKeyPair } from '@kv/age';
@@ -46,6 +46,10 @@ class Site {
 
   read(path: string): string {
     return readFileSync(join(this.#cwd, 'c', path), 'utf8');
+  }
+
+  path(name: string): string {
+    return join(this.#cwd, name);
   }
 
   /** The application keeps the files that it has now. Each write opens new connections, so it fails if those files stop working. */
@@ -128,9 +132,36 @@ async function changeCertificates(site: Site): Promise<void> {
   expect(await next()).toContain('The CA is replaced');
 }
 
+/** Returns to a copy from before m2 was moved, as after the loss of the workstation. */
+async function useOutdatedCopy(site: Site): Promise<void> {
+  await expect(site.cluster('replace safe m2')).rejects.toThrow(
+    'safe is outdated: the cluster has m2',
+  );
+  cpSync(site.path('safe'), site.path('c'), { recursive: true });
+  expect(await site.cluster('sync c')).toContain('NO new certificate: app.');
+  await site.cluster('issue c app');
+  expect(await site.cluster(`install ${ALL}`)).not.toContain('set aside');
+}
+
+async function cancelRestore(site: Site): Promise<void> {
+  await site.cluster(`stop ${ALL}`);
+  await site.cluster(`restore c --backup=${site.path('b2')}`);
+  expect(await site.cluster('restore c')).toContain('It replaces an earlier one');
+  await site.cluster(`start ${ALL}`);
+  await site.underWriter(async () => {
+    await expect(site.cluster('renew c')).rejects.toThrow(/old cluster is serving.*--cancel/s);
+    await site.cluster('restore c --cancel');
+    await site.cluster(`install ${ALL}`);
+  });
+  expect(site.filesWithSecrets()).toEqual([]);
+  await site.expectWhole(3);
+}
+
 async function restore(site: Site, refusals: Readonly<Record<string, RegExp>>): Promise<string> {
   await site.backedUp();
   await site.cluster(`wipe ${ALL}`);
+  // No command has seen the cluster of the first restore, so only its backup can tell that it has run.
+  await expect(site.cluster('restore c --cancel')).rejects.toThrow('no restore to cancel');
   const before = site.read('cluster.json');
   for (const [flag, text] of Object.entries(refusals))
     await expect(site.cluster(`restore c ${flag}`)).rejects.toThrow(text);
@@ -156,6 +187,13 @@ test(
     const site = new Site(directory.path);
     const port = await freePortRange(29);
     await site.cluster(`run c --background --port=${port}`);
+    cpSync(site.path('c'), site.path('safe'), {
+      recursive: true,
+      filter: (path) => !/(machines|backup)$/.test(path),
+    });
+    await expect(site.cluster('set c quota-backend-byte=1')).rejects.toThrow(
+      'did you mean quota-backend-bytes?',
+    );
     await site.cluster('issue c app --prefix /app/');
     await expect(site.kvctl('--cluster-dir=c/users/app put /other v')).rejects.toThrow(
       'permission denied',
@@ -176,14 +214,21 @@ test(
       });
     });
     await site.expectWhole(3);
+    await useOutdatedCopy(site);
     await changeCertificates(site);
+    await cancelRestore(site);
 
     writeFileSync(join(directory.path, 'other.key'), (await newKeyPair()).identity);
     const first = await restore(site, {
       '--identity=other.key': /none of the given identities/,
       '--at=999999': /is not in the backup/,
     });
-    await restore(site, { [`--history=${first}`]: /another cluster has run in its place/ });
+    await restore(site, {
+      [`--history=${first}`]: /another cluster has run in its place/,
+      '--at=3': new RegExp(`add --history ${first}`),
+      [`--from=${site.path('c/backup')}/ --at=3`]: /is not in the history/,
+    });
+    expect(await site.cluster('restore c --finish')).toContain('The restore is finished');
 
     // A member that joins or is repaired now has the settings of the restore, but not its key.
     await site.underWriter(async () => {

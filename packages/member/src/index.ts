@@ -78,7 +78,7 @@ export type { StoreHasher } from './tasks/integrity/hashes/store-hash.js';
 export { decodeSnapshotBody, encodeSnapshotBody } from './snapshots/snapshot-body.js';
 export { findExportObstacle } from './startup/export-obstacle.js';
 export { foundingClusterId } from './startup/founding.js';
-export { foundingMemberId } from './startup/identity.js';
+export { clusterIdOf, foundingMemberId } from './startup/identity.js';
 export { askCluster } from './startup/remote-cluster.js';
 export {
   checkVersion as checkClusterVersion,

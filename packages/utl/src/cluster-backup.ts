@@ -1,6 +1,8 @@
 /** Lets the snapshot commands take a cluster's folder in place of its continuous backup. */
+import { existsSync } from 'node:fs';
+import { errorOf } from '@kv/base';
 import { fromText, hasClientFile, readClientFile } from '@kv/ctl/grammar';
-import { failure, type UtilityCommand } from './utility.js';
+import { failure, Hint, type UtilityCommand } from './utility.js';
 
 /** Replaces such an argument by the backup's location, and adds the folder's key unless `--identity` is given. */
 export const acceptingClusterDir =
@@ -18,5 +20,17 @@ export const acceptingClusterDir =
     const identity = flags.find('identity');
     if (identity !== undefined && backupKeyFile !== undefined && !flags.isSet('identity'))
       flags.set(identity, fromText(backupKeyFile));
-    return command({ ...utility, args: [backup, ...others], isClusterBackup: true });
+    try {
+      return await command({ ...utility, args: [backup, ...others], isClusterBackup: true });
+    } catch (error) {
+      const { message } = errorOf(error);
+      if (backup.startsWith('s3://') || (existsSync(backup) && message !== 'there is no backup'))
+        throw error;
+      throw failure(
+        message,
+        new Hint(
+          `the members back up to ${backup}. The same shared storage must be mounted there on every member and on this machine. \`kvctl backup status\` shows whether they have written to it.`,
+        ),
+      );
+    }
   };

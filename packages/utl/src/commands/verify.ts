@@ -1,13 +1,7 @@
 /** `snapshot verify`: whether a member could be made of a backup. Nothing is left out: what restoring would read is read, and compared. */
 import { join } from 'node:path';
 import { isAgeFile, type Identities } from '@kv/age';
-import {
-  checkHistory,
-  describeSpans,
-  historiesAfter,
-  historyFor,
-  recordVerification,
-} from '@kv/backup';
+import { checkHistory, describeSpans, historyFor, recordVerification } from '@kv/backup';
 import { errorOf, systemClock } from '@kv/base';
 import { BoltReader, checkDatabase, type ByteSource } from '@kv/bolt';
 import { ExitCode, type Io } from '@kv/ctl';
@@ -28,6 +22,7 @@ import { withDigest } from '../digest.js';
 import { placeToImport } from '../space.js';
 import { withIdentityFlag } from '../identity.js';
 import { withDecrypted } from '../unpack.js';
+import { newestHistory } from '../newest-history.js';
 import { failure, logTo, type Utility, type UtilityCommand } from '../utility.js';
 
 export const verify: UtilityCommand = (utility) =>
@@ -72,7 +67,7 @@ function defaultHistory(
   { catalogue: { histories } }: OpenBackup,
 ): string | undefined {
   if (isClusterBackup !== true || histories.length === 1) return undefined;
-  const history = histories.find((each) => historiesAfter(each, histories).length === 0)?.id;
+  const history = newestHistory(histories)?.id;
   if (history !== undefined) logTo(io, 'info', 'checking only the newest history', { history });
   return history;
 }

@@ -5,12 +5,15 @@ import { randomFrom } from '@kv/wire/testing';
 import { expect } from 'vitest';
 import { describeCertificate } from '../cluster/certificates/index.js';
 import { urlsOf } from '../cluster/folder/addresses.js';
+import { foundingOf } from '../cluster/folder/description.js';
 import { init } from '../cluster/folder/init.js';
 import { issue, renew } from '../cluster/folder/issue.js';
 import { add, remove, replace } from '../cluster/folder/membership.js';
+import { cancelRestore } from '../cluster/folder/prepared-restore.js';
 import { replaceCa } from '../cluster/folder/replace-ca.js';
 import { restore } from '../cluster/folder/restore.js';
 import { set } from '../cluster/folder/set.js';
+import { sync } from '../cluster/folder/sync.js';
 import { MEMBERS, trusts, World, type Command } from './cluster-world.js';
 
 type Folder = ReadonlyMap<string, string>;
@@ -26,6 +29,7 @@ export const CHORES: Readonly<Record<string, (world: World, n: number) => Comman
   add: (_, n) => (draft) => add(draft, `m${4 + (n % 2)}=10.0.1.${n}`),
   remove: (_, n) => (draft) => remove(draft, `m${3 + (n % 3)}`),
   issue: (_, n) => (draft) => issue(draft, `app${n % 2}`, { prefixes: ['/app/'] }),
+  sync: () => (draft) => sync(draft),
   renew: () => (draft) => renew(draft),
   replaceCa: () => (draft) => replaceCa(draft, { areUsersUpdated: true }),
   replace: (world, n) => {
@@ -105,6 +109,66 @@ export function checkComplete(world: World): void {
   }
 }
 
+/** Leaves a cluster that runs on the present folder, whatever was interrupted before. */
+async function settle(world: World): Promise<void> {
+  await world.run(renew);
+  world.install();
+  world.state.members = world.state.members.filter(({ name }) => name !== '');
+  await world.run(renew);
+}
+
+async function expectAllRefused(world: World, text: string): Promise<void> {
+  const { running } = world.state;
+  for (const [name, chore] of Object.entries(CHORES)) {
+    if (name === 'restore' || name === 'sync') continue;
+    // Preparing the chore in another world keeps all members of this one running.
+    const other = new World();
+    other.state = { ...world.state, running: new Map(running) };
+    await expect(world.run(chore(other, 0)), name).rejects.toThrow(text);
+    expect(world.trail, name).toEqual([]);
+  }
+}
+
+/** The operator prepares a restore, but starts the old members again. */
+async function abandonRestore(world: World, crash: () => void): Promise<void> {
+  const [before, running] = [foundingOf(world.description), new Map(world.state.running)];
+  const prepare: Command = (draft) => restore(draft, { members: ['m1=10.0.4.1'], backup: '/b2' });
+  world.state.running.clear();
+  await runChecked(world, prepare);
+  crash();
+  expect(await runChecked(world, prepare)).toBe(true);
+  expect(world.description.restore?.from).toBe(before.backup?.target);
+  world.state = { ...world.state, running };
+  await expectAllRefused(world, 'the old cluster is serving');
+  expect(await runChecked(world, cancelRestore)).toBe(true);
+  crash();
+  await runChecked(world, cancelRestore);
+  expect(foundingOf(world.description)).toEqual(before);
+  expect([...world.state.files.keys()].join()).not.toContain('restore.key');
+}
+
+/** The operator moves a member, and then has only a copy of the folder from before. */
+async function useOutdatedCopy(world: World, crash: () => void): Promise<void> {
+  const files = new Map(world.state.files);
+  const host = `host${world.description.version}`;
+  world.stop('m2');
+  await world.run((draft) => replace(draft, `m2=${host}`));
+  world.install();
+  const [{ version }, { members }] = [world.description, world.state];
+  world.state = { ...world.state, files };
+  world.nowMs += 3_600_000;
+  await expectAllRefused(world, `is outdated: the cluster has m2 at https://${host}`);
+  await runChecked(world, sync);
+  crash();
+  expect(await runChecked(world, sync)).toBe(true);
+  expect(world.state.members).toEqual(members);
+  expect(world.description.version).toBeGreaterThan(version);
+  expect(JSON.parse(world.read('m2/member.json'))).toMatchObject({
+    clientUrl: `https://${host}:2379`,
+    adoptsData: true,
+  });
+}
+
 export async function runModel(seed: number, steps: number): Promise<void> {
   const random = randomFrom(seed);
   const world = new World();
@@ -119,7 +183,13 @@ export async function runModel(seed: number, steps: number): Promise<void> {
   const chores = Object.values(CHORES);
   let command = INIT;
   let successes = 0;
+  const mishaps = [abandonRestore, useOutdatedCopy].map((run) => ({ run, at: random(steps) }));
   for (let step = 0; step < steps; step++) {
+    for (const { run } of mishaps.filter(({ at }) => at === step)) {
+      await settle(world);
+      await run(world, crash);
+      checkComplete(world);
+    }
     if (random(4) > 0) command = chores[random(chores.length + 1)]?.(world, random(6)) ?? INIT;
     if (!(await runChecked(world, command))) continue;
     successes += 1;

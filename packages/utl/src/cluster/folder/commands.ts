@@ -91,6 +91,12 @@ export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
     yes('no-user', 'Leave out the common name, as the HTTP gateway and the gRPC proxy require'),
     days,
   ]),
+  command(
+    'sync',
+    '<folder> [name=host]...',
+    'Updates an outdated copy of the folder from the running cluster',
+    [text('token', "The cluster's token, if it was restored since the copy was made")],
+  ),
   command('renew', '<folder>', 'Renews the certificates of all members and users', [days]),
   command('replace-ca', '<folder>', 'Takes the next step of replacing the CA without downtime', [
     ...existingCa,
@@ -111,6 +117,11 @@ export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
       text('backup', 'New, empty target for the backup of the restored cluster'),
       list('identity', 'File with a secret key of the backup, to use instead of backup.key'),
       yes('skip-check', 'Do not test the restore, because only the members can read the backup'),
+      yes('cancel', 'Give up a prepared restore, and return to the old cluster'),
+      yes(
+        'finish',
+        "Confirm that the restored cluster serves, and delete the copies of the backup's key",
+      ),
     ],
   ),
 ];

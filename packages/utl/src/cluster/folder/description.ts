@@ -8,6 +8,8 @@ export const DESCRIPTION_FILE = 'cluster.json';
 export interface ListedMember extends MemberAddress {
   /** Changes when the member must no longer use its data: after a replacement or a restore. */
   readonly dataId: string;
+  /** See `MemberManifest`. */
+  readonly adoptsData?: true | undefined;
 }
 
 /** The values of the flags `--initial-restore-*`. */
@@ -25,6 +27,8 @@ export interface Description {
   /** Grows with every change. */
   readonly version: number;
   readonly token: string;
+  /** etcd's cluster ID in hexadecimal, once a command has seen the cluster or has prepared its restore. */
+  readonly etcdId?: string | undefined;
   readonly members: readonly ListedMember[];
   /**
    * The `--initial-cluster` of the member that was last added. It must match the running cluster, which may differ from `members`, as after
@@ -42,6 +46,25 @@ export interface Description {
   readonly settings: Readonly<Record<string, string>>;
   readonly backup?: { readonly target: string; readonly recipient: string } | undefined;
   readonly restore?: Restore | undefined;
+  /** The old cluster, from when a restore is prepared until it is cancelled or is known to have happened. */
+  readonly beforeRestore?: Founding | undefined;
+}
+
+/** What a restore changes. */
+export type Founding = Pick<
+  Description,
+  'token' | 'etcdId' | 'members' | 'joining' | 'backup' | 'restore'
+>;
+
+export function foundingOf({
+  token,
+  etcdId,
+  members,
+  joining,
+  backup,
+  restore,
+}: Founding): Founding {
+  return { token, etcdId, members, joining, backup, restore };
 }
 
 /** Throws unless each of the fields has the given `typeof`. */
@@ -90,8 +113,10 @@ export function parseDescription(text: string, path: string): Description {
     },
     path,
   );
-  const { members, users, backup, restore } = description;
-  for (const member of members) {
+  const { members, users, backup, restore, beforeRestore } = description;
+  if (beforeRestore !== undefined)
+    checkFields(beforeRestore, { token: 'string', members: 'array' }, path);
+  for (const member of [...members, ...(beforeRestore?.members ?? [])]) {
     checkFields(
       member,
       { name: 'string', host: 'string', port: 'number', aliases: 'array', dataId: 'string' },

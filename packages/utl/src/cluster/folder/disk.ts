@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { errorOf } from '@kv/base';
 import { syncDirectoryNow, systemCode } from '@kv/base/files';
 import { textOfFile } from '@kv/wire';
 import { failure, Hint } from '../../utility.js';
@@ -20,6 +21,20 @@ function makeFolder(path: string): void {
   if (dirname(path) !== path) makeFolder(dirname(path));
   mkdirSync(path, { mode: 0o700, recursive: true });
   syncDirectoryNow(dirname(path));
+}
+
+/** Node's error for a failed write names no file. */
+function writing(path: string, work: () => void): void {
+  try {
+    work();
+  } catch (error) {
+    throw failure(
+      `cannot write ${path}: ${errorOf(error).message}`,
+      new Hint(
+        'the folder may be half written. Remove the cause, and repeat this command before you copy or install anything.',
+      ),
+    );
+  }
 }
 
 export function diskFiles(dir: string): Files {
@@ -35,11 +50,13 @@ export function diskFiles(dir: string): Files {
     write(path, text) {
       // The draft is at the top, so that a crash leaves no stray key in a folder that is copied to a machine.
       const [draft, target] = [join(dir, '.draft'), join(dir, path)];
-      makeFolder(dirname(target));
-      rmSync(draft, { force: true });
-      writeFileSync(draft, text, { mode: 0o600, flag: 'wx', flush: true });
-      renameSync(draft, target);
-      syncDirectoryNow(dirname(target));
+      writing(target, () => {
+        makeFolder(dirname(target));
+        rmSync(draft, { force: true });
+        writeFileSync(draft, text, { mode: 0o600, flag: 'wx', flush: true });
+        renameSync(draft, target);
+        syncDirectoryNow(dirname(target));
+      });
     },
     remove(path) {
       rmSync(join(dir, path), { force: true });
@@ -63,9 +80,11 @@ function isRunning(pid: number): boolean {
  */
 export function lockFolder(dir: string): Disposable {
   const isNew = !existsSync(dir);
-  makeFolder(dir);
   const own = join(dir, `.lock-${process.pid}`);
-  writeFileSync(own, '');
+  writing(dir, () => {
+    makeFolder(dir);
+    writeFileSync(own, '');
+  });
   const release = (): void => {
     rmSync(own, { force: true });
     if (isNew && readdirSync(dir).length === 0) rmdirSync(dir);

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { failure } from '../../utility.js';
+import { asArgument } from './env-file.js';
 import type { Ports } from './ports.js';
 
 export const digestOf = (text: string): string =>
@@ -20,6 +21,11 @@ export class Draft {
   /** The path as the operator would type it. */
   shown(path: string): string {
     return join(this.ports.dir, path);
+  }
+
+  /** A command on this folder, as the operator would type it. */
+  command(name: string, ...args: string[]): string {
+    return ['kvutl cluster', name, ...[this.ports.dir, ...args].map(asArgument)].join(' ');
   }
 
   read(path: string): string | undefined {

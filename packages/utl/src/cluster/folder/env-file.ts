@@ -13,6 +13,10 @@ export function quoted(value: string): string {
   return value.includes("'") ? `"${value.replaceAll(/["\\$`]/g, '\\$&')}"` : `'${value}'`;
 }
 
+/** Quotes a path in advice. Backslashes stay bare, because cmd.exe does not understand single quotes. */
+export const asArgument = (path: string): string =>
+  /^[\w:.\\-]+$/.test(path) ? path : quoted(path);
+
 export const parseEnv = (text: string, path: string = 'etcd.env'): Map<string, string> =>
   parseVariables(text, path);
 

@@ -1,19 +1,23 @@
 /** Goal: the commands on a cluster's folder refuse what would do harm, and keep names and edits. Method: examples, in memory. */
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { newKeyPair } from '@kv/age';
 import { temporaryDirectory } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { INIT } from '../../testing/cluster-model.js';
 import { MEMBERS, World, type Command } from '../../testing/cluster-world.js';
 import { createAuthority, describeCertificate, isIssuedBy } from '../certificates/index.js';
-import { lockFolder } from './disk.js';
+import { backupKeyWarnings } from './check.js';
+import { diskFiles, lockFolder } from './disk.js';
 import { parseEnv, withVariable } from './env-file.js';
 import { init } from './init.js';
 import { issue, renew } from './issue.js';
 import { add, remove, replace } from './membership.js';
+import { cancelRestore, finishRestore } from './prepared-restore.js';
 import { replaceCa } from './replace-ca.js';
-import { dropRestoreKeys, restore } from './restore.js';
+import { restore } from './restore.js';
 import { parseSettings, set } from './set.js';
+import { sync } from './sync.js';
 
 const YEAR_MS = 366 * 86_400_000;
 const founded = new World();
@@ -33,7 +37,7 @@ async function expectRefusal(world: World, command: Command, text: string): Prom
 
 it.each([
   ['a=h1 b=h2', 'odd number of members'],
-  ['a=h1 b=h2 c=h3 d=h4', '4 survive no more failures than 3'],
+  ['a=h1 b=h2 c=h3 d=h4', 'only as many failures as a cluster of 3'],
   ['10.0.0.1', 'NAME=HOST'],
   ['a=10.0.0.256', 'neither an IP address nor a host name'],
   ['a=10.0.1', 'neither an IP address nor a host name'],
@@ -62,6 +66,13 @@ it.each<[string, Command]>([
   ['takes no credentials', (draft) => set(draft, { ETCD_BACKUP_DIR: 's3://id:a/b@bucket' })],
   ['inside the data directory', (draft) => set(draft, { ETCD_BACKUP_DIR: '/var/lib/etcd/b' })],
   ['cluster of its own', (draft) => set(draft, { ETCD_FORCE_NEW_CLUSTER: 'true' })],
+  ['no member has it', (draft) => set(draft, { ETCD_NOSUCH: undefined })],
+  [
+    'no key for any recipient',
+    async (draft) => set(draft, { ETCD_BACKUP_RECIPIENT: (await newKeyPair()).recipient }),
+  ],
+  ['none is prepared', cancelRestore],
+  ['has no member m3=h', (draft) => sync(draft, { members: ['m3=h'] })],
   ['line break', (draft) => set(draft, { A: 'b\nETCD_NAME=c' })],
   ['has no value', (draft) => set(draft, parseSettings(['AWS_REGION'], {}))],
   ['could act as a member', (draft) => issue(draft, 'etcd-member')],
@@ -125,7 +136,7 @@ it('brings members back one at a time after a forced recovery, each with the lis
   expect(world.env('m2')['ETCD_INITIAL_CLUSTER']).toBe(
     'm1=https://10.0.0.1:2380,m2=https://h2:2380',
   );
-  await expectRefusal(world, (draft) => replace(draft, 'm3'), 'one at a time');
+  await expectRefusal(world, (draft) => replace(draft, 'm3'), 'one at a time, and m2 at');
   world.install('m2');
   await world.run((draft) => replace(draft, 'm3'));
   expect(world.env('m2')['ETCD_INITIAL_CLUSTER']).toContain('m3=');
@@ -162,16 +173,73 @@ it('renews expired certificates, and replaces an expired CA', async () => {
 it("forgets an earlier restore point, and the copies of the backup's key once the cluster serves", async () => {
   const world = running();
   world.state.running.clear();
-  const drop: Command = (draft) => dropRestoreKeys(draft).then(() => []);
   await world.run((draft) => restore(draft, { at: '7' }));
   await expectRefusal(world, (draft) => restore(draft, { skipsCheck: true }), 'needs --history');
   await world.run((draft) => restore(draft, { skipsCheck: true, history: 'ab' }));
   expect(world.env('m1')).not.toHaveProperty('ETCD_INITIAL_RESTORE_AT');
-  await world.run(drop);
+  await expectRefusal(world, finishRestore, 'does not respond');
+  expect(await world.run(renew)).toContain('restore prod --cancel');
   expect(world.read('m1/restore.key')).toBe(world.read('backup.key'));
   world.install();
-  await world.run(drop);
+  await world.run(finishRestore);
   expect(world.read('m1/restore.key')).toBe('');
+});
+
+it.each([true, false])(
+  'knows that a restore has happened, with the cluster lost again: %s',
+  async (isLost) => {
+    const world = running();
+    world.state.running.clear();
+    await world.run((draft) => restore(draft, { backup: '/b2' }));
+    world.install();
+    if (isLost) world.state.running.clear();
+    const unseen = structuredClone(world.state);
+    await expect(world.run(cancelRestore)).rejects.toThrow('has already run');
+    world.state = { ...unseen, running: new Map() };
+    await expectRefusal(world, (draft) => restore(draft, { skipsCheck: true }), 'unknown whether');
+    await world.run(restore);
+    expect(world.description.restore?.from).toBe('/b2');
+  },
+);
+
+it('restores from an outdated copy, and then refuses the other copy until it has the token', async () => {
+  const world = running();
+  await world.run((draft) => issue(draft, 'app'));
+  await world.run(renew);
+  const [{ files }, { version }] = [world.state, world.description];
+  world.state = { ...running().state, running: new Map() };
+  await world.run(restore);
+  world.install();
+  expect(world.description.version).toBeGreaterThan(version);
+  const { token } = world.description;
+  world.state = { ...world.state, files };
+  await expectRefusal(world, renew, 'another ID');
+  await expectRefusal(world, sync, 'token is unknown');
+  await world.run((draft) => sync(draft, { token }));
+  expect(await world.run(renew)).not.toContain('Warning');
+});
+
+it('warns of users that the folder lacks, of a silent cluster, and of a missing backup key', async () => {
+  const world = running();
+  world.state.users = ['root', 'late'];
+  expect(await world.run(renew)).toContain('NO new certificate: late.');
+  expect(await world.run(replaceCa)).toContain('NO new certificate: late.');
+  world.install();
+  await expectRefusal(world, replaceCa, 'locks out an application');
+  world.state.running.clear();
+  expect(await world.run(renew)).toContain('did not respond');
+  expect(await world.run(backupKeyWarnings)).toBe('');
+  world.state.files.delete('backup.key');
+  expect(await world.run(backupKeyWarnings)).toContain('backup.key is missing');
+});
+
+it('names the file that it cannot write', () => {
+  using directory = temporaryDirectory();
+  const files = diskFiles(directory.path);
+  files.write('m1', '');
+  expect(() => {
+    files.write('m1/a', '');
+  }).toThrow(`cannot write ${join(directory.path, 'm1/a')}`);
 });
 
 it('respects the lock of a running process only, and leaves nothing behind', () => {

@@ -7,19 +7,32 @@ import { fromText, toText, type FlagSet } from '@kv/ctl/grammar';
 import { textOfFile } from '@kv/wire';
 import { failure, type UtilityCommand } from '../../utility.js';
 import type { Credentials } from '../certificates/index.js';
+import { backupKeyWarnings } from './check.js';
 import type { Draft } from './draft.js';
 import { init } from './init.js';
 import { issue, renew } from './issue.js';
+import { checkVariables } from './known-flags.js';
 import { add, remove, replace } from './membership.js';
 import type { Report } from './next-steps.js';
 import { readDescription, withFolder } from './open.js';
+import { cancelRestore, finishRestore } from './prepared-restore.js';
 import { noFolder } from './render.js';
 import { replaceCa } from './replace-ca.js';
-import { dropRestoreKeys, restore } from './restore.js';
-import { parseSettings, set, variableNamed } from './set.js';
+import { restore } from './restore.js';
+import { parseSettings, set, variableNamed, type Settings } from './set.js';
+import { sync } from './sync.js';
 
 export type FolderCommand =
-  'init' | 'set' | 'add' | 'replace' | 'remove' | 'issue' | 'renew' | 'replace-ca' | 'restore';
+  | 'init'
+  | 'set'
+  | 'add'
+  | 'replace'
+  | 'remove'
+  | 'issue'
+  | 'renew'
+  | 'replace-ca'
+  | 'restore'
+  | 'sync';
 
 /** `args` are those after the folder. */
 type Handler = (draft: Draft, args: readonly string[], flags: FlagSet) => Report | Promise<Report>;
@@ -56,19 +69,36 @@ function caOf(flags: FlagSet): Credentials | undefined {
   return { cert: read('ca-cert'), key: read('ca-key') };
 }
 
+async function settingsOf(args: readonly string[]): Promise<Settings> {
+  const settings = parseSettings(args, process.env);
+  await checkVariables(Object.keys(settings));
+  return settings;
+}
+
+const RESTORE_FLAGS = [
+  'at',
+  'history',
+  'from',
+  'backup',
+  'identity',
+  'skip-check',
+  'cancel',
+  'finish',
+];
+
 const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
-  init: (draft, members, flags) =>
+  init: async (draft, members, flags) =>
     init(draft, {
       members,
       backup: textOf(flags, 'backup'),
-      settings: parseSettings(listOf(flags, 'set'), process.env),
+      settings: await settingsOf(listOf(flags, 'set')),
       ca: caOf(flags),
       days: daysOf(flags),
     }),
-  set: (draft, args, flags) =>
+  set: async (draft, args, flags) =>
     set(draft, {
       ...Object.fromEntries(listOf(flags, 'unset').map((name) => [variableNamed(name), undefined])),
-      ...parseSettings(args, process.env),
+      ...(await settingsOf(args)),
     }),
   add: (draft, [member = '']) => add(draft, member),
   replace: (draft, [member = '']) => replace(draft, member),
@@ -81,6 +111,7 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
       isReadOnly: flags.bool('read-only'),
       days: daysOf(flags),
     }),
+  sync: (draft, members, flags) => sync(draft, { members, token: textOf(flags, 'token') }),
   renew: (draft, _, flags) => renew(draft, daysOf(flags)),
   'replace-ca': (draft, _, flags) =>
     replaceCa(draft, {
@@ -89,6 +120,11 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
       isAtOnce: flags.bool('at-once'),
     }),
   restore: async (draft, members, flags) => {
+    if (flags.bool('cancel') || flags.bool('finish')) {
+      if (members.length > 0 || RESTORE_FLAGS.filter((name) => flags.isSet(name)).length > 1)
+        throw failure('--cancel and --finish take only the folder');
+      return flags.bool('cancel') ? cancelRestore(draft) : finishRestore(draft);
+    }
     const at = textOf(flags, 'at');
     (await import('../../continuous-backup.js')).parseRestoreQuery(at ?? '');
     const keys = await readSecretKeys(listOf(flags, 'identity'));
@@ -112,8 +148,8 @@ export function handlerOf(name: FolderCommand): UtilityCommand {
     }
     if (!exists && name !== 'init') throw noFolder(dir);
     const report = await withFolder(dir, async (draft) => {
-      if (name !== 'init' && name !== 'restore') await dropRestoreKeys(draft);
-      return HANDLERS[name](draft, args, flags);
+      const lines = await HANDLERS[name](draft, args, flags);
+      return [...lines, ...(await backupKeyWarnings(draft))];
     });
     io.stdout(fromText(`${report.join('\n')}\n`));
     return ExitCode.success;

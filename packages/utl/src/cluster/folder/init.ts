@@ -2,6 +2,7 @@
 import { failure, Hint } from '../../utility.js';
 import { loadAuthority, type Credentials } from '../certificates/index.js';
 import { checkMembers, formatMember, parseMember, type MemberAddress } from './addresses.js';
+import { loadChecked } from './check.js';
 import { DESCRIPTION_FILE, type Description } from './description.js';
 import type { Draft } from './draft.js';
 import { BACKUP_KEY_FILE, certificateOfCa, putAuthority, signerOf } from './keys.js';
@@ -13,7 +14,7 @@ import {
   sizeNotes,
   type Report,
 } from './next-steps.js';
-import { load, render } from './render.js';
+import { render } from './render.js';
 import { withSettings, type Settings } from './set.js';
 
 export interface InitOptions {
@@ -34,7 +35,7 @@ export async function init(draft: Draft, options: InitOptions): Promise<Report> 
   const { length } = members;
   if (length % 2 === 0) {
     throw failure(
-      `a cluster needs an odd number of members, usually 3 or 5: ${length} survive no more failures than ${length - 1}`,
+      `a cluster needs an odd number of members, usually 3 or 5: a cluster of ${length} tolerates only as many failures as a cluster of ${length - 1}`,
     );
   }
   const { backup } = options;
@@ -44,7 +45,7 @@ export async function init(draft: Draft, options: InitOptions): Promise<Report> 
   };
   const exists = draft.read(DESCRIPTION_FILE) !== undefined;
   const request = { ...options, members, settings };
-  const description = exists ? loadSame(draft, request) : await create(draft, request);
+  const description = exists ? await loadSame(draft, request) : await create(draft, request);
   return [
     `The cluster's folder is ready: ${draft.ports.dir}${exists ? ' (it existed already, and keeps its keys)' : ''}`,
     ...sizeNotes(description),
@@ -93,9 +94,9 @@ async function create(
 }
 
 /** The cluster may be running, so a second `init` must not redefine it. */
-function loadSame(draft: Draft, { members, settings, ca }: Request): Description {
+async function loadSame(draft: Draft, { members, settings, ca }: Request): Promise<Description> {
   const { dir, nowMs } = draft.ports;
-  const description = load(draft);
+  const { description } = await loadChecked(draft);
   const refusal = (what: string, command: string): Error =>
     failure(
       `${dir} already describes a cluster with ${what}`,

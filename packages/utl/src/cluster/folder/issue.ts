@@ -2,6 +2,7 @@
 import { MEMBER_COMMON_NAME } from '@kv/base/recipe';
 import { failure } from '../../utility.js';
 import { checkName } from './addresses.js';
+import { loadChecked, unlistedUsers } from './check.js';
 import type { Draft } from './draft.js';
 import { asRoot, hasExpired } from './keys.js';
 import {
@@ -12,7 +13,7 @@ import {
   userSteps,
   type Report,
 } from './next-steps.js';
-import { load, render } from './render.js';
+import { render } from './render.js';
 
 export interface IssueOptions {
   readonly prefixes?: readonly string[];
@@ -49,7 +50,7 @@ export async function issue(
 ): Promise<Report> {
   const { prefixes = [], roles = [], isReadOnly = false, isNameless = false, days } = options;
   checkRequest(name, options);
-  const description = load(draft);
+  const { description } = await loadChecked(draft);
   const twin = description.users.find(
     (each) => each !== name && each.toLowerCase() === name.toLowerCase(),
   );
@@ -89,7 +90,7 @@ export async function issue(
   } else if (name !== 'root') {
     lines.push(
       'No user or permission was changed. To create the user with access to a prefix, run:',
-      commandOf(draft, 'issue', name, `--prefix /${name}/`),
+      commandOf(draft, 'issue', name, '--prefix', `/${name}/`),
     );
   }
   draft.write();
@@ -100,8 +101,10 @@ export async function issue(
   ];
 }
 
-export function renew(draft: Draft, days?: number): Report {
-  const description = load(draft);
+export async function renew(draft: Draft, days?: number): Promise<Report> {
+  const found = await loadChecked(draft);
+  const { description } = found;
+  await unlistedUsers(draft, found);
   render(draft, description, { days, renews: () => true });
   draft.write();
   return [

@@ -1,5 +1,5 @@
 /** The keys that never leave a cluster's folder: those of its CAs, of root and of the backup. */
-import { newKeyPair } from '@kv/age';
+import { AgeError, newKeyPair, parseIdentities, parseRecipients } from '@kv/age';
 import { failure, Hint } from '../../utility.js';
 import {
   createAuthority,
@@ -34,10 +34,10 @@ export const hasExpired = (draft: Draft, cert: string): boolean =>
   describeCertificate(cert).expiresMs <= draft.ports.nowMs;
 
 export function authorityOf(draft: Draft, number: number): Authority {
-  const { nowMs, dir } = draft.ports;
+  const { nowMs } = draft.ports;
   const cert = draft.need(`ca/${number}/ca.crt`);
   if (hasExpired(draft, cert)) {
-    const hint = new Hint(`run \`kvutl cluster replace-ca ${dir} --at-once\`.`);
+    const hint = new Hint(`run \`${draft.command('replace-ca', '--at-once')}\`.`);
     throw failure(`the CA in ${draft.shown(`ca/${number}`)} has expired`, hint);
   }
   return loadAuthority({ cert, key: draft.need(`ca/${number}/ca.key`), nowMs });
@@ -56,7 +56,7 @@ export function trustedOf(draft: Draft, description: Description): string {
 export function asRoot(draft: Draft, members: readonly MemberAddress[]): Connection {
   const read = (name: string): string => draft.need(`users/root/${name}`);
   return {
-    endpoints: members.map((member) => urlsOf(member).clientUrl),
+    endpoints: [...new Set(members.map((member) => urlsOf(member).clientUrl))],
     tls: { ca: read('ca.crt'), cert: read('client.crt'), key: read('client.key') },
   };
 }
@@ -70,6 +70,29 @@ export async function withBackupTarget(
   await checkBackupTarget(target);
   const recipient = description.backup?.recipient ?? (await ensureBackupKey(draft));
   return { ...description, backup: { target, recipient } };
+}
+
+/** Says why the folder could not decrypt what the members are told to write. */
+export async function backupKeyProblem(
+  draft: Draft,
+  { backup, settings }: Description,
+): Promise<string | undefined> {
+  if (backup === undefined) return undefined;
+  const [path, text] = [draft.shown(BACKUP_KEY_FILE), draft.read(BACKUP_KEY_FILE)];
+  if (text === undefined) return `${path} is missing`;
+  try {
+    const recipients = await parseRecipients(
+      (settings['ETCD_BACKUP_RECIPIENT'] ?? backup.recipient).split(','),
+    );
+    const identities = await parseIdentities(new Map([[path, text]]));
+    await identities.fileKeyOf((await recipients.newHeader()).bytes);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof AgeError)) throw error;
+    return error.code === 'wrongKey'
+      ? `${path} has no key for any recipient of the backup`
+      : error.message;
+  }
 }
 
 async function ensureBackupKey(draft: Draft): Promise<string> {

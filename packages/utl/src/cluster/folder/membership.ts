@@ -12,11 +12,12 @@ import {
   urlsOf,
   type MemberAddress,
 } from './addresses.js';
+import { confirmedMembers, isAt, loadChecked } from './check.js';
 import { memberNamed, type Description } from './description.js';
 import type { Draft } from './draft.js';
 import { asRoot } from './keys.js';
 import { doctorSteps, installSteps, sizeNotes, type Report } from './next-steps.js';
-import { load, manifestOf, render } from './render.js';
+import { manifestOf, render } from './render.js';
 
 /** A member has no name in the cluster until it has started. */
 const isPlaceOf = (member: MemberAddress, { name, peerUrls }: Member): boolean =>
@@ -43,11 +44,9 @@ async function enrol(
 ): Promise<void> {
   const { members } = description;
   const { cluster } = draft.ports;
-  const root = asRoot(
-    draft,
-    members.filter(({ name }) => name !== member.name),
-  );
-  const running = await cluster.members(root);
+  const staying = members.filter(({ name }) => name !== member.name);
+  const root = asRoot(draft, staying);
+  const running = await confirmedMembers(draft, staying);
   const leaving = running.filter((each) => former !== undefined && isPlaceOf(former, each));
   for (const other of running.filter((each) => !leaving.includes(each))) {
     const removal = `\`kvctl member remove ${other.id.toString(16)}\``;
@@ -58,9 +57,14 @@ async function enrol(
       );
     }
     if (!isPlaceOf(member, other) && other.isLearner) {
+      const name = staying.find((each) => isAt(each, other))?.name;
       throw failure(
-        `members join one at a time, and ${describe(other)} is still a learner`,
-        new Hint(`install that member first. If it will never start, run ${removal}.`),
+        `members join one at a time, and ${describe({ ...other, name: name ?? other.name })} is still a learner`,
+        new Hint(
+          name === undefined
+            ? `this folder does not have that member. If it will never start, run ${removal}.`
+            : `install ${name} first. If it will never start, run \`${draft.command('remove', name)}\`.`,
+        ),
       );
     }
   }
@@ -79,9 +83,9 @@ async function enrol(
 }
 
 export async function add(draft: Draft, argument: string): Promise<Report> {
-  const { cluster, newId, dir } = draft.ports;
+  const { newId, dir } = draft.ports;
   const member = { ...parseMember(argument), dataId: newId() };
-  let description = load(draft);
+  let { description } = await loadChecked(draft);
   const listed = description.members.find(({ name }) => name === member.name);
   if (listed === undefined) {
     description = { ...description, members: [...description.members, member] };
@@ -90,15 +94,11 @@ export async function add(draft: Draft, argument: string): Promise<Report> {
   } else {
     const isRepeated =
       formatMember(listed) === formatMember(member) &&
-      (await cluster.members(asRoot(draft, description.members))).some((each) =>
-        isPlaceOf(listed, each),
-      );
+      (await confirmedMembers(draft, description.members)).some((each) => isPlaceOf(listed, each));
     if (!isRepeated) {
       throw failure(
         `${dir} already has ${formatMember(listed)}`,
-        new Hint(
-          `to bring it back or to move it, run \`kvutl cluster replace ${dir} ${argument}\`.`,
-        ),
+        new Hint(`to bring it back or to move it, run \`${draft.command('replace', argument)}\`.`),
       );
     }
   }
@@ -113,7 +113,7 @@ export async function add(draft: Draft, argument: string): Promise<Report> {
 /** `argument` is a name, or a name with a new address. */
 export async function replace(draft: Draft, argument: string): Promise<Report> {
   const { cluster, newId } = draft.ports;
-  const description = load(draft);
+  const { description } = await loadChecked(draft);
   const address = argument.includes('=') ? parseMember(argument) : undefined;
   const former = memberNamed(description, address?.name ?? argument);
   const { name } = former;
@@ -122,7 +122,7 @@ export async function replace(draft: Draft, argument: string): Promise<Report> {
       `${name} is the only member, so no other has its data; use \`kvutl cluster restore\``,
     );
   }
-  const member = { ...former, ...address, dataId: newId() };
+  const member = { ...former, ...address, dataId: newId(), adoptsData: undefined };
   const next = {
     ...description,
     members: description.members.map((each) => (each === former ? member : each)),
@@ -147,7 +147,7 @@ export async function replace(draft: Draft, argument: string): Promise<Report> {
 export async function remove(draft: Draft, name: string): Promise<Report> {
   const { cluster } = draft.ports;
   checkName(name, 'member');
-  const description = load(draft);
+  const { description } = await loadChecked(draft);
   const next = {
     ...description,
     members: description.members.filter((each) => each.name !== name),
@@ -156,9 +156,10 @@ export async function remove(draft: Draft, name: string): Promise<Report> {
     const member = memberNamed(description, name);
     if (next.members.length === 0)
       throw failure(`${name} is the only member, and cannot be removed`);
+    const running = await confirmedMembers(draft, next.members);
     render(draft, { ...next, joining: undefined });
     const root = asRoot(draft, next.members);
-    for (const each of await cluster.members(root)) {
+    for (const each of running) {
       if (isPlaceOf(member, each)) await cluster.remove(root, each.id);
     }
     draft.write();

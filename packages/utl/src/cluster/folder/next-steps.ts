@@ -3,18 +3,16 @@ import { describeCertificate } from '../certificates/index.js';
 import { isLoopback, type MemberAddress } from './addresses.js';
 import type { Description } from './description.js';
 import type { Draft } from './draft.js';
-import { quoted } from './env-file.js';
+import { asArgument } from './env-file.js';
 import { BACKUP_KEY_FILE, certificateOfCa, signerOf } from './keys.js';
+
+export { asArgument };
 
 /** The lines that a command prints. */
 export type Report = readonly string[];
 
-/** Backslashes stay bare, because cmd.exe does not understand single quotes. */
-export const asArgument = (path: string): string =>
-  /^[\w:.\\-]+$/.test(path) ? path : quoted(path);
-
 export const commandOf = (draft: Draft, name: string, ...args: string[]): string =>
-  ['  kvutl cluster', name, asArgument(draft.ports.dir), ...args].join(' ');
+  `  ${draft.command(name, ...args)}`;
 
 export function installSteps(
   draft: Draft,
@@ -90,5 +88,7 @@ export function sizeNotes({ members: { length } }: Description): Report {
     ];
   return length % 2 === 1
     ? []
-    : [`${length} members survive no more failures than ${length - 1}, so add or remove one more.`];
+    : [
+        `A cluster of ${length} members tolerates only as many failures as a cluster of ${length - 1}, so add or remove a member.`,
+      ];
 }

@@ -22,6 +22,7 @@ export async function withFolder(
     cluster: runningCluster,
     nowMs: systemClock.wallMs(),
     newId: () => randomBytes(8).toString('hex'),
+    hasBackedUp: async (description) => (await import('./try-restore.js')).hasBackedUp(description),
     tryRestore: async (trial) => (await import('./try-restore.js')).tryRestore(trial),
   });
   return [...(await work(draft)), ...draft.notes];

@@ -1,7 +1,7 @@
 /** What the commands on a cluster's folder need of the world. */
 import type { Access, Member } from '@kv/client';
 import type { Credentials } from '../certificates/index.js';
-import type { Restore } from './description.js';
+import type { Description, Restore } from './description.js';
 
 /** Paths are relative to the cluster's folder, with `/` between their parts. */
 export interface Files {
@@ -29,11 +29,21 @@ export interface Rights {
   readonly roles: readonly string[];
 }
 
+/** The cluster as one member sees it. */
+export interface View {
+  readonly etcdId: string;
+  readonly members: readonly Member[];
+}
+
 /** The running cluster. Every change succeeds if it has been made already. */
 export interface RunningCluster {
   probe(connection: Connection): Promise<Probe>;
   /** Needs a quorum. */
-  members(connection: Connection): Promise<readonly Member[]>;
+  members(connection: Connection): Promise<View>;
+  /** Asks each endpoint once, and leaves out those that do not respond. Needs no quorum. */
+  views(connection: Connection): Promise<readonly View[]>;
+  /** Resolves with undefined if the cluster does not respond. */
+  users(connection: Connection): Promise<readonly string[] | undefined>;
   addLearner(connection: Connection, peerUrl: string): Promise<void>;
   remove(connection: Connection, id: bigint): Promise<void>;
   /** Creates the user. It gets its access to the prefixes through a role of the same name. */
@@ -57,6 +67,8 @@ export interface Ports {
   readonly cluster: RunningCluster;
   readonly nowMs: number;
   readonly newId: () => string;
+  /** Whether the backup's target has a history of the cluster `etcdId`. Undefined if it cannot be read. */
+  readonly hasBackedUp: (description: Description) => Promise<boolean | undefined>;
   /** Restores into a scratch folder. Resolves with the flags that name exactly that state, and with lines for the operator. */
   readonly tryRestore: (
     trial: RestoreTrial,

@@ -45,6 +45,8 @@ export interface RenderOptions {
   readonly days?: number | undefined;
   /** The variables that are written even over the operator's edits. */
   readonly overrides?: readonly string[];
+  /** Raises the version to the time in seconds. The machines then accept even an outdated copy, and afterwards refuse the other copies. */
+  readonly supersedesCopies?: boolean;
 }
 
 const MEMBER_HEADER = `# The settings of one member. Each variable is a flag of etcd: ETCD_NAME is --name.
@@ -83,7 +85,8 @@ export function load(draft: Draft): Description {
 
 /** Adds the description, and every change that follows from it, to the draft. */
 export function render(draft: Draft, description: Description, options: RenderOptions = {}): void {
-  const next = { ...description, version: description.version + 1 };
+  const least = options.supersedesCopies === true ? Math.floor(draft.ports.nowMs / 1000) : 0;
+  const next = { ...description, version: Math.max(description.version + 1, least) };
   draft.put(DESCRIPTION_FILE, formatRecord(next));
   new Renderer(draft, next, options).render();
 }
@@ -166,8 +169,9 @@ class Renderer {
   }
 
   #member(member: ListedMember): void {
-    const { name, host, aliases, dataId } = member;
-    const { id: clusterId, version } = this.#description;
+    const { name, host, aliases, dataId, adoptsData } = member;
+    const { id: clusterId, version, beforeRestore } = this.#description;
+    if (beforeRestore === undefined) this.#draft.put(`${name}/${RESTORE_KEY_FILE}`, undefined);
     const before = manifestOf(this.#draft, name);
     // A new machine gets a new key. A member's addresses never change without its `dataId`.
     this.#credentials(name, 'member', before?.dataId !== dataId, (ca, lifetime) => {
@@ -190,6 +194,7 @@ class Renderer {
       clusterId,
       version,
       dataId,
+      adoptsData,
       secrets: [RESTORE_KEY_FILE],
       ...urlsOf(member),
       generated,

@@ -6,6 +6,7 @@ import { failure, Hint } from '../../utility.js';
 import { issueUser, loadAuthority, type Credentials } from '../certificates/index.js';
 import { urlsOf } from './addresses.js';
 import type { Description } from './description.js';
+import { loadChecked, unlistedUsers } from './check.js';
 import type { Draft } from './draft.js';
 import { authorityOf, certificateOfCa, hasExpired, putAuthority, signerOf } from './keys.js';
 import {
@@ -17,7 +18,7 @@ import {
   type Report,
 } from './next-steps.js';
 import type { Probe } from './ports.js';
-import { load, render } from './render.js';
+import { render } from './render.js';
 
 export interface ReplaceCaOptions {
   readonly ca?: Credentials | undefined;
@@ -34,7 +35,9 @@ const STEPS = {
 const KEEP_A_COPY = 'Update your copy of the folder, because it has a new key.';
 
 export async function replaceCa(draft: Draft, options: ReplaceCaOptions = {}): Promise<Report> {
-  const description = load(draft);
+  const found = await loadChecked(draft);
+  const { description } = found;
+  const unlisted = await unlistedUsers(draft, found);
   const { ca, caStep } = description;
   const given = options.ca && loadAuthority({ ...options.ca, nowMs: draft.ports.nowMs });
   if (given?.trusted === certificateOfCa(draft, ca))
@@ -44,7 +47,7 @@ export async function replaceCa(draft: Draft, options: ReplaceCaOptions = {}): P
     // The last check needs the old CA, so it must be usable before the first step.
     authorityOf(draft, ca);
     putAuthority(draft, ca + 1, given);
-    return [...writeStep(draft, description, 1), KEEP_A_COPY];
+    return [...writeStep(draft, description, 1, unlisted), KEEP_A_COPY];
   }
   if (given !== undefined && given.trusted !== certificateOfCa(draft, ca + 1)) {
     throw failure('a replacement by another CA is in progress; finish it first, without --ca-cert');
@@ -58,7 +61,7 @@ export async function replaceCa(draft: Draft, options: ReplaceCaOptions = {}): P
       'The CA is replaced. No member accepts a new connection with a certificate of the old one.',
     ];
   }
-  const applications = applicationsOf(description);
+  const applications = [...applicationsOf(description), ...unlisted];
   if (applications.length > 0 && options.areUsersUpdated !== true) {
     throw failure(
       `the members have step ${caStep}, but the next step locks out an application that lacks it`,
@@ -67,13 +70,21 @@ export async function replaceCa(draft: Draft, options: ReplaceCaOptions = {}): P
       ),
     );
   }
-  return writeStep(draft, description, next);
+  return writeStep(draft, description, next, unlisted);
 }
 
-function writeStep(draft: Draft, description: Description, caStep: 1 | 2 | 3): Report {
+function writeStep(
+  draft: Draft,
+  description: Description,
+  caStep: 1 | 2 | 3,
+  unlisted: readonly string[],
+): Report {
   render(draft, { ...description, caStep });
   draft.write();
-  const flags = caStep < 3 && applicationsOf(description).length > 0 ? ['--users-updated'] : [];
+  const flags =
+    caStep < 3 && applicationsOf(description).length + unlisted.length > 0
+      ? ['--users-updated']
+      : [];
   return [
     `Step ${caStep} of 3 is written: ${STEPS[caStep].effect}.`,
     ...installSteps(draft, description.members),
@@ -90,7 +101,11 @@ function replaceAtOnce(
 ): Report {
   const ca = description.ca + (description.caStep === undefined ? 1 : 2);
   putAuthority(draft, ca, given);
-  render(draft, { ...description, ca, caStep: undefined }, { renews: () => true });
+  render(
+    draft,
+    { ...description, ca, caStep: undefined },
+    { renews: () => true, supersedesCopies: true },
+  );
   draft.write();
   return [
     'The CA is replaced in the folder. Members and applications with the old files cannot connect to those with the new ones.',

@@ -1,13 +1,20 @@
 /** `kvutl cluster restore`: prepares the members' folders so that they found the cluster anew from its backup. */
 import { failure, Hint } from '../../utility.js';
-import { checkBackupTarget, checkMembers, parseMember, type MemberAddress } from './addresses.js';
-import { memberNamed, type Description, type Restore } from './description.js';
+import {
+  checkBackupTarget,
+  checkMembers,
+  parseMember,
+  urlsOf,
+  type MemberAddress,
+} from './addresses.js';
+import { foundingOf, memberNamed, type Description, type Restore } from './description.js';
 import type { Draft } from './draft.js';
-import { asRoot, BACKUP_KEY_FILE, hasExpired, withBackupTarget } from './keys.js';
+import { asArgument } from './env-file.js';
+import { BACKUP_KEY_FILE, hasExpired, withBackupTarget } from './keys.js';
 import { RESTORE_KEY_FILE } from './member-folder.js';
-import { doctorSteps, installSteps, type Report } from './next-steps.js';
-import type { Probe } from './ports.js';
-import { load, render } from './render.js';
+import { commandOf, doctorSteps, installSteps, type Report } from './next-steps.js';
+import { namesWith, surveyRestore, withoutRestore } from './prepared-restore.js';
+import { render } from './render.js';
 
 export interface RestoreOptions extends Pick<Restore, 'history' | 'at'> {
   /** The members that have new addresses, as `NAME=HOST`. */
@@ -20,33 +27,59 @@ export interface RestoreOptions extends Pick<Restore, 'history' | 'at'> {
   readonly skipsCheck?: boolean;
 }
 
-async function namesWith(
-  draft: Draft,
-  members: readonly MemberAddress[],
-  ...outcomes: Probe['outcome'][]
-): Promise<readonly string[]> {
-  const probes = await Promise.all(
-    members.map((each) => draft.ports.cluster.probe(asRoot(draft, [each]))),
-  );
-  return members
-    .filter((_, index) => outcomes.some((each) => each === probes[index]?.outcome))
-    .map(({ name }) => name);
+async function etcdIdOf(members: readonly MemberAddress[], token: string): Promise<string> {
+  const { clusterIdOf, foundingMemberId } = await import('@kv/member');
+  return clusterIdOf(
+    members.map((each) => foundingMemberId([urlsOf(each).peerUrl], token)),
+  ).toString(16);
 }
 
-function sourceOf({ backup, restore: earlier }: Description, options: RestoreOptions): string {
-  // If the command is repeated, its new target is already the folder's, and is still empty.
-  const repeated = options.backup === backup?.target ? earlier?.from : undefined;
-  const from = options.from ?? repeated ?? backup?.target;
+/** Even a member without data would tell the new founders that a cluster exists, after which they never restore. */
+async function requireStopped(
+  draft: Draft,
+  { members, beforeRestore }: Description,
+  moved: readonly MemberAddress[],
+): Promise<void> {
+  // An address that a member leaves may belong to somebody else by now, so an unknown certificate there does not count.
+  const left = members.filter(({ name }) => moved.some((each) => each.name === name));
+  const kept = members.filter((member) => !left.includes(member));
+  const found = await Promise.all([
+    namesWith(draft, kept, 'serves', 'waits', 'refused'),
+    namesWith(draft, [...left, ...(beforeRestore?.members ?? []), ...moved], 'serves', 'waits'),
+  ]);
+  const running = [...new Set(found.flat())];
+  if (running.length === 0) return;
+  const cancel = beforeRestore
+    ? ` To keep the old cluster, run \`${draft.command('restore', '--cancel')}\`.`
+    : '';
+  throw failure(
+    `these members are still running: ${running.join(', ')}`,
+    new Hint(
+      `a member that still has its data may have writes that the backup lacks. To restore all the same, first stop every member with \`kvutl cluster stop\`.${cancel}`,
+    ),
+  );
+}
+
+function sourceOf(
+  { backup, restore: earlier, beforeRestore }: Description,
+  options: RestoreOptions,
+): string {
+  const from = options.from ?? backup?.target;
   if (from === undefined) throw failure('this cluster has no backup; name one with --from');
-  if (
-    options.skipsCheck === true &&
-    options.history === undefined &&
-    from === earlier?.from &&
-    repeated === undefined
-  ) {
+  if (beforeRestore && earlier && options.from === undefined && earlier.from !== from) {
+    throw failure(
+      'an earlier restore is prepared, and it is unknown whether it has happened',
+      new Hint(
+        `if it has, add --from ${asArgument(from)}. If not, first run this command with only --cancel.`,
+      ),
+    );
+  }
+  if (options.skipsCheck === true && options.history === undefined && from === earlier?.from) {
     throw failure(
       'a backup has several histories after a restore, so --skip-check needs --history',
-      new Hint(`run \`kvutl snapshot list ${from}\` on a machine that can read the backup.`),
+      new Hint(
+        `run \`kvutl snapshot list ${asArgument(from)}\` on a machine that can read the backup.`,
+      ),
     );
   }
   return from;
@@ -54,7 +87,8 @@ function sourceOf({ backup, restore: earlier }: Description, options: RestoreOpt
 
 export async function restore(draft: Draft, options: RestoreOptions = {}): Promise<Report> {
   const { newId, tryRestore } = draft.ports;
-  const description = load(draft);
+  const { description: present, isUnknown } = await surveyRestore(draft, options.skipsCheck);
+  const description = isUnknown ? present : withoutRestore(present);
   const moved = (options.members ?? []).map(parseMember);
   checkMembers(moved);
   for (const { name } of moved) memberNamed(description, name);
@@ -62,6 +96,7 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
     ...member,
     ...moved.find(({ name }) => name === member.name),
     dataId: newId(),
+    adoptsData: undefined,
   }));
   checkMembers(members);
   const from = sourceOf(description, options);
@@ -73,22 +108,7 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
     throw failure('the restored cluster needs a backup of its own; add --backup');
   const next = await withBackupTarget(draft, description, target);
   const keys = options.keys ?? draft.need(BACKUP_KEY_FILE);
-  // Even a member without data would tell the new founders that a cluster exists, after which they never restore.
-  // An address that a member leaves may belong to somebody else by now, so an unknown certificate there does not count.
-  const left = description.members.filter(({ name }) => moved.some((each) => each.name === name));
-  const kept = description.members.filter((member) => !left.includes(member));
-  const running = [
-    ...(await namesWith(draft, kept, 'serves', 'waits', 'refused')),
-    ...(await namesWith(draft, left, 'serves', 'waits')),
-  ];
-  if (running.length > 0) {
-    throw failure(
-      `these members are still running: ${running.join(', ')}`,
-      new Hint(
-        'a member that still has its data may have writes that the backup lacks. To restore all the same, first stop every member with `kvutl cluster stop`.',
-      ),
-    );
-  }
+  await requireStopped(draft, present, moved);
   const request = { from, history: options.history, at: options.at };
   const checked =
     options.skipsCheck === true
@@ -110,31 +130,31 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
   const renews = (folder: string, cert: string): boolean =>
     folder === 'users/root' && hasExpired(draft, cert);
   // The new token gives the cluster a new ID, so it refuses a machine of the old one that comes back.
+  const token = `cluster-${newId()}`;
+  const founding = { members, token, etcdId: await etcdIdOf(members, token), joining: undefined };
+  const beforeRestore = foundingOf(withoutRestore(present));
   render(
     draft,
-    { ...next, members, joining: undefined, token: `cluster-${newId()}`, restore: checked.restore },
-    { renews },
+    { ...next, ...founding, restore: checked.restore, beforeRestore },
+    { renews, supersedesCopies: true },
   );
   draft.write();
   return [
     'The restore is prepared. The members restore once all of them are installed.',
+    ...(present.beforeRestore && !isUnknown
+      ? [
+          'It replaces an earlier one, of which the backup shows no sign. The addresses and flags of that one no longer apply.',
+        ]
+      : []),
     ...checked.lines,
     'Make sure that no old member runs or starts again, because the old members could form a second cluster.',
     `Each member's folder now has the backup's key, as ${RESTORE_KEY_FILE}. It is removed from the machine after the restore.`,
     ...installSteps(draft, members, '--set-aside-data'),
+    `Then confirm the restore, which deletes ${RESTORE_KEY_FILE} here. To keep the old cluster, give --cancel instead, before you install.`,
+    commandOf(draft, 'restore', '--finish'),
     ...doctorSteps(draft),
     ...(moved.length > 0
       ? [`Give your applications the new endpoints, which are in ${draft.shown('client.env')}.`]
       : []),
   ];
-}
-
-/** Removes the copies of the backup's key once the restored cluster serves, so that they are not carried to the machines again. */
-export async function dropRestoreKeys(draft: Draft): Promise<void> {
-  const { members } = load(draft);
-  const paths = members.map(({ name }) => `${name}/${RESTORE_KEY_FILE}`);
-  if (paths.every((path) => draft.read(path) === undefined)) return;
-  if ((await namesWith(draft, members, 'serves')).length === 0) return;
-  for (const path of paths) draft.put(path, undefined);
-  draft.write();
 }

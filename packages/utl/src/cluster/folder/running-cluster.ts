@@ -4,8 +4,9 @@ import { connect } from 'node:tls';
 import { errorOf, retry } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { Client, KvError, prefix, type KvErrorCode } from '@kv/client';
+import { clusterService, MemberListRequest } from '@kv/proto/cluster';
 import { failure, Hint } from '../../utility.js';
-import type { Connection, RunningCluster } from './ports.js';
+import type { Connection, RunningCluster, View } from './ports.js';
 
 const REQUEST_MS = 10_000;
 const PROBE_MS = 5000;
@@ -65,6 +66,39 @@ function shakeHands({ endpoints: [url = ''], tls }: Connection): Promise<Error |
   }).finally(() => socket.destroy());
 }
 
+async function viewOf({ raw }: Client, linearizable: boolean): Promise<View> {
+  const { header, members } = await raw.call(
+    clusterService.memberList,
+    MemberListRequest.create({ linearizable }),
+  );
+  return {
+    etcdId: BigInt(header?.clusterId ?? 0).toString(16),
+    members: members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({
+      id: BigInt(ID),
+      name,
+      peerUrls: peerURLs,
+      clientUrls: clientURLs,
+      isLearner,
+    })),
+  };
+}
+
+/** For the checks of commands that must also work offline. */
+async function askOnce<T>(
+  connection: Connection,
+  ask: (client: Client) => Promise<T>,
+): Promise<T | undefined> {
+  try {
+    // The client would keep trying a closed port until its timeout.
+    if (connection.endpoints.length === 1 && (await shakeHands(connection)) !== undefined)
+      return undefined;
+    await using client = await Client.open({ ...connection, timeoutMs: PROBE_MS });
+    return await ask(client);
+  } catch {
+    return undefined;
+  }
+}
+
 export const runningCluster: RunningCluster = {
   async probe(connection) {
     const obstacle = await shakeHands(connection);
@@ -90,7 +124,14 @@ export const runningCluster: RunningCluster = {
     }
   },
   members: (connection) =>
-    withClient(connection, 'list the members', ({ cluster }) => cluster.members()),
+    withClient(connection, 'list the members', (client) => viewOf(client, true)),
+  async views({ endpoints, tls }) {
+    const views = await Promise.all(
+      endpoints.map((url) => askOnce({ endpoints: [url], tls }, (client) => viewOf(client, false))),
+    );
+    return views.filter((view) => view !== undefined);
+  },
+  users: (connection) => askOnce(connection, ({ auth }) => auth.users.list()),
   addLearner: (connection, peerUrl) =>
     withClient(connection, 'add the member', async ({ cluster }) => {
       if ((await cluster.members()).some(({ peerUrls }) => peerUrls.includes(peerUrl))) return;

@@ -1,11 +1,13 @@
 /** `kvutl cluster set`: changes a setting of all members. */
 import { variableOf } from '@kv/base/recipe';
-import { failure } from '../../utility.js';
+import { failure, Hint } from '../../utility.js';
+import { loadChecked } from './check.js';
 import type { Description } from './description.js';
 import type { Draft } from './draft.js';
-import { withBackupTarget } from './keys.js';
+import { parseEnv } from './env-file.js';
+import { BACKUP_KEY_FILE, backupKeyProblem, withBackupTarget } from './keys.js';
 import { backupSteps, installSteps, type Report } from './next-steps.js';
-import { load, render } from './render.js';
+import { render } from './render.js';
 
 /** Values by the names of their variables. Undefined returns a variable to the recipe, or to its default. */
 export type Settings = Readonly<Record<string, string | undefined>>;
@@ -21,7 +23,7 @@ const REFUSALS: readonly (readonly [RegExp, string])[] = [
   [/^ETCD_CONFIG_FILE$/, 'they would ignore all their other settings'],
   [
     /^ETCD_WAL_DIR$/,
-    'a cluster that begins with root or from a backup keeps its WAL in the data directory',
+    'a cluster that is created with authentication on, or from a backup, must keep its WAL in the data directory',
   ],
 ];
 
@@ -65,20 +67,46 @@ export async function withSettings(
     if (reason !== undefined) throw failure(`${name} cannot be set for all members: ${reason}`);
     settings.set(name, value);
   }
-  const next = { ...description, settings: Object.fromEntries(settings) };
-  if (target !== undefined) return withBackupTarget(draft, next, target);
-  return 'ETCD_BACKUP_DIR' in changes ? { ...next, backup: undefined } : next;
+  let next: Description = { ...description, settings: Object.fromEntries(settings) };
+  if (target !== undefined) next = await withBackupTarget(draft, next, target);
+  else if ('ETCD_BACKUP_DIR' in changes) next = { ...next, backup: undefined };
+  // An operator who keeps the key elsewhere gets a warning instead.
+  if ('ETCD_BACKUP_RECIPIENT' in changes && draft.read(BACKUP_KEY_FILE) !== undefined) {
+    const problem = await backupKeyProblem(draft, next);
+    if (problem !== undefined) {
+      throw failure(
+        `with this backup-recipient, the folder could not restore the backup: ${problem}`,
+        new Hint(
+          `also list the public key of ${BACKUP_KEY_FILE}, after a comma, or first append the new secret key to that file.`,
+        ),
+      );
+    }
+  }
+  return next;
+}
+
+function isSet(draft: Draft, { members, settings }: Description, variable: string): boolean {
+  const paths = members.map(({ name }) => `${name}/etcd.env`);
+  return (
+    variable in settings ||
+    paths.some((path) => parseEnv(draft.read(path) ?? '', draft.shown(path)).has(variable))
+  );
 }
 
 export async function set(draft: Draft, changes: Settings): Promise<Report> {
   const overrides = Object.keys(changes);
   if (overrides.length === 0)
     throw failure('name a setting, as in log-level=debug, or give --unset');
-  const next = await withSettings(draft, load(draft), changes);
+  const { description } = await loadChecked(draft);
+  const unknown = overrides.find(
+    (name) => changes[name] === undefined && !isSet(draft, description, name),
+  );
+  if (unknown !== undefined) throw failure(`${unknown} cannot be unset, because no member has it`);
+  const next = await withSettings(draft, description, changes);
   render(draft, next, { overrides });
   draft.write();
   return [
-    `The settings are written: ${overrides.join(', ')}.`,
+    `The settings are written: ${overrides.map((name) => (changes[name] === undefined ? `${name} is unset` : name)).join(', ')}.`,
     ...('ETCD_BACKUP_DIR' in changes ? backupSteps(draft, next) : []),
     ...installSteps(draft, next.members),
   ];

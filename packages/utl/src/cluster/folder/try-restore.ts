@@ -11,6 +11,7 @@ import {
   historyFor,
   openTarget,
   type BackupHistory,
+  type RestoreQuery,
 } from '@kv/backup';
 import { errorOf } from '@kv/base';
 import {
@@ -20,7 +21,9 @@ import {
   type OpenBackup,
 } from '../../continuous-backup.js';
 import { withJanitor } from '../../janitor.js';
+import { newestHistory } from '../../newest-history.js';
 import { failure, Hint } from '../../utility.js';
+import type { Description } from './description.js';
 import type { Ports, RestoreTrial } from './ports.js';
 
 type Outcome = ReturnType<Ports['tryRestore']>;
@@ -50,6 +53,23 @@ function useBucketSettings(settings: RestoreTrial['settings']): void {
   }
 }
 
+export async function hasBackedUp({
+  backup,
+  restore,
+  etcdId,
+  settings,
+}: Description): Promise<boolean | undefined> {
+  if (backup === undefined || restore === undefined) return undefined;
+  useBucketSettings(settings);
+  try {
+    if ((await historiesAt(backup.target)).some(({ cluster }) => cluster === etcdId)) return true;
+    // Storage that is not mounted looks empty, and then the source does too.
+    return (await historiesAt(restore.from)).length > 0 ? false : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 export async function tryRestore(trial: RestoreTrial): Outcome {
   const { from, keys, settings } = trial;
   useBucketSettings(settings);
@@ -61,20 +81,32 @@ export async function tryRestore(trial: RestoreTrial): Outcome {
   return withJanitor(() => withBackup(from, (backup) => restoreFrom(backup, trial), identities));
 }
 
-/** A strict founding never begins an empty history beside a backup, so the newest history of the cluster's own backup is the right one. */
+function covers(history: BackupHistory, query: RestoreQuery): boolean {
+  if (!('timeMs' in query)) return history.runTo(query) !== undefined;
+  return (
+    query.timeMs <= history.untilMs && history.files.some(({ timeMs }) => timeMs <= query.timeMs)
+  );
+}
+
+/** A strict founding never begins an empty history beside a backup, so the newest history is the default. */
 function choose(
   { target, catalogue }: OpenBackup,
-  { history, at, from, formerTarget }: RestoreTrial,
+  { history, at = '' }: RestoreTrial,
 ): BackupHistory {
   const { histories } = catalogue;
-  const newest =
-    from === formerTarget
-      ? histories.find((each) => historiesAfter(each, histories).length === 0)
-      : undefined;
-  return historyFor(target, catalogue, {
-    history: history ?? newest?.id,
-    at: parseRestoreQuery(at ?? ''),
+  const query = parseRestoreQuery(at);
+  const chosen = historyFor(target, catalogue, {
+    history: history ?? newestHistory(histories)?.id,
+    at: query,
   });
+  if (query === undefined || covers(chosen, query)) return chosen;
+  const others = histories.filter((each) => covers(each, query));
+  if (others.length === 0) return chosen;
+  const flags = others.map(({ id }) => `--history ${id}`).join(' or ');
+  throw failure(
+    `--at ${at} is not in the history ${chosen.id}, but in:\n${describeHistories(others)}`,
+    new Hint(`add ${flags}. An older history also needs --backup with an empty folder or prefix.`),
+  );
 }
 
 async function restoreFrom(backup: OpenBackup, trial: RestoreTrial): Outcome {

@@ -1,0 +1,77 @@
+/** `kvutl cluster sync`: makes an outdated copy of the folder fit the running cluster. */
+import type { Member } from '@kv/client';
+import { failure, Hint } from '../../utility.js';
+import { checkMembers, formatMember, parseMember, type MemberAddress } from './addresses.js';
+import { isAt, isOwnCluster, requireNoRestore, survey, unlistedUsers } from './check.js';
+import type { ListedMember } from './description.js';
+import type { Draft } from './draft.js';
+import { asRoot } from './keys.js';
+import type { Report } from './next-steps.js';
+import { render } from './render.js';
+
+export interface SyncOptions {
+  /** Present addresses, to find the cluster or to give a member its aliases. */
+  readonly members?: readonly string[];
+  readonly token?: string | undefined;
+}
+
+function addressOf(member: Member, known: readonly MemberAddress[]): MemberAddress {
+  const { id, name, clientUrls, peerUrls } = member;
+  const found = known.find((each) => isAt(each, member) && [each.name, ''].includes(name));
+  if (found !== undefined) return found;
+  const [url] = clientUrls;
+  if (url !== undefined) return parseMember(`${name}=${url.replace(/^\w+:\/\//, '')}`);
+  throw failure(
+    `the member at ${peerUrls.join(',')} has not started, so its name is unknown`,
+    new Hint(`append it as NAME=HOST, or run \`kvctl member remove ${id.toString(16)}\`.`),
+  );
+}
+
+export async function sync(draft: Draft, options: SyncOptions = {}): Promise<Report> {
+  const { cluster, newId } = draft.ports;
+  const given = (options.members ?? []).map(parseMember);
+  const found = await survey(draft, given);
+  requireNoRestore(draft, found);
+  if (found.views.length === 0) {
+    throw failure(
+      'no member responds to the credentials of this folder',
+      new Hint(
+        `if the members have moved, append one as NAME=HOST. If the certificates have expired, first run \`${draft.command('renew')}\`. If the CA was replaced, see "An outdated copy" in docs/reference/cluster-folder.md.`,
+      ),
+    );
+  }
+  const { description } = found;
+  const known = [...given, ...description.members];
+  const view = await cluster.members(asRoot(draft, known));
+  const token = options.token ?? description.token;
+  if (options.token === undefined && !(await isOwnCluster(description, view))) {
+    throw failure(
+      'the cluster may have been restored since this copy was made, so its token is unknown',
+      new Hint(
+        "add --token with the value of ETCD_INITIAL_CLUSTER_TOKEN in a machine's installed etcd.env.",
+      ),
+    );
+  }
+  const members = view.members
+    .map((each): ListedMember => {
+      const address = addressOf(each, known);
+      const listed = description.members.find((own) => formatMember(own) === formatMember(address));
+      if (each.name === '') return { ...address, dataId: newId(), adoptsData: undefined };
+      // Even a member at its old address may have been replaced since.
+      return { ...address, dataId: listed?.dataId ?? newId(), adoptsData: true };
+    })
+    .sort((a, b) => a.name.localeCompare(b.name, 'en'));
+  const stray = given.map(formatMember).find((each) => !members.map(formatMember).includes(each));
+  if (stray !== undefined) throw failure(`the cluster has no member ${stray}`);
+  checkMembers(members);
+  const restore = token === description.token ? description.restore : undefined;
+  const next = { ...description, members, token, restore, etcdId: view.etcdId, joining: undefined };
+  await unlistedUsers(draft, { description: next, views: [view] });
+  render(draft, next, { supersedesCopies: true });
+  draft.write();
+  return [
+    `The folder has the cluster's members: ${members.map(formatMember).join(' ')}`,
+    'Use only this copy from now on. The members keep running, and keep their data when you next install them.',
+    `Settings, aliases and the backup's target and key are still those of this copy. Before you install, compare a member's etcd.env with the installed one, and correct it with \`${draft.command('set')}\`.`,
+  ];
+}
