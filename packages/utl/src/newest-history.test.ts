@@ -4,7 +4,12 @@ import { expect, it } from 'vitest';
 import { newestHistory } from './newest-history.js';
 
 const history = (id: string, cluster: string, untilMs: number, parent?: string): BackupHistory =>
-  ({ id, cluster, untilMs, origin: { parent: parent && { id: parent } } }) as BackupHistory;
+  ({
+    id,
+    cluster,
+    untilMs,
+    origin: { parent: parent && { id: parent } },
+  }) as unknown as BackupHistory;
 
 it('prefers the restored cluster to later writes of the old one', () => {
   const old = [history('a', 'old', 30), history('c', 'old', 40)];

@@ -72,9 +72,9 @@ async function viewOf({ raw }: Client, linearizable: boolean): Promise<View> {
     MemberListRequest.create({ linearizable }),
   );
   return {
-    etcdId: BigInt(header?.clusterId ?? 0).toString(16),
+    etcdId: (header?.clusterId ?? 0n).toString(16),
     members: members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({
-      id: BigInt(ID),
+      id: ID,
       name,
       peerUrls: peerURLs,
       clientUrls: clientURLs,
