@@ -80,6 +80,7 @@ function gatherFiles(work) {
   const guide = `kv-${version}-linux-x64/docs/guides/install.md`;
   run('tar', ['-xf', archive, '-C', folder, '--strip-components=3', guide]);
   cpSync(join(import.meta.dirname, 'systemd-guest.sh'), join(folder, 'check.sh'));
+  if (options['only-install']) writeFileSync(join(folder, 'only-install'), '');
   return folder;
 }
 

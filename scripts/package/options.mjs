@@ -49,6 +49,7 @@ Boots Debian in qemu-system, and runs deploy/etcd.service from the x64 archive i
   --debian=FOLDER The guest's files, as made by debootstrap. They are only read. Default: /var/cache/kv-debian.
   --from=FOLDER   Take the archive from this folder instead of packing it.
   --log=FILE      Write the guest's console to this file. It ends with the member's log.
+  --only-install  Run only the steps of "kvutl cluster install".
   -h, --help      Show this text.
 `;
 
@@ -174,6 +175,7 @@ export function siteOptions(args) {
 export function systemdOptions(args) {
   return parse(args, SYSTEMD_USAGE, {
     debian: { type: 'string', default: '/var/cache/kv-debian' },
+    'only-install': { type: 'boolean', default: false },
     from: { type: 'string' },
     log: { type: 'string' },
   });

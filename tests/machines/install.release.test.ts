@@ -24,6 +24,8 @@ test('refuses an unfit machine before it changes anything', options, async () =>
     'kvutl cluster install m2': 'does not run systemd',
     'kvutl cluster install m1 --foreground': 'does not have that address',
     'kvutl cluster run /srv/c': 'not a practice cluster',
+    [`unshare -m sh -ec 'mount -t tmpfs none /var/lib; mkdir -p /var/lib/private/etcd; mount -t tmpfs none /var/lib/private/etcd; ${install}'`]:
+      'Mount that disk at /var/lib/etcd',
     [install]: 'Mount or create it',
     [`mkdir -m 777 /srv/backup; install -d -m 700 -o 65534 /srv/backup/a; ${install}`]:
       'belongs to the uid 65534',
@@ -90,6 +92,18 @@ test(
     await eventually(() =>
       onAll('! grep -rl AGE-SECRET-KEY . /etc/etcd /etc/default /var/lib/kvutl'),
     );
+
+    // The folder still has the restore, but the cluster that runs is the restored one.
+    await m2.shell(
+      'kvutl cluster stop m2; rm -r /etc/default/etcd /var/lib/etcd/*; cp -r /srv/c/m2 .',
+    );
+    expect(await m2.shell('kvutl cluster install m2')).toMatch(/valid until \d{4}-.*m2 is ready/s);
+
+    await m1.shell('kvutl cluster remove /srv/c m3');
+    await eventually(() => m3.shell('grep "^Error: m3 has exited. It was removed" log'), {
+      intervalMs: 500,
+    });
+    await expect(m3.shell('kvutl cluster start m3 --foreground')).rejects.toThrow('It was removed');
   },
 );
 

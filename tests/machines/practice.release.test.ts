@@ -24,7 +24,7 @@ const options = { ...needs(need.posix()), timeout: 300_000 };
 async function laptop(variables: NodeJS.ProcessEnv = {}) {
   const directory = temporaryDirectory();
   const cwd = directory.path;
-  const port = await freePortRange(23);
+  const port = await freePortRange(26);
   const env = {
     ...withCompileCache(),
     KV_WARM_UP: 'off',
@@ -111,6 +111,8 @@ test(
     await expect(user.cluster('start m1 --force-new-cluster')).rejects.toThrow('has its quorum');
     appendFileSync(join(user.path, 'cluster/m3/etcd.env'), 'ETCD_QUOTA_BACKEND_BYTES=plenty\n');
     await expect(user.cluster('install m3')).rejects.toThrow(/m3 has exited.*plenty/s);
+    await user.cluster('set cluster quota-backend-bytes=1000000000');
+    await expect(user.cluster('install m1')).rejects.toThrow('its quorum (m3: not running)');
     await user.cluster('wipe m2 m3');
     await expect(user.cluster('start m2 --force-new-cluster')).rejects.toThrow('has no data');
     expect(await user.cluster('start m1 --force-new-cluster')).toContain('m1 is ready.');
@@ -120,5 +122,54 @@ test(
     const log = readFileSync(join(user.path, 'cluster/machines/m1/etcd.log'), 'utf8');
     expect(log.match(/(?<="force-new-cluster":)\w+/g)).toEqual(['false', 'true', 'false']);
     expect(log.match(/received signal; shutting down/g)).toHaveLength(3);
+  },
+);
+
+test(
+  'survives a restore that is given up, and resumes without a removed member',
+  options,
+  async () => {
+    using user = await laptop();
+    await user.cluster(`run --background --port=${user.port}`);
+    await user.kvctl('put greeting hello');
+    await eventually(
+      async () => {
+        expect(await user.kvctl('backup status -w json')).toContain('"backup":{"revision":2,');
+      },
+      { intervalMs: 500 },
+    );
+    await user.cluster('stop m1 m2 m3');
+    await user.cluster('restore cluster');
+    await user.cluster('start m1 m2');
+    await user.kvctl('put greeting later');
+    await expect(user.cluster('install m1 --set-aside-data')).rejects.toThrow(
+      'running with its data',
+    );
+    await expect(user.cluster('install m3 --set-aside-data')).rejects.toThrow(
+      'still runs on m1, m2',
+    );
+    await expect(user.cluster('run --background')).rejects.toThrow('restore cluster --cancel');
+    expect(await user.countMembers()).toBe(2);
+
+    // No repair could help now, because only these two have the last write.
+    await user.cluster('stop m1 m2');
+    await user.cluster('install m1 m2 --set-aside-data');
+    await user.cluster('restore cluster --cancel');
+    await user.cluster('run --background');
+    expect(await user.kvctl('get greeting')).toContain('later');
+
+    const id = /^\w+(?=, started, m3)/m.exec(await user.kvctl('member list'))?.[0] ?? '';
+    await user.cluster('stop m3');
+    await eventually(() => user.kvctl(`member remove ${id}`), { intervalMs: 1000 });
+    await user.cluster('stop cluster');
+    await expect(user.cluster('run --background')).rejects.toThrow(
+      /m3 has exited.*It was removed/s,
+    );
+    await user.cluster(`replace cluster m3=127.0.0.1:${user.port + 23}`);
+    await user.cluster('install m3 --set-aside-data');
+    // The settings of m1 still list the old address of m3.
+    await user.cluster('wipe m1');
+    expect(await user.cluster('start m1')).toContain('m1 is ready.');
+    await user.cluster('stop cluster');
   },
 );

@@ -5,11 +5,13 @@ import { followLinks, remove } from '@kv/mvcc/offline';
 import { failure, type Utility } from '../../utility.js';
 import { dataFolders, requireUnused, setDataAside } from './data.js';
 import { forceNewCluster } from './force-new-cluster.js';
-import { applyPlan, ensureStarted, lockMachine } from './install.js';
+import { requireQuorumWithout } from './guards.js';
+import { applyPlan, ensureStarted, isRestartDue, lockMachine } from './install.js';
 import { isPracticeCluster, machinesFolder, practiceMachine } from './laptop/machines.js';
 import type { Machine, Print } from './machine.js';
 import { readManifestIn, readMemberCopy } from './member-copy.js';
 import { planInstall } from './plan.js';
+import { quoted } from './quoting.js';
 import { awaitMember, requireInstalled } from './readiness.js';
 import { runInForeground, thisServer } from './server/server.js';
 import { endSupervisor } from './supervisor/control.js';
@@ -34,7 +36,9 @@ function foldersOf({ args }: Utility): string[] {
 function machineOf(folder: string, { args }: Utility, isForeground = false): Machine {
   const path = followLinks(folder);
   if (isPracticeCluster(path))
-    throw failure(`${folder} is a whole cluster. Name one of its members, such as ${folder}/m1`);
+    throw failure(
+      `${folder} is a whole cluster. Name one of its members, such as ${quoted(join(folder, 'm1'))}`,
+    );
   if (isPracticeCluster(dirname(path))) {
     if (isForeground)
       throw failure(
@@ -54,7 +58,7 @@ function installedMember(
   folder: string,
   utility: Utility,
   isForeground = false,
-): { name: string; machine: Machine } {
+): { name: string; folder: string; machine: Machine } {
   const manifest = readManifestIn(folder);
   if (manifest === undefined && basename(folder) !== folder)
     throw failure(`${folder} is not the folder of a member`);
@@ -65,7 +69,7 @@ function installedMember(
   }
   const wanted = manifest?.name ?? folder;
   if (wanted !== name) throw failure(`this machine has the member ${name}, not ${wanted}`);
-  return { name, machine };
+  return { name, folder, machine };
 }
 
 function requireService({ service, isPractice }: Machine): void {
@@ -112,10 +116,12 @@ export async function start(utility: Utility): Promise<void> {
       '--force-new-cluster takes one member, and no --foreground. Without systemd, run it beside the command with --foreground',
     );
   }
-  for (const { machine } of foldersOf(utility).map((each) =>
+  for (const { folder, machine } of foldersOf(utility).map((each) =>
     installedMember(each, utility, isForeground),
   )) {
     if (!isForeground) requireService(machine);
+    machine.checkDisk?.(requireInstalled(machine).settings);
+    if (!isForced && isRestartDue(machine.places)) await requireQuorumWithout(machine, folder);
     if (isForced) await forceNewCluster(machine, waitMsOf(utility), printer(utility));
     else await startMember(machine, utility);
   }

@@ -1,9 +1,9 @@
-/** Finds the data on a machine, and sets them aside. */
+/** Finds the data on a machine, sets them aside, and brings them back. */
 import { existsSync } from 'node:fs';
 import { join, resolve, sep } from 'node:path';
 import { isLockedByEtcd, makeDirectory, rename, sync } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
-import { asidePath, isLocked, namesIn, SET_ASIDE } from './files.js';
+import { asidePath, isLocked, namesIn, readIfPresent, replaceFiles, SET_ASIDE } from './files.js';
 import type { Places, Print, Settings } from './machine.js';
 
 export const dataDirOf = (settings: Settings, places: Places): string =>
@@ -61,4 +61,30 @@ export function setDataAside(folders: readonly string[], print: Print): void {
     sync(folder);
     print(`The old data are set aside in ${target}. Delete them when you no longer need them.`);
   }
+}
+
+/** Holds the `dataId` of data that a restore displaces. It is inside `member`, so one rename moves it with them. */
+export const labelPath = (folder: string): string => join(folder, 'member', 'data-id');
+
+export const labelOf = (folder: string): string | undefined =>
+  readIfPresent(labelPath(folder))?.toString();
+
+/** An existing label stays, because an interrupted install may have brought back other data than the installed settings name. */
+export function labelData(folder: string, dataId: string): void {
+  if (!hasWal([folder]) || labelOf(folder) !== undefined) return;
+  replaceFiles([{ path: labelPath(folder), content: dataId, mode: 0o644 }]);
+}
+
+/** Undoes `setDataAside` for a cancelled restore. The member has not voted in its old cluster since, so it is as if it had been down. */
+export function bringDataBack(folder: string, dataId: string, print: Print): void {
+  const source = namesIn(folder)
+    .filter((name) => name.startsWith(SET_ASIDE))
+    .sort()
+    .map((name) => join(folder, name))
+    .findLast((each) => labelOf(each) === dataId);
+  if (source === undefined) return;
+  rename(join(source, 'member'), join(folder, 'member'));
+  sync(folder);
+  sync(source);
+  print(`The data from before the cancelled restore are back from ${source}.`);
 }

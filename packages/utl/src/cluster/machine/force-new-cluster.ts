@@ -32,8 +32,8 @@ export async function forceNewCluster(
   // A repair starts the member again within its process, with the same flags. So the process that has this flag must not stay.
   markForRestart(places);
   await service.forceNewCluster();
-  const patience = { waitMs, ignoresPeers: true };
-  await awaitMember(machine, patience, () => undefined);
+  const patience = { waitMs, ignoresPeers: () => true };
+  await awaitMember(machine, { ...patience, isQuiet: true }, print);
   print(`${name} is now the only member of its cluster.`);
   await ensureStarted(machine);
   await awaitMember(machine, patience, print);

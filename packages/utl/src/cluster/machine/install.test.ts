@@ -7,6 +7,7 @@ import { freePort, temporaryDirectory } from '@kv/harness';
 import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
 import { describe, expect, it } from 'vitest';
 import { tryLock } from './files.js';
+import { requireQuorumWithout } from './guards.js';
 import { applyPlan, ensureStarted, lockMachine } from './install.js';
 import { readInstalled } from './installed.js';
 import { practiceMachine } from './laptop/machines.js';
@@ -25,7 +26,12 @@ interface Folder {
   readonly files?: Record<string, string>;
 }
 
-const RESTORE: Folder = { version: 6, dataId: 'restored', files: { 'restore.key': 'secret' } };
+const RESTORE: Folder = {
+  version: 6,
+  dataId: 'restored',
+  setting: 'ETCD_INITIAL_CLUSTER_TOKEN=new',
+  files: { 'restore.key': 'secret' },
+};
 const DATA = 'machines/m1/data';
 const INSTALLED = 'machines/m1/installed';
 const WAL = `${DATA}/member/wal/0.wal`;
@@ -166,7 +172,7 @@ describe('install', () => {
     ['an older copy', { version: 4 }],
     ['the member m1 of another cluster', { clusterId: 'b' }],
     ['the member m1 of this cluster', { name: 'm2' }],
-    ['still has the data from before', RESTORE],
+    ['--cancel', RESTORE],
     ['move its data first', { setting: 'ETCD_DATA_DIR=elsewhere' }],
     ['ca.crt, which is missing or empty', { files: { 'ca.crt': '' } }],
     [
@@ -180,6 +186,49 @@ describe('install', () => {
   ])('changes nothing and says: %s', async (message, folder) => {
     using rig = await installed();
     await rig.copy(folder).expectRefusal(message);
+  });
+
+  it.each([RESTORE, { dataId: 'replaced' }])(
+    'takes no data from a running member: $dataId',
+    async (folder) => {
+      using rig = await installed();
+      for (const setsAside of [false, true])
+        await rig.copy(folder).expectRefusal('running with its data', setsAside);
+      rig.isRunning = false;
+      await rig.expectRefusal('--set-aside-data');
+    },
+  );
+
+  it('says when nothing has changed, and refuses a copy inside the copy', async () => {
+    using rig = await installed();
+    await rig.copy({ version: 6 }).install();
+    await rig.copy({ version: 6, files: { 'ca.crt': 'next CA' } }).install();
+    expect(rig.lines.map((line) => line.includes('nothing has changed'))).toEqual([
+      false,
+      true,
+      false,
+    ]);
+    rig.write('copy/m1/member.json', rig.files()['copy/member.json'] ?? '');
+    await rig.expectRefusal('a second copy inside the first');
+  });
+
+  it('restarts a voter unless that costs a quorum which could be kept', async () => {
+    using rig = await installed();
+    const refused: string[] = [];
+    // Each sign says whether a voter serves. The first is this member.
+    for (const signs of ['+', '++', '+++', '++-', '-+-', '-++', '---', '+++-', '++++-', '+++--']) {
+      const voters = signs
+        .split('')
+        .map((sign, index) => ({
+          name: 'm',
+          isSelf: index === 0,
+          problem: sign === '+' ? undefined : 'down',
+        }));
+      await requireQuorumWithout(rig.machine, 'm1', () => Promise.resolve(voters)).catch(() =>
+        refused.push(signs),
+      );
+    }
+    expect(refused).toEqual(['++-', '-+-', '+++-', '+++--']);
   });
 
   it('yields to a busy port, to another command, and to the member of another cluster', async () => {
@@ -254,6 +303,24 @@ describe('an install that is killed at each of its steps', () => {
     expect(step).toBeGreaterThan(5);
   });
 
+  it('brings the data back after a cancelled restore', async () => {
+    let step = 0;
+    for (; ; step++) {
+      using rig = await installed();
+      rig.write(WAL, 'old data');
+      rig.isRunning = false;
+      await rig.copy(RESTORE).install(true);
+      // The member waits for the other founders, so it has no WAL.
+      fs.rmSync(rig.path(WAL));
+      const wasKilled = await rig.copy({ version: 7 }).killAt(step);
+      await rig.install();
+      expect(rig.files()[WAL]).toBe('old data');
+      expect(Object.keys(rig.files()).join()).not.toMatch(/restore\.key|data-id/);
+      if (!wasKilled) break;
+    }
+    expect(step).toBeGreaterThan(10);
+  });
+
   it.each([false, true])(
     'keeps the old data, and restores once (the machine reboots: %s)',
     async (reboots) => {
@@ -261,8 +328,10 @@ describe('an install that is killed at each of its steps', () => {
       for (; ; step++) {
         using rig = await installed();
         rig.write(WAL, 'old data');
+        rig.isRunning = false;
         if (!(await rig.copy(RESTORE).killAt(step))) break;
         if (reboots) await rig.boot();
+        rig.isRunning = false;
         await rig.install(true);
         await wait(rig, [{ state: 'ready' }], 2);
         const { [WAL]: wal, ...others } = rig.files();
@@ -277,7 +346,7 @@ describe('an install that is killed at each of its steps', () => {
 });
 
 /** The member goes through `conditions`, one each second, while `running` of the two other members respond. */
-function wait(rig: Rig, conditions: readonly Condition[], running: number): Promise<void> {
+function wait(rig: Rig, conditions: readonly Condition[], running: number): Promise<boolean> {
   let second = 0;
   return awaitMember(rig.machine, { waitMs: 60_000 }, rig.print, {
     conditionOf: () =>
@@ -305,13 +374,28 @@ describe('the wait for a member', () => {
   ])('in the phase %s lasts only if %i of the others run', async (phase, needed) => {
     using rig = await installed();
     const conditions: Condition[] = [
-      ...Array<Condition>(5).fill({ state: 'waiting', reason: 'it waits', phase }),
+      ...Array<Condition>(12).fill({ state: 'waiting', reason: 'it waits', phase }),
       { state: 'ready' },
     ];
     await wait(rig, conditions, needed - 1);
     expect(rig.lines.at(-1)).toBe('  m3: not running');
     await wait(rig, conditions, needed);
     expect(rig.lines.slice(-2)).toEqual(['m1: it waits', 'm1 is ready.']);
+  });
+
+  it.each([
+    [3, []],
+    [12, ['m1: no leader; look']],
+  ])('gives advice only if the start is slow: %i s', async (seconds, lines) => {
+    using rig = await installed();
+    const waiting: Condition = {
+      state: 'waiting',
+      phase: 'starting',
+      reason: 'no leader',
+      hint: 'look',
+    };
+    await wait(rig, [...Array<Condition>(seconds).fill(waiting), { state: 'ready' }], 2);
+    expect(rig.lines.slice(1, -1)).toEqual(lines);
   });
 
   it('follows a member that has moved since the install', () => {

@@ -2,17 +2,21 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { systemClock } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { exists, rename, sync } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
-import { setDataAside } from './data.js';
+import { bringDataBack, labelData, labelPath, setDataAside } from './data.js';
 import { asidePath, deleteFiles, makeFolder, replaceFiles, setAccess, tryLock } from './files.js';
-import { installedText, readInstalled, secretPaths } from './installed.js';
+import { requireQuorumWithout } from './guards.js';
+import { haveSameToken, installedText, readInstalled, secretPaths } from './installed.js';
 import type { Account, Machine, Places, Print } from './machine.js';
 import type { Plan } from './plan.js';
 
 /** This file exists from before the settings change until the member has been restarted, so an interruption cannot lose the restart. */
 const restartMarker = (places: Places): string => join(places.control, 'restart-needed');
+
+export const isRestartDue = (places: Places): boolean => exists(restartMarker(places));
 
 export function markForRestart(places: Places): void {
   replaceFiles([{ path: restartMarker(places), content: '', mode: 0o600 }]);
@@ -34,6 +38,9 @@ export async function applyPlan(plan: Plan, print: Print): Promise<void> {
   if (!isDeepStrictEqual(readInstalled(places), installed)) {
     throw failure('another command has changed this member meanwhile. Repeat this one');
   }
+  // This is not part of the plan, because the same command may have started another member since.
+  if (plan.keepsData && (plan.needsRestart || isRestartDue(places)))
+    await requireQuorumWithout(machine, copy.folder);
   const account = preparation.provide();
   if (!plan.keepsData) await vacate(plan, print);
   if (plan.needsRestart) markForRestart(places);
@@ -46,18 +53,32 @@ export async function applyPlan(plan: Plan, print: Print): Promise<void> {
     );
   }
   replaceFiles([{ path: places.settings, content: installedText(copy), mode: 0o600 }]);
+  deleteFiles([labelPath(plan.dataDir)]);
   preparation.register();
   deleteCopiedSecrets(plan, print);
-  print(`${copy.manifest.name} is installed.`);
+  print(summaryOf(plan));
+}
+
+/** Lets the operator notice that an old copy was installed in place of a renewed one. */
+function summaryOf({ copy: { manifest, expiry }, isUnchanged }: Plan): string {
+  const outcome = `${manifest.name} is installed${isUnchanged ? ' already, and nothing has changed' : ''}.`;
+  if (expiry === undefined) return outcome;
+  const day = expiry.toISOString().slice(0, 10);
+  return expiry.getTime() > systemClock.wallMs()
+    ? `${outcome} Its certificate is valid until ${day}.`
+    : `${outcome} Warning: its certificate expired on ${day}. Run "kvutl cluster renew", and install the new folder.`;
 }
 
 /** Even a data directory without a WAL has to go, because its record of the old cluster would prevent a restore. */
 async function vacate(
-  { machine, installed, dataFolders, foreignFiles }: Plan,
+  { machine, copy, installed, dataDir, dataFolders, foreignFiles }: Plan,
   print: Print,
 ): Promise<void> {
   await machine.service.stop();
+  const changesCluster = installed && !haveSameToken(installed.settings, copy.settings);
+  if (changesCluster) labelData(dataDir, installed.manifest.dataId);
   setDataAside(dataFolders, print);
+  if (changesCluster) bringDataBack(dataDir, copy.manifest.dataId, print);
   if (installed) deleteFiles(secretPaths(installed.manifest, machine.places));
   for (const path of foreignFiles.filter(exists)) {
     const target = asidePath(`${path}.`);

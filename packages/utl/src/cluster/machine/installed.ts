@@ -62,3 +62,7 @@ export function differInEffect(before: Settings, after: Settings, hasWal: boolea
     .filter((name) => !(hasWal && name.startsWith('ETCD_INITIAL_')))
     .some((name) => before.get(name) !== after.get(name));
 }
+
+/** Only a restore, or its cancellation, changes a cluster's token. */
+export const haveSameToken = (a: Settings, b: Settings): boolean =>
+  a.get('ETCD_INITIAL_CLUSTER_TOKEN') === b.get('ETCD_INITIAL_CLUSTER_TOKEN');

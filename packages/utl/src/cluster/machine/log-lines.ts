@@ -1,12 +1,22 @@
 /** Picks from a member's log what the user of a command needs to see. */
 import { fieldsOf, parseJson, textsIn } from '@kv/base';
 
+export const REMOVED: string =
+  'It was removed from its cluster, or replaced. To bring it back, run "kvutl cluster replace", or "kvutl cluster add" if the cluster\'s folder ' +
+  'no longer lists it, and install its new folder with --set-aside-data';
+
+/** As in etcd, a removed member may exit with the code 0, so only its log tells. */
+const REMOVAL =
+  /has been permanently removed|does not repair a member that was removed|this member was removed from its cluster \w/;
+
 /** Explains an exit by the last error among the last lines of the log. */
 export function exitReason(lines: readonly string[]): string {
   const entries = lines.map((line) => fieldsOf(parseJson(line)));
-  const entry =
-    entries.findLast(({ level }) => level === 'fatal' || level === 'panic') ??
-    entries.slice(-3).findLast((each) => 'error' in each);
+  const fatal = entries.findLast(({ level }) => level === 'fatal' || level === 'panic');
+  // A repair also removes the member's old ID, and then goes on.
+  const last = lines.findLast((line) => REMOVAL.test(line) || repairStep(line) !== undefined);
+  if (REMOVAL.test(fatal ? JSON.stringify(fatal) : (last ?? ''))) return REMOVED;
+  const entry = fatal ?? entries.slice(-3).findLast((each) => 'error' in each);
   if (entry !== undefined) return textsIn([entry['msg'], entry['error'], entry['hint']]).join(': ');
   return lines
     .filter((line) => line !== '' && !line.startsWith('{'))

@@ -68,6 +68,8 @@ export interface Machine {
   readonly isPractice: boolean;
   readonly places: Places;
   readonly service: Service;
+  /** Throws if the member would miss the disk that was mounted for it. */
+  checkDisk?(settings: Settings): void;
   /** Throws if the machine cannot run such a member. Changes nothing. */
   prepare(needs: Needs): Preparation;
 }

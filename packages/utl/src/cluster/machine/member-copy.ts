@@ -20,6 +20,8 @@ export interface MemberCopy {
   readonly files: ReadonlyMap<string, Buffer>;
   /** The IP addresses in the member's certificate. */
   readonly certifiedAddresses: readonly string[];
+  /** When that certificate expires. */
+  readonly expiry?: Date;
 }
 
 /** Matches the path of an installed file in a setting, also in a list such as that of `--auth-token`. */
@@ -42,6 +44,13 @@ export function readMemberCopy(folder: string): MemberCopy {
   if (manifest === undefined) {
     throw failure(
       `${folder} is not the folder of a member, because it has no ${MANIFEST_FILE}. Name a folder that "kvutl cluster init" has written, such as DIR/m1`,
+    );
+  }
+  const inner = join(folder, manifest.name);
+  if (readManifestIn(inner) !== undefined) {
+    throw failure(
+      `${inner} is a second copy inside the first, so ${folder} probably has old files. "cp -r" and "scp -r" do that if their target exists. ` +
+        `Delete ${inner}, and copy the folder again with its parent as the target, as in "scp -r DIR/${manifest.name} HOST:"`,
     );
   }
   if (manifest.isRemoved) throw failure(`${manifest.name} was removed from its cluster`);
@@ -68,23 +77,29 @@ export function readMemberCopy(folder: string): MemberCopy {
       text,
       settings,
       files,
-      certifiedAddresses: checkCertificate(settings, files),
+      ...checkCertificate(settings, files),
     };
   } catch (error) {
     throw incomplete(`the certificate or its key is unusable (${errorOf(error).message})`);
   }
 }
 
-/** Returns its IP addresses. A running member would ignore an unusable certificate, and fail only at its next start. */
-function checkCertificate(settings: Settings, files: MemberCopy['files']): string[] {
+/** A running member would ignore an unusable certificate, and fail only at its next start. */
+function checkCertificate(
+  settings: Settings,
+  files: MemberCopy['files'],
+): Pick<MemberCopy, 'certifiedAddresses' | 'expiry'> {
   const [cert, key] = ['ETCD_CERT_FILE', 'ETCD_KEY_FILE'].map((variable) =>
     files.get(namesInSetting(settings.get(variable))[0] ?? ''),
   );
-  if (cert === undefined || key === undefined) return [];
+  if (cert === undefined || key === undefined) return { certifiedAddresses: [] };
   const certificate = new X509Certificate(cert);
   if (!certificate.checkPrivateKey(createPrivateKey(key))) throw new Error('they do not match');
-  return (certificate.subjectAltName?.match(/(?<=IP Address:)[\dA-F.:]+/g) ?? []).map((address) =>
+  const certifiedAddresses = (
+    certificate.subjectAltName?.match(/(?<=IP Address:)[\dA-F.:]+/g) ?? []
+  ).map((address) =>
     // OpenSSL writes an IPv6 address in full.
     address.includes(':') ? new SocketAddress({ address, family: 'ipv6' }).address : address,
   );
+  return { certifiedAddresses, expiry: new Date(certificate.validTo) };
 }

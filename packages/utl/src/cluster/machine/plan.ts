@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { exists } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
 import { busyAddresses, listenUrls, requireOwnAddress } from './addresses.js';
-import { dataFolders, hasWal, holdsData, requireUnused } from './data.js';
+import { dataDirOf, dataFolders, hasWal, holdsData, labelOf, requireUnused } from './data.js';
 import { isCurrent } from './files.js';
+import { explainNewData, requireOldStopped } from './guards.js';
 import {
   differInEffect,
   localSettings,
@@ -14,6 +15,7 @@ import {
 } from './installed.js';
 import type { Machine, Preparation } from './machine.js';
 import type { MemberCopy } from './member-copy.js';
+import { quoted } from './quoting.js';
 
 export interface Plan {
   readonly machine: Machine;
@@ -22,6 +24,9 @@ export interface Plan {
   readonly preparation: Preparation;
   /** Whether the member of the folder is the one that is installed, so that it continues with its data. */
   readonly keepsData: boolean;
+  /** Whether the machine already has these settings and files. */
+  readonly isUnchanged: boolean;
+  readonly dataDir: string;
   readonly dataFolders: readonly string[];
   /** Files that are in the way and that no install has written. */
   readonly foreignFiles: readonly string[];
@@ -38,6 +43,7 @@ export async function planInstall(
   const { manifest } = copy;
   const settings = localSettings(copy.settings, places);
   await requireOwnAddress(copy);
+  machine.checkDisk?.(settings);
 
   const installed = readInstalled(places);
   const isSameMember =
@@ -46,7 +52,7 @@ export async function planInstall(
   if (isSameMember && manifest.version < installed.manifest.version) {
     throw failure(
       `${copy.folder} is an older copy (version ${manifest.version}) than the installed one (version ${installed.manifest.version}). ` +
-        `Copy the member's folder again. If the target exists, "cp -r" and "scp -r" put the new copy inside the old one`,
+        `Copy the member's folder again. If the cluster's folder is itself an old copy, first run "kvutl cluster sync DIR"`,
     );
   }
   const keepsData = isSameMember && installed.manifest.dataId === manifest.dataId;
@@ -60,6 +66,11 @@ export async function planInstall(
     isFirstInstall: installed === undefined,
     isRestoring: !hasStarted && manifest.secrets.some((name) => copy.files.has(name)),
   });
+  const needsRestart =
+    !keepsData ||
+    installed.isEdited ||
+    preparation.needsRestart ||
+    differInEffect(installed.settings, settings, hasStarted);
   const plan: Plan = {
     machine,
     copy,
@@ -69,19 +80,17 @@ export async function planInstall(
     dataFolders: folders,
     foreignFiles: installed ? [] : [...preparation.foreignFiles, ...filesInTheWay(copy, machine)],
     needsSecrets: !hasStarted,
-    needsRestart:
-      !keepsData ||
-      installed.isEdited ||
-      preparation.needsRestart ||
-      differInEffect(installed.settings, settings, hasStarted),
+    needsRestart,
+    dataDir: dataDirOf(settings, places),
+    isUnchanged:
+      keepsData &&
+      !needsRestart &&
+      !differInEffect(installed.settings, settings, false) &&
+      differingFiles(copy, machine).every((name) => hasStarted && manifest.secrets.includes(name)),
   };
-  if (!keepsData && !setsAside) requireVacancy(plan, isSameMember);
+  if (!keepsData) await requireReplaceable(plan, isSameMember, setsAside);
 
   const isRunning = service.currentRun() !== undefined;
-  if (isRunning && !isSameMember) {
-    const how = installed ? `kvutl cluster stop ${installed.manifest.name}` : 'systemctl stop etcd';
-    throw failure(`another member is running on this machine. Stop it first, with "${how}"`);
-  }
   const ownPorts =
     isRunning && installed ? listenUrls(installed.settings).map(({ port }) => port) : [];
   const busy = await busyAddresses(
@@ -96,11 +105,32 @@ export async function planInstall(
   return plan;
 }
 
-function filesInTheWay({ files }: MemberCopy, { places }: Machine): string[] {
-  const differing = [...files]
-    .map(([name, content]) => ({ path: join(places.files, name), content }))
-    .filter((file) => !isCurrent(file));
-  return [places.settings, ...differing.map(({ path }) => path)].filter(exists);
+/** The order matters: --set-aside-data must not be recommended for the data of a cluster that serves. */
+async function requireReplaceable(
+  plan: Plan,
+  isSameMember: boolean,
+  setsAside: boolean,
+): Promise<void> {
+  const { machine, installed } = plan;
+  if (!isSameMember && machine.service.currentRun() !== undefined) {
+    if (!setsAside) requireVacancy(plan, false);
+    const how = installed ? `kvutl cluster stop ${installed.manifest.name}` : 'systemctl stop etcd';
+    throw failure(`another member is running on this machine. Stop it first, with "${how}"`);
+  }
+  await requireOldStopped(plan);
+  if (!setsAside) requireVacancy(plan, isSameMember);
+}
+
+const differingFiles = ({ files }: MemberCopy, { places }: Machine): string[] =>
+  [...files]
+    .filter(([name, content]) => !isCurrent({ path: join(places.files, name), content }))
+    .map(([name]) => name);
+
+function filesInTheWay(copy: MemberCopy, machine: Machine): string[] {
+  const { settings, files } = machine.places;
+  return [settings, ...differingFiles(copy, machine).map((name) => join(files, name))].filter(
+    exists,
+  );
 }
 
 /** A member that is pointed to an empty directory would act as if it had lost its disk. */
@@ -131,9 +161,9 @@ function requireVacancy(plan: Plan, isSameMember: boolean): void {
       `this machine already has the member ${name} of ${cluster} cluster. To put ${copy.manifest.name} in its place, stop it and ${remedy}`,
     );
   }
-  if (data.length === 0) return;
+  if (data.length === 0 || labelOf(plan.dataDir) === copy.manifest.dataId) return;
   throw failure(
-    `${data.join(' and ')} still has the data from before ${name} was restored or replaced. ` +
-      `Run "kvutl cluster install ${copy.folder} --set-aside-data", which deletes nothing`,
+    `${name} still has its data in ${data.join(' and ')}. ${explainNewData(plan)} ` +
+      `To go on without those data, run "kvutl cluster install ${quoted(copy.folder)} --set-aside-data", which moves them aside`,
   );
 }

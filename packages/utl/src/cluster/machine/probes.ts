@@ -18,12 +18,21 @@ export type Condition =
       readonly state: 'silent' | 'waiting' | 'unhealthy';
       readonly reason: string;
       readonly phase?: string;
+      readonly hint?: string | undefined;
     };
 
 export interface Peer {
   readonly name: string;
   /** Why the member cannot be reached, or undefined if it responds. */
   readonly problem: string | undefined;
+  readonly isLearner?: boolean;
+  readonly isSelf?: boolean;
+}
+
+interface Address {
+  readonly name: string;
+  readonly url: URL;
+  readonly isLearner?: boolean;
 }
 
 const TIMEOUT_MS = 3000;
@@ -33,7 +42,7 @@ async function request(
   url: URL,
   settings: Settings,
   prefix: 'ETCD_' | 'ETCD_PEER_',
-): Promise<{ isOk: boolean; body: string }> {
+): Promise<{ isOk: boolean; body: string; clusterId: string | undefined }> {
   const [ca, cert, key] = ['TRUSTED_CA_FILE', 'CERT_FILE', 'KEY_FILE'].map((name) =>
     readIfPresent(settings.get(prefix + name) ?? ''),
   );
@@ -42,7 +51,11 @@ async function request(
   // An error after the headers also fails the reading of the body.
   sent.on('error', () => undefined);
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
-  return { isOk: response.statusCode === 200, body: await text(response) };
+  return {
+    isOk: response.statusCode === 200,
+    body: await text(response),
+    clusterId: textIn(response.headers['x-etcd-cluster-id']),
+  };
 }
 
 function ownUrl(settings: Settings, path: string): URL {
@@ -68,8 +81,12 @@ export async function conditionOf(settings: Settings): Promise<Condition> {
       return { state: 'silent', reason: 'another process responds at its address' };
     }
     if (isWaiting === true) {
-      const sentences = [reason, hint].flatMap((each) => textIn(each) ?? []);
-      return { state: 'waiting', reason: sentences.join('; '), phase: textIn(phase) ?? '' };
+      return {
+        state: 'waiting',
+        reason: textIn(reason) ?? '',
+        hint: textIn(hint),
+        phase: textIn(phase) ?? '',
+      };
     }
   } catch (error) {
     return { state: 'silent', reason: problemOf(error) };
@@ -82,13 +99,25 @@ export async function conditionOf(settings: Settings): Promise<Condition> {
   return { state: 'unhealthy', reason: failed ?? 'its health check does not complete' };
 }
 
-/** The member's own record comes first, because the installed list is out of date after another member was added or has moved. */
-export function otherMembers(settings: Settings, places: Places): { name: string; url: URL }[] {
-  const listed = (settings.get('ETCD_INITIAL_CLUSTER') ?? '')
-    .split(',')
-    .flatMap((entry) => urlsIn(entry).map((url) => ({ name: entry.replace(/=.*/, ''), url })));
+/** `text` is the peer URL as it is written. */
+export const listedMembers = (settings: Settings): (Address & { text: string })[] =>
+  (settings.get('ETCD_INITIAL_CLUSTER') ?? '').split(',').flatMap((entry) => {
+    const [name = '', text = ''] = entry.split('=');
+    return urlsIn(text).map((url) => ({ name, url, text }));
+  });
+
+function recordOf(settings: Settings, places: Places): Readonly<Record<string, unknown>> {
   const record = readIfPresent(join(dataDirOf(settings, places), 'member', 'cluster.json'));
-  const recorded = textsIn(fieldsOf(parseJson(record?.toString() ?? ''))['peerUrls'])
+  return fieldsOf(parseJson(record?.toString() ?? ''));
+}
+
+export const recordedClusterId = (settings: Settings, places: Places): string | undefined =>
+  textIn(recordOf(settings, places)['clusterId']);
+
+/** The member's own record comes first, because the installed list is out of date after another member was added or has moved. */
+export function otherMembers(settings: Settings, places: Places): Address[] {
+  const listed = listedMembers(settings);
+  const recorded = textsIn(recordOf(settings, places)['peerUrls'])
     .flatMap((each) => urlsIn(each))
     .map((url) => listed.find((each) => each.url.host === url.host) ?? { name: url.host, url });
   return (recorded.length > 0 ? recorded : listed).filter(
@@ -96,15 +125,87 @@ export function otherMembers(settings: Settings, places: Places): { name: string
   );
 }
 
+/** Rejects unless a member with data responds at this peer URL. */
+export async function clusterAt(
+  peerUrl: URL,
+  settings: Settings,
+): Promise<{ id: string; members: Address[] }> {
+  const { body, clusterId } = await request(new URL('/members', peerUrl), settings, 'ETCD_PEER_');
+  const list = parseJson(body);
+  if (clusterId === undefined || !Array.isArray(list) || list.length === 0)
+    throw new Error('it lists no members');
+  const members = list
+    .map((each) => fieldsOf(each))
+    .flatMap(({ name, peerURLs, isLearner }) =>
+      urlsIn(textsIn(peerURLs)[0]).map((url) => ({
+        name: textIn(name) ?? url.host,
+        url,
+        isLearner: isLearner === true,
+      })),
+    );
+  return { id: clusterId, members };
+}
+
+const ownAddresses = (settings: Settings): Address[] =>
+  urlsIn(settings.get('ETCD_INITIAL_ADVERTISE_PEER_URLS')).map((url) => ({
+    name: settings.get('ETCD_NAME') ?? '',
+    url,
+  }));
+
+const isOwn = ({ url }: Address, settings: Settings): boolean =>
+  ownAddresses(settings).some((own) => own.url.host === url.host);
+
+/** Returns the list of the first that responds. A machine's files may name addresses that members have left, and do not say who votes. */
+const membersKnownTo = (
+  asked: readonly Address[],
+  settings: Settings,
+): Promise<Address[] | undefined> =>
+  Promise.any(asked.map(({ url }) => clusterAt(url, settings))).then(
+    ({ members }) => members,
+    () => undefined,
+  );
+
 /** Tries the peer URL of each other member, as this member would. */
-export function peersOf(settings: Settings, places: Places): Promise<Peer[]> {
+export async function peersOf(settings: Settings, places: Places): Promise<Peer[]> {
+  const known = otherMembers(settings, places);
+  const members = (await membersKnownTo(known, settings)) ?? known;
   return Promise.all(
-    otherMembers(settings, places).map(async ({ name, url }) => ({
-      name,
-      problem: await request(new URL('/version', url), settings, 'ETCD_PEER_').then(
-        () => undefined,
-        problemOf,
-      ),
-    })),
+    members
+      .filter((each) => !isOwn(each, settings))
+      .map(async ({ name, url, isLearner = false }) => ({
+        name,
+        isLearner,
+        problem: await request(new URL('/version', url), settings, 'ETCD_PEER_').then(
+          () => undefined,
+          problemOf,
+        ),
+      })),
+  );
+}
+
+/** Returns all voters. Here, a member that responds has a problem too, unless it is part of a quorum. */
+export async function votersOf(settings: Settings, places: Places): Promise<Peer[]> {
+  const known = [...ownAddresses(settings).slice(0, 1), ...otherMembers(settings, places)];
+  const members =
+    (await membersKnownTo(ownAddresses(settings), settings)) ??
+    (await membersKnownTo(known, settings)) ??
+    known;
+  return Promise.all(
+    members
+      .filter(({ isLearner }) => isLearner !== true)
+      .map(async (member) => {
+        const isSelf = isOwn(member, settings);
+        // This route makes a linearizable read, like /readyz, and a firewall has to leave the peer port open.
+        const serves = isSelf
+          ? conditionOf(settings).then(({ state }) => state === 'ready')
+          : request(new URL('/downgrade/enabled', member.url), settings, 'ETCD_PEER_').then(
+              ({ isOk }) => isOk,
+            );
+        return {
+          name: member.name,
+          isSelf,
+          problem: await serves.then((isOk) => (isOk ? undefined : 'not ready'), problemOf),
+        };
+      }),
   );
 }

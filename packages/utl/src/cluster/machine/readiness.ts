@@ -5,12 +5,15 @@ import { deleteFiles } from './files.js';
 import { readInstalled, secretPaths, type Installed } from './installed.js';
 import { pause, type Machine, type Print } from './machine.js';
 import { conditionOf, peersOf, type Peer } from './probes.js';
+import { Progress } from './progress.js';
 
 export interface Patience {
   /** With 0, there is no limit. */
   readonly waitMs: number;
-  /** Whether to wait even if the other members do not respond, for example because they are starting too. */
-  readonly ignoresPeers?: boolean;
+  /** Whether to keep waiting although other members do not respond, for example because they are starting too. */
+  readonly ignoresPeers?: () => boolean | Promise<boolean>;
+  /** Whether the caller reports the success itself. */
+  readonly isQuiet?: boolean;
 }
 
 export interface World {
@@ -32,26 +35,27 @@ export function requireInstalled({ places }: Pick<Machine, 'places'>): Installed
 }
 
 /** A founding needs all members. Otherwise a majority is enough, to which a member without a vote does not count. */
-function canBecomeReady(phase: string | undefined, peers: readonly Peer[]): boolean {
+function canBecomeReady(phase: string | undefined, others: readonly Peer[]): boolean {
+  const peers = others.filter(({ isLearner }) => isLearner !== true);
   const running = peers.filter(({ problem }) => problem === undefined).length;
   if (phase === 'founding') return running === peers.length;
   if (phase === 'joining' || phase === 'repairing') return running > peers.length / 2;
   return running + 1 > (peers.length + 1) / 2;
 }
 
-/** Prints the member's progress. Throws if the member exits, or if it could be ready but is not in time. */
+/** Prints the member's progress, and returns whether it is ready. Throws if the member exits, or if it could be ready but is not in time. */
 export async function awaitMember(
   machine: Machine,
-  { waitMs, ignoresPeers = false }: Patience,
+  { waitMs, ignoresPeers, isQuiet = false }: Patience,
   print: Print,
   world: World = REAL_WORLD,
-): Promise<void> {
+): Promise<boolean> {
   const { service, places } = machine;
   const { manifest, settings } = requireInstalled(machine);
   const { name } = manifest;
   const run = service.currentRun();
   const deadlineMs = world.nowMs() + (waitMs || Infinity);
-  const printed = new Set<string>();
+  const progress = new Progress(name, world.nowMs(), print);
   let peersDueMs = 0;
   let wasStuck = false;
   for (let isFirst = true; ; isFirst = false) {
@@ -66,21 +70,22 @@ export async function awaitMember(
         `${name} keeps running, but is not ready yet: ${condition.reason}. Repeat the command to wait longer`,
       );
     }
-    if (condition.state === 'silent' || ignoresPeers) continue;
-    if (!printed.has(condition.reason)) print(`${name}: ${condition.reason}`);
-    printed.add(condition.reason);
-    if (world.nowMs() < peersDueMs) continue;
+    progress.report(condition, world.nowMs());
+    if (condition.state === 'silent' || world.nowMs() < peersDueMs) continue;
+    if ((await ignoresPeers?.()) === true) continue;
     const peers = await world.peersOf(settings, places);
     const isStuck = !canBecomeReady(condition.phase, peers);
     if (isStuck && wasStuck) {
+      progress.report(condition, world.nowMs(), true);
       print(`${name} has started, and waits for the other members.`);
       for (const peer of peers) if (peer.problem) print(`  ${peer.name}: ${peer.problem}`);
-      return;
+      return false;
     }
     wasStuck = isStuck;
     peersDueMs = world.nowMs() + PEER_INTERVAL_MS;
   }
   // The service deletes them too, but perhaps only after this command has returned.
   deleteFiles(secretPaths(manifest, places));
-  print(`${name} is ready.`);
+  if (!isQuiet) print(`${name} is ready.`);
+  return true;
 }

@@ -5,15 +5,16 @@ import { join, resolve } from 'node:path';
 import { flagsAgainstDebugger } from '@kv/base/signals';
 import { system } from '@kv/base/system';
 import { failure } from '../../../utility.js';
-import { applyPlan, ensureStarted } from '../install.js';
+import { applyPlan } from '../install.js';
 import type { Print } from '../machine.js';
 import { readMemberCopy, type MemberCopy } from '../member-copy.js';
 import { planInstall } from '../plan.js';
 import { findDaemon } from '../programs.js';
-import { awaitMember } from '../readiness.js';
+import { quoted } from '../quoting.js';
 import { endSupervisor, isSupervised } from '../supervisor/control.js';
 import { logPath, machinesFolder, practiceMachine, supervisePractice } from './machines.js';
 import { openPracticeFolder } from './practice-folder.js';
+import { startAll } from './start-all.js';
 
 export interface RunOptions {
   /** The cluster's folder as the user has written it. */
@@ -38,10 +39,21 @@ export async function runPractice(options: RunOptions, print: Print): Promise<vo
     ),
   );
   for (const plan of plans) await applyPlan(plan, print);
+  const runsAny = (): boolean =>
+    plans.some(({ machine }) => machine.service.currentRun() !== undefined);
   const begin = async (): Promise<void> => {
-    await Promise.all(plans.map(({ machine }) => ensureStarted(machine)));
-    const patience = { waitMs, ignoresPeers: true };
-    await Promise.all(plans.map(({ machine }) => awaitMember(machine, patience, () => undefined)));
+    const problems = await startAll(plans, waitMs, print);
+    if (problems.length > 0) {
+      if (!runsAny()) throw failure(problems.join('\n'));
+      // The remedies, such as "kvutl cluster replace", need the other members.
+      const end = isBackground ? `"kvutl cluster stop ${quoted(folder)}"` : 'Ctrl+C';
+      const report = [...problems, `The members that have started keep running until ${end}`].join(
+        '\n',
+      );
+      if (isBackground) throw failure(report);
+      print(`${report}.`);
+      return;
+    }
     print(
       welcome(
         options,
@@ -58,7 +70,7 @@ export async function runPractice(options: RunOptions, print: Print): Promise<vo
   try {
     await begin();
   } catch (error) {
-    if (!wasRunning) await endSupervisor(machinesFolder(dir));
+    if (!wasRunning && !runsAny()) await endSupervisor(machinesFolder(dir));
     throw error;
   }
 }
@@ -81,12 +93,6 @@ async function startInBackground(dir: string): Promise<void> {
   });
   child.disconnect();
   child.unref();
-}
-
-/** Quotes a path for a Unix shell, or for PowerShell on Windows. */
-function quoted(path: string): string {
-  if (!system.hasUnixTerminals) return `'${path.replaceAll("'", "''")}'`;
-  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
 }
 
 function welcome({ folder, isBackground }: RunOptions, copies: readonly MemberCopy[]): string {

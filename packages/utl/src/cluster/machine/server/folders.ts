@@ -6,8 +6,15 @@ import { errorOf } from '@kv/base';
 import { flagsAgainstDebugger } from '@kv/base/signals';
 import { isInside } from '@kv/mvcc/offline';
 import { failure } from '../../../utility.js';
-import { namesIn } from '../files.js';
-import { DEFAULT_DATA_DIR, PRIVATE_DATA_DIR, type Account, type Needs } from '../machine.js';
+import { holdsData } from '../data.js';
+import { namesIn, readIfPresent } from '../files.js';
+import {
+  DEFAULT_DATA_DIR,
+  PRIVATE_DATA_DIR,
+  type Account,
+  type Needs,
+  type Settings,
+} from '../machine.js';
 import { USER } from './account.js';
 
 export interface UsedFolder {
@@ -135,4 +142,19 @@ export function giveFolder(path: string, { uid, gid }: Account): void {
       `cannot give ${path} to the user ${USER}: ${errorOf(error).message}. Mount it writable, or give it to the uid ${uid} on its file server`,
     );
   }
+}
+
+/** Only systemd leads the member to the private data directory. A link would not do, because only root may enter the folder above it. */
+export function requireNoPrivateDisk(settings: Settings): void {
+  const [meant, used] = [PRIVATE_DATA_DIR, settings.get('ETCD_DATA_DIR') || DEFAULT_DATA_DIR].map(
+    (path) => statSync(path, { throwIfNoEntry: false }),
+  );
+  if (meant === undefined || (meant.dev === used?.dev && meant.ino === used.ino)) return;
+  if (isInside(PRIVATE_DATA_DIR, settings.get('ETCD_DATA_DIR') || DEFAULT_DATA_DIR)) return;
+  const isMounted = readIfPresent('/proc/self/mounts')?.includes(` ${PRIVATE_DATA_DIR} `) === true;
+  if (!isMounted && !holdsData(PRIVATE_DATA_DIR)) return;
+  throw failure(
+    `${PRIVATE_DATA_DIR} has ${isMounted ? 'a disk' : 'data'} that the member would not use, because only systemd keeps the data there. ` +
+      `${isMounted ? 'Mount that disk at' : 'Move them to'} ${DEFAULT_DATA_DIR} instead, while the member is stopped`,
+  );
 }

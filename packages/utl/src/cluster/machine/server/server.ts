@@ -11,7 +11,14 @@ import { findDaemon } from '../programs.js';
 import { isSupervised, supervisedService } from '../supervisor/control.js';
 import { supervise } from '../supervisor/supervise.js';
 import { createAccount, planAccount, USER } from './account.js';
-import { checkFolder, deniedPath, giveFolder, ownerOf, usedFolders } from './folders.js';
+import {
+  checkFolder,
+  deniedPath,
+  giveFolder,
+  ownerOf,
+  requireNoPrivateDisk,
+  usedFolders,
+} from './folders.js';
 import { hasSystemd, prepareUnit, systemdService } from './systemd.js';
 
 /** This is not in /run, because containers that share /run would then share one supervisor. */
@@ -49,6 +56,7 @@ export function thisServer(isForeground: boolean): Machine {
     service: usesSystemd
       ? systemdService
       : supervisedService(CONTROL, places, 'the output of the command with --foreground'),
+    ...(!usesSystemd && { checkDisk: requireNoPrivateDisk }),
     prepare: (needs) => prepare(needs, usesSystemd),
   };
 }
@@ -97,7 +105,9 @@ export function runInForeground(machine: Machine, print: Print, log: Print): Pro
   makeFolder(CONTROL, 0o700);
   return supervise({
     home: CONTROL,
-    launches: () => [{ places: machine.places, workingDirectory: '/', account, log }],
+    launches: () => [
+      { places: machine.places, workingDirectory: '/', account, log, isAlone: true },
+    ],
     begin: () => ensureStarted(machine),
     print,
   });

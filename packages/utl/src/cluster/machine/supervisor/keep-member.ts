@@ -1,9 +1,12 @@
 /** Does for one member what its unit does under systemd: starts and stops it, restarts it after a failure, and deletes its one-time secrets. */
 import { systemClock } from '@kv/base';
+import { failure } from '../../../utility.js';
 import { deleteFiles } from '../files.js';
 import { secretPaths, type Installed } from '../installed.js';
+import { REMOVED } from '../log-lines.js';
 import { pause, type Print } from '../machine.js';
 import { conditionOf } from '../probes.js';
+import { Progress } from '../progress.js';
 import { requireInstalled } from '../readiness.js';
 import { readRequest, writeStatus, type Status } from './control.js';
 import { startProcess, type Launch, type MemberProcess } from './member-process.js';
@@ -13,7 +16,14 @@ const RESTART_MS = 5000;
 
 interface Running extends Installed {
   readonly process: MemberProcess;
+  readonly progress: Progress;
   wasReady: boolean;
+}
+
+async function becomesReady(running: Running, launch: Launch): Promise<boolean> {
+  const condition = await conditionOf(running.settings);
+  if (launch.isAlone === true) running.progress.report(condition, systemClock.monotonicMs());
+  return condition.state === 'ready';
 }
 
 /** Serves the requests for one machine until `signal` aborts, and then stops its member. */
@@ -37,11 +47,13 @@ export async function keepMember(launch: Launch, signal: AbortSignal, print: Pri
       }
       const exit = running?.process.exit();
       if (running && exit) {
-        const what = exit.isClean
-          ? 'has stopped.'
-          : `has failed, and will be restarted: ${exit.reason}`;
-        if (exit.reason !== exitReason) print(`${running.manifest.name} ${what}`);
-        startAtMs = exit.isClean ? Infinity : systemClock.monotonicMs() + RESTART_MS;
+        const { name } = running.manifest;
+        const isRemoved = exit.reason === REMOVED;
+        if (isRemoved && launch.isAlone === true) throw failure(`${name} has exited. ${REMOVED}`);
+        const isFinal = exit.isClean || isRemoved;
+        const what = isFinal ? 'has stopped' : 'has failed, and will be restarted';
+        if (exit.reason !== exitReason) print(`${name} ${what}: ${exit.reason}`);
+        startAtMs = isFinal ? Infinity : systemClock.monotonicMs() + RESTART_MS;
         exitReason = exit.reason;
         running = undefined;
       }
@@ -50,7 +62,13 @@ export async function keepMember(launch: Launch, signal: AbortSignal, print: Pri
         const settings = new Map(installed.settings);
         if (isNew && request.action === 'force-new-cluster')
           settings.set('ETCD_FORCE_NEW_CLUSTER', 'true');
-        running = { ...installed, process: startProcess(launch, settings), wasReady: false };
+        const progress = new Progress(installed.manifest.name, systemClock.monotonicMs(), print);
+        running = {
+          ...installed,
+          progress,
+          process: startProcess(launch, settings),
+          wasReady: false,
+        };
         startAtMs = Infinity;
       }
       const status = { requestId, run: running?.process.id, exitReason };
@@ -61,7 +79,7 @@ export async function keepMember(launch: Launch, signal: AbortSignal, print: Pri
           () => undefined,
         );
       }
-      if (running?.wasReady === false && (await conditionOf(running.settings)).state === 'ready') {
+      if (running?.wasReady === false && (await becomesReady(running, launch))) {
         deleteFiles(secretPaths(running.manifest, places));
         running.wasReady = true;
         exitReason = undefined;

@@ -18,6 +18,8 @@ export interface Launch {
   readonly account?: (settings: Settings) => Account;
   /** Receives each line of the member's output. */
   readonly log: Print;
+  /** Whether the supervisor has only this member. It then says what the member waits for, and ends if the member is removed. */
+  readonly isAlone?: boolean;
 }
 
 export interface MemberProcess {
