@@ -99,6 +99,10 @@ as_root() { kvctl --cluster-dir=/root/cluster "$@"; }
 installs_from_the_clusters_folder() {
   mv /opt/kv '/opt/kv 2'
   mkdir '/srv/100% backup'
+  # systemd requires only a mount that has a unit file, as those of /etc/fstab have.
+  unit=$(systemd-escape --path --suffix=mount '/srv/100% backup')
+  printf '%s\n' '[Mount]' What=tmpfs 'Where=/srv/100%% backup' Type=tmpfs Options=mode=755 >"/etc/systemd/system/$unit"
+  systemctl daemon-reload
   mount -t tmpfs -o mode=755 none '/srv/100% backup'
   kvutl cluster init /root/cluster m1=127.0.0.1 --backup '/srv/100% backup' --set backup-interval=1s
   refuses 'did not install: /var/lib/etcd' install_m1
@@ -107,12 +111,16 @@ installs_from_the_clusters_folder() {
   ls /var/lib/etcd/set-aside-*/member/snap/db
   cmp '/opt/kv 2/deploy/etcd.service' /etc/systemd/system/etcd.service
   equal "$(status_of Uid) $(property UnitFileState)" "$(id -u etcd) enabled"
-  property Requires | grep -F backup.mount
   as_root put greeting again
   await sees_the_limit 2381 256
   equal "$(property NRestarts)" 0
   grep -x 'oom_kill 0' $CGROUP/memory.events
   systemctl set-property etcd CPUQuota=
+}
+
+requires_the_backups_mount() {
+  systemctl show etcd -p RequiresMountsFor,Requires,After
+  property Requires | grep -F backup.mount
 }
 
 restarts_for_settings_but_not_for_certificates() {
@@ -145,8 +153,21 @@ forces_a_new_cluster_once() {
 
 reports_a_bad_setting() {
   echo ETCD_QUOTA_BACKEND_BYTES=plenty >>/root/cluster/m1/etcd.env
+  pid=$(property MainPID)
   refuses plenty install_m1
+  equal "$(property MainPID)" "$pid"
+  # Only a start finds this mistake.
+  sed -i 's|^ETCD_QUOTA_BACKEND_BYTES=.*|ETCD_AUDIT_LOG=/var/lib/etcd/member|' /root/cluster/m1/etcd.env
+  refuses 'm1 has exited' install_m1
   kvutl cluster stop m1
+}
+
+refuses_foreign_data_at_a_boot() {
+  sed -i /^ETCD_AUDIT_LOG/d /etc/default/etcd
+  rm /var/lib/etcd/member/label
+  systemctl start --no-block etcd
+  await log_has 'has not created'
+  systemctl stop etcd
 }
 
 logged_no_error() { ! journalctl -u etcd -o cat | grep -E '"level":"(error|fatal|panic)"'; }
@@ -156,8 +177,8 @@ result=passed
 first='installs_as_the_manual_says runs_without_privileges keeps_serving_within_new_limits restarts_after_a_crash stops_cleanly'
 [ -e only-install ] && first=installs_only_the_archive
 for name in $first \
-  installs_from_the_clusters_folder runs_without_privileges restarts_for_settings_but_not_for_certificates restores_and_deletes_the_key \
-  stops_cleanly forces_a_new_cluster_once logged_no_error reports_a_bad_setting; do
+  installs_from_the_clusters_folder requires_the_backups_mount runs_without_privileges restarts_for_settings_but_not_for_certificates restores_and_deletes_the_key \
+  stops_cleanly forces_a_new_cluster_once logged_no_error reports_a_bad_setting refuses_foreign_data_at_a_boot; do
   SECONDS=0
   # The subshell must not be part of a condition, where bash would ignore -e.
   (

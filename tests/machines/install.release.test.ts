@@ -79,6 +79,18 @@ test(
     await m2.shell(`kill -KILL ${pid}`);
     await eventually(() => m2.shell('[ $(grep -c "is ready" output) = 2 ]'), { intervalMs: 500 });
 
+    // The supervisor restarts the member without any command, as a boot does.
+    await m2.shell('rm /var/lib/etcd/member/label; kill -KILL $(pidof etcd)');
+    await eventually(() => m2.shell('grep "has not created" output'), { intervalMs: 500 });
+    await expect(m2.shell('kvutl cluster start m2')).rejects.toThrow('--adopt-data');
+    expect(await m2.shell('kvutl cluster start m2 --adopt-data')).toContain('m2 is ready.');
+    // A repair within the process labels the new data too.
+    await m2.shell('rm -r /var/lib/etcd/member; kvctl --cluster-dir=/srv/c put other v || true');
+    await eventually(
+      () => m2.shell('ls /var/lib/etcd/member/label /var/lib/etcd/member/wal/*.wal'),
+      { intervalMs: 500 },
+    );
+
     await onAll('rm -r $name; kvutl cluster stop $name');
     await m1.shell('kvutl cluster restore /srv/c');
     await onAll('cp -r /srv/c/$name .');

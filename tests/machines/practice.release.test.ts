@@ -110,9 +110,13 @@ test(
     await user.kvctl('put greeting hello');
     await expect(user.cluster('start m1 --force-new-cluster')).rejects.toThrow('has its quorum');
     appendFileSync(join(user.path, 'cluster/m3/etcd.env'), 'ETCD_QUOTA_BACKEND_BYTES=plenty\n');
-    await expect(user.cluster('install m3')).rejects.toThrow(/m3 has exited.*plenty/s);
+    await expect(user.cluster('install m3')).rejects.toThrow(/nothing was changed.*plenty/s);
+    expect(await user.countMembers()).toBe(3);
+    await user.cluster('stop m3');
     await user.cluster('set cluster quota-backend-bytes=1000000000');
     await expect(user.cluster('install m1')).rejects.toThrow('its quorum (m3: not running)');
+    appendFileSync(join(user.path, 'cluster/m2/etcd.env'), 'ETCD_LOG_LEVL=warn\n');
+    await expect(user.cluster('install m2')).rejects.toThrow('did you mean log-level?');
     await user.cluster('wipe m2 m3');
     await expect(user.cluster('start m2 --force-new-cluster')).rejects.toThrow('has no data');
     expect(await user.cluster('start m1 --force-new-cluster')).toContain('m1 is ready.');

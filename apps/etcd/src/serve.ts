@@ -118,6 +118,7 @@ async function run(
     logger,
     transport,
     warmsUp: env['KV_WARM_UP'] !== 'off',
+    dataLabel: env['KV_DATA_LABEL'],
     budgetBytes: processBudgetBytes(),
     memory: memoryGauge(() => !isStarved),
     collectYoungGarbage,
@@ -198,8 +199,19 @@ async function serve(options: DaemonOptions): Promise<Ended> {
   return { error, title: 'member failed', isClosed };
 }
 
+/** Opens no log, because the caller may be another user than the member. */
+function exitAfterCheck(parsed: Extract<ParsedConfig, { type: 'run' | 'problems' }>): never {
+  if (parsed.type === 'run') process.exit(0);
+  const texts = parsed.problems.map((each) =>
+    'text' in each ? each.text : 'error' in each ? each.error : each.message,
+  );
+  exitWith(ExitCode.failure, `${texts.join('\n')}\n`);
+}
+
 export async function serveMember(installation: Installation): Promise<void> {
   const parsed = loadConfig(process.argv.slice(2), env);
+  if (env['KV_CHECK_SETTINGS'] === 'only' && (parsed.type === 'run' || parsed.type === 'problems'))
+    exitAfterCheck(parsed);
   switch (parsed.type) {
     case 'version':
       printVersion();

@@ -81,6 +81,8 @@ async function prepareStage(
   const { follow } = firstPlan;
   // A mistake in a setting that only a later stage uses must stop the start before a takeover, a join or a founding.
   await prepare.checkLaterSettings(host);
+  // Another member's data must be refused before anything converts them, and the label must precede this member's own.
+  prepare.checkLabel(host, found);
   // Before it follows, a process without data must notice a cluster that takes it for a member.
   if (follow !== undefined) prepare.listenToPeers(host);
   // This fills an empty directory from a snapshot of the source, and refuses one that no follower has built.

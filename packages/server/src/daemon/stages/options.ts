@@ -20,6 +20,8 @@ export interface StartOptions {
   readonly collectGarbage?: () => void;
   /** Whether the member must be, and stay, the only one of its cluster. See `standalone.ts`. */
   readonly isStandalone?: boolean;
+  /** If set, the member starts only on data that it has created under this label. See `data-label.ts`. */
+  readonly dataLabel?: string | undefined;
   /** The error with which the previous daemon of this process has failed, if it `isRepairable`. The start then repairs the member first. */
   readonly failure?: Error | undefined;
   /**

@@ -7,6 +7,7 @@ import { checkAuditFile } from '../../logging/audit-file.js';
 import { adoptEtcd, holdsEtcd } from '../adopt-etcd.js';
 import { checkBackupAddress } from '../backup.js';
 import { prepareDataDir, type DataDirState } from '../data-dir.js';
+import { requireLabel } from '../data-label.js';
 import type { Following } from '../following.js';
 import type { Joiner } from '../joiner.js';
 import type { Promoter } from '../promoter.js';
@@ -75,6 +76,10 @@ export async function ensureFollowerStore(
   });
   await following.prepare(handed);
   return following;
+}
+
+export function checkLabel({ options: { member, dataLabel } }: Host, found: DataDirState): void {
+  if (dataLabel) requireLabel(member.dataDir, dataLabel, found);
 }
 
 export function refuseUnusableData({ options }: Host, { takeover }: Plan): void {

@@ -1,9 +1,21 @@
 /** What `kvutl cluster install`, `run`, `start`, `stop` and `wipe` do with their arguments. */
+import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { errorOf } from '@kv/base';
+import { systemCode } from '@kv/base/files';
 import { fromText } from '@kv/ctl/grammar';
 import { followLinks, remove } from '@kv/mvcc/offline';
 import { failure, type Utility } from '../../utility.js';
-import { dataFolders, requireUnused, setDataAside } from './data.js';
+import { RESTORE_KEY_FILE } from '../folder/member-folder.js';
+import { checkSettings } from './check-settings.js';
+import {
+  adoptData,
+  dataFolders,
+  hasForeignData,
+  requireOwnData,
+  requireUnused,
+  setDataAside,
+} from './data.js';
 import { forceNewCluster } from './force-new-cluster.js';
 import { requireQuorumWithout } from './guards.js';
 import { applyPlan, ensureStarted, isRestartDue, lockMachine } from './install.js';
@@ -90,6 +102,24 @@ async function startMember(machine: Machine, utility: Utility): Promise<void> {
 }
 
 export async function install(utility: Utility): Promise<void> {
+  try {
+    await installAll(utility);
+  } catch (error) {
+    const keys = foldersOf(utility).map((folder) => join(folder, RESTORE_KEY_FILE));
+    for (const path of keys.filter((each) => existsSync(each))) {
+      printer(
+        utility,
+        'stderr',
+      )(`Warning: the backup's key is still in ${path}. If you give up this install, delete it.`);
+    }
+    if (systemCode(error) !== 'ENOSPC' && systemCode(error) !== 'EDQUOT') throw error;
+    throw failure(
+      `a disk is full (${errorOf(error).message}). "df -h" shows which. Make room, and repeat the command to complete the install`,
+    );
+  }
+}
+
+async function installAll(utility: Utility): Promise<void> {
   const { flags } = utility;
   const print = printer(utility);
   const isForeground = flags.bool('foreground');
@@ -100,6 +130,7 @@ export async function install(utility: Utility): Promise<void> {
     if (!isForeground && !machine.isPractice) requireService(machine);
     plans.push(await planInstall(copy, machine, flags.bool('set-aside-data')));
   }
+  for (const plan of plans) await checkSettings(plan);
   for (const plan of plans) {
     await applyPlan(plan, print);
     if (isForeground || plan.machine.service.isAvailable())
@@ -120,7 +151,11 @@ export async function start(utility: Utility): Promise<void> {
     installedMember(each, utility, isForeground),
   )) {
     if (!isForeground) requireService(machine);
-    machine.checkDisk?.(requireInstalled(machine).settings);
+    const { settings } = requireInstalled(machine);
+    machine.checkDisk?.(settings);
+    if (utility.flags.bool('adopt-data') && hasForeignData(settings, machine.places))
+      adoptData(settings, machine.places);
+    requireOwnData(settings, machine.places, folder);
     if (!isForced && isRestartDue(machine.places)) await requireQuorumWithout(machine, folder);
     if (isForced) await forceNewCluster(machine, waitMsOf(utility), printer(utility));
     else await startMember(machine, utility);

@@ -80,6 +80,10 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
         'force-new-cluster',
         'After the quorum is lost for good, remove all other members; writes that this one lacks are lost',
       ),
+      yes(
+        'adopt-data',
+        'Accept data that the member has not created, after you have restored them for it by hand',
+      ),
       foreground,
       wait,
     ],

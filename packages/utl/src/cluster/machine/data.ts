@@ -5,6 +5,7 @@ import { isLockedByEtcd, makeDirectory, rename, sync } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
 import { asidePath, isLocked, namesIn, readIfPresent, replaceFiles, SET_ASIDE } from './files.js';
 import type { Places, Print, Settings } from './machine.js';
+import { quoted } from './quoting.js';
 
 export const dataDirOf = (settings: Settings, places: Places): string =>
   resolve(places.control, settings.get('ETCD_DATA_DIR') || places.data);
@@ -63,25 +64,41 @@ export function setDataAside(folders: readonly string[], print: Print): void {
   }
 }
 
-/** Holds the `dataId` of data that a restore displaces. It is inside `member`, so one rename moves it with them. */
-export const labelPath = (folder: string): string => join(folder, 'member', 'data-id');
+/** The daemon writes this variable's value into an empty data directory, and refuses data that lack it. */
+export const LABEL_VARIABLE = 'KV_DATA_LABEL';
 
-export const labelOf = (folder: string): string | undefined =>
-  readIfPresent(labelPath(folder))?.toString();
+const labelPath = (folder: string): string => join(folder, 'member', 'label');
 
-/** An existing label stays, because an interrupted install may have brought back other data than the installed settings name. */
-export function labelData(folder: string, dataId: string): void {
-  if (!hasWal([folder]) || labelOf(folder) !== undefined) return;
-  replaceFiles([{ path: labelPath(folder), content: dataId, mode: 0o644 }]);
+export const hasLabel = (folder: string, settings: Settings): boolean =>
+  readIfPresent(labelPath(folder))?.toString() === settings.get(LABEL_VARIABLE);
+
+export function hasForeignData(settings: Settings, places: Places): boolean {
+  const folder = dataDirOf(settings, places);
+  return (hasWal([folder]) || storesIn(folder).includes('.')) && !hasLabel(folder, settings);
+}
+
+export function requireOwnData(settings: Settings, places: Places, memberFolder: string): void {
+  if (!hasForeignData(settings, places)) return;
+  const member = quoted(memberFolder);
+  throw failure(
+    `${dataDirOf(settings, places)} has data that this member has not created. Check that the right disk is mounted. ` +
+      `To have the other members repair it instead, run "kvutl cluster wipe ${member} --set-aside-data" and start it. ` +
+      `Only if you have restored these data for it by hand, run "kvutl cluster start ${member} --adopt-data"`,
+  );
+}
+
+export function adoptData(settings: Settings, places: Places): void {
+  const content = settings.get(LABEL_VARIABLE) ?? '';
+  replaceFiles([{ path: labelPath(dataDirOf(settings, places)), content, mode: 0o644 }]);
 }
 
 /** Undoes `setDataAside` for a cancelled restore. The member has not voted in its old cluster since, so it is as if it had been down. */
-export function bringDataBack(folder: string, dataId: string, print: Print): void {
+export function bringDataBack(folder: string, settings: Settings, print: Print): void {
   const source = namesIn(folder)
     .filter((name) => name.startsWith(SET_ASIDE))
     .sort()
     .map((name) => join(folder, name))
-    .findLast((each) => labelOf(each) === dataId);
+    .findLast((each) => hasLabel(each, settings));
   if (source === undefined) return;
   rename(join(source, 'member'), join(folder, 'member'));
   sync(folder);

@@ -22,6 +22,7 @@ interface Folder {
   readonly clusterId?: string;
   readonly version?: number;
   readonly dataId?: string;
+  readonly adoptsData?: true;
   readonly setting?: string;
   readonly files?: Record<string, string>;
 }
@@ -61,6 +62,11 @@ class Rig implements Disposable {
   boot(): Promise<void> {
     const files = this.files();
     const dataId = readInstalled(this.machine.places)?.manifest.dataId ?? '';
+    if (!(WAL in files))
+      this.write(
+        `${DATA}/member/label`,
+        readInstalled(this.machine.places)?.settings.get('KV_DATA_LABEL') ?? '',
+      );
     if (!(WAL in files))
       this.write(WAL, `${dataId} ${files[`${INSTALLED}/restore.key`] ?? 'without a key'}`);
     this.starts.push(files[`${INSTALLED}/etcd.env`] ?? '');
@@ -199,6 +205,20 @@ describe('install', () => {
     },
   );
 
+  it('keeps its own data for a folder that adopts them, but never foreign ones', async () => {
+    using rig = await installed();
+    await rig.copy({ dataId: 'unknown', adoptsData: true }).install(true);
+    expect(rig.starts).toHaveLength(1);
+    rig.isRunning = false;
+    fs.rmSync(rig.path(DATA), { recursive: true });
+    rig.write(WAL, 'below the mount');
+    await rig.expectRefusal('has not created');
+    await rig.install(true);
+    expect(
+      Object.entries(rig.files()).find(([, text]) => text === 'below the mount')?.[0],
+    ).toContain('set-aside-');
+  });
+
   it('says when nothing has changed, and refuses a copy inside the copy', async () => {
     using rig = await installed();
     await rig.copy({ version: 6 }).install();
@@ -217,13 +237,11 @@ describe('install', () => {
     const refused: string[] = [];
     // Each sign says whether a voter serves. The first is this member.
     for (const signs of ['+', '++', '+++', '++-', '-+-', '-++', '---', '+++-', '++++-', '+++--']) {
-      const voters = signs
-        .split('')
-        .map((sign, index) => ({
-          name: 'm',
-          isSelf: index === 0,
-          problem: sign === '+' ? undefined : 'down',
-        }));
+      const voters = signs.split('').map((sign, index) => ({
+        name: 'm',
+        isSelf: index === 0,
+        problem: sign === '+' ? undefined : 'down',
+      }));
       await requireQuorumWithout(rig.machine, 'm1', () => Promise.resolve(voters)).catch(() =>
         refused.push(signs),
       );
@@ -315,7 +333,7 @@ describe('an install that is killed at each of its steps', () => {
       const wasKilled = await rig.copy({ version: 7 }).killAt(step);
       await rig.install();
       expect(rig.files()[WAL]).toBe('old data');
-      expect(Object.keys(rig.files()).join()).not.toMatch(/restore\.key|data-id/);
+      expect(Object.keys(rig.files()).join()).not.toMatch(/restore\.key/);
       if (!wasKilled) break;
     }
     expect(step).toBeGreaterThan(10);

@@ -6,7 +6,7 @@ import { systemClock } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { exists, rename, sync } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
-import { bringDataBack, labelData, labelPath, setDataAside } from './data.js';
+import { bringDataBack, setDataAside } from './data.js';
 import { asidePath, deleteFiles, makeFolder, replaceFiles, setAccess, tryLock } from './files.js';
 import { requireQuorumWithout } from './guards.js';
 import { haveSameToken, installedText, readInstalled, secretPaths } from './installed.js';
@@ -53,7 +53,6 @@ export async function applyPlan(plan: Plan, print: Print): Promise<void> {
     );
   }
   replaceFiles([{ path: places.settings, content: installedText(copy), mode: 0o600 }]);
-  deleteFiles([labelPath(plan.dataDir)]);
   preparation.register();
   deleteCopiedSecrets(plan, print);
   print(summaryOf(plan));
@@ -76,9 +75,8 @@ async function vacate(
 ): Promise<void> {
   await machine.service.stop();
   const changesCluster = installed && !haveSameToken(installed.settings, copy.settings);
-  if (changesCluster) labelData(dataDir, installed.manifest.dataId);
   setDataAside(dataFolders, print);
-  if (changesCluster) bringDataBack(dataDir, copy.manifest.dataId, print);
+  if (changesCluster) bringDataBack(dataDir, copy.settings, print);
   if (installed) deleteFiles(secretPaths(installed.manifest, machine.places));
   for (const path of foreignFiles.filter(exists)) {
     const target = asidePath(`${path}.`);

@@ -2,18 +2,30 @@
 import { join } from 'node:path';
 import { exists } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
+import { withVariable } from '../folder/env-file.js';
 import { busyAddresses, listenUrls, requireOwnAddress } from './addresses.js';
-import { dataDirOf, dataFolders, hasWal, holdsData, labelOf, requireUnused } from './data.js';
+import {
+  dataDirOf,
+  dataFolders,
+  hasWal,
+  holdsData,
+  hasForeignData,
+  hasLabel,
+  LABEL_VARIABLE,
+  requireOwnData,
+  requireUnused,
+} from './data.js';
 import { isCurrent } from './files.js';
 import { explainNewData, requireOldStopped } from './guards.js';
 import {
   differInEffect,
+  haveSameToken,
   localSettings,
   readInstalled,
   secretPaths,
   type Installed,
 } from './installed.js';
-import type { Machine, Preparation } from './machine.js';
+import type { Machine, Places, Preparation, Settings } from './machine.js';
 import type { MemberCopy } from './member-copy.js';
 import { quoted } from './quoting.js';
 
@@ -34,16 +46,39 @@ export interface Plan {
   readonly needsRestart: boolean;
 }
 
+/** A folder that adopts the data cannot mean those of a restore which has not happened. */
+function continuesWith(
+  { manifest, settings }: MemberCopy,
+  installed: Installed,
+  places: Places,
+): boolean {
+  if (manifest.adoptsData !== true) return installed.manifest.dataId === manifest.dataId;
+  return (
+    haveSameToken(installed.settings, settings) || hasWal(dataFolders(installed.settings, places))
+  );
+}
+
+/** A new label follows from the token, so a cancelled restore leads back to the label of the data that it has displaced. */
+function withLabel(copy: MemberCopy, continued: Installed | undefined): MemberCopy {
+  const { manifest, settings, text } = copy;
+  const value =
+    continued?.settings.get(LABEL_VARIABLE) ??
+    [manifest.clusterId, settings.get('ETCD_INITIAL_CLUSTER_TOKEN'), manifest.name].join('/');
+  return {
+    ...copy,
+    settings: new Map(settings).set(LABEL_VARIABLE, value),
+    text: withVariable(text, { name: LABEL_VARIABLE, value }),
+  };
+}
+
 export async function planInstall(
-  copy: MemberCopy,
+  given: MemberCopy,
   machine: Machine,
   setsAside: boolean,
 ): Promise<Plan> {
   const { places, service } = machine;
-  const { manifest } = copy;
-  const settings = localSettings(copy.settings, places);
-  await requireOwnAddress(copy);
-  machine.checkDisk?.(settings);
+  const { manifest } = given;
+  await requireOwnAddress(given);
 
   const installed = readInstalled(places);
   const isSameMember =
@@ -51,13 +86,19 @@ export async function planInstall(
     installed.manifest.name === manifest.name;
   if (isSameMember && manifest.version < installed.manifest.version) {
     throw failure(
-      `${copy.folder} is an older copy (version ${manifest.version}) than the installed one (version ${installed.manifest.version}). ` +
+      `${given.folder} is an older copy (version ${manifest.version}) than the installed one (version ${installed.manifest.version}). ` +
         `Copy the member's folder again. If the cluster's folder is itself an old copy, first run "kvutl cluster sync DIR"`,
     );
   }
-  const keepsData = isSameMember && installed.manifest.dataId === manifest.dataId;
+  const continues = isSameMember && continuesWith(given, installed, places);
+  const copy = withLabel(given, continues ? installed : undefined);
+  const settings = localSettings(copy.settings, places);
+  machine.checkDisk?.(settings);
+  const isRunning = service.currentRun() !== undefined;
+  if (continues && (isRunning || !setsAside)) requireOwnData(settings, places, copy.folder);
+  const keepsData = continues && !hasForeignData(settings, places);
   const folders = dataFolders(settings, places);
-  if (keepsData) requireDataMoved(dataFolders(installed.settings, places), folders);
+  if (continues) requireDataMoved(dataFolders(installed.settings, places), folders);
 
   const hasStarted = keepsData && hasWal(folders);
   const preparation = machine.prepare({
@@ -90,19 +131,20 @@ export async function planInstall(
   };
   if (!keepsData) await requireReplaceable(plan, isSameMember, setsAside);
 
-  const isRunning = service.currentRun() !== undefined;
-  const ownPorts =
-    isRunning && installed ? listenUrls(installed.settings).map(({ port }) => port) : [];
+  await requireFreePorts(settings, isRunning ? installed : undefined);
+  if (!isRunning && !keepsData) requireUnused(folders);
+  return plan;
+}
+
+async function requireFreePorts(settings: Settings, running: Installed | undefined): Promise<void> {
+  const ownPorts = running ? listenUrls(running.settings).map(({ port }) => port) : [];
   const busy = await busyAddresses(
     listenUrls(settings).filter(({ port }) => !ownPorts.includes(port)),
   );
-  if (busy.length > 0) {
-    throw failure(
-      `${manifest.name} needs ${busy.join(', ')}, where another process listens. Stop that process first`,
-    );
-  }
-  if (!isRunning && !keepsData) requireUnused(folders);
-  return plan;
+  if (busy.length === 0) return;
+  throw failure(
+    `${settings.get('ETCD_NAME') ?? ''} needs ${busy.join(', ')}, where another process listens. Stop that process first`,
+  );
 }
 
 /** The order matters: --set-aside-data must not be recommended for the data of a cluster that serves. */
@@ -161,7 +203,10 @@ function requireVacancy(plan: Plan, isSameMember: boolean): void {
       `this machine already has the member ${name} of ${cluster} cluster. To put ${copy.manifest.name} in its place, stop it and ${remedy}`,
     );
   }
-  if (data.length === 0 || labelOf(plan.dataDir) === copy.manifest.dataId) return;
+  // An interrupted install may have brought the data back already.
+  const areBack =
+    hasLabel(plan.dataDir, copy.settings) && !hasLabel(plan.dataDir, installed.settings);
+  if (data.length === 0 || areBack) return;
   throw failure(
     `${name} still has its data in ${data.join(' and ')}. ${explainNewData(plan)} ` +
       `To go on without those data, run "kvutl cluster install ${quoted(copy.folder)} --set-aside-data", which moves them aside`,

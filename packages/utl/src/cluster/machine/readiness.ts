@@ -1,5 +1,6 @@
 /** Waits until a member that has been started is ready, unless that depends on members which do not run. */
 import { systemClock } from '@kv/base';
+import { exists } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
 import { deleteFiles } from './files.js';
 import { readInstalled, secretPaths, type Installed } from './installed.js';
@@ -79,6 +80,8 @@ export async function awaitMember(
       progress.report(condition, world.nowMs(), true);
       print(`${name} has started, and waits for the other members.`);
       for (const peer of peers) if (peer.problem) print(`  ${peer.name}: ${peer.problem}`);
+      for (const path of secretPaths(manifest, places).filter(exists))
+        print(`The backup's key stays in ${path} until ${name} is ready.`);
       return false;
     }
     wasStuck = isStuck;

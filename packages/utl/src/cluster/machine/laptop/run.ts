@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { flagsAgainstDebugger } from '@kv/base/signals';
 import { system } from '@kv/base/system';
 import { failure } from '../../../utility.js';
+import { checkSettings } from '../check-settings.js';
 import { applyPlan } from '../install.js';
 import type { Print } from '../machine.js';
 import { readMemberCopy, type MemberCopy } from '../member-copy.js';
@@ -38,6 +39,7 @@ export async function runPractice(options: RunOptions, print: Print): Promise<vo
       planInstall(readMemberCopy(join(folder, name)), practiceMachine(dir, name), false),
     ),
   );
+  for (const plan of plans) await checkSettings(plan);
   for (const plan of plans) await applyPlan(plan, print);
   const runsAny = (): boolean =>
     plans.some(({ machine }) => machine.service.currentRun() !== undefined);

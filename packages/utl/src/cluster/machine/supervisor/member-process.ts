@@ -36,18 +36,22 @@ const LINES_KEPT = 20;
 /** The variables of the user's shell must not change the member's settings. */
 const NOT_INHERITED = /^(ETCD_.*|NOTIFY_SOCKET|KV_WORKING_DIRECTORIES)$/i;
 
+export function environmentOf(settings: Settings, places: Places): NodeJS.ProcessEnv {
+  const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
+  return {
+    ...Object.fromEntries([...inherited, ...settings]),
+    ETCD_DATA_DIR: dataDirOf(settings, places),
+  };
+}
+
 export function startProcess(launch: Launch, settings: Settings): MemberProcess {
   // Like StateDirectory of the unit, this provides the data directory at every start, because its disk may be new.
   makeFolder(launch.places.data, 0o700);
-  const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
   const entry = join(import.meta.dirname, 'member', 'main.js');
   const child = spawn(process.execPath, [...flagsAgainstDebugger(), entry, findDaemon()], {
     ...launch.account?.(settings),
     cwd: launch.workingDirectory,
-    env: {
-      ...Object.fromEntries([...inherited, ...settings]),
-      ETCD_DATA_DIR: dataDirOf(settings, launch.places),
-    },
+    env: environmentOf(settings, launch.places),
     windowsHide: true,
   });
   const lines: string[] = [];
