@@ -53,6 +53,8 @@ type Row<T> = readonly [RegExp, (situation: Situation, match: RegExpExecArray) =
 
 /** Each pattern matches the whole condition at the start of a sentence, after "if" or "only if". */
 const CONDITIONS: readonly Row<boolean>[] = [
+  // The operator has left the backup's other histories behind on purpose, by a restore or a forced start.
+  [/^this cluster should have their data, /, () => false],
   [/^(?:its|the) data (?:is|are) lost, /, about(({ machine }) => isLost(machine))],
   [
     /^(?:it|this member) should have(?: data)?, /,
@@ -404,8 +406,7 @@ const REMARKS: readonly RegExp[] = [
   /^With --autopilot(?: on all members)?, a (?:cluster repairs|member that has lost)|^Autopilot repairs the member/,
   /^(?:its|that member's) log says what|^Look in its log|^you may delete it|^wait for it to catch up/,
   /^Bring the failed voters back|[gG]row (?:the cluster|it) to three voters|^For each, add a learner|^first start or add other voters/,
-  // The operator has left the backup's other histories behind on purpose, by a restore or a forced start.
-  /^if this cluster should have their data|^this cluster continues them|^`kvutl snapshot list` shows them/,
+  /^this cluster continues them|^`kvutl snapshot list` shows them/,
   /^this member has no data|^a repair needs a quorum|^To found a new cluster instead|^The cause may also be/,
   /^Clients that use these endpoints|^Correct --endpoints, or the --data-dir|^--initial-cluster must name this member/,
   /^a learner that is joining frees its place|^--join adds the member itself|^A member with --join needs only|^A member that cannot be repaired exits|^It has been removed/,
