@@ -141,7 +141,7 @@ restores_and_deletes_the_key() {
   kvutl cluster restore /root/cluster
   refuses 'not ready yet' install_m1 --set-aside-data --wait=1ms
   await systemctl --quiet is-active etcd
-  equal "$(grep -rl AGE-SECRET-KEY /etc/etcd /root/m1)" ''
+  equal "$(grep -rl AGE-SECRET-KEY /etc/etcd /root/m1 || true)" ''
   equal "$(as_root get greeting --print-value-only)" again
 }
 

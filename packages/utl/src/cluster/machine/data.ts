@@ -92,13 +92,17 @@ export function adoptData(settings: Settings, places: Places): void {
   replaceFiles([{ path: labelPath(dataDirOf(settings, places)), content, mode: 0o644 }]);
 }
 
-/** Undoes `setDataAside` for a cancelled restore. The member has not voted in its old cluster since, so it is as if it had been down. */
-export function bringDataBack(folder: string, settings: Settings, print: Print): void {
-  const source = namesIn(folder)
+/** Returns the newest set-aside folder that has the label of these settings. */
+export const findSetAside = (folder: string, settings: Settings): string | undefined =>
+  namesIn(folder)
     .filter((name) => name.startsWith(SET_ASIDE))
     .sort()
     .map((name) => join(folder, name))
     .findLast((each) => hasLabel(each, settings));
+
+/** Undoes `setDataAside` for a cancelled restore. The member has not voted in its old cluster since, so it is as if it had been down. */
+export function bringDataBack(folder: string, settings: Settings, print: Print): void {
+  const source = findSetAside(folder, settings);
   if (source === undefined) return;
   rename(join(source, 'member'), join(folder, 'member'));
   sync(folder);

@@ -328,7 +328,8 @@ describe('an install that is killed at each of its steps', () => {
       rig.write(WAL, 'old data');
       rig.isRunning = false;
       await rig.copy(RESTORE).install(true);
-      // The member waits for the other founders, so it has no WAL.
+      // The member waits for the other founders, so it has a store but no WAL.
+      rig.write(`${DATA}/member/snap/db`, '');
       fs.rmSync(rig.path(WAL));
       const wasKilled = await rig.copy({ version: 7 }).killAt(step);
       await rig.install();

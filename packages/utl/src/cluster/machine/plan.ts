@@ -9,6 +9,7 @@ import {
   dataFolders,
   hasWal,
   holdsData,
+  findSetAside,
   hasForeignData,
   hasLabel,
   LABEL_VARIABLE,
@@ -184,6 +185,15 @@ function requireDataMoved(before: readonly string[], after: readonly string[]): 
   );
 }
 
+/** A founder that still waits has an empty store, but no WAL. An interrupted install may have brought the old data back already. */
+function cancelsRestore({ copy: { settings }, dataDir }: Plan, installed: Installed): boolean {
+  if (haveSameToken(installed.settings, settings)) return false;
+  return (
+    hasLabel(dataDir, settings) ||
+    (!hasWal([dataDir]) && findSetAside(dataDir, settings) !== undefined)
+  );
+}
+
 function requireVacancy(plan: Plan, isSameMember: boolean): void {
   const { installed, copy } = plan;
   const data = plan.dataFolders.filter(holdsData);
@@ -203,10 +213,7 @@ function requireVacancy(plan: Plan, isSameMember: boolean): void {
       `this machine already has the member ${name} of ${cluster} cluster. To put ${copy.manifest.name} in its place, stop it and ${remedy}`,
     );
   }
-  // An interrupted install may have brought the data back already.
-  const areBack =
-    hasLabel(plan.dataDir, copy.settings) && !hasLabel(plan.dataDir, installed.settings);
-  if (data.length === 0 || areBack) return;
+  if (data.length === 0 || cancelsRestore(plan, installed)) return;
   throw failure(
     `${name} still has its data in ${data.join(' and ')}. ${explainNewData(plan)} ` +
       `To go on without those data, run "kvutl cluster install ${quoted(copy.folder)} --set-aside-data", which moves them aside`,
