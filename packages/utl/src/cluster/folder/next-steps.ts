@@ -6,8 +6,6 @@ import type { Draft } from './draft.js';
 import { asArgument } from './env-file.js';
 import { BACKUP_KEY_FILE, certificateOfCa, signerOf } from './keys.js';
 
-export { asArgument };
-
 /** The lines that a command prints. */
 export type Report = readonly string[];
 
