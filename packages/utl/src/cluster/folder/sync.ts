@@ -48,7 +48,7 @@ export async function sync(draft: Draft, options: SyncOptions = {}): Promise<Rep
     throw failure(
       'the cluster may have been restored since this copy was made, so its token is unknown',
       new Hint(
-        "add --token with the value of ETCD_INITIAL_CLUSTER_TOKEN in a machine's installed etcd.env.",
+        'add --token with the value of ETCD_INITIAL_CLUSTER_TOKEN in /etc/default/etcd on one of its machines.',
       ),
     );
   }
@@ -72,6 +72,6 @@ export async function sync(draft: Draft, options: SyncOptions = {}): Promise<Rep
   return [
     `The folder has the cluster's members: ${members.map(formatMember).join(' ')}`,
     'Use only this copy from now on. The members keep running, and keep their data when you next install them.',
-    `Settings, aliases and the backup's target and key are still those of this copy. Before you install, compare a member's etcd.env with the installed one, and correct it with \`${draft.command('set')}\`.`,
+    `Settings, aliases and the backup's target and key are still those of this copy. Before you install, compare a member's etcd.env with /etc/default/etcd on its machine, and correct it with \`${draft.command('set')}\`.`,
   ];
 }
