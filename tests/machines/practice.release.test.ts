@@ -111,6 +111,8 @@ test(
     await expect(user.cluster('start m1 --force-new-cluster')).rejects.toThrow('has its quorum');
     appendFileSync(join(user.path, 'cluster/m3/etcd.env'), 'ETCD_QUOTA_BACKEND_BYTES=plenty\n');
     await expect(user.cluster('install m3')).rejects.toThrow(/nothing was changed.*plenty/s);
+    appendFileSync(join(user.path, 'cluster/m2/etcd.env'), 'ETCD_AUTH_TOKEN=simpel\n');
+    await expect(user.cluster('install m2')).rejects.toThrow('unknown token type simpel');
     expect(await user.countMembers()).toBe(3);
     await user.cluster('stop m3');
     await user.cluster('set cluster quota-backend-bytes=1000000000');

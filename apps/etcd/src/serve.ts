@@ -202,9 +202,13 @@ async function serve(options: DaemonOptions): Promise<Ended> {
 /** Opens no log, because the caller may be another user than the member. */
 function exitAfterCheck(parsed: Extract<ParsedConfig, { type: 'run' | 'problems' }>): never {
   if (parsed.type === 'run') process.exit(0);
-  const texts = parsed.problems.map((each) =>
-    'text' in each ? each.text : 'error' in each ? each.error : each.message,
-  );
+  const texts = parsed.problems.map((problem) => {
+    if ('text' in problem) return problem.text;
+    // The message of a fatal problem may be only etcd's title for all failed starts.
+    const error =
+      problem.type === 'invalid' ? problem.error : (problem.fields['error'] ?? problem.message);
+    return [error, problem.fields?.['hint']].filter((part) => typeof part === 'string').join('; ');
+  });
   exitWith(ExitCode.failure, `${texts.join('\n')}\n`);
 }
 

@@ -50,7 +50,7 @@ async function requireStopped(
   const running = [...new Set(found.flat())];
   if (running.length === 0) return;
   const cancel = beforeRestore
-    ? ` To keep the old cluster, run \`${draft.command('restore', '--cancel')}\`.`
+    ? ` Stop those that wait for the prepared restore too. To keep the old cluster, run \`${draft.command('restore', '--cancel')}\`.`
     : '';
   throw failure(
     `these members are still running: ${running.join(', ')}`,
@@ -150,7 +150,7 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
     'Make sure that no old member runs or starts again, because the old members could form a second cluster.',
     `Each member's folder now has the backup's key, as ${RESTORE_KEY_FILE}. It is removed from the machine after the restore.`,
     ...installSteps(draft, members, '--set-aside-data'),
-    `Then confirm the restore, which deletes ${RESTORE_KEY_FILE} here. To keep the old cluster, give --cancel instead, before you install.`,
+    `Then confirm the restore, which deletes ${RESTORE_KEY_FILE} here. To keep the old cluster, give --cancel instead, before the restored cluster has started.`,
     commandOf(draft, 'restore', '--finish'),
     ...doctorSteps(draft),
     ...(moved.length > 0

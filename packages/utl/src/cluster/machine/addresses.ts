@@ -74,6 +74,7 @@ export async function requireOwnAddress({
     if (await isOwn(host)) continue;
     throw failure(
       `this is the folder of ${manifest.name}, which runs on ${host}, and this machine does not have that address. Install it on that machine. ` +
+        `To move the member here, give ${manifest.name}=ADDRESS to "kvutl cluster replace", or during a restore to "kvutl cluster restore". ` +
         `If the address is forwarded to this one, put this machine's own address into the ETCD_LISTEN_ settings of etcd.env`,
     );
   }

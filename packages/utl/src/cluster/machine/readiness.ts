@@ -1,4 +1,5 @@
 /** Waits until a member that has been started is ready, unless that depends on members which do not run. */
+import { existsSync } from 'node:fs';
 import { systemClock } from '@kv/base';
 import { exists } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
@@ -63,7 +64,11 @@ export async function awaitMember(
     if (!isFirst) await world.pause();
     const condition = await world.conditionOf(settings);
     if (run === undefined || service.currentRun() !== run) {
-      throw failure(`${name} has exited. ${service.describeExit()}`);
+      const isRestoring = secretPaths(manifest, places).some((path) => existsSync(path));
+      const cancel = isRestoring
+        ? `\n${name} is installed for a restore. To keep the old cluster instead, run "kvutl cluster restore DIR --cancel", and install ${name} again.`
+        : '';
+      throw failure(`${name} has exited. ${service.describeExit()}${cancel}`);
     }
     if (condition.state === 'ready') break;
     if (world.nowMs() >= deadlineMs) {
