@@ -1,4 +1,4 @@
-/** The page of `browser.slow.test.ts`. It collects the client's shared suites and the tests that only concern browsers. */
+/** The page of `browser.release.test.ts`. It collects the client's shared suites and the tests that only concern browsers. */
 import { cachesSuite } from '../../suite/caches.js';
 import type { SuiteContext } from '../../suite/context.js';
 import { leasesSuite } from '../../suite/leases.js';

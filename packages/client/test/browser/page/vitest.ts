@@ -1,5 +1,5 @@
 /**
- * Takes the place of `vitest` in the page. The matchers are Vitest's own. `describe` and `test` only collect the tests, which `browser.slow.test.ts` then
+ * Takes the place of `vitest` in the page. The matchers are Vitest's own. `describe` and `test` only collect the tests, which `browser.release.test.ts` then
  * runs and reports one by one.
  */
 import {
