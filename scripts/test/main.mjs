@@ -15,7 +15,7 @@ import { detailsOf, outcomeOfCheck, summaryOf } from './summary.mjs';
 const PROJECTS = { quick: ['quick', 'isolated'], slow: ['slow'], all: [] };
 /** These checks wait for no timer and read nothing that a test writes, so they can run in the background. */
 const STATIC_CHECKS = [
-  'lint',
+  'lint:packages',
   'lint:root',
   'types',
   'format',

@@ -54,9 +54,7 @@ export function runQuickTests(options) {
 
 /** Runs tasks of turbo. Each task of each package counts as one check. */
 export async function runTasks(tasks, options) {
-  // The linter allocates heavily. A larger young generation lets it spend less time in garbage collection.
-  const env = tasks.includes('lint') ? { NODE_OPTIONS: '--max-semi-space-size=128' } : {};
-  const exit = await runProcess([...TURBO, ...tasks], { env, ...options });
+  const exit = await runProcess([...TURBO, ...tasks], options);
   const output = stripVTControlCharacters(exit.output);
   const file = /^ *Summary: +(.+\.json)/m.exec(output)?.[1];
   if (file === undefined)
