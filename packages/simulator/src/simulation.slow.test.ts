@@ -6,11 +6,12 @@
 import { describe, expect, it } from 'vitest';
 import { damageKinds, simulate, Statistics, type FaultKind } from './index.js';
 
-const SEEDS = process.env['KV_LONG'] === '1' ? 100 : 40;
+const IS_LONG = process.env['KV_LONG'] === '1';
+const SEEDS = IS_LONG ? 100 : 20;
 const CHUNK = 20;
-const CHURN_SEEDS = 20;
-const REFUSAL_SEEDS = 20;
-const UPGRADE_SEEDS = 20;
+const CHURN_SEEDS = IS_LONG ? 20 : 10;
+const REFUSAL_SEEDS = IS_LONG ? 20 : 10;
+const UPGRADE_SEEDS = IS_LONG ? 20 : 10;
 const USERS_SEEDS = 10;
 
 const chunks = Array.from({ length: SEEDS / CHUNK }, (_, n) => 1 + n * CHUNK);

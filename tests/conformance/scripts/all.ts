@@ -11,7 +11,7 @@ import { randomScript } from './random.js';
 import { txnScripts } from './txn.js';
 import { watchScripts } from './watch.js';
 
-const seeds = Number(process.env['CONFORMANCE_SEEDS'] ?? '5');
+const seeds = Number(process.env['CONFORMANCE_SEEDS'] ?? (process.env['KV_LONG'] === '1' ? 5 : 3));
 const FIRST_SEED = 20_261_121;
 
 export const scripts: readonly Script[] = [
