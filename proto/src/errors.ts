@@ -182,10 +182,11 @@ export const watchCancelReasons: {
   compacted: wireErrors.compacted.message,
   emptyRange: 'mvcc: watcher range is empty',
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
-  permissionDenied: goErrorText(wireErrors.permissionDenied),
-  invalidAuthToken: goErrorText(wireErrors.invalidAuthToken),
-  userEmpty: goErrorText(wireErrors.userEmpty),
-  authOldRevision: goErrorText(wireErrors.authOldRevision),
+  // The annotations let a bundler drop these texts from a client that does not use them.
+  permissionDenied: /* @__PURE__ */ goErrorText(wireErrors.permissionDenied),
+  invalidAuthToken: /* @__PURE__ */ goErrorText(wireErrors.invalidAuthToken),
+  userEmpty: /* @__PURE__ */ goErrorText(wireErrors.userEmpty),
+  authOldRevision: /* @__PURE__ */ goErrorText(wireErrors.authOldRevision),
 };
 
 /** The stable name of a reason in programs. */
