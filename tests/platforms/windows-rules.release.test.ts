@@ -33,9 +33,14 @@ describe("under Windows' rules", { ...needs(need.linux()), timeout: 400_000 }, (
       args: ['--autopilot', '--snapshot-count=1000', '--snapshot-catchup-entries=10'],
     });
     for (const member of cluster.members) await awaitRepairFeature(member);
-    const load = await Load.start(cluster, 2000);
-    for (const accident of [flipInStore, flipInLog])
-      await survive(cluster, cluster.member(2), accident);
+    const earlier = await Load.start(cluster, 2000);
+    await expect.poll(() => earlier.acknowledged).toBeGreaterThan(2300);
+    // The writes end first. A member that falls behind gets a snapshot, which could replace the damage before anything has found it.
+    await earlier.expectNothingLost();
+    await survive(cluster, cluster.member(2), flipInStore);
+    await earlier.expectNothingLost();
+    const load = await Load.start(cluster, 0);
+    await survive(cluster, cluster.member(2), flipInLog);
     await load.expectNothingLost();
     for (const member of cluster.members) await expectCleanStop(member);
   });
