@@ -131,7 +131,10 @@ it(
     await startAll([a, b, c]);
     await Promise.all([a.kill(), b.kill(), c.kill()]);
     await a.start('--force-new-cluster');
+    // A running `a` could tell `b` that it was removed before `b` has applied its own removals. It would then exit instead of forking.
+    await a.stop();
     await b.start('--force-new-cluster');
+    await a.start();
     const { code, stdout } = await kvctl([a, b], 'doctor');
     expect([code, stdout]).toEqual([7, expect.stringContaining('CRITICAL cluster-forked')]);
     expect(stdout).toContain('"Resolve a fork" in the manual');
