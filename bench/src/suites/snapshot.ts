@@ -1,4 +1,4 @@
-/** The time of `snapshot save` on a small store, from the start of the command until it has exited. */
+/** The time of `snapshot save` on a small store, from the start of the command until it has exited, and of a list of the same keys. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -11,6 +11,7 @@ import type { Options } from '../options.js';
 import type { Reference } from '../reference.js';
 import { figure } from '../report.js';
 import type { Side } from '../side.js';
+import { timeList } from './store.js';
 
 const KEYS = 50_000;
 const COMMAND = { timeoutMs: 600_000 };
@@ -59,6 +60,9 @@ export function compareSnapshots({
       ['firstMs', 'the first `etcdctl snapshot save`', 'ms'],
       ['secondMs', 'the second', 'ms'],
       ['ownToolMs', 'the third, by `kvctl` on our side', 'ms'],
+      ['firstListMs', 'the first list, in one response', 'ms'],
+      ['secondListMs', 'the second list', 'ms'],
+      ['pagesMs', 'the third, in pages of 500', 'ms'],
     ],
     headline: 'firstMs',
     options: { rounds, baseline },
@@ -72,6 +76,9 @@ export function compareSnapshots({
         firstMs: await save(side, etcdctl),
         secondMs: await save(side, etcdctl),
         ownToolMs: await save(side, contender === 'etcd' ? etcdctl : join(BIN, 'kvctl')),
+        firstListMs: await timeList(side, keys, keys),
+        secondListMs: await timeList(side, keys, keys),
+        pagesMs: await timeList(side, keys, 500),
       };
     },
   });

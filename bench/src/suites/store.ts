@@ -81,14 +81,19 @@ export function scanPage(response: Buffer): { readonly keys: number; readonly la
 }
 
 /** Reads every key in pages, all at one revision. */
-async function readPages(side: Side, keys: number, revision: bigint): Promise<void> {
+async function readPages(
+  side: Side,
+  keys: number,
+  revision: bigint,
+  pageKeys: number,
+): Promise<void> {
   let found = 0;
   let from: Buffer = PREFIX.key;
   while (found < keys) {
     const request = RangeRequest.create({
       key: from,
       rangeEnd: PREFIX.rangeEnd,
-      limit: BigInt(PAGE_KEYS),
+      limit: BigInt(pageKeys),
       revision,
     });
     const page = scanPage(await side.client.unaryBytes(kvService.range, request));
@@ -103,6 +108,12 @@ async function readPages(side: Side, keys: number, revision: bigint): Promise<vo
   }
 }
 
+/** Returns the milliseconds of a list, and rejects unless it has all `keys` of the loader. */
+export async function timeList(side: Side, keys: number, pageKeys: number): Promise<number> {
+  const revision = BigInt(await side.revision());
+  return timed(() => readPages(side, keys, revision, pageKeys));
+}
+
 async function measure(side: Side, keys: number): Promise<StoreFigures> {
   await side.start();
   const load = await loadByPuts(side, keys, SHAPE);
@@ -113,8 +124,7 @@ async function measure(side: Side, keys: number): Promise<StoreFigures> {
   const residentAfterRestartMiB = residentBytes(side.leader) / MEBIBYTE;
   const countsMs: number[] = [];
   for (let i = 0; i < COUNTS; i += 1) countsMs.push(await timed(() => count(side, keys)));
-  const revision = BigInt(await side.revision());
-  const pagesMs = await timed(() => readPages(side, keys, revision));
+  const pagesMs = await timeList(side, keys, PAGE_KEYS);
   return {
     loadPerSecond: load.perSecond,
     p50Ms: load.p50Ms ?? Number.NaN,
