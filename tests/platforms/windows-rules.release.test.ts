@@ -33,13 +33,13 @@ describe("under Windows' rules", { ...needs(need.linux()), timeout: 400_000 }, (
       args: ['--autopilot', '--snapshot-count=1000', '--snapshot-catchup-entries=10'],
     });
     for (const member of cluster.members) await awaitRepairFeature(member);
-    const earlier = await Load.start(cluster, 2000);
-    await expect.poll(() => earlier.acknowledged).toBeGreaterThan(2300);
+    const load = await Load.start(cluster, 2000);
+    await expect.poll(() => load.acknowledged).toBeGreaterThan(2300);
     // The writes end first. A member that falls behind gets a snapshot, which could replace the damage before anything has found it.
-    await earlier.expectNothingLost();
+    await load.expectNothingLost();
     await survive(cluster, cluster.member(2), flipInStore);
-    await earlier.expectNothingLost();
-    const load = await Load.start(cluster, 0);
+    await load.expectNothingLost();
+    load.resume();
     await survive(cluster, cluster.member(2), flipInLog);
     await load.expectNothingLost();
     for (const member of cluster.members) await expectCleanStop(member);

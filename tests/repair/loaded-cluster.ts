@@ -59,6 +59,11 @@ export class Load {
       await this.#client.txn.then(...batch.map((key) => put(key, valueOf(key)))).commit();
       this.#acknowledged.push(...batch);
     }
+    this.resume();
+  }
+
+  /** Goes on writing new keys in the background, which `expectNothingLost` has ended. */
+  resume(): void {
     this.#isOn = true;
     this.#writers = Array.from({ length: WRITERS }, () => this.#write());
   }
