@@ -19,3 +19,4 @@ export { streamDatabase, streamedSource } from './copies/stream-database.js';
  * `ImageCheck`.
  */
 export const verifyDatabase: VerifyDatabase = (database) => verifyStore(SqliteSource.of(database));
+export type { CopyInOrder } from './backend/image-form.js';

@@ -682,7 +682,8 @@ export class MvccStore {
    * or while it is read.
    *
    * The copy of a large store is streamed instead. It is verified while it is read, and damage makes it fail before
-   * its last bytes. It also fails if the store is replaced or closed.
+   * its last bytes. It also fails if the store is replaced or closed. The same holds for a copy that `form.earlyBytesMin` lets the caller
+   * read early, until its file is complete.
    */
   async exportImage(signal?: AbortSignal, form?: ImageForm): Promise<StoreImage> {
     for (;;) {
@@ -690,8 +691,8 @@ export class MvccStore {
       while (this.#core.isPaused) await this.#core.batchEnded();
       try {
         const image = await this.#inBackground(() => exportStoreImage(this.#core, signal, form));
-        const chunks =
-          image.isStreamed === true ? this.#reportingDamage(image.chunks) : image.chunks;
+        const mayBeUnfinished = image.isStreamed === true || form?.earlyBytesMin !== undefined;
+        const chunks = mayBeUnfinished ? this.#reportingDamage(image.chunks) : image.chunks;
         return { ...image, chunks, close: () => this.#inBackground(() => image.close()) };
       } catch (error) {
         if (!(error instanceof MvccError)) throw error;

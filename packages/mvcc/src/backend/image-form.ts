@@ -46,6 +46,11 @@ export interface ImageForm {
   readonly module: string;
   /** Whether that module also exports `streamDatabase`, a {@link StreamDatabase}. */
   readonly canStream?: boolean;
+  /**
+   * From this size of the database on, a copy in a file may be read while it is still being written. Whatever would have failed the copy
+   * then fails its reader, before the last byte. The module must also export `copyInOrder`.
+   */
+  readonly earlyBytesMin?: number;
   /** Returns the whole snapshot of a store that is in memory. */
   readonly copy: (source: StoreSource) => Uint8Array;
 }
@@ -58,6 +63,15 @@ export type CopyDatabase = (
   database: unknown,
   target: string,
 ) => Generator<number, void, undefined>;
+
+/**
+ * Like `CopyDatabase`, but it writes from front to back. It yields `sizing` until it knows the size of the complete file, and then how many
+ * of those bytes are written.
+ */
+export type CopyInOrder = (
+  database: unknown,
+  target: string,
+) => Generator<'sizing' | { readonly written: number; readonly bytes: number }, void>;
 
 /**
  * A streamed snapshot yields `sizing` every few milliseconds until it knows its size, then that size, and then its bytes. Each

@@ -23,13 +23,17 @@ it.each([
     isStreamed,
     close,
   };
-  const store = { exportImage: () => Promise.resolve(image as unknown as StoreImage) };
+  const store = { exportImage: vi.fn(() => Promise.resolve(image as unknown as StoreImage)) };
   const sending = streamSnapshot(call, store, '', {
     clock,
     logger: { enabled: () => true, log },
     isAwaited: () => false,
     isCompacting: () => isCompacting,
   });
+  expect(store.exportImage).toHaveBeenCalledWith(
+    expect.anything(),
+    expect.objectContaining({ earlyBytesMin: 32 * 1024 * 1024 }),
+  );
   await clock.advance(59_000);
   expect(close).not.toHaveBeenCalled();
   await clock.advance(62_000);

@@ -1,7 +1,7 @@
 /**
  * `Maintenance.Snapshot`: streams the store as a database file in etcd's format, in chunks, followed by its SHA-256.
- * A small store is copied to a temporary file first, so a slow client delays neither writes nor compaction. A large one
- * is converted while it is sent, and compaction waits meanwhile.
+ * A small store is converted into a temporary file, so a slow client delays neither writes nor
+ * compaction. A large one is converted at the client's pace, and compaction waits meanwhile.
  */
 import { createHash } from 'node:crypto';
 import { errorOf, int64FromCounter, type Clock, type Logger, type Timer } from '@kv/base';
@@ -16,6 +16,12 @@ const CHUNK_BYTES = 32 * 1024;
 
 /** While a compaction waits for a streamed snapshot, its client must read at least this much in `READER_STALL_MS`: about 1 MB/s. */
 const HOLDING_BYTES_MIN = 64 * 1024 * 1024;
+
+/**
+ * From this size on, a store's file is sent while it grows. That takes a first pass to lay the file out, which would delay the end of a
+ * smaller snapshot by more than it brings the beginning forward.
+ */
+const EARLY_BYTES_MIN = 32 * 1024 * 1024;
 
 type Image = Pick<StoreImage, 'bytes' | 'chunks' | 'isStreamed' | 'close'>;
 
@@ -46,7 +52,10 @@ export async function streamSnapshot(
   const pace = new Pace(call, stallPolicy);
   let copy: Image | undefined;
   try {
-    copy = await store.exportImage(pace.signal, databaseImage);
+    copy = await store.exportImage(pace.signal, {
+      ...databaseImage,
+      earlyBytesMin: EARLY_BYTES_MIN,
+    });
     await send(call, copy, version, pace);
     call.end();
   } catch (error) {

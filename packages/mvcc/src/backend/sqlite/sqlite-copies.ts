@@ -6,22 +6,37 @@
  * by its file name when the last connection closes. That could hit the WAL of a successor, so the database is replaced,
  * or released to another process, only while no copy is being written.
  */
-import { open, readdir, rm } from 'node:fs/promises';
+import { open, readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MvccError } from '../../errors.js';
 import type { BackendImage, RowAddress } from '../backend.js';
 import { DiskSpace } from '../disk-space.js';
 import type { FreeBytes } from '../disk-space.js';
 import type { ImageCheck, ImageForm } from '../image-form.js';
+import { CopyFile } from './copy-file.js';
 import { Flusher, LARGE_COPY_BYTES_MIN, shrink } from './large-copies.js';
-import { CopyFile, verifyCopy, writeCopy } from './sqlite-image.js';
+import { copyError, verifyCopy, writeCopy } from './sqlite-image.js';
 import { StreamedImage } from './streamed-image.js';
+import type { CopyOutline } from './worker-protocol.js';
 
 /**
  * Copies the store at `path` into the empty file `target`, and returns the values that the requested rows have in the
  * copy.
  */
 export type WriteCopy = typeof writeCopy;
+
+/** The arguments of `SqliteCopies.make`. */
+interface CopyOrder {
+  readonly bytes: number;
+  readonly rows: readonly RowAddress[];
+  readonly signal: AbortSignal;
+  readonly form: ImageForm | undefined;
+  readonly write: WriteCopy;
+  readonly imageCheck: ImageCheck | undefined;
+}
+
+/** Hands a copy to its reader, with the values of the requested rows. */
+type OfferCopy = (file: CopyFile, rows: CopyOutline['rows']) => void;
 
 /** The file name of a copy is this prefix followed by a number. */
 function copyPrefix(path: string): string {
@@ -57,7 +72,21 @@ export class SqliteCopies {
     imageCheck?: ImageCheck,
   ): Promise<BackendImage> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
-    return this.#track(this.#makeOnce(bytes, rows, signal, form, write, imageCheck));
+    const closing = new AbortController();
+    const cancel = signal ? AbortSignal.any([signal, closing.signal]) : closing.signal;
+    const order = { bytes, rows, signal: cancel, form, write, imageCheck };
+    return new Promise((resolve, reject) => {
+      const offer: OfferCopy = (file, found) => {
+        const close = async (): Promise<void> => {
+          closing.abort(new MvccError('io', `${this.#path}: the copy is closed`));
+          await making;
+          this.#files.delete(file);
+          await file.remove();
+        };
+        resolve({ bytes: file.bytes, rows: found, chunks: file.chunks(), close });
+      };
+      const making = this.#track(this.#makeOnce(order, offer)).catch(reject);
+    });
   }
 
   /** Begins a snapshot that is produced while it is read; see `Backend.streamImage`. */
@@ -70,7 +99,7 @@ export class SqliteCopies {
     return this.#track(this.#streamOnce(rows, signal, module));
   }
 
-  #track(making: Promise<BackendImage>): Promise<BackendImage> {
+  #track<T>(making: Promise<T>): Promise<T> {
     this.#making.add(making);
     const ended = (): void => {
       this.#making.delete(making);
@@ -114,51 +143,53 @@ export class SqliteCopies {
   }
 
   async #makeOnce(
-    bytes: number,
-    rows: readonly RowAddress[],
-    signal: AbortSignal | undefined,
-    form: ImageForm | undefined,
-    write: WriteCopy,
-    imageCheck: ImageCheck | undefined,
-  ): Promise<BackendImage> {
-    signal?.throwIfAborted();
+    { bytes, rows, signal, form, write, imageCheck }: CopyOrder,
+    offer: OfferCopy,
+  ): Promise<void> {
+    signal.throwIfAborted();
     const room = await this.#space.take(bytes);
     let target: string | undefined;
     let flusher: Flusher | undefined;
+    let file: CopyFile | undefined;
     try {
-      target = await this.#createFile();
-      if (bytes >= LARGE_COPY_BYTES_MIN) flusher = new Flusher(target);
+      const path = (target = await this.#createFile());
+      if (bytes >= LARGE_COPY_BYTES_MIN) flusher = new Flusher(path);
       const check = async (): Promise<void> => {
         const problem = this.#stopped ?? (await this.#space.shortage(bytes));
         if (problem !== undefined) throw problem;
-        signal?.throwIfAborted();
+        signal.throwIfAborted();
         await flusher?.next();
       };
-      const found = await write(this.#path, target, rows, { form, room, check });
+      const offered = (outline: CopyOutline): CopyFile => {
+        if (file === undefined) offer((file = new CopyFile(path, outline.bytes)), outline.rows);
+        return file;
+      };
+      const onGrown = (written: number, outline: CopyOutline): void => {
+        // The last part is held back until the worker has finished all of its checks.
+        if (written < outline.bytes) offered(outline).allow(written);
+      };
+      const isEarly = bytes >= (form?.earlyBytesMin ?? Infinity);
+      const plan = { form, room, check, ...(isEarly && { onGrown }) };
+      const found = await write(this.#path, path, rows, plan);
       // Verify the finished copy instead of the live database. The copy is what will be sent, and the read transaction
       // on the live database ends sooner.
-      if (form === undefined && imageCheck !== undefined)
-        await verifyCopy(target, imageCheck, check);
+      if (form === undefined && imageCheck !== undefined) await verifyCopy(path, imageCheck, check);
       await flusher?.finish();
-      const file = await CopyFile.of(target);
-      this.#files.add(file);
-      return {
-        bytes: file.bytes,
-        rows: found,
-        chunks: file.chunks(),
-        close: () => {
-          this.#files.delete(file);
-          return file.remove();
-        },
-      };
+      const complete = offered({ bytes: (await stat(path)).size, rows: found });
+      complete.allow(complete.bytes);
+      this.#files.add(complete);
     } catch (error) {
       await flusher?.finish().catch(() => undefined);
       if (target === undefined) throw error;
+      const problem = this.#blameStore(error, target);
+      file?.end(problem instanceof MvccError ? problem : copyError(problem, target));
       // Truncate the unfinished copy in steps only if the caller cancelled it. In every other case the store is waiting
       // for the copy to end, or needs its disk space now.
-      if (flusher !== undefined && error === signal?.reason) await shrink(target);
+      if (flusher !== undefined && error === signal.reason) await shrink(target);
       await rm(target, { force: true });
-      throw this.#blameStore(error, target);
+      // An open descriptor would keep the space in use.
+      await file?.remove();
+      throw problem;
     } finally {
       room.release();
     }

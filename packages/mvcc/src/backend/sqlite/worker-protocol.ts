@@ -20,6 +20,12 @@ interface WorkerRowAddress {
   readonly key: Uint8Array;
 }
 
+/** The size of a complete copy, and the values that the requested bucket rows have in it. */
+export interface CopyOutline {
+  readonly bytes: number;
+  readonly rows: readonly (Uint8Array | undefined)[];
+}
+
 export type WorkerRequest =
   | { readonly type: 'checkpoint' }
   /** Switches the database to WAL mode. */
@@ -36,6 +42,8 @@ export type WorkerRequest =
       readonly module: string | undefined;
       /** Whether to leave the records out of the copy. */
       readonly isSkeleton?: boolean;
+      /** Whether to write from front to back, with the `streamDatabase` of `module`. */
+      readonly isInOrder?: boolean;
     }
   /** Writes the next part of the copy. */
   | { readonly type: 'export-more' }
@@ -65,8 +73,8 @@ export type WorkerReply =
    * The number of frames that the WAL had when the checkpoint began, and how many of them are now in the database file.
    */
   | { readonly type: 'checkpointed'; readonly logFrames: number; readonly movedFrames: number }
-  /** The copy is not complete yet, and has reached this size. */
-  | { readonly type: 'exporting'; readonly bytes: number }
+  /** The copy is not complete yet, and has reached this size. With an `outline`, those bytes will not change again. */
+  | { readonly type: 'exporting'; readonly bytes: number; readonly outline?: CopyOutline }
   /** The database copy is complete. `rows` are the values that the requested bucket rows have in it. */
   | { readonly type: 'exported'; readonly rows: readonly (Uint8Array | undefined)[] }
   /** The next step of a streamed snapshot, or undefined after the last one. */

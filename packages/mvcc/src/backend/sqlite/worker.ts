@@ -9,11 +9,16 @@ import { workerData } from 'node:worker_threads';
 import { system } from '@kv/base/system';
 import { serveRequests } from '@kv/threads/worker';
 import type { Database } from 'better-sqlite3';
-import type { CopyDatabase, StreamDatabase, VerifyDatabase } from '../image-form.js';
-import type { WorkerInput, WorkerReply, WorkerRequest } from './worker-protocol.js';
+import type { CopyDatabase, CopyInOrder, StreamDatabase, VerifyDatabase } from '../image-form.js';
+import type { CopyOutline, WorkerInput, WorkerReply, WorkerRequest } from './worker-protocol.js';
 
 type ExportRequest = Extract<WorkerRequest, { readonly type: 'export' }>;
 type HeadsRequest = Extract<WorkerRequest, { readonly type: 'heads' }>;
+/** Yields the size that a copy has reached, and returns the values of the requested rows. */
+type Copying = Generator<
+  number | { readonly bytes: number; readonly outline: CopyOutline },
+  CopyOutline['rows']
+>;
 
 type Engine = new (
   path: string,
@@ -48,7 +53,7 @@ function open(path: string): Database {
 }
 
 /** The copy of the database that this worker is making, if any. */
-let copying: Generator<number, readonly (Uint8Array | undefined)[]> | undefined;
+let copying: Copying | undefined;
 /** The remaining steps of the verification that is under way. */
 let verifying: ReturnType<VerifyDatabase> | undefined;
 /** The streamed snapshot that this worker is producing, and its connection to the copy without records. */
@@ -76,10 +81,7 @@ async function handle(database: Database, request: WorkerRequest): Promise<Worke
       return { type: 'uses-log' };
     case 'export':
       giveWay();
-      copying =
-        request.module === undefined
-          ? copyTo(database, request)
-          : copyAs(await loadForm(request.module), database, request);
+      copying = await beginCopy(database, request);
       return copyMore(copying);
     case 'export-more':
       if (copying === undefined) throw new Error('no copy is being made');
@@ -156,11 +158,11 @@ function giveWay(): void {
   if (system.hasThreadPriorities) setPriority(copyPriority);
 }
 
-function copyMore(copy: NonNullable<typeof copying>): WorkerReply {
+function copyMore(copy: Copying): WorkerReply {
   const step = copy.next();
-  return step.done === true
-    ? { type: 'exported', rows: step.value }
-    : { type: 'exporting', bytes: step.value };
+  if (step.done === true) return { type: 'exported', rows: step.value };
+  const progress = typeof step.value === 'number' ? { bytes: step.value } : step.value;
+  return { type: 'exporting', ...progress };
 }
 
 function verifyMore(steps: NonNullable<typeof verifying>): WorkerReply {
@@ -175,10 +177,7 @@ function verifyMore(steps: NonNullable<typeof verifying>): WorkerReply {
  * in one call, but could not be cancelled when the disk fills up or the member stops. The copy is not synced: it is not
  * needed after a crash, and syncing all of it would delay the syncs of the Raft log.
  */
-function* copyTo(
-  database: Database,
-  { target, rows, isSkeleton = false }: ExportRequest,
-): Generator<number, readonly (Uint8Array | undefined)[]> {
+function* copyTo(database: Database, { target, rows, isSkeleton = false }: ExportRequest): Copying {
   prepareTarget(database, target);
   database.prepare('ATTACH ? AS image').run(target);
   database.pragma('image.journal_mode = MEMORY');
@@ -204,9 +203,34 @@ function* copyTo(
   return found;
 }
 
-async function loadForm(module: string): Promise<CopyDatabase> {
-  const { copyDatabase } = (await import(module)) as { readonly copyDatabase: CopyDatabase };
-  return copyDatabase;
+async function beginCopy(database: Database, request: ExportRequest): Promise<Copying> {
+  if (request.module === undefined) return copyTo(database, request);
+  const form = (await import(request.module)) as {
+    readonly copyDatabase: CopyDatabase;
+    readonly copyInOrder: CopyInOrder;
+  };
+  return request.isInOrder === true
+    ? growCopy(form.copyInOrder, database, request)
+    : copyAs(form.copyDatabase, database, request);
+}
+
+/** Like `copyAs`, but the file can be read while it grows. */
+function* growCopy(
+  copyInOrder: CopyInOrder,
+  database: Database,
+  { target, rows }: ExportRequest,
+): Copying {
+  database.exec('BEGIN');
+  let found: CopyOutline['rows'] | undefined;
+  for (const step of copyInOrder(database, target)) {
+    // The rows have been verified before the first step.
+    found ??= findRows(database, rows);
+    yield step === 'sizing'
+      ? 0
+      : { bytes: step.written, outline: { bytes: step.bytes, rows: found } };
+  }
+  database.exec('COMMIT');
+  return found ?? [];
 }
 
 /** Like `copyTo`, but `copyDatabase` writes the copy in another file format. */
@@ -214,7 +238,7 @@ function* copyAs(
   copyDatabase: CopyDatabase,
   database: Database,
   { target, rows }: ExportRequest,
-): Generator<number, readonly (Uint8Array | undefined)[]> {
+): Copying {
   database.exec('BEGIN');
   yield* copyDatabase(database, target);
   const found = findRows(database, rows);
