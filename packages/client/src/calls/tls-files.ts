@@ -2,7 +2,6 @@
  * Reads certificates and keys from files for each new connection, so that they can be renewed in place while the
  * program runs.
  */
-import { readFileSync } from 'node:fs';
 import type { TlsOptions } from '@kv/rpc/client';
 import { configError } from './errors.js';
 
@@ -42,6 +41,8 @@ export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
  * contents.
  */
 function lastContents(name: string, path: string): () => Uint8Array {
+  // An ES import of this module would load streams and readline into every short program.
+  const { readFileSync } = process.getBuiltinModule('node:fs');
   let contents: Uint8Array;
   try {
     contents = readFileSync(path);
