@@ -62,7 +62,7 @@ export class RpcClient {
       this.#failure = error;
     });
     this.#session.once('connect', () => {
-      this.#session.setLocalWindowSize(WINDOW_BYTES * 4);
+      if (!this.#session.destroyed) this.#session.setLocalWindowSize(WINDOW_BYTES * 4);
     });
   }
 
