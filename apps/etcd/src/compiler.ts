@@ -38,16 +38,11 @@ export function prepareCompiler(): void {
   // it. So detach one now.
   new ArrayBuffer(1).transfer(0);
   if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_QUIET_HOOKS) keepShapeOfTicks();
-  // Node defines these globals as getters, which optimized code calls at each use, at 2 % of the cost of a read. V8
-  // treats plain properties as constants.
-  for (const name of ['Buffer', 'performance'] as const) {
-    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
-  }
 }
 
 /**
  * Makes V8 optimize a function after 1000 calls instead of 3000. With the default, a member with a single client needs
- * ten seconds to get there, during which each put takes a third longer. DESIGN.md has the measurements.
+ * ten seconds to get there.
  */
 export function optimizeEarly(): void {
   setTimeout(() => {

@@ -8,8 +8,7 @@ import { Script } from 'node:vm';
 /**
  * Turns off pretenuring. If most objects from one allocation site survive a young collection, V8 permanently allocates
  * that site's objects in the old generation. Under load that happens to requests, which live for a few milliseconds and
- * so survive a collection or two. Each request then becomes garbage that only a full collection frees. DESIGN.md has
- * the measurements.
+ * so survive a collection or two. Each request then becomes garbage that only a full collection frees.
  */
 setFlagsFromString('--no-allocation-site-pretenuring');
 
@@ -64,10 +63,10 @@ countBuffers(0);
 /**
  * V8 keeps the pages that a collection has emptied in a pool for eight seconds or more, where they stay resident but
  * count towards no limit. After a flood of small requests that is up to 100 MiB, which buffers cannot use. With a
- * timeout of 0, V8 returns the pages to the system at once. A second is enough for a flood to use them again.
+ * timeout of 0, V8 returns the pages to the system at once.
  */
-if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
-  setFlagsFromString(`--memory-pool-timeout=${HAS_LITTLE_MEMORY ? 0 : 1}`);
+if (HAS_LITTLE_MEMORY && Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
+  setFlagsFromString('--memory-pool-timeout=0');
 }
 
 /**

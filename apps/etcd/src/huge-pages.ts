@@ -1,5 +1,5 @@
 /**
- * Asks Linux to map Node's machine code with huge pages. A member with few requests runs a little of 45 MiB of code at each wake-up, and spends a
+ * Asks Linux to map Node's machine code with huge pages. A member with few requests runs a little of 45 MiB of code at each wake-up, and can spend a
  * tenth of its CPU time on translating the addresses. Node's own `--use-largepages` would copy the code into anonymous memory. These pages stay in
  * the page cache, where processes share them and the kernel can evict them.
  */

@@ -1,6 +1,6 @@
 /**
  * Runs synthetic requests before the daemon is ready, so that V8 has compiled the request path when the first clients
- * arrive. DESIGN.md has the gain and the cost.
+ * arrive. docs/benchmarks.md has the gain and the cost.
  */
 import type { Logger } from '@kv/base';
 import { warmUpMember } from '../warm-up.js';
