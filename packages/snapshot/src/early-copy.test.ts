@@ -40,10 +40,10 @@ async function open(seed: number) {
     freeBytes: () => (held && copies().some(Boolean) ? held : Promise.resolve(undefined)),
   });
   const store = await MvccStore.open(backend);
-  const free = Promise.withResolvers<number>();
+  let answer: ((freeBytes: number) => void) | undefined;
   const release = (freeBytes = Infinity) => {
     held = undefined;
-    free.resolve(freeBytes);
+    answer?.(freeBytes);
   };
   onTestFinished(async () => {
     release();
@@ -74,7 +74,7 @@ async function open(seed: number) {
   await store.checkpoint();
   /** Resolves while the writer is held after its first pages. */
   const begin = (signal?: AbortSignal) => {
-    held = free.promise;
+    held = new Promise((resolve) => (answer = resolve));
     return store.exportImage(signal, early);
   };
   return { store, backend, copies, random, write, begin, release };
