@@ -15,6 +15,7 @@ describe('an error of the engine', () => {
   it.each([
     ['SQLITE_FULL', errorWith('SQLITE_FULL')],
     ['ENOSPC', errorWith('ENOSPC')],
+    ['a wrapped ENOSPC', Object.assign(errorWith('io'), { cause: errorWith('ENOSPC') })],
     [
       'EDQUOT',
       Object.assign(errorWith('Unknown system error'), { errno: -constants.errno.EDQUOT }),

@@ -49,6 +49,8 @@ export function engineError(
   if (
     code === 'SQLITE_FULL' ||
     isDiskFullError(error) ||
+    // The writer of another file format wraps the errors of the file system.
+    (error instanceof Error && isDiskFullError(error.cause)) ||
     (FAILED_WRITE.test(code) && isFull(dirname(path)))
   ) {
     const cause = lacksInodes(dirname(path))
