@@ -33,6 +33,24 @@ test('a snapshot is private, and snapshot status fails once it is truncated', as
   }
 });
 
+test('snapshot save leaves the unfinished file of a later save alone', async () => {
+  await using server = await Member.start();
+  using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kvctl-'));
+  const path = join(folder.path, 'a.db');
+  fs.writeFileSync(path, 'old');
+  using sync = vi.spyOn(process.getBuiltinModule('node:fs'), 'fsyncSync');
+  sync.mockImplementationOnce(() => {
+    fs.rmSync(`${path}.part`);
+    fs.writeFileSync(`${path}.part`, 'later');
+  });
+  const { exit, stderr } = await kvctl(server, 'snapshot', 'save', path);
+  expect([exit, stderr]).toEqual([5, expect.stringContaining('another save')]);
+  expect([path, `${path}.part`].map((each) => fs.readFileSync(each, 'utf8'))).toEqual([
+    'old',
+    'later',
+  ]);
+});
+
 test('doctor reports --autopilot without the feature repair, until that is enabled', async () => {
   await using server = await Member.start({ args: ['--autopilot'] });
   expect(await kvctl(server, 'feature', 'disable', 'repair')).toMatchObject({ exit: 0 });

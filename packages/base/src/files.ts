@@ -1,8 +1,17 @@
 /**
  * The rules about file systems that every package which writes files must follow alike: how free space is computed, how a file or a directory
- * is synced on each system, and which failures of a sync can be ignored.
+ * is synced on each system, which failures of a sync can be ignored, and when a temporary file may be renamed.
  */
-import { closeSync, fsyncSync, openSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  fsyncSync,
+  lstatSync,
+  openSync,
+  renameSync,
+  unlinkSync,
+} from 'node:fs';
+import type { BigIntStats, PathLike } from 'node:fs';
 import { open } from 'node:fs/promises';
 
 /** The fields of `statfs` that give the free space. Older versions of Node lack `frsize`. */
@@ -83,5 +92,48 @@ export function isOpenAnywhere(path: string): boolean {
   } catch (error) {
     if (systemCode(error) === 'EBUSY') return true;
     throw error;
+  }
+}
+
+/**
+ * Tells whether a temporary file still has its well-known name. A second run of a command takes that file for a leftover and replaces it, and
+ * the first run must then neither rename nor delete the file of the second.
+ */
+export class OwnFile {
+  readonly #descriptor: number;
+  #final: BigIntStats | undefined;
+
+  constructor(descriptor: number) {
+    this.#descriptor = descriptor;
+  }
+
+  /** Call this after the last write, before the descriptor is closed. */
+  finish(): void {
+    this.#final = fstatSync(this.#descriptor, { bigint: true });
+  }
+
+  /** The size is compared too, because the number of a closed and deleted file can be used again. */
+  #isAt(path: PathLike): boolean {
+    const own = this.#final ?? fstatSync(this.#descriptor, { bigint: true });
+    const found = lstatSync(path, { bigint: true, throwIfNoEntry: false });
+    return found?.ino === own.ino && found.size === own.size;
+  }
+
+  /** Deletes the file if it still has this name. */
+  remove(path: PathLike): void {
+    try {
+      if (this.#isAt(path)) unlinkSync(path);
+    } catch {
+      // The caller has an error of its own to report, and the next run replaces the file.
+    }
+  }
+
+  /** Renames the finished file. Returns false if another file has taken its name. */
+  rename(from: PathLike, to: PathLike): boolean {
+    if (!this.#isAt(from)) return false;
+    renameSync(from, to);
+    // No system call both checks and renames, so this checks again. On some file systems, a rename changes a file's number.
+    const found = lstatSync(to, { bigint: true, throwIfNoEntry: false });
+    return found === undefined || found.size === this.#final?.size;
   }
 }

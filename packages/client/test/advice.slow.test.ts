@@ -3,7 +3,7 @@
  * against a server.
  */
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -92,6 +92,26 @@ describe('ours', () => {
     await left.chmod(0o644);
     await client.maintenance.saveSnapshot(path);
     expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
+
+  test('a snapshot leaves the unfinished file of a later save alone', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'kv-advice-'));
+    onTestFinished(() => {
+      rmSync(folder, { recursive: true });
+    });
+    const path = join(folder, 'a.db');
+    writeFileSync(path, 'old');
+    const onProgress = () => {
+      rmSync(`${path}.part`);
+      writeFileSync(`${path}.part`, 'later');
+    };
+    await expect(client.maintenance.saveSnapshot(path, { onProgress })).rejects.toThrow(
+      'another save',
+    );
+    expect([path, `${path}.part`].map((each) => readFileSync(each, 'utf8'))).toEqual([
+      'old',
+      'later',
+    ]);
   });
 
   test('a snapshot that cannot be written names its file', async () => {

@@ -1,8 +1,8 @@
 /** Streams a member's snapshot, verifies its checksum, and saves it atomically. */
 import { createHash, type Hash } from 'node:crypto';
-import { open, rename, unlink, type FileHandle } from 'node:fs/promises';
+import { open, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncDirectory } from '@kv/base/files';
+import { OwnFile, syncDirectory } from '@kv/base/files';
 import { maintenanceService, type SnapshotResponse } from '@kv/proto/maintenance';
 import { KvError } from '../calls/errors.js';
 import type { RawClient } from '../calls/raw.js';
@@ -118,6 +118,7 @@ export async function saveSnapshot(
   // A file that is there already would keep its owner and mode. If it cannot be removed, `open` reports it.
   await unlink(partial).catch(() => undefined);
   const file = await open(partial, 'wx', 0o600);
+  const own = new OwnFile(file.fd);
   try {
     try {
       const onVersion = (told: string): void => {
@@ -133,11 +134,18 @@ export async function saveSnapshot(
       }
       await file.sync();
     } finally {
-      await file.close();
+      try {
+        own.finish();
+      } finally {
+        await file.close();
+      }
     }
-    await rename(partial, path);
+    if (!own.rename(partial, path)) {
+      const message = `${partial} was removed or replaced, probably by another save to ${path}; give each snapshot its own name`;
+      throw Object.assign(new Error(message), { code: 'ENOENT', path: partial });
+    }
   } catch (error) {
-    await unlink(partial).catch(() => undefined); // The caller needs to see the original error.
+    own.remove(partial);
     throw withPath(error, partial);
   }
   await syncDirectory(dirname(path));

@@ -3,6 +3,7 @@
  * synced. With `--recipient`, no plain text reaches the disk.
  */
 import type { Encrypter } from '@kv/age';
+import { OwnFile } from '@kv/base/files';
 import { withSignalListener } from '@kv/base/signals';
 import { fromText, toBytes, toText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
@@ -30,7 +31,7 @@ const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
 const PRIVATE_MODE = 0o600;
 const SILENCE_MS = 8000;
 const SILENCE_HINT =
-  'Hint: The member has sent no data yet, and `kvctl doctor` shows whether something is wrong. If its disk has stalled, use another member. If it was restarted without a quorum, it serves no snapshot: start the other members, or follow "Recover from a lost quorum" in the manual.\n';
+  'Hint: The member has sent no data yet, and `kvctl doctor` shows whether something is wrong. A member sends two snapshots at a time, and further ones wait. If its disk has stalled, use another member. If it was restarted without a quorum, it serves no snapshot: start the other members, or follow "Recover from a lost quorum" in the manual.\n';
 
 /** What limits and observes the wait for the member. */
 interface Wait {
@@ -113,8 +114,9 @@ async function download(
   }
   const client = await connect([endpoint]);
   const partPath = `${path}.part`;
+  let own: OwnFile | undefined;
   const discard = (): undefined => {
-    fs.rmSync(fileName(partPath), { force: true });
+    own?.remove(fileName(partPath));
   };
   return withSignalListener(discard, async () => {
     const fd = attempt(
@@ -126,17 +128,24 @@ async function download(
       },
       (reason) => `could not open ${partPath} (open ${partPath}: ${reason})`,
     );
+    const file = (own = new OwnFile(fd));
     try {
       log(io, 'created temporary db file', { path: partPath });
-      const version = await fetch(io, client, endpoint, fd, encrypter, wait);
-      attempt(
-        () => {
-          fs.renameSync(fileName(partPath), fileName(path));
-        },
+      const version = await fetch(io, client, endpoint, fd, encrypter, wait).finally(() => {
+        file.finish();
+        fs.closeSync(fd);
+      });
+      const isRenamed = attempt(
+        () => file.rename(fileName(partPath), fileName(path)),
         // Go first checks whether the target is a folder, and then reports that it exists.
         (reason) =>
           `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${reason === 'is a directory' ? 'file exists' : reason})`,
       );
+      if (!isRenamed) {
+        throw failure(
+          `${partPath} was removed or replaced, probably by another save to ${path}; give each snapshot its own name`,
+        );
+      }
       log(io, 'saved', { path });
       return version;
     } finally {
@@ -145,7 +154,7 @@ async function download(
   });
 }
 
-/** Writes the stream to the file, and closes it. */
+/** Writes the stream to the file, and syncs it. */
 async function fetch(
   io: Io,
   client: RawClient,
@@ -159,32 +168,28 @@ async function fetch(
   let size = 0;
   let syncAt = UNSYNCED_BYTES_MAX;
   using progress = new Progress(io);
-  try {
-    const stream = await client.stream(maintenanceService.snapshot, { signal });
-    stream.send({});
-    stream.finish();
-    log(io, 'fetching snapshot', { endpoint });
-    for await (const part of stream) {
-      if (size === 0) onData();
-      version = part.version === '' ? version : fromText(part.version);
-      write(fd, encrypter?.update(part.blob) ?? part.blob);
-      if (size === 0) progress.begin('saving', part.blob.length + Number(part.remainingBytes));
-      size += part.blob.length;
-      if (size >= syncAt) {
-        sync(fd);
-        syncAt = size + UNSYNCED_BYTES_MAX;
-      }
-      progress.add(part.blob.length);
+  const stream = await client.stream(maintenanceService.snapshot, { signal });
+  stream.send({});
+  stream.finish();
+  log(io, 'fetching snapshot', { endpoint });
+  for await (const part of stream) {
+    if (size === 0) onData();
+    version = part.version === '' ? version : fromText(part.version);
+    write(fd, encrypter?.update(part.blob) ?? part.blob);
+    if (size === 0) progress.begin('saving', part.blob.length + Number(part.remainingBytes));
+    size += part.blob.length;
+    if (size >= syncAt) {
+      sync(fd);
+      syncAt = size + UNSYNCED_BYTES_MAX;
     }
-    progress.clear();
-    if (size % SECTOR_BYTES !== DIGEST_BYTES) {
-      throw failure(`sha256 checksum not found [bytes: ${size}]`);
-    }
-    if (encrypter !== undefined) write(fd, encrypter.final());
-    sync(fd);
-  } finally {
-    fs.closeSync(fd);
+    progress.add(part.blob.length);
   }
+  progress.clear();
+  if (size % SECTOR_BYTES !== DIGEST_BYTES) {
+    throw failure(`sha256 checksum not found [bytes: ${size}]`);
+  }
+  if (encrypter !== undefined) write(fd, encrypter.final());
+  sync(fd);
   const fields = {
     endpoint,
     size: humanBytes(BigInt(size)),
