@@ -68,9 +68,9 @@ describe('in a process of its own', () => {
   test('starts in less than 50 ms, and lets ten minutes pass in less', async () => {
     const seen = (await inProcess(`
       const took = async (step) => {
-        const began = process.cpuUsage();
+        const began = process.threadCpuUsage();
         const result = await step();
-        const { user, system } = process.cpuUsage(began);
+        const { user, system } = process.threadCpuUsage(began);
         return [(user + system) / 1000, result];
       };
       const times = { start1: [], start3: [], tenMinutes: [] };
@@ -90,6 +90,7 @@ describe('in a process of its own', () => {
     `)) as Readonly<Record<'start1' | 'start3' | 'tenMinutes', readonly number[]>>;
     process.stdout.write(`test cluster, ms: ${JSON.stringify(seen)}\n`);
     // This takes the best CPU time of ten, so that other load on the machine does not count.
+    // V8's threads are left out, because on a busy machine they are still compiling in the last round.
     expect(Math.min(...seen.start1)).toBeLessThan(50);
     expect(Math.min(...seen.start3)).toBeLessThan(50);
     expect(Math.min(...seen.tenMinutes)).toBeLessThan(50);
