@@ -3,7 +3,7 @@
  * servers, so it reads into one buffer, copies no response, and sends the requests of an event-loop iteration with one write.
  *
  * Response headers are not decoded, so the status of a call is unknown. gRPC sends no message with an error, which is how the callers
- * recognize one. Requests are small, so they fit into one frame and into the initial window of a stream.
+ * recognize one. A request must fit into the initial window of a stream.
  */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
@@ -38,6 +38,7 @@ const SETTING_INITIAL_WINDOW = 4;
 const INITIAL_WINDOW_BYTES = 65_535;
 /** Go's gRPC client grows its windows up to this size. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
+const FRAME_BYTES_MAX = 16_384;
 const READ_BYTES = 256 * 1024;
 const MESSAGE_HEAD_BYTES = 5;
 
@@ -84,8 +85,12 @@ export class Connection implements FrameSink {
   readonly #headers: HeaderEncoder;
   readonly #reader = new FrameReader(this);
   readonly #calls = new Map<number, Call>();
-  /** Requests in order, each as its frame heads and its message. They wait for the connection's send window. */
-  readonly #requests: { readonly heads: Buffer; readonly message: Uint8Array }[] = [];
+  /** The DATA frames of requests in order, each as its heads and its part of a message. They wait for `length` bytes of the connection's send window. */
+  readonly #requests: {
+    readonly heads: Buffer;
+    readonly part: Uint8Array;
+    readonly length: number;
+  }[] = [];
   /** Frames that need no window. */
   #control: Uint8Array[] = preface();
   #isFlushScheduled = false;
@@ -216,11 +221,26 @@ export class Connection implements FrameSink {
       const at = writeFrameHead(heads, 0, block.length, FrameType.headers, END_HEADERS, stream);
       heads.write(block, at, 'latin1');
     }
-    const length = MESSAGE_HEAD_BYTES + message.length;
-    const at = writeFrameHead(heads, blockBytes, length, FrameType.data, flags, stream);
+    const flagsAt = (end: number): number => (end === message.length ? flags : 0);
+    const first = message.subarray(0, FRAME_BYTES_MAX - MESSAGE_HEAD_BYTES);
+    const length = MESSAGE_HEAD_BYTES + first.length;
+    const at = writeFrameHead(
+      heads,
+      blockBytes,
+      length,
+      FrameType.data,
+      flagsAt(first.length),
+      stream,
+    );
     heads[at] = 0;
     heads.writeUInt32BE(message.length, at + 1);
-    this.#requests.push({ heads, message });
+    this.#requests.push({ heads, part: first, length });
+    for (let from = first.length; from < message.length; from += FRAME_BYTES_MAX) {
+      const part = message.subarray(from, from + FRAME_BYTES_MAX);
+      const head = Buffer.allocUnsafe(FRAME_HEAD_BYTES);
+      writeFrameHead(head, 0, part.length, FrameType.data, flagsAt(from + part.length), stream);
+      this.#requests.push({ heads: head, part, length: part.length });
+    }
     this.#scheduleFlush();
   }
 
@@ -242,11 +262,10 @@ export class Connection implements FrameSink {
     const out = this.#control;
     this.#control = [];
     let sent = 0;
-    for (const { heads, message } of this.#requests) {
-      const length = MESSAGE_HEAD_BYTES + message.length;
+    for (const { heads, part, length } of this.#requests) {
       if (length > this.#sendWindow) break;
       this.#sendWindow -= length;
-      out.push(heads, message);
+      out.push(heads, part);
       sent += 1;
     }
     this.#requests.splice(0, sent);

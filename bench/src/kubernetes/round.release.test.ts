@@ -169,3 +169,23 @@ describe('behind a proxy', { timeout: TIMEOUT_MS }, () => {
     await expect(run(tamper)).rejects.toThrow(message);
   });
 });
+
+test(
+  'mixed objects are written and listed, although some exceed one frame',
+  async () => {
+    await using side = openSide('plain', ['--compression']);
+    await side.start();
+    const revision = await side.revision();
+    using plane = new ControlPlane({
+      urls: side.urls,
+      revision,
+      pods: PODS,
+      values: 'mixed',
+      seed: 1,
+    });
+    await plane.populate();
+    expect(await plane.list('pods', 500)).toBe(PODS);
+    await plane.check();
+  },
+  TIMEOUT_MS,
+);
