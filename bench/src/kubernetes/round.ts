@@ -175,7 +175,8 @@ class Round {
     let anonymousPeakMiB = 0;
     using _sampling = setInterval(() => {
       try {
-        anonymousPeakMiB = Math.max(anonymousPeakMiB, anonymous());
+        // A process that is exiting has no memory figures, which gives NaN.
+        anonymousPeakMiB = Math.max(anonymousPeakMiB, anonymous() || 0);
       } catch {
         // The member is restarting, or it has exited, which its apiserver reports.
       }
