@@ -55,8 +55,8 @@ export async function findAllocator(): Promise<Allocator | undefined> {
 }
 
 /**
- * Returns a function that lets glibc keep a few freed mebibytes while the process is busy. By default it shrinks the heap as soon as two large responses have been freed, and the next ones
- * then pay a page fault for every 4 KiB: a quarter of the CPU time of a 300 kB range.
+ * Returns a function that lets glibc keep a few freed mebibytes while the process is busy. With a low threshold it shrinks the heap as soon as two large responses have been freed, and the next ones
+ * then pay a page fault for every 4 KiB.
  * A threshold that the operator has set in the environment stays in force.
  */
 export async function spareMemorySwitch(
