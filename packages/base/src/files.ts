@@ -2,17 +2,9 @@
  * The rules about file systems that every package which writes files must follow alike: how free space is computed, how a file or a directory
  * is synced on each system, which failures of a sync can be ignored, and when a temporary file may be renamed.
  */
-import {
-  closeSync,
-  fstatSync,
-  fsyncSync,
-  lstatSync,
-  openSync,
-  renameSync,
-  unlinkSync,
-} from 'node:fs';
+import { closeSync, fstatSync, fsyncSync, lstatSync, openSync, unlinkSync } from 'node:fs';
 import type { BigIntStats, PathLike } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, rename, unlink } from 'node:fs/promises';
 
 /** The fields of `statfs` that give the free space. Older versions of Node lack `frsize`. */
 export interface FileSystemStats {
@@ -112,15 +104,24 @@ export class OwnFile {
     this.#final = fstatSync(this.#descriptor, { bigint: true });
   }
 
-  /** The size is compared too, because the number of a closed and deleted file can be used again. */
+  /** The size is compared too, because the inode number of a closed and deleted file can be used again. */
   #isAt(path: PathLike): boolean {
     const own = this.#final ?? fstatSync(this.#descriptor, { bigint: true });
     const found = lstatSync(path, { bigint: true, throwIfNoEntry: false });
     return found?.ino === own.ino && found.size === own.size;
   }
 
-  /** Deletes the file if it still has this name. */
-  remove(path: PathLike): void {
+  /** Deletes the file if it still has this name. Freeing a large file can take seconds, so this does not block. */
+  async remove(path: PathLike): Promise<void> {
+    try {
+      if (this.#isAt(path)) await unlink(path);
+    } catch {
+      // As in `removeNow`.
+    }
+  }
+
+  /** Like `remove`, for a process that is about to exit. */
+  removeNow(path: PathLike): void {
     try {
       if (this.#isAt(path)) unlinkSync(path);
     } catch {
@@ -129,10 +130,10 @@ export class OwnFile {
   }
 
   /** Renames the finished file. Returns false if another file has taken its name. */
-  rename(from: PathLike, to: PathLike): boolean {
+  async rename(from: PathLike, to: PathLike): Promise<boolean> {
     if (!this.#isAt(from)) return false;
-    renameSync(from, to);
-    // No system call both checks and renames, so this checks again. On some file systems, a rename changes a file's number.
+    await rename(from, to);
+    // No system call both checks and renames, so this checks again. On some file systems, a rename changes the inode number.
     const found = lstatSync(to, { bigint: true, throwIfNoEntry: false });
     return found === undefined || found.size === this.#final?.size;
   }

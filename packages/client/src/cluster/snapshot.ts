@@ -140,12 +140,12 @@ export async function saveSnapshot(
         await file.close();
       }
     }
-    if (!own.rename(partial, path)) {
+    if (!(await own.rename(partial, path))) {
       const message = `${partial} was removed or replaced, probably by another save to ${path}; give each snapshot its own name`;
       throw Object.assign(new Error(message), { code: 'ENOENT', path: partial });
     }
   } catch (error) {
-    own.remove(partial);
+    await own.remove(partial);
     throw withPath(error, partial);
   }
   await syncDirectory(dirname(path));

@@ -116,7 +116,7 @@ async function download(
   const partPath = `${path}.part`;
   let own: OwnFile | undefined;
   const discard = (): undefined => {
-    own?.remove(fileName(partPath));
+    own?.removeNow(fileName(partPath));
   };
   return withSignalListener(discard, async () => {
     const fd = attempt(
@@ -135,12 +135,16 @@ async function download(
         file.finish();
         fs.closeSync(fd);
       });
-      const isRenamed = attempt(
-        () => file.rename(fileName(partPath), fileName(path)),
-        // Go first checks whether the target is a folder, and then reports that it exists.
-        (reason) =>
-          `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${reason === 'is a directory' ? 'file exists' : reason})`,
-      );
+      const isRenamed = await file
+        .rename(fileName(partPath), fileName(path))
+        .catch((cause: unknown) => {
+          // Go first checks whether the target is a folder, and then reports that it exists.
+          const reason = errnoText(cause).replace('is a directory', 'file exists');
+          throw failure(
+            `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${reason})`,
+            cause,
+          );
+        });
       if (!isRenamed) {
         throw failure(
           `${partPath} was removed or replaced, probably by another save to ${path}; give each snapshot its own name`,
