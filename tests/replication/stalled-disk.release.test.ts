@@ -46,7 +46,11 @@ it(
     await cluster.lead(traced);
     await write();
     await eventually(() => traced.client.compact());
-    await traced.kvctl('defrag', '--command-timeout=60s');
+    // A defragmentation ends with a checkpoint, so the next commit restarts the WAL. Other restarts depend on timing.
+    for (let restart = 0; restart < 2; restart++) {
+      await traced.kvctl('defrag', '--command-timeout=60s');
+      await write();
+    }
     await traced.kvctl('snapshot', 'save', traced.path('backup'));
     await cluster.expectAgreement();
 
