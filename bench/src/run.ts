@@ -387,10 +387,8 @@ export class Run {
         await this.#guarded(
           `kubernetes with ${values} pods${isTls ? ' and TLS' : ''}`,
           async () => {
-            const open = (name: Contender): Side => {
-              const isOurs = name === 'ours' || name === 'window';
-              return this.#openSide(name, isTls ? 'tls' : 'plain', isOurs ? ['--compression'] : []);
-            };
+            const open = (name: Contender, flags: readonly string[]): Side =>
+              this.#openSide(name, isTls ? 'tls' : 'plain', flags);
             const { rows, note } = await compareKubernetes({ options, isTls, values, open, say });
             this.rows.push(...rows);
             this.notes.push(note);
