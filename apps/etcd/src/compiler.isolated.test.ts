@@ -3,11 +3,19 @@
 import { execFileSync } from 'node:child_process';
 import { setFlagsFromString } from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
-import { optimizeEarly } from './compiler.js';
+import { optimizeEarly, prepareCompiler } from './compiler.js';
 
 vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
 afterEach(() => {
   vi.useRealTimers();
+});
+
+it('leaves Buffer and performance what they are, without a getter', () => {
+  const before = { Buffer, performance };
+  prepareCompiler();
+  for (const [name, value] of Object.entries(before)) {
+    expect(Object.getOwnPropertyDescriptor(globalThis, name)?.value).toBe(value);
+  }
 });
 
 it('has V8 expect freed buffers from the start, so that the first one discards no code', () => {

@@ -38,6 +38,10 @@ export function prepareCompiler(): void {
   // it. So detach one now.
   new ArrayBuffer(1).transfer(0);
   if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_QUIET_HOOKS) keepShapeOfTicks();
+  // Node defines these globals as getters, which optimized code calls at each use. V8 treats plain properties as constants.
+  for (const name of ['Buffer', 'performance'] as const) {
+    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
+  }
 }
 
 /**
