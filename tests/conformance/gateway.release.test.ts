@@ -50,7 +50,11 @@ async function answersOf(blocks: readonly Block[], program?: string): Promise<re
   try {
     const answered: Block[] = [];
     for (const block of blocks) {
-      answered.push({ ...block, answer: await caller.ask(block.request) });
+      const { method, path, body } = block.request;
+      const answer = await caller.ask(block.request).catch((cause: unknown) => {
+        throw new Error(`${method} ${path} got no complete response to ${body}`, { cause });
+      });
+      answered.push({ ...block, answer });
     }
     return answered;
   } finally {
@@ -62,17 +66,13 @@ test('our gateway answers as recorded', { timeout: 120_000 }, async () => {
   expect(writeScript(await answersOf(golden))).toBe(writeScript(golden));
 });
 
-// This test checks the golden file and not our code, so it runs only with the long tests (`KV_LONG=1`) or to record the file.
+// etcd occasionally leaves one of these requests unanswered. This test checks the golden file and not our code, so it
+// runs only with the long tests (`KV_LONG=1`) or to record the file.
 const checksRecording = process.env['KV_LONG'] === '1' || process.env['UPDATE_TESTDATA'] === '1';
 
 test(
   'the gateway of etcd answers as recorded',
-  {
-    ...needs(need.that(checksRecording, 'KV_LONG is not set'), need.etcd()),
-    timeout: 120_000,
-    // etcd occasionally leaves one of these requests unanswered. A different response still fails at once.
-    retry: { count: 2, condition: /^The operation was aborted/ },
-  },
+  { ...needs(need.that(checksRecording, 'KV_LONG is not set'), need.etcd()), timeout: 120_000 },
   async () => {
     const theirs = writeScript(await answersOf(golden, etcdPath()));
     if (process.env['UPDATE_TESTDATA'] === '1') writeFileSync(goldenFile, theirs);
