@@ -1,6 +1,6 @@
 /**
  * Goal: clients of the JSON gateway see no difference between our daemon and etcd 3.7.1. Method: send the requests of a recording to one
- * member, in order, and compare status, headers and JSON with the recorded responses. `KV_LONG=1` also checks the recording against etcd,
+ * member, in order, and compare status, headers and JSON with the recorded responses. A second test checks the recording against etcd,
  * and `UPDATE_TESTDATA=1` records etcd's responses anew.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -31,17 +31,20 @@ async function answersOf(blocks: readonly Block[], program?: string): Promise<re
   const server = authority.issue('localhost', { usage: 'server' });
   const root = authority.issue('root', { usage: 'client' });
   const [plain, secure] = [await freePort(), await freePort()];
+  const urls = `http://127.0.0.1:${plain},https://127.0.0.1:${secure}`;
+  // etcd's gateway is a gRPC client of its own member, and connects to one of the gRPC listeners at random. Over TLS, a
+  // request without a token would act as the user of the gateway's certificate. So etcd gets one gRPC listener, without TLS.
+  const isEtcd = program !== undefined;
   await using member = await Member.create({
     program,
     // The recording contains the advertised URLs, and the IDs that are derived from them.
     clientUrl: 'http://127.0.0.1:21400',
     peerUrl: 'http://127.0.0.1:21401',
-    listenClientUrl: `http://127.0.0.1:${plain},https://127.0.0.1:${secure}`,
+    listenClientUrl: isEtcd ? `http://127.0.0.1:${await freePort()}` : urls,
     listenPeerUrl: `http://127.0.0.1:${await freePort()}`,
     tls: { client: server, isMutual: true },
     args: [
-      // etcd's gateway is a gRPC client of its own member, and needs this certificate to connect to it.
-      ...[`--client-cert-file=${root.certFile}`, `--client-key-file=${root.keyFile}`],
+      ...(isEtcd ? [`--listen-client-http-urls=${urls}`] : []),
       ...['--bcrypt-cost=4', '--unsafe-no-fsync'],
     ],
   });
@@ -66,13 +69,9 @@ test('our gateway answers as recorded', { timeout: 120_000 }, async () => {
   expect(writeScript(await answersOf(golden))).toBe(writeScript(golden));
 });
 
-// etcd occasionally leaves one of these requests unanswered. This test checks the golden file and not our code, so it
-// runs only with the long tests (`KV_LONG=1`) or to record the file.
-const checksRecording = process.env['KV_LONG'] === '1' || process.env['UPDATE_TESTDATA'] === '1';
-
 test(
   'the gateway of etcd answers as recorded',
-  { ...needs(need.that(checksRecording, 'KV_LONG is not set'), need.etcd()), timeout: 120_000 },
+  { ...needs(need.etcd()), timeout: 120_000 },
   async () => {
     const theirs = writeScript(await answersOf(golden, etcdPath()));
     if (process.env['UPDATE_TESTDATA'] === '1') writeFileSync(goldenFile, theirs);
