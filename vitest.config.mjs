@@ -37,6 +37,8 @@ export default defineConfig({
         exclude: ['**/*.{isolated,slow,release}.test.ts'],
         // A new process for each of several hundred files would load and compile everything again.
         isolate: false,
+        // Otherwise every use of an imported library would pass through a proxy.
+        deps: { interopDefault: false },
         env: withoutPrograms,
       }),
       project('isolated', { env: withoutPrograms }),
@@ -55,7 +57,9 @@ export default defineConfig({
       // The seed of randomized tests that have none of their own. It is fixed, so that a commit gives the same result twice.
       KV_RUN_SEED: process.env['KV_RUN_SEED'] ?? '271828',
     },
-    setupFiles: [join(import.meta.dirname, 'scripts/test/seed-properties.mjs')],
+    setupFiles: ['seed-properties.mjs', 'compare-bytes.mjs'].map((file) =>
+      join(import.meta.dirname, 'scripts/test', file),
+    ),
     reporters: ['default', join(import.meta.dirname, 'scripts/test/reporter.mjs')],
     sequence: { sequencer: LongestFirst },
     // Tests wait part of the time, so three share two cores. With more, clusters lose their leaders. Turbo already runs a package per core.
