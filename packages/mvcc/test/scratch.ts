@@ -1,8 +1,9 @@
 /** A scratch folder per test file, and small helpers that the tests share. */
 import { Buffer } from 'node:buffer';
-import { copyFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll } from 'vitest';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue } from '../src/model.js';
 import { valueOf } from '../src/codec/record.js';
@@ -32,12 +33,17 @@ export function scratch(): { readonly path: () => string } {
 
 /**
  * Copies a database, its write-ahead log and any pending replacement as they are now, which is what `kill -9` would
- * leave.
+ * leave. Other threads may still be writing, so the files are read until they no longer change. `copyFileSync` would
+ * never return if the log were truncated during the copy.
  */
 export function copyDatabase(from: string, to: string): void {
-  for (const suffix of ['', '-wal', '.next']) {
-    if (existsSync(from + suffix)) copyFileSync(from + suffix, to + suffix);
-  }
+  const read = (): (readonly [string, Buffer])[] =>
+    ['', '-wal', '.next']
+      .filter((suffix) => existsSync(from + suffix))
+      .map((suffix) => [suffix, readFileSync(from + suffix)]);
+  let files = read();
+  for (let again = read(); !isDeepStrictEqual(files, again); again = read()) files = again;
+  for (const [suffix, contents] of files) writeFileSync(to + suffix, contents);
 }
 
 /** Runs the operations as one request of the transaction, and returns the revision after it. */
