@@ -51,6 +51,22 @@ test('snapshot save leaves the unfinished file of a later save alone', async () 
   ]);
 });
 
+test.each([
+  ['writeSync', 'could not write snapshot: write'],
+  ['fsyncSync', 'could not fsync snapshot: sync'],
+] as const)('snapshot save names its file if %s finds the disk full', async (call, text) => {
+  await using server = await Member.start();
+  using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kvctl-'));
+  const path = join(folder.path, 'a.db');
+  using spy = vi.spyOn(process.getBuiltinModule('node:fs'), call);
+  spy.mockImplementationOnce(() => {
+    throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+  });
+  const { exit, stderr } = await kvctl(server, 'snapshot', 'save', path);
+  expect(stderr).toContain(`Error: ${text} ${path}.part: no space left on device\n`);
+  expect([exit, fs.readdirSync(folder.path)]).toEqual([5, []]);
+});
+
 test('doctor reports --autopilot without the feature repair, until that is enabled', async () => {
   await using server = await Member.start({ args: ['--autopilot'] });
   expect(await kvctl(server, 'feature', 'disable', 'repair')).toMatchObject({ exit: 0 });

@@ -131,7 +131,14 @@ async function download(
     const file = (own = new OwnFile(fd));
     try {
       log(io, 'created temporary db file', { path: partPath });
-      const version = await fetch(io, client, endpoint, fd, encrypter, wait).finally(() => {
+      const version = await fetch(
+        io,
+        client,
+        endpoint,
+        { fd, path: partPath },
+        encrypter,
+        wait,
+      ).finally(() => {
         file.finish();
         fs.closeSync(fd);
       });
@@ -158,12 +165,18 @@ async function download(
   });
 }
 
+/** The open file that receives the snapshot. Errors name its path. */
+interface Target {
+  readonly fd: number;
+  readonly path: ByteString;
+}
+
 /** Writes the stream to the file, and syncs it. */
 async function fetch(
   io: Io,
   client: RawClient,
   endpoint: ByteString,
-  fd: number,
+  target: Target,
   encrypter: Encrypter | undefined,
   { signal, onData }: Wait,
 ): Promise<ByteString> {
@@ -179,11 +192,11 @@ async function fetch(
   for await (const part of stream) {
     if (size === 0) onData();
     version = part.version === '' ? version : fromText(part.version);
-    write(fd, encrypter?.update(part.blob) ?? part.blob);
+    write(target, encrypter?.update(part.blob) ?? part.blob);
     if (size === 0) progress.begin('saving', part.blob.length + Number(part.remainingBytes));
     size += part.blob.length;
     if (size >= syncAt) {
-      sync(fd);
+      sync(target);
       syncAt = size + UNSYNCED_BYTES_MAX;
     }
     progress.add(part.blob.length);
@@ -192,8 +205,8 @@ async function fetch(
   if (size % SECTOR_BYTES !== DIGEST_BYTES) {
     throw failure(`sha256 checksum not found [bytes: ${size}]`);
   }
-  if (encrypter !== undefined) write(fd, encrypter.final());
-  sync(fd);
+  if (encrypter !== undefined) write(target, encrypter.final());
+  sync(target);
   const fields = {
     endpoint,
     size: humanBytes(BigInt(size)),
@@ -204,21 +217,21 @@ async function fetch(
   return version;
 }
 
-function sync(fd: number): void {
+function sync({ fd, path }: Target): void {
   attempt(
     () => {
       fs.fsyncSync(fd);
     },
-    (reason) => `could not fsync snapshot: ${reason}`,
+    (reason) => `could not fsync snapshot: sync ${path}: ${reason}`,
   );
 }
 
-function write(fd: number, bytes: Uint8Array): void {
+function write({ fd, path }: Target, bytes: Uint8Array): void {
   attempt(
     () => {
       for (let offset = 0; offset < bytes.length;) offset += fs.writeSync(fd, bytes, offset);
     },
-    (reason) => `could not write snapshot: ${reason}`,
+    (reason) => `could not write snapshot: write ${path}: ${reason}`,
   );
 }
 

@@ -6,6 +6,7 @@ import { bytes, key, NO_LEASE, request, scratch } from '../../test/scratch.js';
 import type { StoreImage } from '../api/options.js';
 import { MvccStore } from '../store.js';
 import { SqliteBackend } from './sqlite/sqlite-backend.js';
+import { SqliteCopies, type WriteCopy } from './sqlite/sqlite-copies.js';
 
 const MIB = 1024 * 1024;
 const { path } = scratch();
@@ -92,6 +93,24 @@ describe('a copy', () => {
     expect(copies()).toHaveLength(1);
     await store.close();
   });
+
+  it.each([
+    [70, /are free\. The copy takes at least 70\.0 MiB, which is more than the store/],
+    [1, /are free$/],
+  ])(
+    'that is given up at %i MiB names that size if the store is smaller',
+    async (size, message) => {
+      let free = 90 * MIB;
+      const copies = new SqliteCopies(path(), () => Promise.resolve(free));
+      const write: WriteCopy = async (_path, _target, _rows, { room, check }) => {
+        room.written(size * MIB);
+        free = 10 * MIB;
+        await check();
+        return [];
+      };
+      await expect(copies.make(2 * MIB, [], undefined, undefined, write)).rejects.toThrow(message);
+    },
+  );
 
   it('is given up while it is written, as soon as the member needs the space', async () => {
     const { disk, store, copies } = await storeOf(40);

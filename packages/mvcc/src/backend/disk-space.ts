@@ -41,6 +41,8 @@ export async function freeBytesOf(folder: string): Promise<number | undefined> {
 export interface CopyRoom {
   /** Reports the size that the copy has reached, so that only the remainder stays reserved. */
   written(bytes: number): void;
+  /** The size that the copy has reached. It can exceed the reservation, which is only the size of the store. */
+  readonly reached: () => number;
   /** Ends the reservation, when the copy is complete or cancelled. Idempotent. */
   release(): void;
 }
@@ -80,8 +82,11 @@ export class DiskSpace {
         `${this.#folder}: no space left on device for a copy of the store: ${NO_INODES}`,
       );
     }
+    let reached = 0;
     const room: CopyRoom = {
+      reached: () => reached,
       written: (size) => {
+        reached = size;
         this.#promised.set(room, Math.max(0, bytes - size));
       },
       release: () => {
@@ -94,16 +99,20 @@ export class DiskSpace {
 
   /**
    * Returns an error if a copy of this size must be deleted because the member needs the space, and otherwise
-   * undefined.
+   * undefined. If the copy has `reached` a larger size, the error says so, because nothing shows that once the copy is deleted.
    */
-  async shortage(bytes: number): Promise<MvccError | undefined> {
+  async shortage(bytes: number, reached: number = bytes): Promise<MvccError | undefined> {
     const free = await this.#freeBytes(this.#folder);
     const kept = keptBytes(bytes);
     if (free === undefined || free >= kept) return undefined;
+    const outgrown =
+      reached > bytes
+        ? `. The copy takes at least ${mebibytes(reached)}, which is more than the store, because it holds all values uncompressed`
+        : '';
     return new MvccError(
       'disk-full',
       `${this.#folder}: no space left on device for a copy of the store: the copy was abandoned, because ${mebibytes(kept)} must stay ` +
-        `free for the member itself, and ${mebibytes(free)} are free`,
+        `free for the member itself, and ${mebibytes(free)} are free${outgrown}`,
     );
   }
 }

@@ -155,7 +155,7 @@ export class SqliteCopies {
       const path = (target = await this.#createFile());
       if (bytes >= LARGE_COPY_BYTES_MIN) flusher = new Flusher(path);
       const check = async (): Promise<void> => {
-        const problem = this.#stopped ?? (await this.#space.shortage(bytes));
+        const problem = this.#stopped ?? (await this.#space.shortage(bytes, room.reached()));
         if (problem !== undefined) throw problem;
         signal.throwIfAborted();
         await flusher?.next();

@@ -178,6 +178,10 @@ it("forgets an earlier restore point, and the copies of the backup's key once th
   await world.run((draft) => restore(draft, { skipsCheck: true, history: 'ab' }));
   expect(world.env('m1')).not.toHaveProperty('ETCD_INITIAL_RESTORE_AT');
   await expectRefusal(world, finishRestore, 'does not respond');
+  await expect(world.run(finishRestore)).rejects.toHaveProperty(
+    'cause.message',
+    expect.stringContaining('practice cluster then needs `kvutl cluster run`'),
+  );
   expect(await world.run(renew)).toContain('restore prod --cancel');
   expect(world.read('m1/restore.key')).toBe(world.read('backup.key'));
   world.install();
