@@ -1,40 +1,39 @@
-/** `pnpm --filter @kv/bench engines`: what each storage engine is good for, as a table. Usage below. */
+/** `pnpm --filter @kv/bench engines`: what each storage engine is good for, as a table. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { BIN } from '@kv/harness';
+import { Command, InvalidArgumentError } from 'commander';
 import { describeMachine } from './machine.js';
+import { positive } from './positive.js';
 import { findReference } from './reference.js';
 import { Side } from './side.js';
-import { measureEngine, measureHuge, type EngineFigures } from './suites/engines.js';
+import { measureEngine, type EngineFigures } from './suites/engines.js';
 
-const USAGE = `Measures one member on each storage engine, one after the other, and prints a table.
+const ENGINES = ['sqlite', 'rocksdb', 'leveldb', 'etcd'];
 
-  --engines sqlite,rocksdb,leveldb   which; etcd is the reference
-  --keys 1000000                     small keys to load
-  --huge 0                           instead: so many GiB in values of 100 kB
-  --seconds 200                      no more of these are begun after this time
-  --results FILE                     keeps figures there, and prints those of earlier runs as well
-  --port 42300                       the first of two
-`;
+function engineList(text: string): string[] {
+  const names = text.split(',');
+  const unknown = names.find((name) => !ENGINES.includes(name));
+  if (unknown === undefined) return names;
+  throw new InvalidArgumentError(`"${unknown}" is not one of ${ENGINES.join(', ')}.`);
+}
 
-const { values } = parseArgs({
-  options: {
-    engines: { type: 'string', default: 'sqlite,rocksdb,leveldb' },
-    keys: { type: 'string', default: '1000000' },
-    huge: { type: 'string', default: '0' },
-    seconds: { type: 'string', default: '200' },
-    results: { type: 'string' },
-    port: { type: 'string', default: '42300' },
-    help: { type: 'boolean', default: false },
-  },
-});
+const options = new Command('pnpm --filter @kv/bench engines')
+  .description(
+    'Measures one member on each storage engine, one after the other, and prints a table.',
+  )
+  .option('--engines <list>', 'which ones; etcd is the reference', engineList, ENGINES.slice(0, -1))
+  .option('--keys <number>', 'small keys to load', positive, 1_000_000)
+  .option('--results <file>', 'keeps the figures there, and prints those of earlier runs as well')
+  .option('--port <number>', 'the first of two', positive, 42_300)
+  .parse()
+  .opts<{ engines: string[]; keys: number; results?: string; port: number }>();
 
 type Results = Record<string, EngineFigures>;
 
 async function openSide(engine: string): Promise<Side> {
   const quota = '--quota-backend-bytes=68719476736';
-  const common = { name: engine, members: 1, firstPort: Number(values.port) };
+  const common = { name: engine, members: 1, firstPort: options.port };
   if (engine === 'etcd') {
     const reference = await findReference(() => undefined);
     return new Side({ ...common, executable: reference.etcd, flags: [quota] });
@@ -57,19 +56,15 @@ function table(results: Results): string {
 }
 
 async function main(): Promise<void> {
-  const file = values.results;
+  const file = options.results;
   const isKept = file !== undefined && existsSync(file);
   const results = isKept ? (JSON.parse(readFileSync(file, 'utf8')) as Results) : {};
-  for (const engine of values.engines.split(',')) {
+  for (const engine of options.engines) {
     await using side = await openSide(engine);
-    const gibibytes = Number(values.huge);
-    results[engine] = await (gibibytes > 0
-      ? measureHuge(side, gibibytes, Number(values.seconds) * 1000)
-      : measureEngine(side, Number(values.keys)));
+    results[engine] = await measureEngine(side, options.keys);
     if (file !== undefined) writeFileSync(file, `${JSON.stringify(results, null, 2)}\n`);
   }
   process.stdout.write(`${describeMachine().join('\n')}\n\n${table(results)}\n`);
 }
 
-if (values.help) process.stdout.write(USAGE);
-else await main();
+await main();

@@ -7,18 +7,10 @@ import { RpcClient } from './rpc-client.js';
 import type { Side } from './side.js';
 import { quantile } from './statistics.js';
 
+export const LARGE_VALUE_BYTES = 100_000;
 const CONNECTIONS = 8;
 const ATTEMPTS_MAX = 20;
 const POOL_BYTES = 16 * 1024 * 1024;
-
-export interface LargeLoad {
-  readonly count: number;
-  readonly valueBytes: number;
-  /** No more are begun after this time. */
-  readonly msMax?: number;
-  /** Called after each value. */
-  readonly onPut?: () => void;
-}
 
 /** A member that was held up for seconds gives a put up; a client repeats it, and its time counts from the first attempt. */
 async function putOnce(client: RpcClient, request: PutRequest): Promise<void> {
@@ -33,11 +25,8 @@ async function putOnce(client: RpcClient, request: PutRequest): Promise<void> {
   }
 }
 
-/** `count`: how many were put. */
-export async function loadLarge(
-  side: Side,
-  { count, valueBytes, msMax = Infinity, onPut }: LargeLoad,
-): Promise<Sample & { readonly count: number }> {
+/** Puts `count` values, one at a time on each of eight connections. */
+export async function loadLarge(side: Side, count: number): Promise<Sample> {
   const pool = randomBytes(POOL_BYTES);
   const latenciesMs: number[] = [];
   const startedMs = performance.now();
@@ -45,14 +34,13 @@ export async function loadLarge(
   const work = async (): Promise<void> => {
     const client = new RpcClient(side.url);
     try {
-      while (begun < count && performance.now() - startedMs < msMax) {
+      while (begun < count) {
         const number = begun++;
-        const at = (number * 65_537) % (POOL_BYTES - valueBytes);
-        const value = pool.subarray(at, at + valueBytes);
+        const at = (number * 65_537) % (POOL_BYTES - LARGE_VALUE_BYTES);
+        const value = pool.subarray(at, at + LARGE_VALUE_BYTES);
         const putMs = performance.now();
         await putOnce(client, PutRequest.create({ key: keyOf(number), value }));
         latenciesMs.push(performance.now() - putMs);
-        onPut?.();
       }
     } finally {
       client.close();
@@ -62,7 +50,6 @@ export async function loadLarge(
   const perSecond = (latenciesMs.length / (performance.now() - startedMs)) * 1000;
   const sorted = Float64Array.from(latenciesMs);
   return {
-    count: latenciesMs.length,
     perSecond,
     p50Ms: quantile(sorted, 0.5),
     p99Ms: quantile(sorted, 0.99),

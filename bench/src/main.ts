@@ -4,7 +4,7 @@ import { isInstalled } from '@kv/harness';
 import type { LoadGenerator } from './generators.js';
 import { h2loadGenerator, toolGenerator } from './generators.js';
 import { describeMachine } from './machine.js';
-import { parseOptions, usage } from './options.js';
+import { parseOptions, unmatchedWords, usage } from './options.js';
 import { findReference } from './reference.js';
 import { jsonReport, markdownReport, withinMarks } from './report.js';
 import { Run } from './run.js';
@@ -36,6 +36,7 @@ const ownLoad = [
   'control-plane',
   'zookeeper',
   'snapshot',
+  'large-values',
   'ready',
   'sick-member',
   'control-plane-stall',
@@ -97,6 +98,9 @@ if (!run.isAbandoned()) {
     );
     process.exit(2);
   }
+  const measured = run.rows.map(({ name }) => name);
+  for (const word of unmatchedWords(options, measured))
+    run.problems.push(`--only ${word}: no suite or measured workload has that name`);
   publish();
   process.exit(run.problems.length > 0 ? 1 : 0);
 }

@@ -1,6 +1,6 @@
 /** Goal: the command line means what its usage says, and mistakes are all named. Method: examples. */
 import { expect, test } from 'vitest';
-import { isChosen, parseOptions } from './options.js';
+import { isChosen, parseOptions, unmatchedWords } from './options.js';
 import { allShapes, clusterShapes } from './shape.js';
 
 test('without words everything is measured', () => {
@@ -11,6 +11,7 @@ test('without words everything is measured', () => {
       rounds: 3,
       seconds: 1.5,
       keys: 1_000_000,
+      gibibytes: 10,
       members: 1,
       voters: 3,
       scenarios: [],
@@ -78,6 +79,11 @@ test('further flags are split at spaces, and a commit window must be a duration'
       '--commit-window is 5, not a duration such as 5ms',
     ],
   });
+});
+
+test('a word of --only that chose nothing is found', () => {
+  const only = ['snapshot', '10x1', 'kuberntes'];
+  expect(unmatchedWords({ only }, ['put 10x100'])).toEqual(['kuberntes']);
 });
 
 test('--only names suites, or parts of names of workloads', () => {

@@ -21,6 +21,7 @@ export const SUITE_NAMES = [
   'watchers',
   'store',
   'snapshot',
+  'large-values',
   'kubernetes',
   'control-plane',
   'zookeeper',
@@ -39,6 +40,8 @@ export interface Options {
   readonly seconds: number;
   /** Keys of the big store. */
   readonly keys: number;
+  /** How much the suite `large-values` writes in each round. */
+  readonly gibibytes: number;
   readonly members: 1 | 3;
   /** The members of a cluster in which one is sick. */
   readonly voters: number;
@@ -72,6 +75,7 @@ const DEFAULTS = {
   rounds: '3',
   seconds: '1.5',
   keys: '1000000',
+  gibibytes: '10',
   members: '1',
   voters: '3',
   pods: '20000',
@@ -119,6 +123,7 @@ function benchCommand(): Command {
     .addOption(preset('--rounds <number>', 'rounds', 'alternating rounds, at least 1'))
     .addOption(preset('--seconds <number>', 'seconds', 'length of one round'))
     .addOption(preset('--keys <number>', 'keys', 'keys of the big store'))
+    .addOption(preset('--gibibytes <number>', 'gibibytes', 'large-values: GiB written in a round'))
     .addOption(preset('--members <1|3>', 'members', `3: ${cluster}`))
     .addOption(preset('--pods <number>', 'pods', 'kubernetes: pods in the store, 1000 to 500000'))
     .option(
@@ -146,7 +151,7 @@ function benchCommand(): Command {
     )
     .option(
       '--baseline <program>',
-      'shapes, new-shapes, ready, snapshot, kubernetes, control-plane: also measures this bin/etcd of another build',
+      'shapes, new-shapes, ready, snapshot, large-values, kubernetes, control-plane: also measures this bin/etcd of another build',
     )
     .option(
       '--scenarios <words>',
@@ -213,6 +218,7 @@ export function parseOptions(
     rounds: number('rounds', 1, 1000),
     seconds: number('seconds', 0.1, 600, false),
     keys: number('keys', 1000, 100_000_000),
+    gibibytes: number('gibibytes', 0.001, 1000, false),
     members: members === '3' ? 3 : 1,
     voters: number('voters', 3, 7),
     scenarios: scenariosOf(values.scenarios, problems),
@@ -256,6 +262,16 @@ function shapesOf(list: string | undefined, cluster: boolean, problems: string[]
   });
 }
 
+const isSuite = (word: string): boolean => SUITE_NAMES.some((name) => name === word);
+
+/** Returns the words of `--only` that name neither a suite nor one of these workloads, such as a typo. */
+export function unmatchedWords(
+  { only }: Pick<Options, 'only'>,
+  workloads: readonly string[],
+): string[] {
+  return only.filter((word) => !isSuite(word) && !workloads.some((name) => name.includes(word)));
+}
+
 /** Whether to run a workload of a suite; without a workload, whether the suite as a whole is named. */
 export function isChosen(
   { only }: Pick<Options, 'only'>,
@@ -263,6 +279,5 @@ export function isChosen(
   workload?: string,
 ): boolean {
   if (only.length === 0 || only.includes(suite)) return true;
-  const isSuite = (word: string): boolean => SUITE_NAMES.some((name) => name === word);
   return workload !== undefined && only.some((word) => !isSuite(word) && workload.includes(word));
 }

@@ -27,6 +27,7 @@ import { checkFalseAlarms } from './suites/false-alarms.js';
 import { compareFirstSeconds } from './suites/first-second.js';
 import { compareIdleCosts } from './suites/idle.js';
 import { compareKubernetes } from './suites/kubernetes.js';
+import { compareLargeValues } from './suites/large-values.js';
 import { compareReadiness } from './suites/ready.js';
 import { requestWorkloads } from './suites/requests.js';
 import { compareOnNewProcesses, shapeWorkloads, warmUp } from './suites/shapes.js';
@@ -94,6 +95,7 @@ export class Run {
     if (options.only.includes('sick-member')) await this.#sickMember();
     if (options.only.includes('control-plane-stall')) await this.#controlPlaneStall();
     if (options.only.includes('false-alarms')) await this.#falseAlarms();
+    if (options.only.includes('large-values')) await this.#largeValues();
     if (members > 1) {
       if (options.only.includes('zookeeper'))
         this.notes.push('zookeeper: not measured, the suite needs --members 1');
@@ -246,6 +248,15 @@ export class Run {
     await this.#guarded('snapshot', async () => {
       const open = (name: Contender): Side => this.#openSide(name);
       this.rows.push(...(await compareSnapshots({ options, reference, open, say })));
+    });
+  }
+
+  #largeValues(): Promise<void> {
+    const { options, say } = this.#context;
+    return this.#guarded('large-values', async () => {
+      const open = (name: Contender, flags: readonly string[]): Side =>
+        this.#openSide(name, 'plain', flags);
+      this.rows.push(...(await compareLargeValues({ options, open, say })));
     });
   }
 

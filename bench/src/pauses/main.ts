@@ -1,13 +1,9 @@
 /** `pnpm --filter @kv/bench pauses`: the longest pauses of a member, as a table. Ends with code 1 if one is above the bound. */
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 import { describeMachine } from '../machine.js';
+import { positive } from '../positive.js';
 import { figure, markdownTable } from '../report.js';
 import { measurePauses } from './measure.js';
-
-function positive(text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Not a whole number above 0.');
-  return Number(text);
-}
 
 const { keys, rate, bound, port } = new Command('pnpm --filter @kv/bench pauses')
   .description(

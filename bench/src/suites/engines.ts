@@ -1,6 +1,6 @@
 /** One member on one storage engine: what it does in a second, and what that takes. */
 import { CompactionRequest, kvService } from '@kv/proto';
-import { loadLarge } from '../large-values.js';
+import { LARGE_VALUE_BYTES, loadLarge } from '../large-values.js';
 import { loadByPuts, readScattered } from '../loader.js';
 import { diskBytes, residentBytes } from '../measured-member.js';
 import type { Side } from '../side.js';
@@ -8,7 +8,6 @@ import type { Side } from '../side.js';
 const CROWD = { connections: 100, streams: 1 };
 const BULK = { connections: 10, streams: 100 };
 const MEBIBYTE = 1024 * 1024;
-const LARGE_BYTES = 100_000;
 
 /** By the name of the figure, with its unit. */
 export type EngineFigures = Readonly<Record<string, number>>;
@@ -25,7 +24,7 @@ export async function measureEngine(side: Side, keys: number): Promise<EngineFig
   await side.stop();
   const restartMs = await side.start();
   const reads = await readScattered(side, keys, Math.ceil(keys / 4), BULK);
-  const large = await loadLarge(side, { count: 3000, valueBytes: LARGE_BYTES });
+  const large = await loadLarge(side, 3000);
   return {
     'puts/s, 100 connections': puts.perSecond,
     '– p99, ms': puts.p99Ms ?? Number.NaN,
@@ -35,7 +34,7 @@ export async function measureEngine(side: Side, keys: number): Promise<EngineFig
     'compaction, ms': compactionMs,
     'restart, ms': restartMs,
     'reads/s of scattered keys': reads.perSecond,
-    'puts of 100 kB, MB/s': (large.perSecond * LARGE_BYTES) / 1e6,
+    'puts of 100 kB, MB/s': (large.perSecond * LARGE_VALUE_BYTES) / 1e6,
     '– p99 of them, ms': large.p99Ms ?? Number.NaN,
   };
 }
@@ -49,33 +48,4 @@ async function compact(side: Side): Promise<number> {
     CompactionRequest.create({ revision, physical: true }),
   );
   return performance.now() - startedMs;
-}
-
-/** Only large values, `gibibytes` of them, or as many as fit into the time. */
-export async function measureHuge(
-  side: Side,
-  gibibytes: number,
-  msMax: number,
-): Promise<EngineFigures> {
-  await side.start();
-  let peakBytes = 0;
-  const look = (): void => {
-    peakBytes = Math.max(peakBytes, residentBytes(side.leader));
-  };
-  const looking = setInterval(look, 500);
-  try {
-    const count = Math.ceil((gibibytes * 2 ** 30) / LARGE_BYTES);
-    const load = await loadLarge(side, { count, valueBytes: LARGE_BYTES, msMax });
-    look();
-    return {
-      'GB written': (load.count * LARGE_BYTES) / 1e9,
-      'puts of 100 kB/s': load.perSecond,
-      'p50, ms': load.p50Ms ?? Number.NaN,
-      'p99, ms': load.p99Ms ?? Number.NaN,
-      'peak memory, MiB': peakBytes / MEBIBYTE,
-      'disk, MiB': diskBytes(side.leader) / MEBIBYTE,
-    };
-  } finally {
-    clearInterval(looking);
-  }
 }
