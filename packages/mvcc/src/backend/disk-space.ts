@@ -41,8 +41,6 @@ export async function freeBytesOf(folder: string): Promise<number | undefined> {
 export interface CopyRoom {
   /** Reports the size that the copy has reached, so that only the remainder stays reserved. */
   written(bytes: number): void;
-  /** The size that the copy has reached. It can exceed the reservation, which is only the size of the store. */
-  readonly reached: () => number;
   /** Ends the reservation, when the copy is complete or cancelled. Idempotent. */
   release(): void;
 }
@@ -82,11 +80,8 @@ export class DiskSpace {
         `${this.#folder}: no space left on device for a copy of the store: ${NO_INODES}`,
       );
     }
-    let reached = 0;
     const room: CopyRoom = {
-      reached: () => reached,
       written: (size) => {
-        reached = size;
         this.#promised.set(room, Math.max(0, bytes - size));
       },
       release: () => {

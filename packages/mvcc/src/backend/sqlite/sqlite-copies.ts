@@ -148,6 +148,12 @@ export class SqliteCopies {
   ): Promise<void> {
     signal.throwIfAborted();
     const room = await this.#space.take(bytes);
+    // The copy can outgrow its reservation, which is only the size of the store.
+    let reached = 0;
+    const written = (size: number): void => {
+      reached = size;
+      room.written(size);
+    };
     let target: string | undefined;
     let flusher: Flusher | undefined;
     let file: CopyFile | undefined;
@@ -155,7 +161,7 @@ export class SqliteCopies {
       const path = (target = await this.#createFile());
       if (bytes >= LARGE_COPY_BYTES_MIN) flusher = new Flusher(path);
       const check = async (): Promise<void> => {
-        const problem = this.#stopped ?? (await this.#space.shortage(bytes, room.reached()));
+        const problem = this.#stopped ?? (await this.#space.shortage(bytes, reached));
         if (problem !== undefined) throw problem;
         signal.throwIfAborted();
         await flusher?.next();
@@ -164,12 +170,12 @@ export class SqliteCopies {
         if (file === undefined) offer((file = new CopyFile(path, outline.bytes)), outline.rows);
         return file;
       };
-      const onGrown = (written: number, outline: CopyOutline): void => {
+      const onGrown = (size: number, outline: CopyOutline): void => {
         // The last part is held back until the worker has finished all of its checks.
-        if (written < outline.bytes) offered(outline).allow(written);
+        if (size < outline.bytes) offered(outline).allow(size);
       };
       const isEarly = bytes >= (form?.earlyBytesMin ?? Infinity);
-      const plan = { form, room, check, ...(isEarly && { onGrown }) };
+      const plan = { form, room: { ...room, written }, check, ...(isEarly && { onGrown }) };
       const found = await write(this.#path, path, rows, plan);
       // Verify the finished copy instead of the live database. The copy is what will be sent, and the read transaction
       // on the live database ends sooner.
