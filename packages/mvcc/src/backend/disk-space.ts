@@ -102,7 +102,7 @@ export class DiskSpace {
     if (free === undefined || free >= kept) return undefined;
     const outgrown =
       reached > bytes
-        ? `. The copy takes at least ${mebibytes(reached)}, which is more than the store, because it holds all values uncompressed`
+        ? `. The copy takes at least ${mebibytes(reached)}, which is more than the store, because its file format differs and has no compression`
         : '';
     return new MvccError(
       'disk-full',
