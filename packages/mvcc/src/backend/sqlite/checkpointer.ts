@@ -19,6 +19,7 @@ import { invariant } from '@kv/wire';
 import { MvccError } from '../../errors.js';
 import { engineError } from './sqlite-errors.js';
 import { WorkerHost } from './worker-host.js';
+import type { Checkpointed, WorkerReply } from './worker-protocol.js';
 
 /**
  * If a long read transaction has kept this many bytes in SQLite's WAL, they count as a backlog. Checkpointing and
@@ -41,13 +42,24 @@ interface Moved {
   readonly wasBusy: boolean;
 }
 
+/** What a checkpoint needs from its backend. */
+export interface CheckpointedBackend {
+  /** Called before and after a move. The backend must not keep a read transaction open in between. */
+  onMoving(isMoving: boolean): void;
+  /** Resolves when the writer thread has written all transactions that it has received so far. */
+  writerIdle(): Promise<void> | undefined;
+  /** Lets the writer thread make a move, which saves the memory of the storage worker. The result is undefined if it declines. */
+  moveInWriter(): Promise<Checkpointed | undefined> | undefined;
+}
+
 export class Checkpointer {
   readonly #path: string;
   readonly #pageBytes: number;
   readonly #logBytesMax: number;
-  readonly #onMoving: (isMoving: boolean) => void;
-  readonly #writerIdle: () => Promise<void> | undefined;
+  readonly #backend: CheckpointedBackend;
   #worker: WorkerHost | undefined;
+  /** Resolves when the workers that were stopped have exited. Never rejects. */
+  #stoppedWorkers: Promise<unknown> | undefined;
   #log: FileHandle | undefined;
   /**
    * A file descriptor of the database. Closing it drops every lock that this process holds on the file, including
@@ -61,20 +73,8 @@ export class Checkpointer {
   #hasBacklog = false;
   #closed = false;
 
-  /**
-   * `onMoving` is called before and after WAL frames are moved into the database file, and the backend must not keep a
-   * read transaction open in between. `writerIdle` resolves when the writer thread has written all transactions that it
-   * has received so far.
-   */
-  constructor(
-    path: string,
-    pageBytes: number,
-    logBytesMax: number,
-    onMoving: (isMoving: boolean) => void = () => undefined,
-    writerIdle: () => Promise<void> | undefined = () => undefined,
-  ) {
-    this.#writerIdle = writerIdle;
-    this.#onMoving = onMoving;
+  constructor(path: string, pageBytes: number, logBytesMax: number, backend: CheckpointedBackend) {
+    this.#backend = backend;
     this.#path = path;
     this.#pageBytes = pageBytes;
     this.#logBytesMax = logBytesMax;
@@ -103,10 +103,21 @@ export class Checkpointer {
     return this.#next;
   }
 
+  /** Frees the memory of the storage worker, which first finishes its move. A later move starts another if it needs one. */
+  stopWorker(): void {
+    const worker = this.#worker;
+    if (worker === undefined || this.#closed) return;
+    this.#worker = undefined;
+    this.#stoppedWorkers = Promise.allSettled([this.#stoppedWorkers, worker.close()]).then(
+      () => undefined,
+    );
+  }
+
   /** Waits for a running checkpoint and ends the worker. */
   async close(): Promise<void> {
     this.#closed = true;
     await (this.#next ?? this.#running)?.catch(() => undefined);
+    await this.#stoppedWorkers;
     await this.#worker?.close();
     await this.#log?.close();
     this.#worker = undefined;
@@ -211,22 +222,21 @@ export class Checkpointer {
    */
   async #move(): Promise<Moved> {
     try {
-      this.#onMoving(true);
+      this.#backend.onMoving(true);
       for (let attempt = 1; ; attempt++) {
         const moved = await this.#moveOnce();
         if ((moved.left === 0 && !moved.wasBusy) || attempt === MOVE_ATTEMPTS_MAX) return moved;
         // Wait for the writer thread before trying the checkpoint again, because it also holds a read lock while it
         // works. If it was descheduled then, immediate retries would all be blocked by the same read.
-        await this.#writerIdle();
+        await this.#backend.writerIdle();
       }
     } finally {
-      this.#onMoving(false);
+      this.#backend.onMoving(false);
     }
   }
 
   async #moveOnce(): Promise<Moved> {
-    this.#worker ??= new WorkerHost(this.#path);
-    const reply = await this.#worker.ask({ type: 'checkpoint' });
+    const reply = (await this.#backend.moveInWriter()) ?? (await this.#moveInWorker());
     invariant(reply.type === 'checkpointed', 'a checkpoint is answered by one', {
       reply: reply.type,
     });
@@ -236,5 +246,10 @@ export class Checkpointer {
       left: Math.max(0, logFrames - movedFrames),
       wasBusy: logFrames < 0,
     };
+  }
+
+  #moveInWorker(): Promise<WorkerReply> {
+    this.#worker ??= new WorkerHost(this.#path);
+    return this.#worker.ask({ type: 'checkpoint' });
   }
 }

@@ -5,7 +5,7 @@
 import type { Checkpointer } from './checkpointer.js';
 import { flush } from './large-copies.js';
 
-export class FileSync implements Pick<Checkpointer, 'run' | 'gate' | 'close' | 'release'> {
+export class FileSync implements Pick<Checkpointer, keyof Checkpointer> {
   readonly #path: string;
 
   constructor(path: string) {
@@ -23,6 +23,10 @@ export class FileSync implements Pick<Checkpointer, 'run' | 'gate' | 'close' | '
 
   release(): void {
     // No file descriptor stays open between syncs, so there is nothing to release.
+  }
+
+  stopWorker(): void {
+    // Syncs need no worker.
   }
 
   gate(): undefined {

@@ -79,7 +79,7 @@ const PROBLEMS_MAX = 100;
 export class SqliteBackend extends SqliteContents implements Backend {
   readonly #lock: LockFile | undefined;
   readonly #options: SqliteBackendOptions;
-  readonly #checkpointer: Pick<Checkpointer, 'run' | 'gate' | 'close' | 'release'>;
+  readonly #checkpointer: Checkpointer | FileSync;
   /** The snapshot files of this database, and of the databases that it has replaced since the store was opened. */
   readonly #copies: SqliteCopies;
   /**
@@ -113,16 +113,14 @@ export class SqliteBackend extends SqliteContents implements Backend {
     this.#copies = copies;
     this.#checkpointer = isDraft
       ? new FileSync(this.name)
-      : new Checkpointer(
-          this.name,
-          connection.pageBytes,
-          logBytesMax,
-          (isMoving) => {
+      : new Checkpointer(this.name, connection.pageBytes, logBytesMax, {
+          onMoving: (isMoving) => {
             connection.holdsReads = !isMoving;
             if (isMoving) this.lookAgain();
           },
-          () => this.writer?.idle(),
-        );
+          writerIdle: () => this.writer?.idle(),
+          moveInWriter: () => this.calmWriter?.checkpoint(),
+        });
   }
 
   /**
@@ -257,6 +255,12 @@ export class SqliteBackend extends SqliteContents implements Backend {
     // The current read transaction would go on looking pages up in the WAL, so end it. The next one reads the database
     // file.
     this.moved(left);
+  }
+
+  override trimMemory(): void {
+    super.trimMemory();
+    this.calmWriter?.trimMemory();
+    if (this.calmWriter !== undefined) this.#checkpointer.stopWorker();
   }
 
   isGone(): boolean {

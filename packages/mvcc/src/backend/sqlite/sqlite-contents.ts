@@ -46,8 +46,10 @@ export class SqliteContents {
    * ended its read transaction to see the newest commit.
    */
   #seenForgotten = 0;
-  /** What has been written since the last writer thread stopped. Undefined if the load no longer starts or stops one. */
+  /** What has been written since the last writer thread stopped. Undefined if the load no longer starts or stops a thread. */
   #load: WriteLoad | undefined;
+  /** Whether the store has been busy since `trimMemory` last found it calm. */
+  #wasBusy = false;
   /** Whether the writer thread should stop as soon as it has written everything. */
   #isWriterSpare = false;
   /** Resolves when the writer threads that were stopped have exited. Never rejects. */
@@ -86,9 +88,9 @@ export class SqliteContents {
   }
 
   writeInThread(): Promise<void> | undefined {
-    if (this.#load === undefined || this.#plan.bytesMin === Infinity) return this.writerStart;
+    if (this.keepsWriter || this.#load === undefined || this.#plan.bytesMin === Infinity)
+      return this.writerStart;
     this.keepsWriter = true;
-    this.#load = undefined;
     this.#isWriterSpare = false;
     if (this.writer === undefined) this.#startWriter();
     this.writerStart = this.writer?.started.then(() => {
@@ -115,7 +117,10 @@ export class SqliteContents {
 
   commit(): void {
     const isBusy = this.#load?.committed(performance.now()) === true;
-    if (isBusy) this.#isWriterSpare = false;
+    if (isBusy) {
+      this.#wasBusy = true;
+      this.#isWriterSpare = false;
+    }
     if (this.#changes !== undefined) {
       this.#changes = undefined;
       // End the read transaction: SQLite can restart its WAL only while no connection reads an older state.
@@ -274,8 +279,17 @@ export class SqliteContents {
   trimMemory(): void {
     const { connection } = this;
     connection.attempt('freeing its cache', () => connection.database.pragma('shrink_memory'));
-    this.#isWriterSpare = this.#load?.isCalm() === true && this.writer !== undefined;
+    const isCalm = this.#load?.isCalm() === true;
+    if (isCalm) this.#wasBusy = false;
+    this.#isWriterSpare = isCalm && this.writer !== undefined && !this.keepsWriter;
     if (this.#isWriterSpare) this.#stopSpareWriter();
+  }
+
+  /** The writer thread of `writeInThread`, while it has so little to write that it can run the checkpoints too. */
+  protected get calmWriter(): WriterHost | undefined {
+    return this.keepsWriter && !this.#wasBusy && this.writer?.isReady === true
+      ? this.writer
+      : undefined;
   }
 
   /** Waits until the writer thread has written everything, and until every writer thread has exited. */

@@ -68,11 +68,15 @@ export type WorkerRequest =
   | { readonly type: 'heads-more' }
   | { readonly type: 'close' };
 
+/** The number of frames that the WAL had when a checkpoint began, and how many of them are now in the database file. */
+export interface Checkpointed {
+  readonly type: 'checkpointed';
+  readonly logFrames: number;
+  readonly movedFrames: number;
+}
+
 export type WorkerReply =
-  /**
-   * The number of frames that the WAL had when the checkpoint began, and how many of them are now in the database file.
-   */
-  | { readonly type: 'checkpointed'; readonly logFrames: number; readonly movedFrames: number }
+  | Checkpointed
   /** The copy is not complete yet, and has reached this size. With an `outline`, those bytes will not change again. */
   | { readonly type: 'exporting'; readonly bytes: number; readonly outline?: CopyOutline }
   /** The database copy is complete. `rows` are the values that the requested bucket rows have in it. */

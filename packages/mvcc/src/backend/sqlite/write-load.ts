@@ -1,6 +1,7 @@
 /**
  * Decides when the writer thread is worth its cost. Starting it takes about 100 ms of CPU time and 7 MiB, and it is woken for every
- * transaction. A store that takes a few writes a second is better off without it, above all under a CPU limit.
+ * transaction. A store that takes a few writes a second is better off without it, above all under a CPU limit. A store that keeps its
+ * writer thread decides in the same way whether checkpoints get a thread of their own.
  */
 
 const WINDOW_MS = 1000;
@@ -28,7 +29,7 @@ export class WriteLoad {
     this.#bytes += bytes;
   }
 
-  /** Counts a commit, and returns whether the writer thread should take over. */
+  /** Counts a commit, and returns whether the store is busy enough for another thread. */
   committed(nowMs: number): boolean {
     if (nowMs - this.#window.startMs >= WINDOW_MS) {
       this.#window = { startMs: nowMs, bytesBefore: this.#committedBytes, commits: 0 };
@@ -41,7 +42,7 @@ export class WriteLoad {
     return isBusy && this.#bytes >= this.#bytesMin;
   }
 
-  /** Returns whether so little was written since the previous call that the writer thread should stop. */
+  /** Returns whether so little was written since the previous call that this thread should stop. */
   isCalm(): boolean {
     const { bytesBefore, commits } = this.#period;
     this.#period = { bytesBefore: this.#bytes, commits: 0 };

@@ -12,6 +12,7 @@ import { KUBERNETES_DICTIONARY } from './kubernetes-dictionary.js';
 import { SpareBlocks } from './spare-blocks.js';
 import { engineError } from './sqlite-errors.js';
 import { Unwritten } from './unwritten.js';
+import type { Checkpointed } from './worker-protocol.js';
 import { FAILED_LEFT } from './writer-protocol.js';
 import type { WriterInput, WriterReply, WriterRequest } from './writer-protocol.js';
 
@@ -19,6 +20,8 @@ import type { WriterInput, WriterReply, WriterRequest } from './writer-protocol.
 const UNWRITTEN_BYTES_MAX = 8 * 1024 * 1024;
 /** The same limit for their number, because a transaction that only deletes has almost no bytes. */
 const UNWRITTEN_TRANSACTIONS_MAX = 256;
+/** Transactions wait while the writer thread runs a checkpoint, so it leaves a larger one to the storage worker. */
+const CHECKPOINT_BYTES_MAX = 4 * 1024 * 1024;
 /** Rows are copied into the writer thread's small heap, so a transaction with more than this is sent in several messages. */
 const MESSAGE_ROWS_MAX = 4096;
 /** Enough for all records that can be waiting to be written, even if their blocks are half empty, and for the batch that passes the limit. */
@@ -135,10 +138,27 @@ export class WriterHost {
   /** Runs `Backend.reclaim` after the committed transactions. Its failure changes nothing, so the thread goes on. */
   async reclaim(pagesMax: number): Promise<'more' | 'done'> {
     try {
-      return (await this.#thread.request({ reclaimedPagesMax: pagesMax })) ?? 'done';
+      const reply = await this.#thread.request({ reclaimedPagesMax: pagesMax });
+      return reply === 'more' ? reply : 'done';
     } catch (error) {
       throw engineError(error, this.#path, 'reclaiming space');
     }
+  }
+
+  /** Moves the WAL's frames into the database file. Resolves to undefined if they are too many, or the thread no longer writes. */
+  async checkpoint(): Promise<Checkpointed | undefined> {
+    if (!this.#isReady || this.#closing !== undefined) return undefined;
+    try {
+      const reply = await this.#thread.request({ movedBytesMax: CHECKPOINT_BYTES_MAX });
+      return typeof reply === 'object' ? reply : undefined;
+    } catch (error) {
+      throw engineError(error, this.#path, 'checkpointing');
+    }
+  }
+
+  /** Frees the page cache of the writer thread's connection. */
+  trimMemory(): void {
+    if (this.#closing === undefined) this.#thread.send('trim');
   }
 
   /** Discards the open transaction. */

@@ -1,6 +1,7 @@
 /** The start-up data of the writer thread, and the messages between it and the main thread. */
 import type { MessagePort } from 'node:worker_threads';
 import type { SharedChanges } from './changes.js';
+import type { Checkpointed } from './worker-protocol.js';
 
 export interface WriterInput {
   readonly path: string;
@@ -26,14 +27,19 @@ export interface WriterInput {
 }
 
 /**
- * A transaction to write, a step of a defragmentation, or the request to close the connection. `ping` does nothing; its reply shows that the thread has opened the
- * database.
+ * A transaction to write, a step of a defragmentation, a checkpoint, or the request to close the connection. `ping` does nothing; its reply
+ * shows that the thread has opened the database. `trim` frees its page cache.
  */
 export type WriterRequest =
-  SharedChanges | { readonly reclaimedPagesMax: number } | 'ping' | 'close';
+  | SharedChanges
+  | { readonly reclaimedPagesMax: number }
+  | { readonly movedBytesMax: number }
+  | 'ping'
+  | 'trim'
+  | 'close';
 
-/** Only a step of a defragmentation has a result. */
-export type WriterReply = 'more' | 'done' | undefined;
+/** Only a step of a defragmentation and a checkpoint that was run have a result. */
+export type WriterReply = 'more' | 'done' | Checkpointed | undefined;
 
 /**
  * The value that the shared counter of unwritten transactions (`left`) gets after a failed write. It is so far below

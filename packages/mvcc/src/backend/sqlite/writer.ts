@@ -61,12 +61,25 @@ function giveUp(): void {
   }
 }
 
+/** Moves the WAL's frames into the database file, unless they have more than `bytesMax`. */
+function checkpoint(bytesMax: number): WriterReply {
+  if (connection.unmovedFrames() * connection.pageBytes > bytesMax) return undefined;
+  const [, logFrames, movedFrames] = database
+    .prepare('PRAGMA wal_checkpoint(PASSIVE)')
+    .raw()
+    .get() as [number, number, number];
+  return { type: 'checkpointed', logFrames, movedFrames };
+}
+
 serveRequests((request: WriterRequest): WriterReply => {
   if (request === 'ping') return undefined;
-  if (request === 'close') {
+  if (request === 'trim') database.pragma('shrink_memory');
+  else if (request === 'close') {
     database.close();
     failures.close();
   } else if ('steps' in request) write(request);
-  else if (!hasFailed) return connection.reclaim(request.reclaimedPagesMax);
+  else if (hasFailed) return undefined;
+  else if ('movedBytesMax' in request) return checkpoint(request.movedBytesMax);
+  else return connection.reclaim(request.reclaimedPagesMax);
   return undefined;
 });
