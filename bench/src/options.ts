@@ -151,7 +151,7 @@ function benchCommand(): Command {
     )
     .option(
       '--baseline <program>',
-      'shapes, new-shapes, ready, snapshot, large-values, kubernetes, control-plane: also measures this bin/etcd of another build',
+      'shapes, new-shapes, ready, idle, store, snapshot, large-values, kubernetes, control-plane: also measures this bin/etcd of another build',
     )
     .option(
       '--scenarios <words>',

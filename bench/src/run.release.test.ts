@@ -1,4 +1,4 @@
-/** Goal: the suites of small requests, starts and snapshots yield their rows on both programs. Method: their shortest run. */
+/** Goal: the suites of small requests, starts, a big store and snapshots yield their rows on both programs. Method: their shortest run. */
 import { existsSync } from 'node:fs';
 import { etcdPath, need, needs } from '@kv/harness';
 import { expect, test } from 'vitest';
@@ -14,7 +14,7 @@ test(
   { ...needs(need.etcd(), needTool), timeout: 900_000 },
   async () => {
     const sizes = '--shapes=2x3 --rounds=1 --seconds=0.1 --keys=1000 --port=22440'.split(' ');
-    const parsed = parseOptions(['--only=put 2x3,ready,snapshot', ...sizes]);
+    const parsed = parseOptions(['--only=put 2x3,ready,store,snapshot', ...sizes]);
     if ('problems' in parsed) throw new Error(parsed.problems.join('\n'));
     const generator = toolGenerator(reference.benchmark);
     const run = new Run({ ...parsed, reference, generator, h2load: false, say: () => undefined });
@@ -24,6 +24,7 @@ test(
       'puts on warm processes',
       'puts on new processes',
       'starting and idling',
+      '1,000 keys of 32 B with 256 B',
       'a snapshot of 1,000 keys of 32 B with 256 B',
     ]);
     for (const { name, ours, theirs } of run.rows) {

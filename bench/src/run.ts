@@ -356,7 +356,7 @@ export class Run {
     const { options } = this.#context;
     if (!isChosen(options, 'idle')) return;
     await this.#guarded('idle', async () => {
-      this.rows.push(...(await compareIdleCosts(() => this.#open(), options.rounds)));
+      this.rows.push(...(await compareIdleCosts(options, (name) => this.#openSide(name))));
     });
   }
 
@@ -385,7 +385,7 @@ export class Run {
     const { options, say } = this.#context;
     if (!isChosen(options, 'store')) return;
     await this.#guarded('big store', async () => {
-      this.rows.push(...(await compareStores(() => this.#open(), options, say)));
+      this.rows.push(...(await compareStores(options, (name) => this.#openSide(name), say)));
     });
   }
 

@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { BIN, succeed } from '@kv/harness';
 import type { Comparison } from '../comparison.js';
+import { besideBaseline, contendersOf } from '../contenders.js';
+import type { Contender } from '../contenders.js';
 import { IdleWatchers } from '../idle-watchers.js';
+import type { Options } from '../options.js';
 import { inTurn } from '../rounds.js';
-import type { Setting } from '../rounds.js';
 import type { Side } from '../side.js';
 
 const WATCHERS = 1000;
@@ -15,7 +17,7 @@ const SETTLE_MS = 12_000;
 const IDLE_MS = 20_000;
 const VERSIONS_PER_ROUND = 3;
 
-type Sides = Pick<Setting, 'ours' | 'theirs'>;
+type IdleOptions = Pick<Options, 'rounds' | 'baseline'>;
 const NAMES = { ours: 'ours', theirs: 'theirs' } as const;
 
 function rowOf(name: string, unit: string): Comparison & Values {
@@ -29,7 +31,7 @@ function rowOf(name: string, unit: string): Comparison & Values {
   };
 }
 
-type Values = Record<keyof Sides, { readonly values: number[] }>;
+type Values = Record<keyof typeof NAMES, { readonly values: number[] }>;
 
 async function compareVersions(runs: number): Promise<Comparison> {
   const row = rowOf('etcd --version', 'ms');
@@ -51,29 +53,41 @@ async function idlePercent(side: Side): Promise<number> {
   return (100 * (side.processorMicros() - beforeMicros)) / (1000 * IDLE_MS);
 }
 
-/** Both sides idle at the same time, because neither takes enough of a core to disturb the other. */
-async function compareIdling(open: () => Sides, rounds: number): Promise<Comparison> {
-  const row = rowOf(`idle with ${WATCHERS.toLocaleString('en-US')} watchers`, '% of a core');
-  const sides = open();
-  await using ours = sides.ours;
-  await using theirs = sides.theirs;
-  using watchers = new DisposableStack();
-  for (const side of [ours, theirs]) {
+/** All sides idle at the same time, because none takes enough of a core to disturb the others. */
+async function compareIdling(
+  { rounds, baseline }: IdleOptions,
+  open: (contender: Contender) => Side,
+): Promise<Comparison[]> {
+  await using stack = new AsyncDisposableStack();
+  const measured = new Map<Contender, { readonly side: Side; readonly values: number[] }>();
+  for (const contender of contendersOf({ baseline })) {
+    const side = stack.use(open(contender));
     await side.start();
-    watchers.adopt(await IdleWatchers.open(side, WATCHERS), (opened) => {
-      opened.close();
+    stack.adopt(await IdleWatchers.open(side, WATCHERS), (watchers) => {
+      watchers.close();
     });
+    measured.set(contender, { side, values: [] });
   }
   await delay(SETTLE_MS);
   for (let round = 0; round < rounds; round++) {
-    const [mine, other] = await Promise.all([idlePercent(ours), idlePercent(theirs)]);
-    row.ours.values.push(mine);
-    row.theirs.values.push(other);
+    await Promise.all(
+      [...measured.values()].map(async ({ side, values }) => values.push(await idlePercent(side))),
+    );
   }
-  return row;
+  const of = (contender: Contender): Comparison['ours'] => ({
+    values: measured.get(contender)?.values ?? [],
+  });
+  const name = `idle with ${WATCHERS.toLocaleString('en-US')} watchers`;
+  const row = { ...rowOf(name, '% of a core'), ours: of('ours'), theirs: of('etcd') };
+  if (baseline === undefined) return [row];
+  return [row, { ...row, ...besideBaseline(row.section), theirs: of('baseline') }];
 }
 
-/** `open` creates both sides anew, without starting them. */
-export async function compareIdleCosts(open: () => Sides, rounds: number): Promise<Comparison[]> {
-  return [await compareVersions(VERSIONS_PER_ROUND * rounds), await compareIdling(open, rounds)];
+/** `open` returns a side with an empty store that has not been started. */
+export async function compareIdleCosts(
+  options: IdleOptions,
+  open: (contender: Contender) => Side,
+): Promise<Comparison[]> {
+  const versions = await compareVersions(VERSIONS_PER_ROUND * options.rounds);
+  return [versions, ...(await compareIdling(options, open))];
 }

@@ -1,10 +1,12 @@
 /** A big store: load it, weigh it, restart it, count and read it. Time must grow with the number of keys and no faster. */
 import { RangeRequest, kvService } from '@kv/proto';
 import type { Comparison } from '../comparison.js';
+import { runContest } from '../contenders.js';
+import type { Contender } from '../contenders.js';
 import { keyOf, loadByPuts } from '../loader.js';
-import { loadAverage } from '../machine.js';
 import { diskBytes, residentBytes } from '../measured-member.js';
-import { inTurn } from '../rounds.js';
+import type { Options } from '../options.js';
+import { figure } from '../report.js';
 import type { Side } from '../side.js';
 import { median } from '../statistics.js';
 
@@ -13,10 +15,9 @@ const PAGE_KEYS = 10_000;
 const COUNTS = 20;
 const MEBIBYTE = 1024 * 1024;
 
-/** One side's figures; the load's latencies are those of its puts. */
+/** One side's figures; the load's latency is that of its puts. */
 interface StoreFigures {
   readonly loadPerSecond: number;
-  readonly p50Ms: number;
   readonly p99Ms: number;
   readonly residentMiB: number;
   readonly diskMiB: number;
@@ -127,7 +128,6 @@ async function measure(side: Side, keys: number): Promise<StoreFigures> {
   const pagesMs = await timeList(side, keys, PAGE_KEYS);
   return {
     loadPerSecond: load.perSecond,
-    p50Ms: load.p50Ms ?? Number.NaN,
     p99Ms: load.p99Ms ?? Number.NaN,
     residentMiB,
     diskMiB,
@@ -138,67 +138,30 @@ async function measure(side: Side, keys: number): Promise<StoreFigures> {
   };
 }
 
-function rowsOf(
-  keys: number,
-  ours: readonly StoreFigures[],
-  theirs: readonly StoreFigures[],
-): Comparison[] {
-  const section = `${keys.toLocaleString('en-US')} keys of 32 B with 256 B`;
-  const row = (
-    name: string,
-    unit: string,
-    key: keyof StoreFigures,
-    better: 'more' | 'less' = 'less',
-  ): Comparison => ({
-    section,
-    name,
-    unit,
-    better,
-    ours: { values: ours.map((f) => f[key]) },
-    theirs: { values: theirs.map((f) => f[key]) },
-  });
-  const latencies = (
-    figures: readonly StoreFigures[],
-  ): Pick<Comparison['ours'], 'p50Ms' | 'p99Ms'> => ({
-    p50Ms: figures.map((f) => f.p50Ms),
-    p99Ms: figures.map((f) => f.p99Ms),
-  });
-  const load = row('load by single puts 10x100', 'requests/s', 'loadPerSecond', 'more');
-  return [
-    {
-      ...load,
-      ours: { ...load.ours, ...latencies(ours) },
-      theirs: { ...load.theirs, ...latencies(theirs) },
-    },
-    row('resident memory after the load', 'MiB', 'residentMiB'),
-    row('resident memory after a restart', 'MiB', 'residentAfterRestartMiB'),
-    row('disk', 'MiB', 'diskMiB'),
-    row('restart until a linearizable read is answered', 'ms', 'restartMs'),
-    row('count all', 'ms', 'countMs'),
-    row(`read all in pages of ${PAGE_KEYS.toLocaleString('en-US')}`, 'ms', 'pagesMs'),
-  ];
-}
-
-/** `open` makes both sides anew, not started: each round loads an empty store, one side at a time so that memory and disk are its own. */
-export async function compareStores(
-  open: () => { readonly ours: Side; readonly theirs: Side },
-  options: { readonly keys: number; readonly rounds: number },
+/** `open` returns a side that has not been started. Only one side runs at a time, so that memory and disk are its own. */
+export function compareStores(
+  { keys, rounds, baseline }: Pick<Options, 'keys' | 'rounds' | 'baseline'>,
+  open: (contender: Contender) => Side,
   say: (line: string) => void,
 ): Promise<Comparison[]> {
-  const figures = { ours: [] as StoreFigures[], theirs: [] as StoreFigures[] };
-  for (let round = 0; round < options.rounds; round += 1) {
-    const { ours, theirs } = open();
-    await using _ours = ours;
-    await using _theirs = theirs;
-    for (const side of inTurn({ ours, theirs }, round)) {
-      const load = loadAverage();
-      const measured = await measure(side, options.keys);
-      await side.stop();
-      (side === ours ? figures.ours : figures.theirs).push(measured);
-      say(
-        `big store, round ${String(round + 1)}, load average ${load}: ${side.name} ${measured.loadPerSecond.toFixed(0)} puts/s, restart ${measured.restartMs.toFixed(0)} ms`,
-      );
-    }
-  }
-  return rowsOf(options.keys, figures.ours, figures.theirs);
+  return runContest<keyof StoreFigures>({
+    section: `${figure(keys)} keys of 32 B with 256 B`,
+    rows: [
+      ['loadPerSecond', 'load by single puts 10x100', 'requests/s', 'more'],
+      ['p99Ms', 'p99 of those puts', 'ms'],
+      ['residentMiB', 'resident memory after the load', 'MiB'],
+      ['residentAfterRestartMiB', 'resident memory after a restart', 'MiB'],
+      ['diskMiB', 'disk', 'MiB'],
+      ['restartMs', 'restart until a linearizable read is answered', 'ms'],
+      ['countMs', 'count all', 'ms'],
+      ['pagesMs', `read all in pages of ${figure(PAGE_KEYS)}`, 'ms'],
+    ],
+    headline: 'loadPerSecond',
+    options: { rounds, baseline },
+    say,
+    measure: async (contender) => {
+      await using side = open(contender);
+      return await measure(side, keys);
+    },
+  });
 }
