@@ -10,6 +10,7 @@ import {
   watchService,
 } from '@kv/proto';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { HealthMachine } from './tasks/health/machine.js';
 import { MemoryCluster, type MemoryMember } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 
@@ -213,4 +214,15 @@ it('a survivor that restarts without a quorum is not healthy in its metrics', as
   heal();
   await cluster.clock.advance(3000);
   expect(states()).toContainEqual(['healthy', 1]);
+});
+
+it('a single member judges its health rarely while it idles, but sees a stalled disk at once', async () => {
+  await open(1);
+  using steps = vi.spyOn(HealthMachine.prototype, 'step');
+  await cluster.clock.advance(10_200);
+  expect(steps.mock.calls.length).toBeLessThanOrEqual(21);
+  stall(leader);
+  beginPut(leader, 'k');
+  await cluster.clock.advance(1100);
+  expect(leader.member.health()).toMatchObject({ state: 'degraded', cause: 'disk-stalled' });
 });

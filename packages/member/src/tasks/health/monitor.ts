@@ -32,6 +32,8 @@ export class HealthMonitor {
   #isHandingOver = false;
   #testedLinkMs = -Infinity;
   #steppedMs = Infinity;
+  /** Whether the last step found no other voter. */
+  #isAlone = false;
 
   constructor(context: MemberContext, admission: Pick<Admission, 'setAside'>) {
     const { config, ports, storage, replica } = context;
@@ -71,6 +73,7 @@ export class HealthMonitor {
 
   /** `lateMs` is the delay of the tick's timer. */
   tick(lateMs: number): void {
+    if (this.#canSkip(lateMs)) return;
     this.#step(lateMs);
     if (this.#context.config.stepAside === true) this.#testLink();
   }
@@ -79,6 +82,18 @@ export class HealthMonitor {
   close(): void {
     this.#urgent.close();
     if (this.#context.replica.isWithdrawn) this.#publish(HEALTHY);
+  }
+
+  /**
+   * A single member has only its disk to judge, and a step at every tick would be a sixth of its CPU time while it idles. It still steps
+   * often enough that the machine's last contact with a quorum is recent when a voter is added.
+   */
+  #canSkip(lateMs: number): boolean {
+    if (!this.#isAlone || this.#health !== HEALTHY || lateMs >= this.#limits.unitMs / 2)
+      return false;
+    const { ports, replica } = this.#context;
+    if (replica.disk.logSyncAgeMs > 0 || replica.disk.storeWaitMs > 0) return false;
+    return ports.clock.monotonicMs() - this.#steppedMs < this.#limits.suspectMs;
   }
 
   #awaitsFirstLeader(): boolean {
@@ -102,6 +117,7 @@ export class HealthMonitor {
     const { health, ask, holdsWrites, replacesLeader, handsOver, isUrgent } =
       this.#machine.step(facts);
     this.#steppedMs = facts.nowMs;
+    this.#isAlone = facts.peers.length === 0;
     for (const id of ask) if (!this.#asking.has(id)) void this.#ask(id, facts.nowMs);
     replica.holdProposals(holdsWrites);
     const awaitsContact = holdsWrites || (isLinkCause(health.cause) && !health.isAside);
