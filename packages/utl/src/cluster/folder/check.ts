@@ -53,7 +53,7 @@ export async function survey(draft: Draft, others: readonly MemberAddress[] = []
 }
 
 const waysOn = (draft: Draft): string =>
-  `to keep the old cluster, run \`${draft.command('restore', '--cancel')}\`. To restore, stop all old members, and install each with --set-aside-data. A stopped practice cluster then needs \`kvutl cluster run\`. The restored members wait until all are installed, and \`kvctl doctor\` names the missing ones.`;
+  `to keep the old cluster, run \`${draft.command('restore', '--cancel')}\`. To restore, stop all old members, and install each with --set-aside-data. A stopped practice cluster then needs \`${draft.command('run')}\`. The restored members wait until all are installed, and \`kvctl doctor\` names the missing ones.`;
 
 export function requireNoRestore(draft: Draft, { description, views }: Survey): void {
   if (description.beforeRestore === undefined) return;

@@ -180,7 +180,7 @@ it("forgets an earlier restore point, and the copies of the backup's key once th
   await expectRefusal(world, finishRestore, 'does not respond');
   await expect(world.run(finishRestore)).rejects.toHaveProperty(
     'cause.message',
-    expect.stringContaining('practice cluster then needs `kvutl cluster run`'),
+    expect.stringContaining('practice cluster then needs `kvutl cluster run prod`'),
   );
   expect(await world.run(renew)).toContain('restore prod --cancel');
   expect(world.read('m1/restore.key')).toBe(world.read('backup.key'));

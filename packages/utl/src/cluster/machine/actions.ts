@@ -128,14 +128,14 @@ async function installAll(utility: Utility): Promise<void> {
     const copy = readMemberCopy(folder);
     const machine = machineOf(folder, utility, isForeground);
     if (!isForeground && !machine.isPractice) requireService(machine);
-    plans.push(await planInstall(copy, machine, flags.bool('set-aside-data')));
+    plans.push({ folder, plan: await planInstall(copy, machine, flags.bool('set-aside-data')) });
   }
-  for (const plan of plans) await checkSettings(plan);
-  for (const plan of plans) {
+  for (const { plan } of plans) await checkSettings(plan);
+  for (const { folder, plan } of plans) {
     await applyPlan(plan, print);
     if (isForeground || plan.machine.service.isAvailable())
       await startMember(plan.machine, utility);
-    else print('It will start with "kvutl cluster run".');
+    else print(`It will start with "kvutl cluster run ${quoted(dirname(followLinks(folder)))}".`);
   }
 }
 
