@@ -95,7 +95,7 @@ describe('a copy', () => {
   });
 
   it.each([
-    [70, /are free\. The copy takes at least 70\.0 MiB, which is more than the store/],
+    [70, /are free\. The copy had reached 70\.0 MiB by then.*the member's disk/],
     [1, /are free$/],
   ])(
     'that is given up at %i MiB names that size if the store is smaller',

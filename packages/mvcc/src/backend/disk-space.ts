@@ -102,7 +102,8 @@ export class DiskSpace {
     if (free === undefined || free >= kept) return undefined;
     const outgrown =
       reached > bytes
-        ? `. The copy takes at least ${mebibytes(reached)}, which is more than the store, because its file format differs and has no compression`
+        ? `. The copy had reached ${mebibytes(reached)} by then, and was deleted. It can need several times the size of the store, because its ` +
+          "file format has no compression. Make more room on the member's disk, or use another member"
         : '';
     return new MvccError(
       'disk-full',
