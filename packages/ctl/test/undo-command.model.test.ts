@@ -36,6 +36,8 @@ class ModelServer {
   readonly store = new ModelStore();
   /** The keys that other clients, or the end of a lease, have changed since the first run began. */
   readonly disturbed = new Set<string>();
+  /** The keys that the end of a lease has deleted. */
+  readonly expired = new Set<string>();
   /** The keys that `undo` has written, in order. */
   readonly written: string[] = [];
   /** The revision at which the plan in use was made. */
@@ -110,8 +112,11 @@ class ModelServer {
     }
     const [lease] = store.leases;
     if (lease !== undefined && random(30) === 0) {
-      for (const pair of store.at().values())
-        if (pair.lease === lease) this.disturbed.add(pair.key);
+      for (const pair of store.at().values()) {
+        if (pair.lease !== lease) continue;
+        this.disturbed.add(pair.key);
+        this.expired.add(pair.key);
+      }
       store.expire(lease);
     }
   }
@@ -149,6 +154,7 @@ class ModelServer {
 interface Line {
   readonly key?: string;
   readonly write?: boolean;
+  readonly after?: unknown;
   readonly outcome?: string;
   readonly result?: string;
   readonly written?: number;
@@ -215,7 +221,7 @@ test('undo reports what it wrote, harms no other client, and finishes when it is
       const result = await run(server, [...words, ...skipping], random(8) === 0);
       ({ isDone } = result);
       expect(server.violations).toEqual([]);
-      checkReport(result.lines, server.written.slice(start), server.written);
+      checkReport(result.lines, server.written.slice(start), server);
       seen.unknown += result.lines.at(-1)?.unknown ?? 0;
     }
     for (const key of new Set([...before.keys(), ...target.keys()])) {
@@ -228,12 +234,8 @@ test('undo reports what it wrote, harms no other client, and finishes when it is
   expect(Math.min(...Object.values(seen))).toBeGreaterThan(0);
 });
 
-/** `now` are the keys that this run has written, and `ever` those of all runs. */
-function checkReport(
-  lines: readonly Line[],
-  now: readonly string[],
-  ever: readonly string[],
-): void {
+/** `now` are the keys that this run has written. */
+function checkReport(lines: readonly Line[], now: readonly string[], server: ModelServer): void {
   if (lines.length === 0) return;
   const planned = lines.flatMap(({ key, write }) => (write === true ? [key ?? ''] : []));
   expect(now).toEqual(planned.filter((key) => now.includes(key)));
@@ -244,7 +246,13 @@ function checkReport(
   }
   expect(written + unwritten + unknown).toBe(planned.length);
   expect(now.length).toBeLessThanOrEqual(written + unknown);
-  expect(written).toBeLessThanOrEqual(planned.filter((key) => ever.includes(key)).length);
+  // A planned deletion also counts as written if the end of a lease has made it first.
+  const made = lines.filter(
+    ({ key = '', write, after }) =>
+      write === true &&
+      (server.written.includes(key) || (after === undefined && server.expired.has(key))),
+  );
+  expect(written).toBeLessThanOrEqual(made.length);
   for (const { key, outcome } of lines)
     if (outcome === 'not_written') expect(now).not.toContain(key);
 }
