@@ -58,7 +58,7 @@ describe('a copy', () => {
     await expect(store.exportImage()).rejects.toMatchObject({
       code: 'disk-full',
       message: expect.stringMatching(
-        /no space left on device .* takes 4\.\d MiB, 40\.\d MiB must stay free .* 5\.0 MiB are free/,
+        /no space left on device .* takes 4\.\d MiB, 40\.\d MiB must stay free .* 5\.0 MiB are free\. .* at least 4[01] MiB more$/,
       ) as string,
     });
     expect(copies()).toEqual([]);
@@ -94,23 +94,19 @@ describe('a copy', () => {
     await store.close();
   });
 
-  it.each([
-    [70, /are free\. The copy had reached 70\.0 MiB by then.*the member's disk/],
-    [1, /are free$/],
-  ])(
-    'that is given up at %i MiB names that size if the store is smaller',
-    async (size, message) => {
-      let free = 90 * MIB;
-      const copies = new SqliteCopies(path(), () => Promise.resolve(free));
-      const write: WriteCopy = async (_path, _target, _rows, { room, check }) => {
-        room.written(size * MIB);
-        free = 10 * MIB;
-        await check();
-        return [];
-      };
-      await expect(copies.make(2 * MIB, [], undefined, undefined, write)).rejects.toThrow(message);
-    },
-  );
+  it.each([70, 1])('that is given up at %i MiB names that size, and the remedy', async (size) => {
+    let free = 90 * MIB;
+    const copies = new SqliteCopies(path(), () => Promise.resolve(free));
+    const write: WriteCopy = async (_path, _target, _rows, { room, check }) => {
+      room.written(size * MIB);
+      free = 10 * MIB;
+      await check();
+      return [];
+    };
+    await expect(copies.make(2 * MIB, [], undefined, undefined, write)).rejects.toThrow(
+      new RegExp(`had reached ${size}\\.0 MiB by then.*more room on the member's disk`),
+    );
+  });
 
   it('is given up while it is written, as soon as the member needs the space', async () => {
     const { disk, store, copies } = await storeOf(40);

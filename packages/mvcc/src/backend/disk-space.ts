@@ -71,7 +71,8 @@ export class DiskSpace {
       throw new MvccError(
         'disk-full',
         `${this.#folder}: no space left on device for a copy of the store: it takes ${mebibytes(bytes)}${beside}, ` +
-          `${mebibytes(kept)} must stay free for the member itself, and ${mebibytes(free)} are free`,
+          `${mebibytes(kept)} must stay free for the member itself, and ${mebibytes(free)} are free. ` +
+          `The member's disk needs at least ${Math.ceil((bytes + others + kept - free) / MIB)} MiB more`,
       );
     }
     if (lacksInodes(this.#folder)) {
@@ -94,21 +95,17 @@ export class DiskSpace {
 
   /**
    * Returns an error if a copy of this size must be deleted because the member needs the space, and otherwise
-   * undefined. If the copy has `reached` a larger size, the error says so, because nothing shows that once the copy is deleted.
+   * undefined. The error names the size that the copy has `reached`, because nothing shows that once the copy is deleted.
    */
   async shortage(bytes: number, reached: number = bytes): Promise<MvccError | undefined> {
     const free = await this.#freeBytes(this.#folder);
     const kept = keptBytes(bytes);
     if (free === undefined || free >= kept) return undefined;
-    const outgrown =
-      reached > bytes
-        ? `. The copy had reached ${mebibytes(reached)} by then, and was deleted. It can need several times the size of the store, because its ` +
-          "file format has no compression. Make more room on the member's disk, or use another member"
-        : '';
     return new MvccError(
       'disk-full',
       `${this.#folder}: no space left on device for a copy of the store: the copy was abandoned, because ${mebibytes(kept)} must stay ` +
-        `free for the member itself, and ${mebibytes(free)} are free${outgrown}`,
+        `free for the member itself, and ${mebibytes(free)} are free. The copy had reached ${mebibytes(reached)} by then, and was deleted. ` +
+        "A copy has no compression, so it can need several times the size of the store. Make more room on the member's disk, or use another member",
     );
   }
 }
