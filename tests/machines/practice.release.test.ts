@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { appendFileSync, existsSync, readFileSync, renameSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { parseEnv } from 'node:util';
 import {
   eventually,
   freePortRange,
@@ -179,3 +180,35 @@ test(
     await user.cluster('stop cluster');
   },
 );
+
+test('restores a snapshot file while it is stopped, by following the errors', options, async () => {
+  using user = await laptop();
+  await user.cluster(`run --background --port=${user.port}`);
+  await user.kvctl('put greeting hello');
+  await user.kvctl(`snapshot save saved.db`);
+  await user.kvctl('put greeting later');
+  for (const flags of ['--from=saved.db', `--from=${join(user.path, 'saved.db')} --skip-check`])
+    await expect(user.cluster(`restore cluster ${flags}`)).rejects.toThrow(/is a file.*by-hand/s);
+  await user.cluster('stop cluster');
+  await user.cluster('wipe m1 m2 m3 --set-aside-data');
+  for (const name of ['m1', 'm2', 'm3']) {
+    const settings = parseEnv(readFileSync(join(user.path, 'cluster', name, 'etcd.env'), 'utf8'));
+    const flags = [
+      `--name=${name}`,
+      `--data-dir=cluster/machines/${name}/data`,
+      `--initial-advertise-peer-urls=${settings['ETCD_INITIAL_ADVERTISE_PEER_URLS']}`,
+      `--initial-cluster=${settings['ETCD_INITIAL_CLUSTER']}`,
+      `--initial-cluster-token=${settings['ETCD_INITIAL_CLUSTER_TOKEN']}`,
+      '--bump-revision=1000000000',
+      '--mark-compacted',
+    ];
+    await succeed(KVUTL, ['snapshot', 'restore', 'saved.db', ...flags], { cwd: user.path });
+  }
+  await expect(user.cluster('run --background')).rejects.toThrow('--adopt-data');
+  await expect(user.cluster('start m1 m2 m3 --adopt-data')).rejects.toThrow(
+    /not running\. Start it with "kvutl cluster run \S*cluster"/,
+  );
+  await user.cluster('run --background');
+  expect(await user.kvctl('get greeting')).toContain('hello');
+  await user.cluster('stop cluster');
+});

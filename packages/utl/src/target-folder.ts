@@ -3,11 +3,12 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { exists, followLinks, isInside, STAGING_NAME } from '@kv/mvcc/offline';
 import { isKeptOriginal } from '@kv/snapshot';
+import { SET_ASIDE } from './cluster/machine/files.js';
 import { failure, Hint } from './utility.js';
 
 /**
  * Throws `message`, with a hint that gives the reason, unless a member can be put into `folder`.
- * A fresh ext4 volume has `lost+found`, and what a takeover has kept of etcd must never block
+ * A fresh ext4 volume has `lost+found`, and what a takeover has kept of etcd or `kvutl cluster` has set aside must never block
  * a recovery. `other` is a second target of the same command, which may lie inside this one and is checked on its own.
  */
 export function checkTarget(folder: string, message: string, other?: string): void {
@@ -17,6 +18,7 @@ export function checkTarget(folder: string, message: string, other?: string): vo
     name === 'lost+found' ||
     name === STAGING_NAME ||
     isKeptOriginal(name) ||
+    name.startsWith(SET_ASIDE) ||
     (name === 'member' && !exists(followLinks(join(real, name)))) ||
     (name !== 'member' && other !== undefined && isInside(join(real, name), followLinks(other)));
   let name: string | undefined;

@@ -1,11 +1,12 @@
 /** Reads the command lines of the folder's commands, and prints their reports. */
+import { statSync } from 'node:fs';
 import { readSecretKeys } from '@kv/age';
 import { errorOf } from '@kv/base';
 import { readSecretFile } from '@kv/base/secrets';
 import { ExitCode } from '@kv/ctl';
 import { fromText, toText, type FlagSet } from '@kv/ctl/grammar';
 import { textOfFile } from '@kv/wire';
-import { failure, type UtilityCommand } from '../../utility.js';
+import { failure, Hint, type UtilityCommand } from '../../utility.js';
 import type { Credentials } from '../certificates/index.js';
 import { backupKeyWarnings } from './check.js';
 import type { Draft } from './draft.js';
@@ -86,6 +87,22 @@ const RESTORE_FLAGS = [
   'finish',
 ];
 
+/** Not even --skip-check may let a file pass, because the members would fail only after they have set their data aside. */
+function refuseSnapshotFile(from: string): void {
+  try {
+    if (!statSync(from).isFile()) return;
+  } catch {
+    // It may be a bucket, or a folder that only the members can read.
+    return;
+  }
+  throw failure(
+    `${from} is a file, but --from takes the folder or the bucket of a continuous backup`,
+    new Hint(
+      'to restore a snapshot file, follow "Restore a snapshot or a backup" in docs/guides/by-hand.md.',
+    ),
+  );
+}
+
 const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
   init: async (draft, members, flags) =>
     init(draft, {
@@ -125,6 +142,8 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
         throw failure('--cancel and --finish take only the folder');
       return flags.bool('cancel') ? cancelRestore(draft) : finishRestore(draft);
     }
+    const from = textOf(flags, 'from');
+    if (from !== undefined) refuseSnapshotFile(from);
     const at = textOf(flags, 'at');
     (await import('../../continuous-backup.js')).parseRestoreQuery(at ?? '');
     const keys = await readSecretKeys(listOf(flags, 'identity'));
@@ -132,7 +151,7 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
       members,
       at,
       history: textOf(flags, 'history'),
-      from: textOf(flags, 'from'),
+      from,
       backup: textOf(flags, 'backup'),
       keys: keys.length === 0 ? undefined : `${keys.join('\n')}\n`,
       skipsCheck: flags.bool('skip-check'),

@@ -30,7 +30,7 @@ type Outcome = ReturnType<Ports['tryRestore']>;
 
 const BUMP_STEP = 1_000_000_000;
 const UNREADABLE =
-  'if only the members can read the backup, add --skip-check. If it is elsewhere, add --from.';
+  'if only the members can read the backup, add --skip-check. If it is elsewhere, name that place with --from.';
 
 async function historiesAt(address: string): Promise<readonly BackupHistory[]> {
   const target = await openTarget(address);

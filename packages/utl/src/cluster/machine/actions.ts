@@ -84,11 +84,14 @@ function installedMember(
   return { name, folder, machine };
 }
 
-function requireService({ service, isPractice }: Machine): void {
+const runCommandOf = (memberFolder: string): string =>
+  `"kvutl cluster run ${quoted(dirname(followLinks(memberFolder)))}"`;
+
+function requireService({ service, isPractice }: Machine, folder: string): void {
   if (service.isAvailable()) return;
   throw failure(
     isPractice
-      ? 'the practice cluster is not running. Start it with "kvutl cluster run" and its folder'
+      ? `the practice cluster is not running. Start it with ${runCommandOf(folder)}`
       : 'this machine does not run systemd. Add --foreground, and this command runs the member itself',
   );
 }
@@ -127,7 +130,7 @@ async function installAll(utility: Utility): Promise<void> {
   for (const folder of foldersOf(utility)) {
     const copy = readMemberCopy(folder);
     const machine = machineOf(folder, utility, isForeground);
-    if (!isForeground && !machine.isPractice) requireService(machine);
+    if (!isForeground && !machine.isPractice) requireService(machine, folder);
     plans.push({ folder, plan: await planInstall(copy, machine, flags.bool('set-aside-data')) });
   }
   for (const { plan } of plans) await checkSettings(plan);
@@ -135,7 +138,7 @@ async function installAll(utility: Utility): Promise<void> {
     await applyPlan(plan, print);
     if (isForeground || plan.machine.service.isAvailable())
       await startMember(plan.machine, utility);
-    else print(`It will start with "kvutl cluster run ${quoted(dirname(followLinks(folder)))}".`);
+    else print(`It will start with ${runCommandOf(folder)}.`);
   }
 }
 
@@ -147,15 +150,18 @@ export async function start(utility: Utility): Promise<void> {
       '--force-new-cluster takes one member, and no --foreground. Without systemd, run it beside the command with --foreground',
     );
   }
-  for (const { folder, machine } of foldersOf(utility).map((each) =>
-    installedMember(each, utility, isForeground),
-  )) {
-    if (!isForeground) requireService(machine);
+  const members = foldersOf(utility).map((each) => installedMember(each, utility, isForeground));
+  // This must work while the practice cluster is stopped, because `run` refuses data that are not adopted.
+  for (const { name, machine } of members) {
     const { settings } = requireInstalled(machine);
     machine.checkDisk?.(settings);
-    if (utility.flags.bool('adopt-data') && hasForeignData(settings, machine.places))
-      adoptData(settings, machine.places);
-    requireOwnData(settings, machine.places, folder);
+    if (!utility.flags.bool('adopt-data') || !hasForeignData(settings, machine.places)) continue;
+    adoptData(settings, machine.places);
+    printer(utility)(`${name} has adopted the data.`);
+  }
+  for (const { folder, machine } of members) {
+    if (!isForeground) requireService(machine, folder);
+    requireOwnData(requireInstalled(machine).settings, machine.places, folder);
     if (!isForced && isRestartDue(machine.places)) await requireQuorumWithout(machine, folder);
     if (isForced) await forceNewCluster(machine, waitMsOf(utility), printer(utility));
     else await startMember(machine, utility);
