@@ -181,34 +181,50 @@ test(
   },
 );
 
-test('restores a snapshot file while it is stopped, by following the errors', options, async () => {
-  using user = await laptop();
-  await user.cluster(`run --background --port=${user.port}`);
-  await user.kvctl('put greeting hello');
-  await user.kvctl(`snapshot save saved.db`);
-  await user.kvctl('put greeting later');
-  for (const flags of ['--from=saved.db', `--from=${join(user.path, 'saved.db')} --skip-check`])
-    await expect(user.cluster(`restore cluster ${flags}`)).rejects.toThrow(/is a file.*by-hand/s);
-  await user.cluster('stop cluster');
-  await user.cluster('wipe m1 m2 m3 --set-aside-data');
-  for (const name of ['m1', 'm2', 'm3']) {
-    const settings = parseEnv(readFileSync(join(user.path, 'cluster', name, 'etcd.env'), 'utf8'));
-    const flags = [
-      `--name=${name}`,
-      `--data-dir=cluster/machines/${name}/data`,
-      `--initial-advertise-peer-urls=${settings['ETCD_INITIAL_ADVERTISE_PEER_URLS']}`,
-      `--initial-cluster=${settings['ETCD_INITIAL_CLUSTER']}`,
-      `--initial-cluster-token=${settings['ETCD_INITIAL_CLUSTER_TOKEN']}`,
-      '--bump-revision=1000000000',
-      '--mark-compacted',
-    ];
-    await succeed(KVUTL, ['snapshot', 'restore', 'saved.db', ...flags], { cwd: user.path });
-  }
-  await expect(user.cluster('run --background')).rejects.toThrow('--adopt-data');
-  await expect(user.cluster('start m1 m2 m3 --adopt-data')).rejects.toThrow(
-    /not running\. Start it with "kvutl cluster run \S*cluster"/,
-  );
-  await user.cluster('run --background');
-  expect(await user.kvctl('get greeting')).toContain('hello');
-  await user.cluster('stop cluster');
-});
+test(
+  'restores a snapshot file while it is stopped, and beside a member that was forgotten',
+  options,
+  async () => {
+    using user = await laptop();
+    const restore = async (names: string[], bump: number) => {
+      await user.cluster(`wipe ${names.join(' ')} --set-aside-data`);
+      for (const name of names) {
+        const settings = parseEnv(
+          readFileSync(join(user.path, 'cluster', name, 'etcd.env'), 'utf8'),
+        );
+        const flags = [
+          `--name=${name}`,
+          `--data-dir=cluster/machines/${name}/data`,
+          `--initial-advertise-peer-urls=${settings['ETCD_INITIAL_ADVERTISE_PEER_URLS']}`,
+          `--initial-cluster=${settings['ETCD_INITIAL_CLUSTER']}`,
+          `--initial-cluster-token=${settings['ETCD_INITIAL_CLUSTER_TOKEN']}`,
+          `--bump-revision=${bump}`,
+          '--mark-compacted',
+        ];
+        await succeed(KVUTL, ['snapshot', 'restore', 'saved.db', ...flags], { cwd: user.path });
+      }
+    };
+    await user.cluster(`run --background --port=${user.port}`);
+    await user.kvctl('put greeting hello');
+    await user.kvctl('snapshot save saved.db');
+    await user.kvctl('put greeting later');
+    for (const flags of ['--from=saved.db', `--from=${join(user.path, 'saved.db')} --skip-check`])
+      await expect(user.cluster(`restore cluster ${flags}`)).rejects.toThrow(/is a file.*by-hand/s);
+    await user.cluster('stop cluster');
+    await restore(['m1', 'm2', 'm3'], 1_000_000_000);
+    await expect(user.cluster('run --background')).rejects.toThrow('--adopt-data');
+    await expect(user.cluster('start m1 m2 m3 --adopt-data')).rejects.toThrow(
+      /not running\. Start it with "kvutl cluster run \S*cluster"/,
+    );
+    await user.cluster('run --background');
+    expect(await user.kvctl('get greeting')).toContain('hello');
+
+    await user.kvctl('put greeting later');
+    await restore(['m1', 'm2'], 2_000_000_000);
+    expect(await user.cluster('start m1 m2 --adopt-data --wait=60s')).toContain('m2 is ready.');
+    expect(await user.kvctl(`--endpoints=https://127.0.0.1:${user.port} get greeting`)).toContain(
+      'hello',
+    );
+    await user.cluster('stop cluster');
+  },
+);

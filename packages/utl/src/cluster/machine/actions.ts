@@ -162,6 +162,11 @@ export async function start(utility: Utility): Promise<void> {
   for (const { folder, machine } of members) {
     if (!isForeground) requireService(machine, folder);
     requireOwnData(requireInstalled(machine).settings, machine.places, folder);
+  }
+  // The first member may need the later ones for its quorum, so all must run before any is awaited.
+  for (const { machine } of members.slice(1))
+    if (machine.service.currentRun() === undefined) await ensureStarted(machine);
+  for (const { folder, machine } of members) {
     if (!isForced && isRestartDue(machine.places)) await requireQuorumWithout(machine, folder);
     if (isForced) await forceNewCluster(machine, waitMsOf(utility), printer(utility));
     else await startMember(machine, utility);
