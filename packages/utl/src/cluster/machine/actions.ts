@@ -151,7 +151,7 @@ export async function start(utility: Utility): Promise<void> {
     );
   }
   const members = foldersOf(utility).map((each) => installedMember(each, utility, isForeground));
-  // This must work while the practice cluster is stopped, because `run` refuses data that are not adopted.
+  // The data are adopted even if the practice cluster is stopped, because `run` would refuse them otherwise.
   for (const { name, machine } of members) {
     const { settings } = requireInstalled(machine);
     machine.checkDisk?.(settings);
@@ -163,7 +163,7 @@ export async function start(utility: Utility): Promise<void> {
     if (!isForeground) requireService(machine, folder);
     requireOwnData(requireInstalled(machine).settings, machine.places, folder);
   }
-  // The first member may need the later ones for its quorum, so all must run before any is awaited.
+  // The first member may need the others for its quorum, so they start before the wait for it begins.
   for (const { machine } of members.slice(1))
     if (machine.service.currentRun() === undefined) await ensureStarted(machine);
   for (const { folder, machine } of members) {
