@@ -79,7 +79,8 @@ test(
     }
     const first = await user.foreground(`--port=${user.port}`);
     await user.kvctl('put greeting hello');
-    await user.cluster('wipe cluster/m2');
+    expect(await user.cluster('wipe cluster/m2')).toContain('m2 has lost its data.');
+    expect(await user.cluster('wipe cluster/m2')).toContain('m2 already had no data.');
     expect(await user.countMembers()).toBe(2);
     expect(await user.cluster('start m2')).toContain('m2 is ready.');
     expect(first.output()).toContain('m2: autopilot gave this member a new ID');

@@ -12,6 +12,7 @@ import {
   adoptData,
   dataFolders,
   hasForeignData,
+  holdsData,
   requireOwnData,
   requireUnused,
   setDataAside,
@@ -206,10 +207,11 @@ export async function wipe(utility: Utility): Promise<void> {
     await service.stop();
     const folders = dataFolders(requireInstalled(machine).settings, places);
     requireUnused(folders);
+    const outcome = folders.some(holdsData) ? 'has lost its data' : 'already had no data';
     // A folder that the user has chosen is never deleted.
     if (setsAside || folders.some((each) => each !== places.data)) setDataAside(folders, print);
     else remove(places.data);
-    print(`${name} has lost its data. It stays stopped until "kvutl cluster start".`);
+    print(`${name} ${outcome}. It stays stopped until "kvutl cluster start".`);
   }
 }
 

@@ -430,6 +430,15 @@ describe('the wait for a member', () => {
     expect(names()).toEqual(['d:1', 'm3']);
   });
 
+  it.each([
+    [undefined, /no data\. Repeat the command to wait longer$/],
+    ['restore a backup', /no data; restore a backup$/],
+  ])('advises to wait longer only if the member has no hint (%s)', async (hint, message) => {
+    using rig = await installed();
+    const waiting: Condition = { state: 'waiting', phase: 'founding', reason: 'no data', hint };
+    await expect(wait(rig, Array<Condition>(1000).fill(waiting), 2)).rejects.toThrow(message);
+  });
+
   it('fails after its time, and when the member exits', async () => {
     using rig = await installed();
     await expect(wait(rig, [], 2)).rejects.toThrow('not ready yet: no response');

@@ -72,9 +72,12 @@ export async function awaitMember(
     }
     if (condition.state === 'ready') break;
     if (world.nowMs() >= deadlineMs) {
-      throw failure(
-        `${name} keeps running, but is not ready yet: ${condition.reason}. Repeat the command to wait longer`,
-      );
+      // A member gives a hint if waiting alone may never help, for example because all members have lost their data.
+      const advice =
+        condition.hint === undefined
+          ? '. Repeat the command to wait longer'
+          : `; ${condition.hint}`;
+      throw failure(`${name} keeps running, but is not ready yet: ${condition.reason}${advice}`);
     }
     progress.report(condition, world.nowMs());
     if (condition.state === 'silent' || world.nowMs() < peersDueMs) continue;
