@@ -118,7 +118,7 @@ async function restoreFrom(backup: OpenBackup, trial: RestoreTrial): Outcome {
     throw failure(
       `the members would refuse the history ${history.id}, because ${target} shows that another cluster has run in its place:\n${describeHistories(later)}`,
       new Hint(
-        "to give up that cluster's writes, add --backup with an empty folder or prefix for the restored cluster.",
+        "to restore that cluster instead, name its history with --history. To give up that cluster's writes, add --backup with an empty folder or prefix for the restored cluster.",
       ),
     );
   }
