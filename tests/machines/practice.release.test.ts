@@ -1,7 +1,7 @@
 /** The practice cluster of `kvutl cluster run`, as its user sees it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, readFileSync, renameSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
@@ -212,6 +212,14 @@ test(
     for (const flags of ['--from=saved.db', `--from=${join(user.path, 'saved.db')} --skip-check`])
       await expect(user.cluster(`restore cluster ${flags}`)).rejects.toThrow(/is a file.*by-hand/s);
     await user.cluster('stop cluster');
+    await user.cluster('wipe m1 --set-aside-data');
+    const data = 'cluster/machines/m1/data';
+    await succeed(KVUTL, ['snapshot', 'restore', 'saved.db', `--data-dir=${data}`], {
+      cwd: user.path,
+    });
+    await expect(user.cluster('start m1 --adopt-data')).rejects.toThrow('a separate cluster');
+    await user.cluster('wipe m1');
+    expect(readdirSync(join(user.path, data))).toEqual([expect.stringMatching(/^set-aside-/)]);
     await restore(['m1', 'm2', 'm3'], 1_000_000_000);
     await expect(user.cluster('run --background')).rejects.toThrow('--adopt-data');
     await expect(user.cluster('start m1 m2 m3 --adopt-data')).rejects.toThrow(

@@ -1,17 +1,18 @@
 /** `wal dump`: what a log holds, for people who look for the cause of something. */
-import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
 import { ExitCode } from '@kv/ctl';
 import { fromText } from '@kv/ctl/grammar';
 import { InternalRaftRequest, Metadata } from '@kv/proto/internal';
-import { logExists, readLog, readSnapshotFile, type Recovered } from '@kv/wal';
+import { logExists } from '@kv/wal';
+import { readRemainingLog } from '../remaining-log.js';
 import { failure, type UtilityCommand } from '../utility.js';
 
 export const walDump: UtilityCommand = ({ args, flags, io }) => {
   const directory = args[0] ?? '';
   if (!logExists(directory)) throw failure(`there is no log in ${directory}`);
-  const { metadata, hardState, snapshot, entries } = readWhatIsLeft(directory);
+  const snapDir = join(directory, '..', 'snap');
+  const { metadata, hardState, snapshot, entries } = readRemainingLog(directory, snapDir);
   const { NodeID: member, ClusterID: cluster } = Metadata.decode(metadata);
   const print = (line: object): void => {
     io.stdout(fromText(`${JSON.stringify(line, jsonValue)}\n`));
@@ -33,26 +34,6 @@ export const walDump: UtilityCommand = ({ args, flags, io }) => {
   }
   return Promise.resolve(ExitCode.success);
 };
-
-/** A log whose start was purged, or was replaced by the leader's snapshot, can be read only from one of the member's snapshots. */
-function readWhatIsLeft(directory: string): Recovered {
-  try {
-    return readLog(directory);
-  } catch (error) {
-    const folder = join(directory, '..', 'snap');
-    if (!existsSync(folder)) throw error;
-    // `loadSnapshots` would rename and remove files, and the member may be running.
-    const names = readdirSync(folder).filter((name) => name.endsWith('.snap'));
-    const snapshots = names.flatMap((name) => {
-      try {
-        return [readSnapshotFile(join(folder, name)).meta];
-      } catch {
-        return [];
-      }
-    });
-    return readLog(directory, { snapshots: snapshots.sort((a, b) => b.index - a.index) });
-  }
-}
 
 function contentOf(type: string, data: Uint8Array, withValues: boolean): object {
   if (type !== 'normal' || data.length === 0) return {};

@@ -4,13 +4,14 @@ import { basename, dirname, join } from 'node:path';
 import { errorOf } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { fromText } from '@kv/ctl/grammar';
-import { followLinks, remove } from '@kv/mvcc/offline';
+import { followLinks } from '@kv/mvcc/offline';
 import { failure, type Utility } from '../../utility.js';
 import { RESTORE_KEY_FILE } from '../folder/member-folder.js';
 import { checkSettings } from './check-settings.js';
 import {
   adoptData,
   dataFolders,
+  deleteData,
   hasForeignData,
   holdsData,
   requireOwnData,
@@ -66,12 +67,14 @@ function machineOf(folder: string, { args }: Utility, isForeground = false): Mac
   return thisServer(isForeground);
 }
 
+interface InstalledMember {
+  readonly name: string;
+  readonly folder: string;
+  readonly machine: Machine;
+}
+
 /** A bare name is accepted because the copied folder may be gone. A mistyped path of the practice cluster must not reach a real member. */
-function installedMember(
-  folder: string,
-  utility: Utility,
-  isForeground = false,
-): { name: string; folder: string; machine: Machine } {
+function installedMember(folder: string, utility: Utility, isForeground = false): InstalledMember {
   const manifest = readManifestIn(folder);
   if (manifest === undefined && basename(folder) !== folder)
     throw failure(`${folder} is not the folder of a member`);
@@ -143,6 +146,17 @@ async function installAll(utility: Utility): Promise<void> {
   }
 }
 
+async function adoptAll(members: readonly InstalledMember[], print: Print): Promise<void> {
+  const { requireRestoredFor } = await import('./restored-data.js');
+  for (const { name, folder, machine } of members) {
+    const { settings } = requireInstalled(machine);
+    if (!hasForeignData(settings, machine.places)) continue;
+    requireRestoredFor(settings, machine.places, folder);
+    adoptData(settings, machine.places);
+    print(`${name} has adopted the data.`);
+  }
+}
+
 export async function start(utility: Utility): Promise<void> {
   const isForeground = utility.flags.bool('foreground');
   const isForced = utility.flags.bool('force-new-cluster');
@@ -152,14 +166,9 @@ export async function start(utility: Utility): Promise<void> {
     );
   }
   const members = foldersOf(utility).map((each) => installedMember(each, utility, isForeground));
+  for (const { machine } of members) machine.checkDisk?.(requireInstalled(machine).settings);
   // The data are adopted even if the practice cluster is stopped, because `run` would refuse them otherwise.
-  for (const { name, machine } of members) {
-    const { settings } = requireInstalled(machine);
-    machine.checkDisk?.(settings);
-    if (!utility.flags.bool('adopt-data') || !hasForeignData(settings, machine.places)) continue;
-    adoptData(settings, machine.places);
-    printer(utility)(`${name} has adopted the data.`);
-  }
+  if (utility.flags.bool('adopt-data')) await adoptAll(members, printer(utility));
   for (const { folder, machine } of members) {
     if (!isForeground) requireService(machine, folder);
     requireOwnData(requireInstalled(machine).settings, machine.places, folder);
@@ -210,7 +219,7 @@ export async function wipe(utility: Utility): Promise<void> {
     const outcome = folders.some(holdsData) ? 'has lost its data' : 'already had no data';
     // A folder that the user has chosen is never deleted.
     if (setsAside || folders.some((each) => each !== places.data)) setDataAside(folders, print);
-    else remove(places.data);
+    else deleteData(places.data);
     print(`${name} ${outcome}. It stays stopped until "kvutl cluster start".`);
   }
 }

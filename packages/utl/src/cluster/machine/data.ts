@@ -1,7 +1,7 @@
 /** Finds the data on a machine, sets them aside, and brings them back. */
 import { existsSync } from 'node:fs';
 import { join, resolve, sep } from 'node:path';
-import { isLockedByEtcd, makeDirectory, rename, sync } from '@kv/mvcc/offline';
+import { isLockedByEtcd, makeDirectory, remove, rename, sync } from '@kv/mvcc/offline';
 import { failure } from '../../utility.js';
 import { asidePath, isLocked, namesIn, readIfPresent, replaceFiles, SET_ASIDE } from './files.js';
 import type { Places, Print, Settings } from './machine.js';
@@ -10,10 +10,18 @@ import { quoted } from './quoting.js';
 export const dataDirOf = (settings: Settings, places: Places): string =>
   resolve(places.control, settings.get('ETCD_DATA_DIR') || places.data);
 
+export const walDirOf = (settings: Settings, places: Places): string =>
+  resolve(
+    places.control,
+    settings.get('ETCD_WAL_DIR') || join(dataDirOf(settings, places), 'member', 'wal'),
+  );
+
 /** Returns the WAL's folder if it has one of its own, and the data directory. */
 export function dataFolders(settings: Settings, places: Places): string[] {
-  const wal = settings.get('ETCD_WAL_DIR');
-  return [...(wal ? [resolve(places.control, wal)] : []), dataDirOf(settings, places)];
+  return [
+    ...(settings.get('ETCD_WAL_DIR') ? [walDirOf(settings, places)] : []),
+    dataDirOf(settings, places),
+  ];
 }
 
 const holdsSegments = (folder: string): boolean =>
@@ -62,6 +70,11 @@ export function setDataAside(folders: readonly string[], print: Print): void {
     sync(folder);
     print(`The old data are set aside in ${target}. Delete them when you no longer need them.`);
   }
+}
+
+/** Data that were set aside stay, because only the operator deletes those. */
+export function deleteData(folder: string): void {
+  for (const name of namesIn(folder)) if (!name.startsWith(SET_ASIDE)) remove(join(folder, name));
 }
 
 /** The daemon writes this variable's value into an empty data directory, and refuses data that lack it. */

@@ -1,0 +1,74 @@
+/** Checks data that the operator has restored by hand, before a member adopts them. */
+import { join } from 'node:path';
+import { errorOf } from '@kv/base';
+import { clusterIdOf, foundingMemberId, parseInitialCluster } from '@kv/member';
+import { Metadata } from '@kv/proto/internal';
+import type { Recovered } from '@kv/wal';
+import { readRemainingLog } from '../../remaining-log.js';
+import { failure, Hint } from '../../utility.js';
+import { dataDirOf, walDirOf } from './data.js';
+import type { Places, Settings } from './machine.js';
+import { quoted } from './quoting.js';
+
+/** A restore writes this term, and the first election raises it. */
+const FOUNDING_TERM = 1;
+
+/** The flags of `snapshot restore` that decide who the member is, each with the setting that has its value. */
+const IDENTITY_FLAGS = {
+  name: 'ETCD_NAME',
+  'initial-advertise-peer-urls': 'ETCD_INITIAL_ADVERTISE_PEER_URLS',
+  'initial-cluster': 'ETCD_INITIAL_CLUSTER',
+  'initial-cluster-token': 'ETCD_INITIAL_CLUSTER_TOKEN',
+};
+
+function hasFoundingIds({ metadata }: Recovered, settings: Settings): boolean {
+  const listed = parseInitialCluster(settings.get('ETCD_INITIAL_CLUSTER') ?? '');
+  if (!listed.ok) throw failure(`ETCD_INITIAL_CLUSTER: ${listed.reason}`);
+  const token = settings.get('ETCD_INITIAL_CLUSTER_TOKEN') ?? '';
+  const ids = new Map(
+    listed.value.map(({ name, peerUrls }) => [name, foundingMemberId(peerUrls, token)]),
+  );
+  const { NodeID, ClusterID } = Metadata.decode(metadata);
+  return (
+    NodeID === ids.get(settings.get('ETCD_NAME') ?? '') &&
+    ClusterID === clusterIdOf([...ids.values()])
+  );
+}
+
+function problemOf(settings: Settings, places: Places): string | undefined {
+  const snapDir = join(dataDirOf(settings, places), 'member', 'snap');
+  let log: Recovered;
+  try {
+    log = readRemainingLog(walDirOf(settings, places), snapDir);
+  } catch (error) {
+    return `have no readable WAL: ${errorOf(error).message}`;
+  }
+  // After a repair or a change of members, the IDs no longer follow from the settings.
+  const hasRun = (log.hardState?.term ?? 0) > FOUNDING_TERM;
+  if (hasRun || hasFoundingIds(log, settings)) return undefined;
+  return 'were restored with another name, member list or token than this member has, so they could form a separate cluster';
+}
+
+/**
+ * Throws if the data were restored for another member or cluster. A member takes its membership from its data, and a restore without flags
+ * makes a cluster of one. Three such members would all become ready, and each would accept other writes.
+ */
+export function requireRestoredFor(settings: Settings, places: Places, memberFolder: string): void {
+  const problem = problemOf(settings, places);
+  if (problem === undefined) return;
+  const dataDir = dataDirOf(settings, places);
+  const flags = [
+    `--data-dir=${quoted(dataDir)}`,
+    ...(settings.get('ETCD_WAL_DIR') ? [`--wal-dir=${quoted(walDirOf(settings, places))}`] : []),
+    ...Object.entries(IDENTITY_FLAGS).map(
+      ([flag, name]) => `--${flag}=${quoted(settings.get(name) ?? '')}`,
+    ),
+  ];
+  throw failure(
+    `the data in ${dataDir} ${problem}`,
+    new Hint(
+      `run "kvutl cluster wipe ${quoted(memberFolder)} --set-aside-data". If members were added, replaced or removed since this one was installed, ` +
+        `install it again, and take the values from its new etcd.env. Then repeat the restore with these flags added:\n  ${flags.join(' ')}`,
+    ),
+  );
+}
