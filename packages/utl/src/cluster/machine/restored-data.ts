@@ -69,7 +69,9 @@ export function requireRestoredFor(settings: Settings, places: Places, memberFol
     new Hint(
       `run "kvutl cluster wipe ${quoted(memberFolder)} --set-aside-data". If members were added, replaced or removed since this one was installed, ` +
         `install it again, and take the values from its new etcd.env. Then repeat the restore with these flags added:\n  ${flags.join(' ')}\n` +
-        'Also give every member the same --bump-revision and --mark-compacted, or clients may see the revision go back. docs/guides/by-hand.md has the steps.',
+        'Also give every member the same --bump-revision and --mark-compacted, or clients may see the revision go back. ' +
+        'Choose a bump above the highest revision that the cluster has reached, also after earlier restores. ' +
+        '"kvutl snapshot list" shows the revisions of a continuous backup. docs/guides/by-hand.md has the steps.',
     ),
   );
 }
