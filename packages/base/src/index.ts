@@ -38,5 +38,7 @@ export { retry, sleep } from './retry.js';
 export { humanBytes, loggedBytes } from './sizes.js';
 export { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, SteadyClock } from './steady-clock.js';
 export type { ClockReading } from './steady-clock.js';
+export { TaskDeadline } from './task-deadline.js';
+export type { OverdueCause, TaskName } from './task-names.js';
 export { isSecure, parseEtcdUrl, parseGoUrl, parseUrlList } from './url-list.js';
 export type { EtcdUrl, UrlScheme } from './url-list.js';

@@ -3,6 +3,7 @@
  *
  * Label values are passed as arguments in the order of the label names, so that an update needs no object for them.
  */
+import type { OverdueCause, TaskName } from './task-names.js';
 
 export interface Counter {
   inc(amount?: number, ...labels: readonly string[]): void;
@@ -53,6 +54,8 @@ export interface Metrics {
    * true. `isZero` says whether the series is a counter or gauge with the value 0.
    */
   pruneSeries?(isObsolete: (labelName: string, label: string, isZero: boolean) => boolean): void;
+  /** Registers a background task. Each scrape calls `overdue`, which returns undefined while the task is on time. */
+  taskOf?(name: TaskName, overdue: () => OverdueCause | undefined): void;
   histogram(
     name: string,
     help: string,

@@ -19,3 +19,4 @@ export { MemberNetwork } from './network/member-network.js';
 export type { NetworkPolicy } from './network/policy.js';
 export type { Host, Site } from './network/site.js';
 export { bytes, put, range } from './requests.js';
+export { taskMetrics, type TaskMetrics } from './overdue-tasks.js';

@@ -17,6 +17,7 @@ import {
 } from './exposition.js';
 import type { Family, IsObsolete, Sample } from './exposition.js';
 import { descriptorsMax } from './process-metrics.js';
+import { overdueFamily, type WatchedTask } from './task-metric.js';
 
 /**
  * The approximate number of characters of a scrape that are produced in one event-loop iteration. That takes about a
@@ -44,6 +45,7 @@ export class PrometheusMetrics implements Metrics {
   readonly #families = new Map<string, Family>();
   readonly #process: Registry | undefined;
   readonly #scrapes: ScrapeCounts | undefined;
+  readonly #tasks: WatchedTask[] = [];
   #isObsolete: IsObsolete | undefined;
 
   /** With `withProcess`, the metrics of the Node process (memory, file descriptors, event loop) are exposed as well. */
@@ -87,6 +89,11 @@ export class PrometheusMetrics implements Metrics {
 
   readonly pruneSeries?: NonNullable<Metrics['pruneSeries']> = (isObsolete) => {
     this.#isObsolete = isObsolete;
+  };
+
+  readonly taskOf?: NonNullable<Metrics['taskOf']> = (name, overdue) => {
+    if (this.#tasks.length === 0) this.register(overdueFamily(this.#tasks));
+    this.#tasks.push({ name, overdue });
   };
 
   histogram(

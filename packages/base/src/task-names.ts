@@ -1,0 +1,12 @@
+/** The labels of the metric `kv_task_overdue`. `kvctl doctor` has a remedy for each. */
+
+export type TaskName =
+  | 'backup-log'
+  | 'backup-full'
+  | 'backup-verification'
+  | 'backup-expiry'
+  | 'scrub'
+  | 'tls-reload';
+
+/** `slow` means that no attempt has failed: a run is still in progress, or has not begun. The last two mean that runs are skipped. */
+export type OverdueCause = 'slow' | 'failing' | 'no-memory' | 'no-space';
