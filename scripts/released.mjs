@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { locked } from './lock.mjs';
-import { RELEASES } from './releases.mjs';
+import { PREVIOUS_RELEASE } from './releases.mjs';
 import { NODE_VERSION, nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
 
 const NOT_AVAILABLE = 3;
@@ -63,7 +63,7 @@ function build(commit, folder) {
   writeFileSync(complete, stamp);
 }
 
-const [name = RELEASES.at(-1)] = process.argv.slice(2);
+const [name = PREVIOUS_RELEASE] = process.argv.slice(2);
 const missing = `the history of this clone does not hold ${name}`;
 const commit = run(
   'git',

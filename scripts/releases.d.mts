@@ -1,1 +1,2 @@
 export declare const RELEASES: readonly string[];
+export declare const PREVIOUS_RELEASE: string;

@@ -33,6 +33,7 @@ export { needs, need, type SkipReason, type SkipOptions } from './needs.js';
 export { PeerNetwork } from './peer-network.js';
 export { freePort, freePortRange, freePorts } from './ports.js';
 export {
+  PREVIOUS_RELEASE,
   RELEASES,
   ROOT,
   BIN,

@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { RELEASES } from '../../scripts/releases.mjs';
+import { PREVIOUS_RELEASE, RELEASES } from '../../scripts/releases.mjs';
 
-export { RELEASES };
+export { PREVIOUS_RELEASE, RELEASES };
 
 export const ROOT: string = join(import.meta.dirname, '..', '..');
 /** The folder with the launchers that users run. */

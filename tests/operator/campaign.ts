@@ -17,7 +17,7 @@ import {
   keepBackup,
   recover,
 } from './recovery.js';
-import { PREVIOUS_RELEASE, Site, type SiteOptions } from './site.js';
+import { Site, type SiteOptions } from './site.js';
 
 export interface RunOptions extends Pick<SiteOptions, 'onNote' | 'signal'> {
   readonly defect?: DefectName | undefined;
@@ -41,7 +41,7 @@ export function missingFor(plan: Plan): SkipReason {
   const { features } = plan;
   return (
     (features.includes('etcd-member') ? need.etcd() : undefined) ??
-    (features.includes('previous-release') ? need.release(PREVIOUS_RELEASE) : undefined) ??
+    (features.includes('previous-release') ? need.release() : undefined) ??
     (needsDisks(plan) ? need.smallDisk() : undefined)
   );
 }

@@ -89,20 +89,15 @@ export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
     chance: 0.4,
     flags: ({ backupDir }, machine) => ours(machine, `--backup-dir=${backupDir}`, ...QUICK_BACKUP),
   },
-  compression: {
-    chance: 0.25,
-    // A founder that is alone turns the dictionary on, and the previous release could then not join it.
-    flags: (site, machine): readonly string[] =>
-      site.has('join') && site.has('previous-release') ? [] : ours(machine, '--compression'),
-  },
+  compression: { chance: 0.25, flags: (_, machine) => ours(machine, '--compression') },
   rocksdb: { chance: 0.25, excludes: ['compression'], flags: engine('rocksdb') },
   leveldb: { chance: 0.35, excludes: ['compression', 'rocksdb'], flags: engine('leveldb') },
-  // Neither program can say that it is empty, which a strict founding waits for.
+  // etcd cannot say that it is empty, which a strict founding waits for.
   'etcd-member': { chance: 0.33, excludes: ['strict-founding'] },
-  'previous-release': { chance: 0.4, excludes: ['strict-founding', 'etcd-member'] },
+  'previous-release': { chance: 0.4, excludes: ['etcd-member'] },
   quotas: {
     chance: 0.5,
-    excludes: ['etcd-member', 'previous-release'],
+    excludes: ['etcd-member'],
     isChosenLast: true,
     afterFounding: setQuotas,
     check: checkQuotas,
@@ -110,7 +105,6 @@ export const FEATURES: Readonly<Record<FeatureName, Feature>> = {
   encryption: {
     chance: 0.8,
     needs: 'backup',
-    excludes: ['previous-release'],
     flags: (_, machine) => ours(machine, ...recipientFlags(machine)),
   },
   aged: {

@@ -22,7 +22,6 @@ import { ROOT, type ListedMember, type Login, type Response } from './gateway.js
 import { Ledger, Violation } from './ledger.js';
 import { Machine } from './machine.js';
 
-export const PREVIOUS_RELEASE = '63897ade';
 export const DISK_MIB = 1024;
 export const ELECTION_MS = 1500;
 /** How long the campaign waits for something that must happen. It only ends a seed that hangs. */
@@ -34,7 +33,7 @@ const POLL_MS_MAX = 3000;
 const MACHINES = 5;
 const PROGRAM_PATHS = {
   current: () => DAEMON,
-  previous: () => releasePath('etcd', PREVIOUS_RELEASE),
+  previous: () => releasePath(),
   etcd: () => etcdPath(),
 };
 

@@ -13,6 +13,7 @@ import {
   memberArgs,
   need,
   needs,
+  PREVIOUS_RELEASE,
   READY,
   releasePath,
   temporaryDirectory,
@@ -46,6 +47,12 @@ const rows: readonly Row[] = [
   {
     format: 5,
     release: 'ba411b50',
+    flags: ['--compression'],
+    message: 'raised the data format of the store',
+  },
+  {
+    format: 5,
+    release: PREVIOUS_RELEASE,
     flags: ['--compression'],
     message: 'raised the data format of the store',
   },
