@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { recordCommit } from './commit.mjs';
 import { ensureToolchain, nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
 import { fingerprintOf, outputFingerprintOf, removeOrphans } from './workspace-state.mjs';
 
@@ -78,7 +79,7 @@ export function build(isWhole = true) {
     `--concurrency=${process.env.TURBO_CONCURRENCY ?? 10}`,
     '--output-logs=errors-only',
   ];
-  return (
+  const failure =
     install(isWhole) ??
     step({
       stampFile: BUILD_STAMP,
@@ -86,10 +87,11 @@ export function build(isWhole = true) {
       outputs: () => outputFingerprintOf(root),
       isWhole,
       run() {
-        const failure = pnpm('Building', [...turbo, ...filtersOf(isWhole)]);
+        const result = pnpm('Building', [...turbo, ...filtersOf(isWhole)]);
         removeOrphans(root);
-        return failure;
+        return result;
       },
-    })
-  );
+    });
+  if (failure === undefined) recordCommit(root);
+  return failure;
 }

@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { commitOf } from '../commit.mjs';
 import { ownPlatform } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { unpackLibraries } from './debian.mjs';
@@ -21,6 +22,7 @@ import {
 } from './programs.mjs';
 import { run } from './run.mjs';
 
+const commit = commitOf(root);
 const { version: packageVersion } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 async function checkImage(folder, system, work) {
@@ -58,7 +60,9 @@ try {
   });
   for (const name of Object.keys(programs)) {
     const version = [name === 'etcd' ? '--version' : 'version'];
-    expect(run(join(folder, 'bin', name), version, { env: {} }), packageVersion);
+    const printed = run(join(folder, 'bin', name), version, { env: {} });
+    expect(printed, packageVersion);
+    if (commit !== undefined) expect(printed, `Git SHA: ${commit.replace('-dirty', '')}`);
   }
   const problem = imageProblem();
   if (problem === undefined) await checkImage(folder, system, work);

@@ -116,6 +116,7 @@ export function writeLibrary(target, { isForNpm, tops = ALL, external = [] }) {
       continue;
     }
     for (const file of readdirSync(dist, { recursive: true }).map(slashed)) {
+      if (file === 'commit.txt') cpSync(join(dist, file), join(folder, 'dist', file));
       // The entry points `./sim` re-export the simulator, which is not packed. The daemon's bundle is copied as it is.
       if (!wanted.test(file) || /^(sim|bundle)\//.test(file)) continue;
       const path = `${shortName(name)}/dist/${file}`;

@@ -87,6 +87,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/files',
     '@kv/base/lists',
     '@kv/base/secrets',
+    '@kv/base/build',
     '@kv/base/sizes',
     '@kv/base/terminal',
     '@kv/base/preflight',

@@ -28,7 +28,7 @@ import { nodeProblem } from './node-version.js';
 import { notifyServiceManager } from './notify.js';
 import { loadConfig } from './relative-paths.js';
 import { paceCompilers } from './starvation.js';
-import { printVersion } from './version.js';
+import { builtCommit, printVersion } from './version.js';
 
 const { env } = process;
 const SUPPORTED_ARCHITECTURES: readonly string[] = ['amd64', 'arm64', 'ppc64le', 's390x'];
@@ -117,6 +117,7 @@ async function run(
     daemon: { ...config, ...(config.backup && { backup: { ...config.backup, isIsolated: true } }) },
     logger,
     transport,
+    commit: builtCommit(),
     warmsUp: env['KV_WARM_UP'] !== 'off',
     dataLabel: env['KV_DATA_LABEL'],
     budgetBytes: processBudgetBytes(),

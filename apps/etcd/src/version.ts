@@ -1,18 +1,14 @@
 /** `etcd --version`. Installers and etcd's test framework call it often, so it does not load the modules of a member. */
-import { readFileSync } from 'node:fs';
+import { readBuild, readCommit } from '@kv/base/build';
 import { versionText } from '@kv/server/version';
 
-/** The version of this package. */
-function packageVersion(): string {
-  const manifest: unknown = JSON.parse(
-    readFileSync(new URL('../package.json', import.meta.url), 'utf8'),
-  );
-  const known = typeof manifest === 'object' && manifest !== null && 'version' in manifest;
-  return known && typeof manifest.version === 'string' ? manifest.version : 'unknown';
-}
+const manifest = (): URL => new URL('../package.json', import.meta.url);
+
+export const builtCommit = (): string | undefined => readCommit(manifest());
 
 export function printVersion(): void {
+  const { version: packageVersion, commit } = readBuild(manifest());
   process.stdout.write(
-    versionText({ ...process, nodeVersion: process.version, packageVersion: packageVersion() }),
+    versionText({ ...process, nodeVersion: process.version, packageVersion, commit }),
   );
 }

@@ -170,7 +170,7 @@ function askEtcdutl(line: string): Answer {
 const shared = (text: string): string =>
   text
     .replace(/\nBeyond etcdutl:\n(?: {2}.*\n)+/, '')
-    .replace(/^(?:kvutl version|Hint): .*\n/m, '');
+    .replace(/^(?:kvutl version|Hint): .*\n(?:Git SHA: .*\n)?/m, '');
 
 async function ask(line: string): Promise<Answer> {
   const written = { stdout: '', stderr: '' };

@@ -53,5 +53,5 @@ export const maintenance: readonly Invocation[] = [
   call('compaction'),
   call('compaction 6 --physical'),
   call('get foo --rev 3'),
-  call('version', { masks: [/(?<=kvctl version: )\d+\.\d+\.\d+/] }),
+  call('version', { masks: [/(?<=kvctl version: )\d+\.\d+\.\d+(\nGit SHA: .+)?/] }),
 ];

@@ -1,5 +1,5 @@
 /** The commands that describe kvctl itself: `help`, `options`, `version` and `completion`. */
-import { readFileSync } from 'node:fs';
+import { describeBuild, readBuild } from '@kv/base/build';
 import { UnknownCommandError } from '@kv/cli';
 import { flagUsages, usageText } from '@kv/cli/usage';
 import { completionScript } from '../completion/scripts.js';
@@ -33,16 +33,11 @@ const API_VERSION = '3.7';
 
 /** `version`: the versions of etcdctl and the API that kvctl is compatible with, and its own. */
 export function version({ io }: CommandContext): Promise<ExitCode> {
+  const build = readBuild(new URL('../../package.json', import.meta.url));
   io.stdout(
-    `etcdctl version: ${COMPATIBLE_VERSION}\nAPI version: ${API_VERSION}\nkvctl version: ${packageVersion()}\n`,
+    `etcdctl version: ${COMPATIBLE_VERSION}\nAPI version: ${API_VERSION}\n${describeBuild('kvctl', build)}`,
   );
   return Promise.resolve(ExitCode.success);
-}
-
-function packageVersion(): string {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
-  const { version } = JSON.parse(text) as { readonly version: string };
-  return version;
 }
 
 /** `completion`: a script for a shell, which asks kvctl itself for proposals. */

@@ -6,9 +6,14 @@
 /** The version of etcd whose API this server implements. */
 export const etcdVersion = '3.7.1';
 
+/** What etcd prints in place of a commit that it does not know. */
+export const UNKNOWN_COMMIT = 'Not provided (use ./build instead of go build)';
+
 /** The facts about the running process that `--version` prints. */
 export interface Runtime {
   readonly packageVersion: string;
+  /** The commit from which the program was built, if it is known. */
+  readonly commit?: string | undefined;
   /** The version in the format of `process.version`, such as `v26.10.0`. */
   readonly nodeVersion: string;
   readonly platform: string;
@@ -27,7 +32,7 @@ export function versionText(runtime: Runtime): string {
   const { packageVersion, nodeVersion, platform, arch } = runtime;
   return [
     `etcd Version: ${etcdVersion}`,
-    'Git SHA: Not provided (use ./build instead of go build)',
+    `Git SHA: ${runtime.commit ?? UNKNOWN_COMMIT}`,
     `Go Version: node${nodeVersion.replace(/^v/, '')}`,
     `Go OS/Arch: ${goPlatformOf(platform)}/${goArchOf(arch)}`,
     `Package Version: ${packageVersion}`,

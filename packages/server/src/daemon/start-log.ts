@@ -8,7 +8,7 @@ import type { LogFields } from '@kv/base';
 import { SERVER_VERSION } from '@kv/member';
 import type { MemberConfig } from '@kv/member';
 import type { DaemonConfig } from '../config/daemon-config.js';
-import { goArchOf, goPlatformOf } from '../config/version.js';
+import { goArchOf, goPlatformOf, UNKNOWN_COMMIT } from '../config/version.js';
 import type { DataDirState } from './data-dir.js';
 
 const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
@@ -20,13 +20,14 @@ export function describeStart(
   member: MemberConfig,
   daemon: DaemonConfig,
   state: DataDirState,
+  commit: string = UNKNOWN_COMMIT,
 ): LogFields {
   const urls = (list: DaemonConfig['listenPeerUrls']): readonly string[] =>
     list.map((url) => url.text);
   const gates = Array.from(daemon.featureGates, ([name, on]) => `${name}=${String(on)}`);
   return {
     'etcd-version': SERVER_VERSION,
-    'git-sha': 'Not provided (use ./build instead of go build)',
+    'git-sha': commit,
     'go-version': `node${process.versions.node}`,
     'go-os': goPlatformOf(process.platform),
     'go-arch': goArchOf(process.arch),

@@ -1,5 +1,5 @@
 /** What kvutl says about itself: `help`, `version` and `completion`. */
-import { readFileSync } from 'node:fs';
+import { describeBuild, readBuild } from '@kv/base/build';
 import { ExitCode } from '@kv/ctl';
 import { completionScript, findCommand, UnknownCommandError } from '@kv/ctl/grammar';
 import { commandTree } from '../commands.js';
@@ -22,10 +22,9 @@ const COMPATIBLE_VERSION = '3.7.1';
 const API_VERSION = '3.7';
 
 export const version: UtilityCommand = ({ io }) => {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
-  const own = (JSON.parse(text) as { readonly version: string }).version;
+  const build = readBuild(new URL('../../package.json', import.meta.url));
   io.stdout(
-    `etcdutl version: ${COMPATIBLE_VERSION}\nAPI version: ${API_VERSION}\nkvutl version: ${own}\n`,
+    `etcdutl version: ${COMPATIBLE_VERSION}\nAPI version: ${API_VERSION}\n${describeBuild('kvutl', build)}`,
   );
   return Promise.resolve(ExitCode.success);
 };

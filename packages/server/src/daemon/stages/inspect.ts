@@ -14,6 +14,9 @@ export function readDirectory({ member: { dataDir, walDir }, logger }: StartOpti
   return state;
 }
 
-export function logStart({ member, daemon, logger }: StartOptions, found: DataDirState): void {
-  logger.log('info', 'starting an etcd server', describeStart(member, daemon, found));
+export function logStart(
+  { member, daemon, logger, commit }: StartOptions,
+  found: DataDirState,
+): void {
+  logger.log('info', 'starting an etcd server', describeStart(member, daemon, found, commit));
 }

@@ -7,6 +7,8 @@ export interface StartOptions {
   readonly member: MemberConfig;
   readonly daemon: DaemonConfig;
   readonly logger: Logger;
+  /** The commit from which the program was built, for the log. */
+  readonly commit?: string | undefined;
   /** The implementation of gRPC: our own (`http2`), or grpc-js, which exists for comparison. */
   readonly transport: 'http2' | 'grpc-js';
   /** Whether the daemon runs synthetic requests before it serves clients, so that V8 has compiled the code. */

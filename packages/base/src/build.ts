@@ -1,0 +1,28 @@
+/** Identifies the build of a program. The version alone does not, because all builds between two releases share it. */
+import { readFileSync } from 'node:fs';
+
+export interface Build {
+  readonly version: string;
+  /** The abbreviated commit, followed by `-dirty` if tracked files differed from it. It is unknown for a build outside of a git clone. */
+  readonly commit: string | undefined;
+}
+
+/** `manifest` is the package.json of a package in which `scripts/commit.mjs` records the commit. */
+export function readBuild(manifest: URL): Build {
+  const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { readonly version: string };
+  return { version, commit: readCommit(manifest) };
+}
+
+/** Never throws, so that a member can start without the file. */
+export function readCommit(manifest: URL): string | undefined {
+  try {
+    return readFileSync(new URL('dist/commit.txt', manifest), 'utf8');
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the lines that the command `version` of a tool prints after those of etcd's tool. */
+export function describeBuild(program: string, { version, commit }: Build): string {
+  return `${program} version: ${version}\n${commit === undefined ? '' : `Git SHA: ${commit}\n`}`;
+}
