@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { isInstalled } from './commands.js';
 import { canHoldSyncs } from './faulty-disk.js';
+import { createMemoryCgroup } from './memory-cgroup.js';
 import { etcdPath, REFERENCE_VERSION, releasePath } from './programs.js';
 import { mountSmallDisk } from './small-disk.js';
 
@@ -84,6 +85,10 @@ export const need = {
     } finally {
       server.close();
     }
+  },
+  memoryCgroup(): SkipReason {
+    using cgroup = createMemoryCgroup(1);
+    return need.that(cgroup !== undefined, 'a cgroup with a memory limit cannot be created');
   },
   smallDisk(): SkipReason {
     using disk = mountSmallDisk(1);
