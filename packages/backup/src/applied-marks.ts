@@ -25,6 +25,8 @@ const CLOCK_STEP_MS = 250;
 export interface AppliedMark extends Mark, EntryId {
   /** The bytes that the member had written to its Raft log since it started, when this time mark was recorded. */
   readonly logBytes: number;
+  /** Set if no quorum has confirmed that the entry was the newest at `timeMs`. */
+  readonly isUnconfirmed?: true;
 }
 
 export class AppliedMarks {
@@ -78,6 +80,23 @@ export class AppliedMarks {
       this.#lagChanges.push({ ...position, ...entry, kind, timeMs: Math.floor(sinceMs) });
     }
     return entry;
+  }
+
+  /**
+   * Marks the newest applied entry without asking a quorum, so that a log file can end with it. Other members may have newer
+   * entries, so the mark vouches for no later time than the previous one does.
+   */
+  addUnconfirmed(): void {
+    const [last, position] = [this.#marks.at(-1), this.#source.position()];
+    if (last === undefined || last.index >= position.index) return;
+    const [checksum, timeMs] = [this.#log.checksumAt(position.index), this.#clock.wallMs()];
+    const untilMs = Math.min(last.untilMs, timeMs);
+    this.#marks.push({ ...position, checksum, timeMs, untilMs, isUnconfirmed: true });
+  }
+
+  /** The index of the newest entry that has a time mark, or 0 if there is none. */
+  get newestIndex(): number {
+    return this.#marks.at(-1)?.index ?? 0;
   }
 
   /** The samples at which the member began or ceased to lag behind a cluster that it follows. The first sample counts as a change. */

@@ -7,13 +7,14 @@
  * both write only committed entries. Followers list the target too: they retain the log entries that the backup still
  * lacks, and they report a backup that has stopped advancing.
  *
- * Four periodic tasks run independently, and none overlaps with itself: time samples (which record the newest log entry
- * at the current time), rounds that write the log, full backups, and restore verification.
+ * This file runs two periodic tasks: time samples (which record the newest log entry at the current time), and rounds
+ * that write the log. A round starts the longer tasks of `upkeep.ts`.
  */
 import type { Recipients } from '@kv/age';
 import {
   errorOf,
   PeriodicTask,
+  TaskDeadline,
   type Clock,
   type Logger,
   type Metrics,
@@ -23,34 +24,25 @@ import type { BackupSource } from '@kv/member';
 import { randomInt } from 'node:crypto';
 import { Ancestry } from './ancestry.js';
 import { AppliedMarks } from './applied-marks.js';
-import { isWrittenFor, lastCheckOf, lastKeyedVerificationOf } from './encryption-state.js';
-import { FullBackupSchedule, type Due } from './full-backup-schedule.js';
+import { lastCheckOf, lastKeyedVerificationOf } from './encryption-state.js';
+import type { Moment } from './file-name.js';
 import type { BackupHistory } from './history.js';
-import { HistoryWriter, LOG_FILE_BYTES } from './history-writer.js';
+import { HistoryWriter, LOG_FILE_BYTES, type Tip } from './history-writer.js';
 import { noLineage, type LineageStore } from './lineage.js';
 import { Listing, type ListingParts } from './listing/listing.js';
 import { OwnLog } from './own-log.js';
-import { BackupReports, restorePointStatus, type BackupStatus } from './status.js';
-import type { BackupTarget } from './target/target.js';
+import type { BackupSettings } from './settings.js';
 import {
-  lastVerificationOf,
-  VerificationScheduler,
-  type RunVerification,
-} from './verification/scheduler.js';
+  BackupReports,
+  PlaintextRefused,
+  restorePointStatus,
+  type BackupStatus,
+} from './status.js';
+import type { BackupTarget } from './target/target.js';
+import { Upkeep } from './upkeep.js';
+import { lastVerificationOf, type RunVerification } from './verification/scheduler.js';
 
-export interface BackupSettings {
-  /** The backup interval: acknowledged writes may be missing from the backup for at most this many milliseconds. */
-  readonly intervalMs: number;
-  readonly fullIntervalMs: number;
-  /**
-   * How many full backups are kept in the current history, together with the log since the oldest of them. At least 1.
-   */
-  readonly keep: number;
-  /** The time between two restore verifications, in milliseconds. 0 turns them off. */
-  readonly verifyIntervalMs: number;
-  /** Whether a leader without recipients may write to a backup that has encrypted files. The default is false. */
-  readonly allowsPlaintext?: boolean;
-}
+export type { BackupSettings };
 
 export interface BackupParts extends Pick<
   ListingParts,
@@ -82,15 +74,6 @@ export interface BackupParts extends Pick<
  */
 const SAMPLE_MS = 500;
 /**
- * A new full backup is due early when the log since the last one is larger than that backup. For a small store, the log
- * must also exceed this size.
- */
-const FULL_BACKUP_LOG_BYTES_MIN: number = 64 * 1024 * 1024;
-/**
- * A failed full backup is retried only after this many backup intervals, because each attempt copies the whole store.
- */
-const FULL_BACKUP_RETRY_INTERVALS = 5;
-/**
  * Every member keeps in memory the entries that the backup lacks. After this much log, rounds therefore follow each other within
  * a tenth of the interval. The log of two rounds is counted, because a follower sees the leader's file only in its next round.
  */
@@ -105,9 +88,13 @@ const CLOSE_MS = 1000;
  * election or a slow request would otherwise cause that report.
  */
 const OUTDATED_GRACE_MS = 5000;
+/** The log is overdue when no round has succeeded for this many times the age at which the backup is outdated. */
+const OVERDUE_FACTOR = 2;
 
 export class ContinuousBackup {
   readonly #parts: BackupParts;
+  /** Aborted when the regular rounds end. `#ending` follows when all work ends. */
+  readonly #stopping = new AbortController();
   readonly #ending = new AbortController();
   readonly #reports: BackupReports;
   readonly #ownLog: OwnLog;
@@ -115,13 +102,14 @@ export class ContinuousBackup {
   readonly #ancestry: Ancestry;
   readonly #listing: Listing;
   readonly #writer: HistoryWriter;
-  readonly #verifications: VerificationScheduler;
-  readonly #schedule: FullBackupSchedule;
+  readonly #upkeep: Upkeep;
   readonly #samples: PeriodicTask;
   readonly #rounds: PeriodicTask;
-  readonly #fullBackups: PeriodicTask;
+  readonly #deadline: TaskDeadline;
   /** The backup history that this member's log continues, as of the last listing of the backup target. */
   #history: BackupHistory | undefined;
+  /** The id of the last such history. It stays while that history is ahead of this member. */
+  #historyId: string | undefined;
   /**
    * Used to detect a stalled backup: the names of the newest files of the histories that may be this member's, and the
    * monotonic time at which those names last changed.
@@ -129,11 +117,10 @@ export class ContinuousBackup {
   #progress: { readonly names: string; readonly atMs: number };
   #isSampleDue = false;
   #isAdvancing = false;
-  #needsFullBackup = false;
   #wasLeader = false;
-  #isFinishing = false;
   #lastRound = { atMs: 0, logBytes: 0, logBytesBefore: 0 };
   #timer: { cancel(): void } | undefined;
+  #flushing: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(parts: BackupParts) {
@@ -164,23 +151,22 @@ export class ContinuousBackup {
       ancestry: this.#ancestry,
       listing: this.#listing,
     });
-    this.#verifications = new VerificationScheduler({
+    this.#upkeep = new Upkeep({
       ...parts,
       signal,
       reports: this.#reports,
+      ancestry: this.#ancestry,
       listing: this.#listing,
-      intervalMs: settings.verifyIntervalMs,
-      onBadBackup: (history, code) => {
-        // If a restore verification gives a different HashKV than the member has, it is unknown which of the two is
-        // right. Beginning a new backup history preserves both versions for the operator.
-        if (code === 'different') this.#ancestry.reject(history);
-        else this.#needsFullBackup = true;
+      writer: this.#writer,
+      afterFullBackup: () => {
+        // Start the next round at once, to write the log entries that follow the full backup.
+        this.#isAdvancing = false;
+        this.#rounds.postponeBy(0);
       },
     });
-    this.#schedule = new FullBackupSchedule(clock, settings.fullIntervalMs);
     this.#samples = new PeriodicTask(clock);
     this.#rounds = new PeriodicTask(clock);
-    this.#fullBackups = new PeriodicTask(clock);
+    this.#deadline = new TaskDeadline('backup-log', parts);
     this.#progress = { names: '', atMs: clock.monotonicMs() };
     // The member retains its whole log until the first listing shows which entries the backup lacks.
     source.keepFrom(0);
@@ -207,6 +193,7 @@ export class ContinuousBackup {
       backup: restorePointStatus(newest && { ...newest.end, timeMs: newest.untilMs }),
       trial: restorePointStatus(history && lastVerificationOf(history)),
       error: this.#reports.error,
+      problems: this.#reports.problems,
       ...(loss !== undefined && { loss }),
       history: history?.id ?? null,
       encryption: {
@@ -219,8 +206,17 @@ export class ContinuousBackup {
   }
 
   /**
-   * Stops the backup. A leader first gets up to `graceMs` to write the entries that are still missing; all other work
-   * is aborted. Idempotent.
+   * Ends the regular rounds. A leader gets up to `graceMs` to write the entries that are still missing. Call this before
+   * the member hands over its leadership, because the next leader may keep no backup, and call `close` afterwards.
+   */
+  async flush(graceMs: number): Promise<void> {
+    this.#stopRounds();
+    if (this.#closing === undefined && this.#parts.source.isLeader()) await this.#flush(graceMs);
+  }
+
+  /**
+   * Stops the backup. Unless another member leads, this one first gets up to `graceMs` to write the entries that are
+   * still missing, and logs a warning if some remain. All other work is aborted. Idempotent.
    */
   close(graceMs: number = 0): Promise<void> {
     this.#closing ??= this.#close(graceMs);
@@ -236,16 +232,16 @@ export class ContinuousBackup {
     const isComplete = (): boolean =>
       this.#history?.reachesEnd === true && (this.#history.end?.index ?? -1) >= index;
     const write = async (): Promise<void> => {
-      this.#fullBackups.postponeBy(0);
       for (let round = 0; round < FINISH_ROUNDS_MAX; round++) {
         await this.#rounds.running;
-        await this.#fullBackups.running;
+        await this.#upkeep.upload;
         if (this.#closing !== undefined) return;
         await this.#rounds.run(() => this.#round());
-        if (isComplete() && !this.#fullBackups.isBusy) return;
+        if (isComplete() && this.#upkeep.upload === undefined) break;
       }
+      await Promise.all([this.#writer.running, this.#upkeep.expiry]);
     };
-    this.#isFinishing = true;
+    this.#upkeep.finish();
     this.#listing.review(this.#history);
     this.#timer?.cancel();
     await this.#within(limitMs, write());
@@ -253,23 +249,77 @@ export class ContinuousBackup {
     return isComplete();
   }
 
-  async #close(graceMs: number): Promise<void> {
+  #stopRounds(): void {
     this.#timer?.cancel();
-    if (graceMs > 0 && this.#parts.source.isLeader()) {
-      const last = Promise.resolve(this.#rounds.running).then(() =>
-        this.#rounds.run(() => this.#round()),
-      );
-      await this.#within(graceMs, last);
+    this.#stopping.abort(new Error('the member is stopping'));
+  }
+
+  /** Writes the last entries, unless a quorum confirms that another member leads. Resolves to whether it does. */
+  async #flush(graceMs: number): Promise<boolean> {
+    const hasSuccessor = this.#within(
+      graceMs / 2,
+      this.#sample(this.#ending.signal).then(
+        () => !this.#parts.source.isLeader(),
+        () => false,
+      ),
+    ).then((result) => result === true);
+    const flushing = Promise.all([this.#flushing, this.#rounds.running]).then(() =>
+      this.#finalRound(hasSuccessor),
+    );
+    this.#flushing = flushing;
+    await this.#within(
+      graceMs,
+      hasSuccessor.then((has) => (has ? undefined : flushing)),
+    );
+    return hasSuccessor;
+  }
+
+  /**
+   * This round needs no quorum, which the last member of a stopping cluster does not have. Applied entries are committed,
+   * so any member may add them to the history that it descends from. Only a fork or an expiry needs a confirmed leader.
+   */
+  async #finalRound(hasSuccessor: Promise<boolean>): Promise<void> {
+    try {
+      // A leader lists the target while it waits for the quorum, because it will most likely have to write.
+      if (!this.#parts.source.isLeader() && (await hasSuccessor)) return;
+      if (this.#tip() === undefined || this.#writer.opening) await this.#upkeep.upload;
+      this.#ending.signal.throwIfAborted();
+      const histories = await this.#refreshListing();
+      if ((await hasSuccessor) || this.#ending.signal.aborted) return;
+      this.#recognize(histories);
+      this.#assertMayWrite();
+      this.#marks.addUnconfirmed();
+      const tip = this.#tip();
+      if (tip !== undefined) await this.#writer.appendLog(tip, this.#history);
+      await Promise.all([this.#ancestry.save(), this.#writer.running]);
+    } catch (error) {
+      if (!this.#ending.signal.aborted) this.#reports.failed('backup', errorOf(error));
+    }
+  }
+
+  /** Returns the newest entry that is known to be restorable. */
+  #saved(): Moment | undefined {
+    const history = this.#listing.histories.find(({ id }) => id === this.#historyId);
+    return history && this.#writer.endOf(history);
+  }
+
+  async #close(graceMs: number): Promise<void> {
+    const { source } = this.#parts;
+    this.#stopRounds();
+    const lacksEntries = (): boolean => (this.#saved()?.index ?? 0) < source.position().index;
+    // A leader without new entries still records how long the last one has been the newest.
+    if (graceMs > 0 && (lacksEntries() || (source.isLeader() && this.#flushing === undefined))) {
+      const hasSuccessor = await this.#flush(graceMs);
+      if (!hasSuccessor && lacksEntries())
+        this.#reports.incomplete(this.#saved(), source.position());
     }
     this.#ending.abort(new Error('the member is closing'));
-    const tasks = [
-      this.#samples,
-      this.#rounds,
-      this.#fullBackups,
-      this.#verifications,
-      this.#listing,
-    ];
-    await this.#within(CLOSE_MS, Promise.all(tasks.map(async ({ running }) => running)));
+    this.#resign();
+    const tasks = [this.#samples, this.#rounds, this.#upkeep, this.#writer, this.#listing];
+    await this.#within(
+      CLOSE_MS,
+      Promise.all([this.#flushing, ...tasks.map(({ running }) => running)]),
+    );
     this.#parts.source.keepFrom(undefined);
     this.#parts.target.close();
   }
@@ -278,15 +328,20 @@ export class ContinuousBackup {
    * Waits for `work`, but at most `ms`. The limit is needed because a call into a hanging file system cannot be
    * aborted.
    */
-  async #within(ms: number, work: Promise<unknown>): Promise<void> {
-    const { clock } = this.#parts;
-    await new Promise<void>((resolve) => {
-      const timer = clock.after(ms, resolve);
-      void work.finally(() => {
+  #within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#parts.clock.after(ms, () => {
+        resolve(undefined);
+      });
+      void work.then(resolve, reject).finally(() => {
         timer.cancel();
-        resolve();
       });
     });
+  }
+
+  #resign(): void {
+    this.#deadline.clear();
+    this.#upkeep.resign();
   }
 
   #tick(): void {
@@ -298,6 +353,8 @@ export class ContinuousBackup {
     const limitMs = settings.intervalMs + Math.max(settings.intervalMs / 2, OUTDATED_GRACE_MS);
     this.#reports.outdated(clock.monotonicMs() - this.#progress.atMs > limitMs, source.isLeader());
     const isLeader = source.isLeader();
+    if (isLeader) this.#deadline.expectWithin(OVERDUE_FACTOR * limitMs);
+    else this.#resign();
     const [{ logBytes }, atMs, last] = [source.position(), clock.monotonicMs(), this.#lastRound];
     const isUrgent =
       logBytes - last.logBytes > LOG_FILE_BYTES ||
@@ -322,12 +379,12 @@ export class ContinuousBackup {
       this.#isSampleDue = false;
       // A time sample fails while there is no quorum. The error is ignored: no time mark is recorded, so a restore to
       // that time is refused.
-      await this.#sample(true).catch(() => undefined);
+      await this.#sample(this.#stopping.signal, true).catch(() => undefined);
     }
   }
 
-  async #sample(mayWait = false): Promise<void> {
-    this.#ancestry.confirmed(await this.#marks.sample(this.#ending.signal, mayWait));
+  async #sample(signal: AbortSignal, mayWait = false): Promise<void> {
+    this.#ancestry.confirmed(await this.#marks.sample(signal, mayWait));
   }
 
   /**
@@ -340,19 +397,24 @@ export class ContinuousBackup {
       await this.#ancestry.save();
       // Check for a running full backup before listing the target, because one that completes during the listing may be
       // missing from it.
-      const wasUploading = this.#fullBackups.isBusy;
+      const wasUploading = this.#upkeep.upload !== undefined;
       const histories = await this.#refreshListing();
       // Confirm leadership after listing the target. A confirmed leader has every entry that was committed before, so a
       // listed entry that it lacks comes from a different backup history. In the opposite order, a successor could have
       // written that entry in between.
-      const isConfirmed = source.isLeader() && (await this.#sample().then(() => source.isLeader()));
+      const isConfirmed =
+        source.isLeader() &&
+        (await this.#sample(this.#stopping.signal).then(() => source.isLeader()));
       this.#recognize(histories);
       this.#listing.pace(this.#history, isConfirmed);
       if (isConfirmed) await this.#write(wasUploading);
       else this.#follow();
       await this.#ancestry.save();
+      this.#deadline.clear();
     } catch (error) {
-      if (!this.#ending.signal.aborted) this.#reports.failed('backup', errorOf(error));
+      if (this.#stopping.signal.aborted) return;
+      this.#deadline.failed();
+      this.#reports.failed('backup', errorOf(error));
     }
   }
 
@@ -365,7 +427,8 @@ export class ContinuousBackup {
   #recognize(histories: readonly BackupHistory[]): void {
     const before = this.#history;
     this.#history = this.#ancestry.ownHistory(histories, this.#parts.source.isLeader());
-    this.#schedule.observe(this.#history);
+    this.#historyId = this.#history?.id ?? this.#historyId;
+    this.#upkeep.observe(this.#history);
     if (this.#parts.recipients !== undefined) {
       this.#reports.listedEncrypted(
         this.#listing.total().plainFiles,
@@ -416,30 +479,52 @@ export class ContinuousBackup {
     const cause = isListed
       ? 'the backup has encrypted files'
       : 'its data was restored from an encrypted backup';
-    throw new Error(
+    throw new PlaintextRefused(
       `this member has no --backup-recipient and writes no plain text, because ${cause}. Restart it with --backup-recipient`,
     );
   }
 
+  /** The history that this member continues, unless it has the read-only format of release 0.2.0. */
+  #writable(): BackupHistory | undefined {
+    return this.#history?.isLegacy === false ? this.#history : undefined;
+  }
+
+  #tip(): Tip | undefined {
+    const own = this.#writable();
+    return own && this.#writer.tipOf(own);
+  }
+
   async #write(wasUploading: boolean): Promise<void> {
-    const { source, clock } = this.#parts;
+    const { signal } = this.#stopping;
+    const { source } = this.#parts;
     this.#assertMayWrite();
     const { opening } = this.#writer;
     if (opening !== undefined) {
       await this.#writer.appendLog(opening, undefined);
       return;
     }
-    const own = this.#history?.isLegacy === false ? this.#history : undefined;
-    const tip = own && this.#writer.tipOf(own);
+    const tip = this.#tip();
     if (tip === undefined) {
       // While a full backup is being made, the log must stay retained from the entry at which that backup began.
-      if (wasUploading || this.#fullBackups.isBusy) return;
+      if (wasUploading || this.#upkeep.upload !== undefined || signal.aborted) return;
       this.#writer.keepFrom(source.position().index);
-      this.#startFullBackup(own, true);
+      this.#upkeep.open(this.#writable());
       return;
     }
-    await this.#writer.appendLog(tip, own);
-    const histories = await this.#listing.refresh(own);
+    try {
+      await this.#extend(tip);
+    } finally {
+      // If the log cannot be written, full backups are all the more important, and an expiry may free the space for it.
+      const history = this.#writable();
+      if (history && !signal.aborted) this.#upkeep.startWhatIsDue(history, wasUploading);
+    }
+  }
+
+  /** Writes the log, and reports what the target holds afterwards. */
+  async #extend(tip: Tip): Promise<void> {
+    const { clock } = this.#parts;
+    await this.#writer.appendLog(tip, this.#history);
+    const histories = await this.#listing.refresh(this.#history);
     this.#recognize(histories);
     const history = this.#history;
     this.#isAdvancing = history !== undefined;
@@ -451,46 +536,5 @@ export class ContinuousBackup {
       this.#reports.otherHistories(history, histories, bytes);
     }
     if (history.reachesEnd) this.#reports.succeeded('backup', clock.wallMs());
-    if (wasUploading || this.#fullBackups.isBusy || this.#closing !== undefined) return;
-    const due = this.#fullBackupIsDue(history);
-    if (due !== 'no') this.#startFullBackup(history, false, due === 'byDate');
-    else if (!this.#isFinishing) this.#verifications.startIfDue(history);
-  }
-
-  #fullBackupIsDue(history: BackupHistory): Due {
-    const [run] = history.runs;
-    if (run === undefined || !history.reachesEnd || this.#needsFullBackup) return 'yes';
-    // After a change of recipients, the new keys alone must soon be enough for a restore.
-    if (!isWrittenFor(run, this.#parts.recipients)) return 'yes';
-    if (run.logs.length === 0) return 'no';
-    const logBytes = run.logs.reduce((sum, { bytes }) => sum + bytes, 0);
-    if (logBytes > Math.max(run.image.bytes, FULL_BACKUP_LOG_BYTES_MIN)) return 'yes';
-    return this.#schedule.due(history);
-  }
-
-  #startFullBackup(
-    history: BackupHistory | undefined,
-    isOpening: boolean,
-    isDueByDate = false,
-  ): void {
-    if (!this.#fullBackups.isDue || this.#closing !== undefined) return;
-    this.#schedule.begun();
-    const { settings } = this.#parts;
-    void this.#fullBackups.run(async () => {
-      try {
-        await this.#writer.writeFullBackup(history, isOpening, {
-          keep: settings.keep,
-          isDueByDate,
-        });
-        this.#needsFullBackup = false;
-      } catch (error) {
-        this.#fullBackups.postponeBy(FULL_BACKUP_RETRY_INTERVALS * settings.intervalMs);
-        if (!this.#ending.signal.aborted) this.#reports.failed('backup', errorOf(error));
-      } finally {
-        // Start the next round at once, to write the log entries that follow the full backup.
-        this.#isAdvancing = false;
-        this.#rounds.postponeBy(0);
-      }
-    });
   }
 }

@@ -19,6 +19,8 @@ export interface Retention {
   readonly keep: number;
   /** Whether the full backup that was just written was due only according to the wall clock. */
   readonly isDueByDate: boolean;
+  /** The name of a full backup that is being read. It stays, with everything after it. */
+  readonly inUse?: string | undefined;
 }
 
 /** Returns for the index of each file the earliest date of the files with higher indexes, or Infinity if there are none. */
@@ -34,7 +36,7 @@ function earliestDatesAfter(files: readonly BackupFile[]): ReadonlyMap<number, n
 
 /**
  * Returns the files that precede the newest `keep` full backups. `written` names the full backup that was
- * just written; if several end at the same entry, it counts as the newest. Full backups come first in the result, so an
+ * just written; if several end at the same entry, it counts as the newest. Full backups come first in the result, oldest first, so an
  * interrupted removal leaves only log files without a full backup, which the next removal deletes.
  *
  * A full backup that a wrong clock may have caused does not count: the new one if only the wall clock made it due, and
@@ -42,7 +44,7 @@ function earliestDatesAfter(files: readonly BackupFile[]): ReadonlyMap<number, n
  */
 export function expiredFiles(
   history: BackupHistory,
-  { keep, isDueByDate }: Retention,
+  { keep, isDueByDate, inUse }: Retention,
   written: string,
 ): readonly (BackupFile | AnyNote)[] {
   const { files } = history;
@@ -61,6 +63,7 @@ export function expiredFiles(
       file.timeMs < (fullBackups[n + 1]?.timeMs ?? 0) - DATE_TOLERANCE_MS;
     if (isMisdated || (isDueByDate && file.name === written)) kept += 1;
   }
+  kept = Math.max(kept, 1 + fullBackups.findIndex(({ name }) => name === inUse));
   const oldest = fullBackups[kept - 1];
   if (oldest === undefined) return [];
   // The newest records of a check and of a verification stay, so that an old one is not mistaken for none.
@@ -79,5 +82,11 @@ export function expiredFiles(
   );
   // The last of the earlier notes says whether a follower lagged when it wrote the oldest full backup.
   const lags = (history.lagNotes ?? []).filter(({ index }) => index < oldest.index).slice(0, -1);
-  return [...fullBackups.slice(kept), ...others, ...unfinished, ...lags];
+  // If a target refused to delete replaced idle files, those of a cluster that stays idle would never fall behind a full backup.
+  const idle = files.filter(({ kind, index }) => kind === 'idle' && index === oldest.index);
+  const replaced = idle.filter(
+    ({ sinceMs, timeMs }, n) =>
+      timeMs < oldest.timeMs && sinceMs !== undefined && sinceMs === idle[n + 1]?.sinceMs,
+  );
+  return [...fullBackups.slice(kept).reverse(), ...others, ...replaced, ...unfinished, ...lags];
 }

@@ -18,8 +18,10 @@ export type Due = 'no' | 'yes' | 'byDate';
 export class FullBackupSchedule {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly #intervalMs: number;
-  /** The newest full backup, the monotonic time at which it was first seen, and its age at that time. */
-  #newest: { readonly name: string; readonly seenAtMs: number; readonly ageMs: number } | undefined;
+  /** The monotonic time at which the newest full backup was first seen, and its age at that time. */
+  #newest: { readonly seenAtMs: number; readonly ageMs: number } | undefined;
+  /** The full backups of the newest entry that has any. An idle cluster has several, and a wrong clock can hide which is the newest. */
+  #names: readonly string[] = [];
   #hasBegunOne = false;
 
   constructor(clock: Pick<Clock, 'monotonicMs' | 'wallMs'>, intervalMs: number) {
@@ -30,10 +32,15 @@ export class FullBackupSchedule {
   /** Call this after each listing of the target, on followers too. */
   observe(history: BackupHistory | undefined): void {
     const image = history?.runs[0]?.image;
-    if (history === undefined || image === undefined || image.name === this.#newest?.name) return;
+    if (history === undefined || image === undefined) return;
+    const known = this.#names;
+    this.#names = history.runs.flatMap((run) =>
+      run.image.index === image.index ? [run.image.name] : [],
+    );
+    if (this.#names.every((name) => known.includes(name))) return;
     const isNew = this.#newest !== undefined || this.#hasBegunOne;
     const ageMs = isNew ? 0 : this.#ageByDate(history);
-    this.#newest = { name: image.name, seenAtMs: this.#clock.monotonicMs(), ageMs };
+    this.#newest = { seenAtMs: this.#clock.monotonicMs(), ageMs };
   }
 
   /** Call this when this member begins to write a full backup. */

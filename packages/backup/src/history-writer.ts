@@ -3,13 +3,12 @@
  * whose name records a fact about a backup history (one sequence of Raft log entries), such as which history it forked
  * from.
  */
-import type { Clock, Logger, Random } from '@kv/base';
+import { errorOf, type Clock, type Logger, type Random } from '@kv/base';
 import type { BackupSource } from '@kv/member';
 import type { Ancestry } from './ancestry.js';
 import type { AppliedMarks } from './applied-marks.js';
 import { describeOrigin } from './describe.js';
 import { writeData, writeEmpty, type DataWriterParts } from './encrypted-files.js';
-import type { Retention } from './expired-files.js';
 import {
   historyFolder,
   historyIdOf,
@@ -32,8 +31,6 @@ import { writeLog } from './write-files.js';
  * next backup round.
  */
 export const LOG_FILE_BYTES: number = 32 * 1024 * 1024;
-/** An upload that is still incomplete after this time is considered abandoned, and its remains are deleted. */
-const ABANDONED_AFTER_MS: number = 24 * 60 * 60 * 1000;
 
 export interface WriterParts extends DataWriterParts {
   readonly source: BackupSource;
@@ -53,6 +50,12 @@ export interface Tip {
   readonly entry: EntryId;
 }
 
+export interface WrittenFullBackup {
+  readonly folder: string;
+  /** The name of the file in the target. */
+  readonly written: string;
+}
+
 export class HistoryWriter {
   readonly #parts: WriterParts;
   /**
@@ -70,9 +73,18 @@ export class HistoryWriter {
   #idleFiles: readonly string[] = [];
   /** The newest note about a lag that this member wrote. The listing may not show it yet. */
   #lastLag: { readonly folder: string; readonly kind: LagChange['kind'] } | undefined;
+  /** The log files that the last `appendLog` wrote, which the listing may not show yet either. */
+  #appended: (Tip & { readonly end: Moment }) | undefined;
+  #removals: Promise<void> = Promise.resolve();
+  #hasRemovalFailed = false;
 
   constructor(parts: WriterParts) {
     this.#parts = parts;
+  }
+
+  /** Settles when the idle files that were replaced so far are deleted or given up. */
+  get running(): Promise<void> {
+    return this.#removals;
   }
 
   get opening(): Tip | undefined {
@@ -100,20 +112,32 @@ export class HistoryWriter {
     return entry && { folder, entry };
   }
 
+  /** Returns the newest entry that the history can restore, including what this member has appended since it was listed. */
+  endOf({ folder, runs }: BackupHistory): Moment | undefined {
+    const listed = runs[0]?.end;
+    if (listed === undefined || this.#appended?.folder !== folder) return listed;
+    const { entry, end } = this.#appended;
+    return entry.index <= listed.index && listed.index < end.index ? end : listed;
+  }
+
   /** Makes the member retain its log entries and time marks from this index on. */
   keepFrom(index: number): void {
     this.#parts.source.keepFrom(index);
     this.#parts.marks.trim(index);
   }
 
-  /** Writes log files for all entries after the given position, up to the newest entry that has a time mark. */
+  /** Writes log files for all entries after the given position, up to the newest entry that has a time mark now. */
   async appendLog({ folder, entry }: Tip, history: BackupHistory | undefined): Promise<void> {
     const { marks, signal } = this.#parts;
+    // New marks arrive while a file is written. If they counted, a slow target would keep this loop running for ever.
+    const lastIndex = marks.newestIndex;
     if (history !== undefined) await this.#noteResumption(history, entry);
     let base = entry;
     for (;;) {
       this.keepFrom(base.index);
-      const later = marks.after(base.index, LOG_FILE_BYTES);
+      const later = marks
+        .after(base.index, LOG_FILE_BYTES)
+        .filter(({ index }) => index <= lastIndex);
       const end = later.at(-1);
       await this.#noteLags(folder, history);
       if (end === undefined) break;
@@ -121,6 +145,7 @@ export class HistoryWriter {
       const part = { base, end, marks: [...marks.at(base.index), ...later] };
       await writeLog(this.#parts, folder, part, signal);
       base = end;
+      this.#appended = { folder, entry, end };
       if (this.#opening?.folder === folder) this.#opening = { folder, entry: end };
     }
     await this.#noteIdle(folder, base.index);
@@ -147,14 +172,13 @@ export class HistoryWriter {
   }
 
   /**
-   * Writes a full backup into `history`, or into a new history if that is undefined, and then deletes the expired files
-   * of that history. `isOpening` is true if no log file in the backup leads up to this full backup.
+   * Writes a full backup into `history`, or into a new history if that is undefined.
+   * `isOpening` is true if no log file in the backup leads up to this full backup.
    */
   async writeFullBackup(
     history: BackupHistory | undefined,
     isOpening: boolean,
-    retention: Retention,
-  ): Promise<void> {
+  ): Promise<WrittenFullBackup> {
     const { source, target, clock, logger, log, signal } = this.#parts;
     const fullBackup = await source.exportImage(signal);
     const { consistentIndex, revision } = fullBackup;
@@ -185,7 +209,7 @@ export class HistoryWriter {
       history: historyIdOf(folder),
       revision,
     });
-    await this.#removeExpired(folder, retention, written);
+    return { folder, written };
   }
 
   /**
@@ -251,8 +275,11 @@ export class HistoryWriter {
    * log file is noticed.
    */
   async #noteIdle(folder: string, index: number): Promise<void> {
-    const { marks, target, listing, signal } = this.#parts;
+    const { marks, target, signal } = this.#parts;
     const names = marks.at(index).map((mark) => {
+      // Without a quorum, the entry is not known to have been the newest at any time. The period then ends before it begins.
+      if (mark.isUnconfirmed)
+        return idleName(folder, { ...mark, timeMs: mark.untilMs }, mark.timeMs);
       const timeMs = Math.max(mark.timeMs, mark.untilMs);
       return idleName(folder, { ...mark, timeMs }, Math.min(mark.timeMs, timeMs));
     });
@@ -262,9 +289,27 @@ export class HistoryWriter {
       await writeEmpty(target, name, signal);
     }
     this.#idleFiles = names;
-    for (const name of before.filter((each) => !names.includes(each))) {
-      await target.remove(name);
-      listing.changed(name);
+    // The round does not wait for the deletions, which a target may delay or refuse.
+    const removal = this.#removeReplaced(before.filter((each) => !names.includes(each)));
+    this.#removals = this.#removals.then(() => removal);
+  }
+
+  /** Never rejects. An idle file that stays is still true, and expires later. */
+  async #removeReplaced(names: readonly string[]): Promise<void> {
+    const { target, listing, logger, signal } = this.#parts;
+    try {
+      for (const name of names) {
+        await target.remove(name);
+        listing.changed(name);
+        this.#hasRemovalFailed = false;
+      }
+    } catch (error) {
+      if (this.#hasRemovalFailed || signal.aborted) return;
+      this.#hasRemovalFailed = true;
+      logger.log('warn', 'cannot delete a replaced marker file from the backup', {
+        error: errorOf(error),
+        hint: 'the backup continues, but each round leaves one more file until it expires. Allow the deletion of files that end in .idle',
+      });
     }
   }
 
@@ -273,21 +318,5 @@ export class HistoryWriter {
     const name = noteName(folder, state, subject);
     await writeEmpty(target, name, signal);
     listing.changed(name);
-  }
-
-  async #removeExpired(folder: string, retention: Retention, written: string): Promise<void> {
-    const { listing, ancestry, source, clock, signal } = this.#parts;
-    await listing.expire(folder, { ...retention, written }, async (history) => {
-      // Confirm again that this member leads and that the backup history is its own, because the upload took time. If
-      // another cluster has written into the history meanwhile, this member must not expire its files.
-      await source.confirmLeader(signal);
-      if (!ancestry.descendsFrom(history)) return undefined;
-      // A clock that is ahead would make the running uploads of other clusters look abandoned. The date of the previous
-      // full backup is a second opinion.
-      const previous = history.files.findLast(
-        ({ kind, name }) => kind === 'db' && name !== written,
-      );
-      return Math.min(clock.wallMs() - ABANDONED_AFTER_MS, previous?.timeMs ?? 0);
-    });
   }
 }

@@ -152,7 +152,9 @@ export class BackupHistory {
    */
   spans(): readonly Span[] {
     const spans: Span[] = [];
-    for (const run of this.runs.toSorted((a, b) => a.image.index - b.image.index)) {
+    for (const run of this.runs.toSorted(
+      (a, b) => a.image.index - b.image.index || a.image.timeMs - b.image.timeMs,
+    )) {
       const to = { ...run.end, timeMs: run.untilMs };
       const last = spans.at(-1);
       if (last === undefined || run.image.index > last.to.index + 1) {

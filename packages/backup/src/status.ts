@@ -12,6 +12,16 @@ export interface MomentStatus {
   readonly time: string;
 }
 
+/** `no-recipient` and `no-space` explain another problem in the same list. Later releases may add values. */
+export type BackupProblem =
+  | 'write-failed'
+  | 'outdated'
+  | 'verification-failed'
+  | 'check-failed'
+  | 'expiry-failed'
+  | 'no-recipient'
+  | 'no-space';
+
 export interface BackupStatus {
   readonly target: string;
   /** Whether this member writes the backup, which is the case while it is the leader. */
@@ -25,6 +35,8 @@ export interface BackupStatus {
    * outdated. It is empty if all is well.
    */
   readonly error: string;
+  /** What is wrong, for programs. It is empty if all is well. Releases up to 0.5.0 do not send it. */
+  readonly problems?: readonly BackupProblem[];
   /** The newest range of older restore points whose files are missing. Only the leader reports it. */
   readonly loss?: string;
   /** The id of the backup history that this member's log continues; null if there is none. */
@@ -47,9 +59,20 @@ export interface EncryptionStatus {
 const OUTDATED = 'the backup is older than --backup-interval';
 
 /** `trial` is a restore verification, and `check` is the comparison of encrypted files with their digests. */
-export type Work = 'backup' | 'trial' | 'check';
+export type Work = 'backup' | 'trial' | 'check' | 'expiry';
 
-const FAILURES: Readonly<Record<Work, string>> = {
+/** The failure of a leader that has no recipients, and must not write plain text. */
+export class PlaintextRefused extends Error {}
+
+const PROBLEMS: Readonly<Record<Work, BackupProblem>> = {
+  backup: 'write-failed',
+  trial: 'verification-failed',
+  check: 'check-failed',
+  expiry: 'expiry-failed',
+};
+
+/** A failed expiry is not part of `error`, because an older kvctl would take it for a failure to write. */
+const FAILURES: Readonly<Record<Exclude<Work, 'expiry'>, string>> = {
   backup: '',
   trial: 'the last restore verification failed: ',
   check: 'the last check of the encrypted files failed: ',
@@ -66,7 +89,7 @@ const withoutPaths = (message: string): string => message.replace(/\S*[/\\]\S*/g
 export class BackupReports {
   readonly #logger: Logger;
   readonly #target: string;
-  readonly #errors = new Map<Work, string>();
+  readonly #errors = new Map<Work, Error>();
   readonly #failures: ReturnType<Metrics['counter']>;
   readonly #succeeded: ReturnType<Metrics['gauge']>;
   readonly #otherCount: ReturnType<Metrics['gauge']>;
@@ -80,16 +103,16 @@ export class BackupReports {
     this.#target = target;
     this.#failures = metrics.counter(
       'kv_backup_failures_total',
-      'Failed attempts to write the backup, to verify a restore, or to check encrypted files.',
+      'Failed attempts to write the backup, to verify a restore, to check encrypted files, or to delete expired files.',
       ['work'],
     );
-    // Start the failure counters of backups and of verifications at 0. Prometheus would see no increase in a counter
+    // Start the failure counters at 0. Prometheus would see no increase in a counter
     // that first appears with the value 1.
-    for (const work of ['backup', 'trial'] satisfies Work[]) this.#failures.inc(0, work);
+    for (const work of ['backup', 'trial', 'expiry'] satisfies Work[]) this.#failures.inc(0, work);
     if (encrypts) this.#failures.inc(0, 'check');
     this.#succeeded = metrics.gauge(
       'kv_backup_last_success_timestamp_seconds',
-      'Unix time at which the backup was last up to date, of the last successful restore verification, and of the last successful check of encrypted files, as far as this member knows.',
+      'Unix time at which the backup was last up to date, and of the last successful restore verification, check of encrypted files and expiry, as far as this member knows.',
       ['work'],
     );
     this.#otherCount = metrics.gauge(
@@ -125,11 +148,32 @@ export class BackupReports {
     // A failure to write has no prefix, so a reader can tell it from the others only if it comes first.
     const texts = [...this.#errors]
       .sort(([a], [b]) => Number(b === 'backup') - Number(a === 'backup'))
-      .map(([work, text]) => FAILURES[work] + text);
+      .map(([work, { message }]) => (work === 'expiry' ? '' : FAILURES[work] + message));
     return [...texts, this.#outdated]
       .filter((text) => text !== '')
       .join('; ')
       .replace(/\n\s*/g, ' ');
+  }
+
+  get problems(): readonly BackupProblem[] {
+    const errors = [...this.#errors.values()];
+    const problems = Array.from(this.#errors.keys(), (work) => PROBLEMS[work]);
+    if (this.#outdated !== '') problems.push('outdated');
+    if (errors.some((error) => error instanceof PlaintextRefused)) problems.push('no-recipient');
+    // The message is searched, because an error that wraps the system's has another code.
+    if (errors.some(({ message }) => message.includes('ENOSPC'))) problems.push('no-space');
+    return problems;
+  }
+
+  /** Logs which entries the backup lacks when the member stops and no other member is known to lead. */
+  incomplete(saved: Moment | undefined, applied: Pick<Moment, 'index' | 'revision'>): void {
+    this.#logger.log('warn', 'the member stops before the backup is complete', {
+      target: this.#target,
+      'backup-revision': saved?.revision ?? 0,
+      'member-revision': applied.revision,
+      'missing-entries': applied.index - (saved?.index ?? 0),
+      hint: 'the next leader adds the missing entries. Keep the data directory until `kvutl snapshot list` shows the revision of this member',
+    });
   }
 
   /** Reports a backup that has stopped advancing, unless a failure of this member already explains it. */
@@ -173,15 +217,24 @@ export class BackupReports {
     if (this.#errors.delete(work)) this.#logger.log('info', `the ${work} works again`);
   }
 
+  /** Drops the failure of work that is no longer this member's duty. */
+  forget(work: Work): void {
+    this.#errors.delete(work);
+  }
+
   /** Counts a failure and logs it. A failure that differs from the previous one only in its paths is not logged again. */
   failed(work: Work, error: Error): void {
     this.#failures.inc(1, work);
-    const previous = this.#errors.get(work);
-    this.#errors.set(work, error.message);
+    const previous = this.#errors.get(work)?.message;
+    this.#errors.set(work, error);
     if (previous !== undefined && withoutPaths(previous) === withoutPaths(error.message)) return;
-    this.#logger.log(work === 'backup' ? 'warn' : 'error', `the ${work} failed`, {
-      error,
-      target: this.#target,
-    });
+    this.#logger.log(
+      work === 'backup' || work === 'expiry' ? 'warn' : 'error',
+      `the ${work} failed`,
+      {
+        error,
+        target: this.#target,
+      },
+    );
   }
 }

@@ -1,4 +1,5 @@
 /** The work that has to read all names of a history. Unless the history is small, a member does it in a worker thread. */
+import { errorOf } from '@kv/base';
 import { describeGap } from '../describe.js';
 import { expiredFiles, type Retention } from '../expired-files.js';
 import { storedNamesOf } from '../file-name.js';
@@ -101,14 +102,31 @@ function lossAtStart(
     : undefined;
 }
 
+/**
+ * A target may refuse to delete files below some age. After a failure, the removal therefore continues with older files only. That also
+ * leaves a full backup that could not be deleted with all the files that follow it.
+ */
 async function remove(
   target: BackupTarget,
   { expired, abandonedBeforeMs }: RemovalJob,
 ): Promise<void> {
+  let refused: { readonly index: number; readonly error: Error } | undefined;
+  const isWorthTrying = ({ kind, index }: Item): boolean =>
+    // A note about a lag also describes the files after it.
+    refused === undefined || (index < refused.index && kind !== 'lagging' && kind !== 'current');
   const removeAll = async (items: readonly Item[]): Promise<void> => {
-    for (const name of items.flatMap(storedNamesOf)) await target.remove(name);
+    for (const item of items) {
+      if (!isWorthTrying(item)) continue;
+      try {
+        for (const name of storedNamesOf(item)) await target.remove(name);
+      } catch (error) {
+        refused = { index: item.index, error: refused?.error ?? errorOf(error) };
+      }
+    }
   };
   await removeAll(expired.filter((item) => !isFolded(item)));
-  for await (const files of unfolded(target, expired.filter(isFolded))) await removeAll(files);
+  const folds = expired.filter(isFolded).filter(isWorthTrying);
+  for await (const files of unfolded(target, folds)) await removeAll(files);
   await target.sweep(abandonedBeforeMs);
+  if (refused !== undefined) throw refused.error;
 }

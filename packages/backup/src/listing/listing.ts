@@ -178,9 +178,9 @@ export class Listing {
       const history = (await this.refresh()).find((each) => each.folder === folder);
       const abandonedBeforeMs = history && (await approve(history));
       if (abandonedBeforeMs === undefined) return;
+      this.#report(folder, losses);
       await this.#run(folder, { type: 'remove', expired, abandonedBeforeMs });
       this.#surveyed.set(folder, remaining);
-      this.#report(folder, losses);
     });
   }
 

@@ -128,6 +128,16 @@ describe('an upload', () => {
 });
 
 describe('a listing', () => {
+  it('never sends start-after beside a continuation token', async () => {
+    handle = ({ query }, response) => {
+      if (!query.has('continuation-token')) listing(response, 'b', continuation(true, 'next'));
+      else if (query.has('start-after')) refuse(response, 400, 'InvalidArgument');
+      else listing(response, 'c');
+    };
+    expect(await target.list('a')).toMatchObject([{ name: 'b' }, { name: 'c' }]);
+    expect(requests[0]?.query.get('start-after')).toBe('p/a');
+  });
+
   it.each([continuation(false, ''), '<NextContinuationToken/>', continuation(false, 'stale')])(
     'follows continuation tokens, and ends with %s',
     async (end) => {

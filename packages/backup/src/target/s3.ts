@@ -241,10 +241,10 @@ export class S3Target implements BackupTarget {
   /** Throws if a truncated listing has no new continuation token. A partial listing would hide the newest files from a restore. */
   async *#pages(below: string, after: string, more: object = {}): AsyncGenerator<S3Response> {
     const Prefix = this.#prefix + below;
-    const input = { ...more, Prefix, ...(after === '' ? {} : { StartAfter: Prefix + after }) };
     const tokens = new Set(['']);
-    for (let from = {}; ;) {
-      const page = await this.#send('ListObjectsV2Command', { ...input, ...from });
+    // Only the first request has `StartAfter`, because some servers refuse it beside a continuation token.
+    for (let from: object = after === '' ? {} : { StartAfter: Prefix + after }; ;) {
+      const page = await this.#send('ListObjectsV2Command', { ...more, Prefix, ...from });
       yield page;
       const { IsTruncated, NextContinuationToken: token = '' } = page;
       if (!(IsTruncated ?? token !== '')) return;
