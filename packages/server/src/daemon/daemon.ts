@@ -128,10 +128,12 @@ export class Daemon {
     await Promise.all([
       drained,
       // Only the leader writes the backup, so flush the backup before handing over leadership.
-      Promise.resolve(this.#running.backup?.close(STOP_GRACE_MS)).then(() =>
+      Promise.resolve(this.#running.backup?.flush(STOP_GRACE_MS)).then(() =>
         member.handOver(STOP_GRACE_MS),
       ),
     ]);
+    // If no other member leads now, this one must also back up the requests that have finished meanwhile.
+    await this.#running.backup?.close(STOP_GRACE_MS);
     if (isStandalone) saveLeaseTimes(member, config.dataDir, logger);
     await Promise.all([member.close(), this.#running.tracing?.close(STOP_GRACE_MS)]);
     // The peer listeners close last, because the leadership transfer needs them.

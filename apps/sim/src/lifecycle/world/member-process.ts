@@ -97,8 +97,9 @@ export class MemberProcess implements Host {
   /** Stops as the daemon does on SIGTERM. */
   async stop(): Promise<void> {
     const stopping = async (): Promise<void> => {
-      await this.#backup?.close(STOP_GRACE_MS);
+      await this.#backup?.flush(STOP_GRACE_MS);
       await this.member?.handOver(STOP_GRACE_MS);
+      await this.#backup?.close(STOP_GRACE_MS);
       await this.member?.close();
     };
     await this.#parts.world.time.finish(stopping(), 'a member to stop');
