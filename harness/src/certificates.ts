@@ -6,7 +6,7 @@ import {
   sign,
   type KeyObject,
 } from 'node:crypto';
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
@@ -27,6 +27,8 @@ export interface IssueOptions {
   /** With false, the name is the subject's organization, so the certificate identifies no user. */
   readonly hasCommonName?: boolean | undefined;
   readonly notAfter?: Date | undefined;
+  /** The serial number in two's complement. The default is random. */
+  readonly serial?: Uint8Array | undefined;
   /** The files are `FILE.pem` and `FILE-key.pem`. The default is the common name. */
   readonly file?: string | undefined;
 }
@@ -132,18 +134,39 @@ export class Authority {
     };
   }
 
+  /** Returns a list in DER that revokes these certificates. */
+  revocationList(...revoked: readonly Pick<TlsFiles, 'certFile'>[]): Uint8Array {
+    const x509 = library();
+    const signatureAlgorithm = new x509.AlgorithmIdentifier(SIGNATURE_WITH_SHA256[this.#keyType]);
+    const revocationDate = new x509.Time(new Date('2020-01-01T00:00:00Z'));
+    const revokedCertificates = revoked.map(({ certFile }) => {
+      const { raw } = new X509Certificate(readFileSync(certFile));
+      const { serialNumber } = x509.AsnConvert.parse(raw, x509.Certificate).tbsCertificate;
+      return new x509.RevokedCertificate({ userCertificate: serialNumber, revocationDate });
+    });
+    const tbsCertList = new x509.TBSCertList({
+      version: x509.Version.v2,
+      signature: signatureAlgorithm,
+      issuer: nameOf(this.#name),
+      thisUpdate: revocationDate,
+      ...(revoked.length > 0 && { revokedCertificates }),
+    });
+    const signature = Uint8Array.from(sign('sha256', encode(tbsCertList), this.#key)).buffer;
+    return encode(new x509.CertificateList({ tbsCertList, signatureAlgorithm, signature }));
+  }
+
   #sign(
     name: string,
     publicKey: KeyObject,
     extensions: X509.Extension[],
-    { notAfter = new Date('2049-12-31T23:59:59Z'), hasCommonName }: IssueOptions = {},
+    { notAfter = new Date('2049-12-31T23:59:59Z'), hasCommonName, serial }: IssueOptions = {},
   ): string {
     const x509 = library();
     const signatureAlgorithm = new x509.AlgorithmIdentifier(SIGNATURE_WITH_SHA256[this.#keyType]);
     const key = publicKey.export({ type: 'spki', format: 'der' });
     const tbsCertificate = new x509.TBSCertificate({
       version: x509.Version.v3,
-      serialNumber: Uint8Array.of(1, ...randomBytes(8)).buffer,
+      serialNumber: Uint8Array.from(serial ?? [1, ...randomBytes(8)]).buffer,
       signature: signatureAlgorithm,
       issuer: nameOf(this.#name),
       validity: new x509.Validity({ notBefore: new Date('2020-01-01T00:00:00Z'), notAfter }),

@@ -1,7 +1,7 @@
 /** Turns a seed into a case: a role, a recipe and some variations. The seed fixes everything but the keys and the current date. */
 import type { SecureContextOptions } from 'node:tls';
 import { Random } from '../../chaos/random.js';
-import { altNames, issue, keyOf } from './drafts.js';
+import { REVOKED_SERIAL, altNames, issue, keyOf } from './drafts.js';
 import { RECIPES, ROLES, addIntermediate, chainOf, type Role } from './recipes.js';
 import {
   DEFECTS,
@@ -24,6 +24,8 @@ export interface Case {
   readonly hasOddityAndDefect: boolean;
   /** Whether we must accept the chain whatever etcd says. */
   readonly isListedDifference: boolean;
+  /** Whether we must refuse the chain although etcd, which ignores its revocation list when it dials, may accept it. */
+  readonly isRevokedPeer: boolean;
 }
 
 const MIXES: readonly (readonly [weight: number, ...groups: Variations[]])[] = [
@@ -75,6 +77,9 @@ export function caseOf(seed: number): Case {
     },
     trusted: chain.trusted.map(issue).join(''),
     hasOddityAndDefect: groups.includes(ODDITIES) && groups.includes(DEFECTS),
+    isRevokedPeer:
+      role === 'dialled peer' &&
+      [leaf, ...chain.sent].some(({ serial }) => serial === REVOKED_SERIAL),
     isListedDifference:
       groups.at(-1) === DIFFERENCES || applied.join() === TRUSTED_WITHOUT_CONSTRAINTS,
   };

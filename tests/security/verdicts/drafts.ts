@@ -180,7 +180,8 @@ export function issue(draft: Draft): string {
   return pem;
 }
 
-export const REVOKED_SERIAL: Uint8Array = Uint8Array.of(0, 0xde, 0xad);
+/** It is as long as a random one, so that one list revokes it in the chains of all CAs and roles. */
+export const REVOKED_SERIAL: Uint8Array = Buffer.from('00deaddeaddeaddead', 'hex');
 
 /** Returns a DER-encoded list that revokes {@link REVOKED_SERIAL}. */
 export function revocationList(root: Draft): Uint8Array {

@@ -49,8 +49,8 @@ async function compare(programs: Programs, firstSeed: number, count: number): Pr
   return results;
 }
 
-const isWrong = ({ byEtcd, byUs, isListedDifference }: Result): boolean =>
-  byUs !== (byEtcd || isListedDifference);
+const isWrong = ({ byEtcd, byUs, isListedDifference, isRevokedPeer }: Result): boolean =>
+  byUs !== ((byEtcd || isListedDifference) && !isRevokedPeer);
 
 function countsOf(results: readonly Result[]) {
   const refused = results.filter(({ byEtcd, byUs }) => !byEtcd && !byUs);

@@ -2,9 +2,10 @@
  * Reads and checks the certificates and keys of the command line before connecting, with Go's error messages
  * (crypto/tls X509KeyPair).
  */
-import type * as Crypto from 'node:crypto';
+import { X509Certificate, createPrivateKey, type KeyObject } from 'node:crypto';
 import { toText, type ByteString } from '@kv/cli';
 import type { TlsOptions } from '@kv/client/raw';
+import { pemOf, readPem, type PemBlock } from '@kv/rpc/tls';
 import { badArgs } from '../exit.js';
 import { readFile, type TlsConfig } from './config.js';
 
@@ -27,7 +28,7 @@ interface KeyPair {
 
 async function readPair(tls: TlsConfig): Promise<KeyPair> {
   const pair = { cert: await readFile(tls.cert), key: await readFile(tls.key) };
-  checkPair(await import('node:crypto'), pair);
+  checkPair(pair);
   return pair;
 }
 
@@ -36,31 +37,19 @@ async function readPair(tls: TlsConfig): Promise<KeyPair> {
  */
 async function readAuthorities(tls: TlsConfig): Promise<Uint8Array> {
   const pem = await readFile(tls.cacert);
-  const crypto = await import('node:crypto');
-  for (const block of blocksOf(pem)) parseCertificate(crypto, block);
+  for (const block of readPem(pem)) parseCertificate(block);
   return pem;
 }
 
-function checkPair(crypto: typeof Crypto, pair: KeyPair): void {
-  const cert = parseCertificate(crypto, certificateBlock(blocksOf(pair.cert)));
-  const key = parseKey(crypto, keyBlock(blocksOf(pair.key)));
+function checkPair(pair: KeyPair): void {
+  const cert = parseCertificate(certificateBlock(readPem(pair.cert)));
+  const key = parseKey(keyBlock(readPem(pair.key)));
   if (cert.checkPrivateKey(key)) return;
   throw badArgs(
     cert.publicKey.asymmetricKeyType === key.asymmetricKeyType
       ? 'tls: private key does not match public key'
       : 'tls: private key type does not match public key type',
   );
-}
-
-interface PemBlock {
-  readonly type: string;
-  readonly text: string;
-}
-
-function blocksOf(pem: Uint8Array): readonly PemBlock[] {
-  const text = Buffer.from(pem).toString('latin1');
-  const pattern = /-----BEGIN ([A-Z0-9 ]+)-----\r?\n[^-]*-----END \1-----/g;
-  return Array.from(text.matchAll(pattern), ([block, type = '']) => ({ type, text: block }));
 }
 
 const isKey = ({ type }: PemBlock): boolean =>
@@ -98,17 +87,17 @@ function typesOf(blocks: readonly PemBlock[]): ByteString {
   return `[${blocks.map(({ type }) => type).join(' ')}]`;
 }
 
-function parseCertificate(crypto: typeof Crypto, { text }: PemBlock): Crypto.X509Certificate {
+function parseCertificate({ type, bytes }: PemBlock): X509Certificate {
   try {
-    return new crypto.X509Certificate(text);
+    return new X509Certificate(pemOf(type, bytes));
   } catch (cause) {
     throw badArgs('x509: malformed certificate', { cause });
   }
 }
 
-function parseKey(crypto: typeof Crypto, { text }: PemBlock): Crypto.KeyObject {
+function parseKey({ type, bytes }: PemBlock): KeyObject {
   try {
-    return crypto.createPrivateKey(text);
+    return createPrivateKey(pemOf(type, bytes));
   } catch (cause) {
     throw badArgs('tls: failed to parse private key', { cause });
   }

@@ -1,10 +1,7 @@
 /** Finds mistakes in certificates and keys without connecting. */
-import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls'; // In a browser, import '@kv/client/browser'.
+import { certificateBlocks } from '../tls/certificate-blocks.js';
 import type { TlsOptions } from './port.js';
-
-const CERTIFICATE =
-  /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----[^-]*-----END (?:X509 |TRUSTED )?CERTIFICATE-----/g;
 
 /** Describes what is wrong with a client's option `tls`, or returns undefined if it is valid. */
 export function problemOf({ ca, cert, key }: TlsOptions): string | undefined {
@@ -26,20 +23,11 @@ export function problemOf({ ca, cert, key }: TlsOptions): string | undefined {
 /** OpenSSL silently skips what it cannot parse, and the server would then just appear to be untrusted. */
 function problemOfPem(name: string, pem: Uint8Array | string | undefined): string | undefined {
   if (pem === undefined) return undefined;
-  const blocks = Buffer.from(pem).toString('latin1').match(CERTIFICATE) ?? [];
+  const blocks = certificateBlocks(pem);
   if (blocks.length === 0)
     return `\`${name}\` has no certificate in PEM: give the text of the file, not its path`;
-  const at = blocks.findIndex((block) => !isCertificate(block));
-  return at === -1
-    ? undefined
-    : `certificate ${at + 1} of ${blocks.length} in \`${name}\` is damaged`;
-}
-
-function isCertificate(pem: string): boolean {
-  try {
-    new X509Certificate(pem).toString();
-    return true;
-  } catch {
-    return false;
-  }
+  // As in Go, a block that is not valid PEM does no harm beside one that is.
+  const counted = blocks.some(({ isPem }) => isPem) ? blocks.filter(({ isPem }) => isPem) : blocks;
+  const damaged = counted.find(({ certificate }) => certificate === undefined);
+  return damaged && `certificate ${damaged.number} of ${blocks.length} in \`${name}\` is damaged`;
 }

@@ -1,15 +1,13 @@
 /** A set of trusted CAs. As in Go, every certificate in it is a trust anchor, whether it is self-signed or not. */
 import { Tag, readDer, type DerValue } from './der.js';
+import { isCertificateBlock, readPem } from './pem.js';
 import { systemAuthorities } from './system-authorities.js';
-import { Purpose, hex, latin1, parseCertificate, subjectOf, type Certificate } from './x509.js';
-
-const BLOCK = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----([^-]*)-----END /g;
+import { Purpose, hex, parseCertificate, subjectOf, type Certificate } from './x509.js';
 
 /** Returns the certificates of a PEM file in DER, except for those that OpenSSL's trust settings rule out for TLS servers. */
 export function certificatesIn(pem: string | Uint8Array): Uint8Array[] {
-  const text = typeof pem === 'string' ? pem : latin1(pem);
-  return [...text.matchAll(BLOCK)].flatMap(([, base64 = '']) => {
-    const bytes = Buffer.from(base64, 'base64');
+  const blocks = readPem(pem).filter(isCertificateBlock);
+  return blocks.flatMap(({ bytes }) => {
     const [certificate, settings] = readDer(bytes) ?? [];
     if (certificate === undefined || settings === undefined) return [bytes];
     const end = certificate.content.byteOffset - bytes.byteOffset + certificate.content.length;

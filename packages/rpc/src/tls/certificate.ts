@@ -5,6 +5,7 @@
 import { randomBytes, sign, type KeyObject } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
 import { Tag, der } from './der.js';
+import { pemOf } from './pem.js';
 
 /** The name of a subject or an issuer, which has a single attribute. */
 export type Name = { readonly commonName: string } | { readonly organization: string };
@@ -111,11 +112,4 @@ export function issueCertificate(request: CertificateRequest): string {
   );
   const signature = der(Tag.bitString, Buffer.from([0]), sign('sha256', body, request.issuerKey));
   return pemOf('CERTIFICATE', sequence(body, ecdsaWithSha256, signature));
-}
-
-export function pemOf(label: string, bytes: Uint8Array): string {
-  const lines = Buffer.from(bytes)
-    .toString('base64')
-    .replaceAll(/(.{64})(?=.)/g, '$1\n');
-  return `-----BEGIN ${label}-----\n${lines}\n-----END ${label}-----\n`;
 }

@@ -12,6 +12,8 @@ export interface VerifiedOptions extends tls.ConnectionOptions {
   readonly authorities?: TrustedAuthorities;
   /** The name or address that the certificate must have. The default is `servername`, or else `host`. */
   readonly verifiedName?: string;
+  /** Called once the server has passed all other checks, before any application data pass. It refuses the server by returning an error. */
+  readonly admit?: (socket: tls.TLSSocket) => Error | undefined;
 }
 
 /** Users of the client library know Node's messages for the common problems. */
@@ -62,7 +64,7 @@ export function connectVerified(options: VerifiedOptions): tls.TLSSocket {
   if (options.rejectUnauthorized === false) return tls.connect(options);
   let result: { readonly error: Error | undefined } | undefined;
   const verdict = (): Error | undefined =>
-    (result ??= { error: serverProblem(socket, options) }).error;
+    (result ??= { error: serverProblem(socket, options) ?? options.admit?.(socket) }).error;
   const socket: tls.TLSSocket = tls.connect({
     ...options,
     // OpenSSL needs CAs only to complete the chain of our own certificate, and it is slow to parse those of the machine.

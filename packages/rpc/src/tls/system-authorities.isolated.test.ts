@@ -35,6 +35,14 @@ it.each([
   expect(all).toEqual([...rootCertificates, company.cert.trimEnd()]);
 });
 
+it('skips a CA that is commented out', () => {
+  const file = join(directory, 'bundle');
+  writeFileSync(file, company.cert.replace(/^/gm, '#'));
+  expect(readAuthorities({ SSL_CERT_FILE: file, SSL_CERT_DIR: directory })).toEqual(
+    rootCertificates,
+  );
+});
+
 it('reads every directory of SSL_CERT_DIR although there is a bundle', () => {
   const other = selfSigned('other');
   writeFileSync(join(directory, 'bundle'), other.cert);

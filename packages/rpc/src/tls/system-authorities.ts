@@ -6,6 +6,7 @@ import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import * as tls from 'node:tls';
 import { system } from '@kv/base/system';
+import { pemOf, readPem } from './pem.js';
 
 /** The bundle files that Go looks for (crypto/x509 root_linux.go). The first one that exists is used. */
 const BUNDLES: readonly string[] = [
@@ -25,12 +26,11 @@ export interface AuthorityPlaces {
   readonly NODE_EXTRA_CA_CERTS?: string | undefined;
 }
 
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 const withoutBlanks = (pem: string): string => pem.replace(/\s/g, '');
 
 function read(path: string): string | undefined {
   try {
-    return readFileSync(path, 'latin1');
+    return readFileSync(path, 'utf8');
   } catch {
     return undefined;
   }
@@ -75,9 +75,12 @@ function systemText({ SSL_CERT_FILE: file, SSL_CERT_DIR: listed }: AuthorityPlac
 /** Returns the certificates in PEM format, without duplicates. */
 export function readAuthorities(places: AuthorityPlaces): readonly string[] {
   const extra = places.NODE_EXTRA_CA_CERTS ? (read(places.NODE_EXTRA_CA_CERTS) ?? '') : '';
-  const found = `${extra}\n${systemText(places)}`.match(CERTIFICATE) ?? [];
-  const all = [...tls.rootCertificates, ...found];
-  return [...new Map(all.map((pem) => [withoutBlanks(pem), pem])).values()];
+  const found = readPem(`${extra}\n${systemText(places)}`)
+    .filter(({ type, hasHeaders }) => type === 'CERTIFICATE' && !hasHeaders)
+    .map(({ type, bytes }) => pemOf(type, bytes).trimEnd());
+  const bundled = new Set(tls.rootCertificates.map(withoutBlanks));
+  const added = [...new Set(found)].filter((pem) => !bundled.has(withoutBlanks(pem)));
+  return [...tls.rootCertificates, ...added];
 }
 
 let known: string[] | undefined;

@@ -4,7 +4,7 @@ import { rootCertificates } from 'node:tls';
 import { afterEach, expect, it, vi } from 'vitest';
 import { selfSigned, signedBy } from '../testing/self-signed.js';
 import { TrustedAuthorities, certificatesIn } from './authorities.js';
-import { pemOf } from './certificate.js';
+import { pemOf } from './pem.js';
 import { commonNameOf } from './common-name.js';
 import { verifyChain, type ChainQuestion } from './verify-chain.js';
 import { parseCertificate } from './x509.js';

@@ -1,6 +1,6 @@
 /** Reads the fields of an X.509 certificate (RFC 5280 §4) that verification needs and that Node does not expose. */
 import { X509Certificate } from 'node:crypto';
-import { pemOf } from './certificate.js';
+import { pemOf } from './pem.js';
 import { Tag, readDer, type DerValue } from './der.js';
 
 /** The tags of the kinds of GeneralName. */

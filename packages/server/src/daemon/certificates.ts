@@ -1,6 +1,6 @@
-/** Finds the certificates and CAs that the settings of a daemon name, and exports their periods of validity. */
+/** Finds the certificates and CAs that the settings of a daemon name, and exports their periods of validity and their failed reloads. */
 import { readFileSync, statSync } from 'node:fs';
-import { isSecure, type Logger } from '@kv/base';
+import { isSecure, type Logger, type Metrics } from '@kv/base';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { sampledFamily } from '../http/exposition.js';
 import type { PrometheusMetrics } from '../http/prometheus.js';
@@ -8,21 +8,34 @@ import type { CertificateExpiry, CertificateSource } from '../tls/certificate-ex
 import { TlsMaterial } from '../tls/tls-material.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
 
-/** The listeners log a failed reload themselves. */
-const SILENT: Logger = { enabled: () => false, log: () => undefined };
+interface Reporting {
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
 
-/** These are loaded as a listener loads them, because the old certificate stays in use after a renewal with, say, the wrong key. */
-function loadedSources(settings: TlsSettings, certName: string, caName = ''): CertificateSource[] {
+/**
+ * These are loaded as a listener loads them, because the old certificate stays in use after a renewal with, say, the wrong key. A failed
+ * reload is reported from here, because a listener may run on another thread, and notices a new certificate only at its next handshake.
+ */
+function loadedSources(
+  { logger, metrics }: Reporting,
+  settings: TlsSettings,
+  certName: string,
+  caName = '',
+): CertificateSource[] {
+  if (settings.certFile === '') return [];
   let material: TlsMaterial | undefined;
-  const reader = (part: 'cert' | 'ca') => (): string => {
+  const current = (): TlsMaterial | undefined => {
     try {
-      (material ??= new TlsMaterial(settings, SILENT)).refresh();
+      (material ??= new TlsMaterial(settings, logger)).refresh();
     } catch {
       // The files are being replaced, or the member does not use them.
     }
-    return material?.loaded.context[part]?.toString() ?? '';
+    return material;
   };
-  if (settings.certFile === '') return [];
+  metrics.taskOf?.('tls-reload', () => (current()?.isStale === true ? 'failing' : undefined));
+  const reader = (part: 'cert' | 'ca') => (): string =>
+    current()?.loaded.context[part]?.toString() ?? '';
   return [
     { name: certName, isTrusted: false, read: reader('cert') },
     ...(caName === '' ? [] : [{ name: caName, isTrusted: true, read: reader('ca') }]),
@@ -47,6 +60,7 @@ export function certificateSources(
   daemon: DaemonConfig,
   tls: Readonly<Record<'client' | 'peer', TlsSettings>>,
   env: NodeJS.ProcessEnv,
+  reporting: Reporting,
 ): readonly CertificateSource[] {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, follow, backup } = daemon;
   const hasClientTls = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(
@@ -59,17 +73,23 @@ export function certificateSources(
   return [
     ...(hasClientTls
       ? loadedSources(
+          reporting,
           tls.client,
           daemon.clientAutoTls ? '--auto-tls' : '--cert-file',
           '--trusted-ca-file',
         )
       : []),
     ...loadedSources(
+      reporting,
       tls.peer,
       daemon.peerAutoTls ? '--peer-auto-tls' : '--peer-cert-file',
       '--peer-trusted-ca-file',
     ),
-    ...loadedSources({ ...tls.peer, ...daemon.peerClientFiles }, '--peer-client-cert-file'),
+    ...loadedSources(
+      reporting,
+      { ...tls.peer, ...daemon.peerClientFiles },
+      '--peer-client-cert-file',
+    ),
     ...fileSource('--join-cert', false, unlessListed(join?.certFile)),
     ...fileSource('--join-cacert', true, unlessListed(join?.caFile)),
     ...fileSource('--follow-cert', false, follow?.source.certFile),

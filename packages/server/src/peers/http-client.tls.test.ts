@@ -6,9 +6,11 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { connect } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger, type Logger } from '@kv/base';
+import { Authority } from '@kv/harness';
 import { selfSigned } from '@kv/rpc/testing';
 import { selfSignedCertificate } from '../tls/auto-tls.js';
 import { ConnectingTls } from '../tls/connecting-tls.js';
@@ -75,9 +77,10 @@ async function serve(tls: TlsSettings): Promise<string> {
   });
   opened.push(() => listener.close());
   listener.serve({
-    http: ({ socket }, response) => {
+    http: ({ socket, url }, response) => {
       sockets.add(socket);
-      response.end('hello');
+      if (url === '/x/endless') response.write('hello');
+      else response.end('hello');
     },
   });
   return `https://${listener.address}/x`;
@@ -241,5 +244,56 @@ describe('members over TLS', () => {
     expect(refusals).toEqual(['x509: certificate is valid for 10.0.0.1, not 127.0.0.1']);
     const lenient = settings('member', { trustedCaFile, verifyRemoteAddress: false });
     expect(await ask(await serve(lenient), settings('elsewhere'))).toBe('hello');
+  });
+});
+
+describe('a peer that this member dials', () => {
+  /** Sends a request, uploads a snapshot and opens a stream. Returns the error with which each has ended. */
+  function dialEachKind(url: string, tls: TlsSettings): Promise<string[]> {
+    const client = new HttpClient(new ConnectingTls({ settings: tls, verify: true, logger }));
+    opened.push(() => {
+      client.close();
+    });
+    const [headers, body, { signal }] = [{}, Buffer.from('x'), new AbortController()];
+    const ignore = (): void => undefined;
+    const attempts = [
+      client.send({ method: 'POST', url, headers, body, timeoutMs: 600_000 }),
+      client.upload({ url, headers, bytes: 1, chunks: Readable.from([body]), signal }),
+      new Promise((_, ended) =>
+        client.open(url, headers, { opened: ignore, refused: ignore, chunk: ignore, ended }),
+      ),
+    ];
+    return Promise.all(attempts.map((attempt) => attempt.then(() => 'no error', String)));
+  }
+
+  it('needs an allowed host name, which need not be the one in its URL', async () => {
+    const url = await serve(settings('member'));
+    for (const error of await dialEachKind(
+      url,
+      settings('member', { allowedHostnames: ['other'] }),
+    ))
+      expect(error).toContain('client certificate authentication failed');
+    expect(sockets.size).toBe(0);
+    expect(await ask(url, settings('member', { allowedHostnames: ['other', 'localhost'] }))).toBe(
+      'hello',
+    );
+  });
+
+  it('loses its connections when it is revoked, and gets no new ones', async () => {
+    const authority = new Authority(directory);
+    const peer = authority.issue('peer', { serial: Uint8Array.of(2) });
+    const url = await serve(settings('member', peer));
+    const tls = settings('member', {
+      trustedCaFile: authority.file,
+      crlFile: join(directory, 'crl'),
+    });
+    writeFileSync(tls.crlFile, authority.revocationList());
+    const ended = dialEachKind(`${url}/endless`, tls);
+    await expect.poll(() => sockets.size, { timeout: 20_000 }).toBe(3);
+    writeFileSync(tls.crlFile, authority.revocationList(peer));
+    expect((await ended).join()).not.toMatch(/no (error|response|progress|data)/);
+    for (const error of await dialEachKind(url, tls))
+      expect(error).toContain('transport: certificate serial 02 revoked');
+    expect(sockets.size).toBe(3);
   });
 });

@@ -56,6 +56,7 @@ describe('a peer', () => {
     ['remote error: tls: bad certificate', /in its log/],
     ['that member closed the connection after the TLS handshake, without a response', /overloaded/],
     ['client certificate authentication failed', /--peer-cert-allowed-cn/],
+    ['transport: certificate serial 02 revoked', /--peer-crl-file/],
     ['cluster ID mismatch', /--data-dir.*member remove/],
   ])('that fails with "%s" gets a hint for that cause', async (reason, expected) => {
     await clock.advance(5000);

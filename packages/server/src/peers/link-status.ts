@@ -5,6 +5,7 @@
 import type { Clock, Logger } from '@kv/base';
 import type { MemberId } from '@kv/member';
 import { NAME_NOT_ALLOWED } from '../tls/client-identity.js';
+import { isRevocation } from '../tls/revocation-guard.js';
 import { CLOSED_AFTER_HANDSHAKE } from './certificate-refusal.js';
 import { CLUSTER_ID_HINT } from './headers.js';
 import { LogThrottle } from './log-throttle.js';
@@ -19,7 +20,10 @@ const UNHEALTHY_AFTER_MS = 5000;
 function hintFor(reason: string): string {
   if (reason.includes('cluster ID mismatch')) return CLUSTER_ID_HINT;
   if (reason.includes(NAME_NOT_ALLOWED)) {
-    return "the common name of that member's peer certificate is not in this member's --peer-cert-allowed-cn";
+    return "that member's --peer-cert-file has no name that this member's --peer-cert-allowed-cn or --peer-cert-allowed-hostname allows";
+  }
+  if (isRevocation(reason)) {
+    return "this member's --peer-crl-file revokes that member's --peer-cert-file: give that member a new certificate, or remove it";
   }
   if (reason.includes(CLOSED_AFTER_HANDSHAKE)) {
     return 'look for "rejected connection on peer endpoint" in its log. If that is there, it refused the certificate in --peer-cert-file; if not, it is stopping or overloaded';

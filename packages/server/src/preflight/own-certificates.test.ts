@@ -41,6 +41,8 @@ it.each([
   };
   const daemon = { peerTls, peerClientFiles: { certFile: '' } } as DaemonConfig;
   const verdicts = ownCertificateVerdicts(daemon, ['https://copy:2380'], NOW_MS + ageMs);
+  // Peers check the names in both roles.
+  if ('names' in change) expect(verdicts[0]?.verdict).toBe(verdicts[1]?.verdict);
   const outcomes = checkPeerCertificates(verdicts).map((result) => result.outcome);
   expect(outcomes.find((each) => each !== 'passed') ?? outcomes[0]).toBe(outcome);
 });

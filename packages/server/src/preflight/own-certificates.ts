@@ -37,7 +37,7 @@ export function ownCertificateVerdicts(
         ...(host !== undefined && { host }),
       });
       if (!verdict.ok) return { ...about, verdict: 'rejected', reason: verdict.reason };
-      return usage === 'server' || namesAllowed(new X509Certificate(chain[0] ?? ''), daemon.peerTls)
+      return namesAllowed(new X509Certificate(chain[0] ?? ''), daemon.peerTls)
         ? { ...about, verdict: 'accepted' }
         : { ...about, verdict: 'rejected', reason: NOT_ALLOWED };
     } catch (error) {

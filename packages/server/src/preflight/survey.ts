@@ -7,6 +7,7 @@ import { isCutOff, type CertificateVerdict, type MemberFacts } from '@kv/base/pr
 import type { BootstrapNetwork, MemberRecord } from '@kv/member';
 import { CLOSED_AFTER_HANDSHAKE } from '../peers/certificate-refusal.js';
 import { NAME_NOT_ALLOWED } from '../tls/client-identity.js';
+import { isRevocation } from '../tls/revocation-guard.js';
 import type { OwnVerdict } from './own-certificates.js';
 
 const ASK_MS_MAX = 2000;
@@ -94,7 +95,11 @@ function verdictOf(
   if (!/^(https|unixs):/i.test(url)) return undefined;
   const link = `the TLS connection to ${label} at ${url}`;
   if (reason === undefined) return { what: link, verdict: 'accepted' };
-  if (reason.includes('tls: failed to verify certificate') || reason.includes(NAME_NOT_ALLOWED))
+  if (
+    reason.includes('tls: failed to verify certificate') ||
+    reason.includes(NAME_NOT_ALLOWED) ||
+    isRevocation(reason)
+  )
     return { what: `the certificate of ${label} at ${url}`, verdict: 'rejected', reason };
   // A peer also closes the connection while it stops, or until this member's address is in the DNS, so that alone proves nothing.
   const isRejected =

@@ -4,7 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { PeriodicTask, type Clock, type Logger } from '@kv/base';
-import { certificateBlocks } from './certificate-blocks.js';
+import { certificateBlocks } from '@kv/rpc/tls';
 
 /** The files can be replaced at any time, and the operator who did that should soon learn of a bad one. */
 const CHECK_MS = 60_000;
@@ -109,9 +109,7 @@ export class CertificateExpiry {
     const pem = source.read();
     const known = this.#parsed.get(source);
     if (known?.pem === pem) return known.certificates;
-    const certificates = certificateBlocks(Buffer.from(pem)).flatMap(
-      ({ certificate }) => certificate ?? [],
-    );
+    const certificates = certificateBlocks(pem).flatMap(({ certificate }) => certificate ?? []);
     this.#parsed.set(source, { pem, certificates });
     return certificates;
   }

@@ -1,5 +1,5 @@
 /**
- * Decides whether a client certificate is accepted: its chain, the allowed names and the revocation list are checked as
+ * Decides whether a client certificate is accepted: its chain and the allowed names are checked as
  * etcd checks them. Failures are described with Go's error texts.
  */
 import type { X509Certificate } from 'node:crypto';
@@ -15,7 +15,6 @@ import {
   presentedChain,
   verifyChain,
 } from '@kv/rpc/tls';
-import { serialText } from './revocation-list.js';
 import type { LoadedTls } from './tls-material.js';
 import type { TlsSettings } from './tls-settings.js';
 
@@ -52,17 +51,12 @@ export const serverCertificateProblem = (error: Error): string | undefined =>
 export function refusalOf(
   socket: TLSSocket,
   settings: TlsSettings,
-  { revoked, authorities = TrustedAuthorities.system() }: LoadedTls,
+  { authorities = TrustedAuthorities.system() }: LoadedTls,
 ): string | undefined {
-  const certificates = presentedCertificates(socket);
-  const [leaf] = certificates;
+  const [leaf] = presentedCertificates(socket);
   if (leaf === undefined) return "tls: client didn't provide a certificate";
   const chain = presentedChain(socket);
   const verdict = verifyChain({ chain, authorities, usage: 'client', nowMs: systemClock.wallMs() });
   if (!verdict.ok) return `${NOT_VERIFIED}: ${verdict.reason}`;
-  if (!namesAllowed(leaf, settings)) return NAME_NOT_ALLOWED;
-  const serial = certificates
-    .map(({ serialNumber }) => serialText(serialNumber))
-    .find((each) => revoked.has(each));
-  return serial === undefined ? undefined : `transport: certificate serial ${serial} revoked`;
+  return namesAllowed(leaf, settings) ? undefined : NAME_NOT_ALLOWED;
 }

@@ -1,13 +1,20 @@
 /**
  * The TLS options for outgoing connections to peers: the client certificate that this member presents, and how the
- * peer's certificate is verified.
+ * peer's certificate is verified. A peer sends Raft messages over the connections that we dial, so the allowed names and
+ * the revocation list apply here as they do on the listener.
  */
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
-import type { Logger } from '@kv/base';
+import { systemClock, type Logger } from '@kv/base';
 import { systemAuthorities } from '@kv/rpc';
-import { TrustedAuthorities, commonNameOf, hasHostName, type VerifiedOptions } from '@kv/rpc/tls';
-import { NAME_NOT_ALLOWED } from './client-identity.js';
+import {
+  TrustedAuthorities,
+  hasHostName,
+  nativeCertificate,
+  type VerifiedOptions,
+} from '@kv/rpc/tls';
+import { NAME_NOT_ALLOWED, namesAllowed } from './client-identity.js';
+import { RevocationGuard } from './revocation-guard.js';
 import { TlsMaterial } from './tls-material.js';
 import type { TlsSettings } from './tls-settings.js';
 
@@ -27,13 +34,17 @@ export interface ConnectingTlsOptions {
 export class ConnectingTls {
   readonly #material: TlsMaterial;
   readonly #options: ConnectingTlsOptions;
+  readonly #revocations: RevocationGuard;
   #current: ConnectionOptions;
   #serverName: string | undefined;
 
   /** Throws a `TlsError` if the certificate, key or CA files are unusable. */
   constructor(options: ConnectingTlsOptions) {
     this.#options = options;
-    this.#material = new TlsMaterial(options.settings, options.logger);
+    const { settings, logger } = options;
+    this.#material = new TlsMaterial(settings, logger);
+    const lists = this.#material.revocations;
+    this.#revocations = new RevocationGuard({ lists, usage: 'server', clock: systemClock, logger });
     this.#current = this.#connectionOptions();
   }
 
@@ -54,7 +65,6 @@ export class ConnectingTls {
 
   #connectionOptions(): VerifiedOptions {
     const { settings, verify } = this.#options;
-    const { allowedCommonNames } = settings;
     const { context, authorities } = this.#material.loaded;
     return {
       // Without a prepared context, Node would parse the key and all certificates again for each connection.
@@ -70,11 +80,12 @@ export class ConnectingTls {
         // Our agents have checked the host already, but a caller may pass these options to `tls.connect`.
         const problem = checkServerIdentity(host, certificate);
         if (problem !== undefined && !hasHostName(certificate.raw, host)) return problem;
-        if (allowedCommonNames.length === 0) return undefined;
-        const name = commonNameOf(certificate);
-        return name !== undefined && allowedCommonNames.includes(name)
-          ? undefined
-          : new Error(NAME_NOT_ALLOWED);
+        const isAllowed = namesAllowed(nativeCertificate(certificate.raw), settings);
+        return isAllowed ? undefined : new Error(NAME_NOT_ALLOWED);
+      },
+      admit: (socket) => {
+        const refusal = this.#revocations.admit(socket);
+        return refusal === undefined ? undefined : new Error(refusal);
       },
     };
   }

@@ -9,7 +9,9 @@ import { systemClock, type Logger } from '@kv/base';
 import { acceptUnverified, presentedCertificates } from '@kv/rpc/tls';
 import { refusalOf } from './client-identity.js';
 import { addressProblem } from './remote-address.js';
-import { TlsMaterial, validityProblem } from './tls-material.js';
+import { RevocationGuard } from './revocation-guard.js';
+import { validityProblem } from './tls-files.js';
+import { TlsMaterial } from './tls-material.js';
 import { demandsCertificates } from './tls-settings.js';
 import type { TlsSettings } from './tls-settings.js';
 
@@ -65,6 +67,7 @@ const HTTP1_FIRST = ['http/1.1', 'h2'] as const;
 export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
   readonly #material: TlsMaterial;
+  readonly #revocations: RevocationGuard;
   #context: SecureContext;
   #offered: Offered = { http2: true, http1: true, webOverHttp2: false };
 
@@ -73,9 +76,16 @@ export class TlsAcceptor {
     const { settings, logger } = options;
     this.#options = options;
     this.#material = new TlsMaterial(settings, logger);
+    const lists = this.#material.revocations;
+    this.#revocations = new RevocationGuard({ lists, usage: 'client', clock: systemClock, logger });
     const problem = validityProblem(settings.certFile, systemClock.wallMs());
     if (problem !== undefined) logger.log('warn', problem);
     this.#context = this.#newContext();
+    this.#revocations.setListening(true);
+  }
+
+  close(): void {
+    this.#revocations.setListening(false);
   }
 
   offer(offered: Offered): void {
@@ -134,7 +144,7 @@ export class TlsAcceptor {
   #admit(socket: TLSSocket): void {
     const { settings } = this.#options;
     const refusal = demandsCertificates(settings)
-      ? refusalOf(socket, settings, this.#material.loaded)
+      ? (refusalOf(socket, settings, this.#material.loaded) ?? this.#revocations.admit(socket))
       : undefined;
     socket.authorized = demandsCertificates(settings) && refusal === undefined;
     if (this.#options.servesPeers === true) {

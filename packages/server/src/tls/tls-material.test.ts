@@ -10,14 +10,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { der, readDer } from '@kv/rpc';
+import { readRevocationLists } from '@kv/rpc/tls';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/base';
 import { selfSigned, signedBy } from '@kv/rpc/testing';
 import { autoCertificate, selfSignedCertificate } from './auto-tls.js';
-import { readRevocationList, serialText } from './revocation-list.js';
 import { TlsError } from './tls-error.js';
-import { loadTls, TlsMaterial, validityProblem } from './tls-material.js';
+import { validityProblem } from './tls-files.js';
+import { TlsMaterial } from './tls-material.js';
 import type { LoadedTls } from './tls-material.js';
 import { cipherList, opensslCipher } from './tls-settings.js';
 
@@ -52,18 +53,21 @@ afterAll(() => {
 const load = (certFile: string, keyFile: string, trustedCaFile = '', crlFile = ''): unknown => {
   const named = (name: string): string => (name === '' ? '' : path(name));
   try {
-    return loadTls({
-      certFile: named(certFile),
-      keyFile: named(keyFile),
-      trustedCaFile: named(trustedCaFile),
-      crlFile: named(crlFile),
-      clientCertAuth: false,
-      allowedCommonNames: [],
-      allowedHostnames: [],
-      cipherSuites: [],
-      minVersion: 'TLSv1.2',
-      maxVersion: 'TLSv1.3',
-    });
+    return new TlsMaterial(
+      {
+        certFile: named(certFile),
+        keyFile: named(keyFile),
+        trustedCaFile: named(trustedCaFile),
+        crlFile: named(crlFile),
+        clientCertAuth: false,
+        allowedCommonNames: [],
+        allowedHostnames: [],
+        cipherSuites: [],
+        minVersion: 'TLSv1.2',
+        maxVersion: 'TLSv1.3',
+      },
+      silentLogger,
+    ).loaded;
   } catch (error) {
     return error;
   }
@@ -238,15 +242,10 @@ describe('DER', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (noise) => {
         readDer(noise);
-        readRevocationList(der(0x30, der(0x30, noise), der(0x30), der(0x03)));
-        expect(readRevocationList(noise)).toBeUndefined();
+        readRevocationLists(der(0x30, der(0x30, noise), der(0x30), der(0x03)));
+        expect(readRevocationLists(noise)).toBeUndefined();
       }),
     );
-  });
-
-  it('compares serial numbers without regard to leading zeros', () => {
-    expect(serialText('00FF')).toBe('ff');
-    expect(serialText('1')).toBe('01');
   });
 });
 

@@ -12,7 +12,7 @@ export interface TlsSettings {
    */
   readonly trustedCaFile: string;
   readonly clientCertAuth: boolean;
-  /** The path of a DER-encoded certificate revocation list. If empty, no certificate is revoked. */
+  /** The path of a certificate revocation list in PEM or DER format. If empty, no certificate is revoked. */
   readonly crlFile: string;
   /** A client certificate must have one of these common names. An empty list allows any. */
   readonly allowedCommonNames: readonly string[];

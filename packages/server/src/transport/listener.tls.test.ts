@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { LogFields, Logger } from '@kv/base';
 import { der, Tag, type Transport } from '@kv/rpc';
 import { selfSigned, signedBy } from '@kv/rpc/testing';
@@ -363,8 +363,11 @@ describe('a TLS listener', () => {
     // The server completes the handshake later than the client, so make a request to wait for it.
     await say(listener, get);
     const closed = new Promise((resolve) => idle.once('close', resolve));
-    await listener.close(60_000);
-    await closed;
+    // The timer of the grace period is fake and never fires, so it cannot be what ends the connection.
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
+    const closing = listener.close(60_000);
+    vi.useRealTimers();
+    await Promise.all([closing, closed]);
   });
 });
 
@@ -439,6 +442,22 @@ describe('certificates of clients', () => {
     write('crl', revocationList(7, 1));
     await expectRefused(listener, shows(client), 'transport: certificate serial 01 revoked');
   });
+
+  it.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    'stay revoked in a session of %s',
+    async (maxVersion) => {
+      write('crl', revocationList());
+      const listener = await open({ ...withCa(), crlFile: path('crl'), maxVersion });
+      const session = (await say(listener, preface, shows(client))).socket.getSession();
+      expect(session).toBeDefined();
+      write('crl', revocationList(1));
+      await expectRefused(
+        listener,
+        { ...shows(client), session },
+        'transport: certificate serial 01 revoked',
+      );
+    },
+  );
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
     'cannot be avoided by resuming a session of %s',

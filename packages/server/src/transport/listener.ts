@@ -220,6 +220,7 @@ export class Listener implements AsyncDisposable {
       return listener;
     } catch (error) {
       clearInterval(listener.#sweeper);
+      listener.#tls?.close();
       throw error;
     }
   }
@@ -331,6 +332,7 @@ export class Listener implements AsyncDisposable {
     });
     clearInterval(this.#sweeper);
     clearInterval(this.#restrictionTimer);
+    this.#tls?.close();
     // Close the idle connections now. Otherwise they would keep the listener open for minutes.
     this.#sweep(Infinity);
     const cut = setTimeout(() => {

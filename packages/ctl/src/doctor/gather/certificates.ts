@@ -1,11 +1,12 @@
 /** Reads certificates: from a TLS handshake that sends no request, and from the files of the command line. */
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as tls from 'node:tls';
 import type { TlsOptions } from '@kv/client/raw';
 import { openTunnel, proxyFor, withLookup } from '@kv/rpc/network';
 import {
   TrustedAuthorities,
+  certificateBlocks,
   hasHostName,
   presentedCertificates,
   presentedChain,
@@ -98,7 +99,7 @@ export function localCertificates({ cert, ca }: TlsOptions): readonly LocalCerti
 }
 
 function certificatesIn(pem: Uint8Array | string = ''): readonly Certificate[] {
-  const pattern = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
-  const blocks = Buffer.from(pem).toString('latin1').match(pattern) ?? [];
-  return blocks.map((block) => describe(new X509Certificate(block)));
+  return certificateBlocks(pem)
+    .flatMap(({ certificate }) => certificate ?? [])
+    .map(describe);
 }

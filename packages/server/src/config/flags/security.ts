@@ -61,7 +61,7 @@ export const SECURITY_FLAGS = [
     type: 'string',
     default: '',
     file: '',
-    text: 'Path of the revocation list for client certificates, in DER format. If empty, no certificate is revoked.',
+    text: 'Path of the revocation list for client certificates, in PEM or DER format. If empty, no certificate is revoked.',
     fields: { clientTls: 'crlFile' },
   },
   {
@@ -132,7 +132,7 @@ export const SECURITY_FLAGS = [
     type: 'string',
     default: '',
     file: '',
-    text: 'Path of the revocation list for the certificates of other members, in DER format. If empty, no certificate is revoked.',
+    text: 'Path of the revocation list for the certificates of other members, in PEM or DER format. If empty, no certificate is revoked.',
     fields: { peerTls: 'crlFile' },
   },
   {

@@ -51,7 +51,7 @@ export async function openSockets({
     clients.close();
     throw error;
   });
-  const sources = certificateSources(daemon, listeners.tls, process.env);
+  const sources = certificateSources(daemon, listeners.tls, process.env, { logger, metrics });
   const certificates = new CertificateExpiry(sources, systemClock, logger);
   certificateMetrics(metrics, certificates);
   certificates.start();

@@ -1,7 +1,7 @@
 /** The types of certificates and keys, and what Node can read from them without the X.509 library. */
 import { X509Certificate } from 'node:crypto';
 import { SocketAddress, isIPv6 } from 'node:net';
-import { certificatesIn } from '@kv/rpc/tls';
+import { certificateBlocks, certificatesIn } from '@kv/rpc/tls';
 
 export interface Credentials {
   /** The certificate, followed by those of its issuers that are needed or known. */
@@ -29,13 +29,9 @@ export type Chain = readonly [X509Certificate, ...X509Certificate[]];
 
 /** `what` names the file in errors. */
 export function readCertificates(pem: string, what = 'the certificate file'): Chain {
-  let all: X509Certificate[];
-  try {
-    all = certificatesIn(pem).map((raw) => new X509Certificate(raw));
-  } catch (cause) {
-    throw new CertificateError(`${what} contains a damaged certificate`, { cause });
-  }
-  const [first, ...others] = all;
+  if (certificateBlocks(pem).some(({ certificate }) => certificate === undefined))
+    throw new CertificateError(`${what} contains a damaged certificate`);
+  const [first, ...others] = certificatesIn(pem).map((raw) => new X509Certificate(raw));
   if (first === undefined)
     throw new CertificateError(`${what} contains no certificate in PEM format`);
   return [first, ...others];

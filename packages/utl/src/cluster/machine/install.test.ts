@@ -185,6 +185,7 @@ describe('install', () => {
       'jwt.key, which is missing',
       { setting: 'ETCD_AUTH_TOKEN=jwt,priv-key=/etc/etcd/jwt.key,ttl=5m' },
     ],
+    ['not a complete revocation list', { setting: 'ETCD_PEER_CRL_FILE=/etc/etcd/ca.crt' }],
     [
       'key is unusable',
       { setting: 'ETCD_CERT_FILE=/etc/etcd/ca.crt\nETCD_KEY_FILE=/etc/etcd/ca.crt' },

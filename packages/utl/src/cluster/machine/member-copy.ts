@@ -3,6 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { errorOf } from '@kv/base';
+import { readRevocationLists } from '@kv/rpc/tls';
 import { failure } from '../../utility.js';
 import { parseEnv } from '../folder/env-file.js';
 import { INSTALLED_DIR, MANIFEST_FILE, parseManifest } from '../folder/member-folder.js';
@@ -68,6 +69,13 @@ export function readMemberCopy(folder: string): MemberCopy {
     if (content !== undefined && content.length > 0) files.set(name, content);
     else if (content !== undefined || !manifest.secrets.includes(name)) {
       throw incomplete(`etcd.env names the file ${name}, which is missing or empty`);
+    }
+  }
+  for (const variable of ['ETCD_CLIENT_CRL_FILE', 'ETCD_PEER_CRL_FILE']) {
+    const [name = ''] = namesInSetting(settings.get(variable));
+    const content = files.get(name);
+    if (content !== undefined && readRevocationLists(content) === undefined) {
+      throw incomplete(`${name} is not a complete revocation list in PEM or DER format`);
     }
   }
   try {
