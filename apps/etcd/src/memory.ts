@@ -1,15 +1,16 @@
 /**
  * Measures how close the process is to its memory limits, so that the member can refuse writes before it runs out. The
  * heap is measured after each full garbage collection, because its growth in between is mostly garbage. The process's
- * use also includes the buffers outside the heap, which hold the key index.
+ * use also includes the buffers outside the heap, which hold the key index. Threads and helper processes count with a fixed
+ * amount, so that their temporary memory never raises NOSPACE. Optional work asks `freeMemoryBytes` instead.
  *
  * V8 collects only after much has been allocated. A member that refuses writes allocates little, so it would not notice
  * that deleted keys have freed memory. Near a limit, the gauge therefore triggers a collection from time to time.
  */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
-import { limitDeadBuffers, type MemoryGauge } from '@kv/server';
-import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
+import { limitDeadBuffers, type MemoryGauge, type MemoryUse } from '@kv/server';
+import { confirmingGauge, heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
 import { findAllocator, limitFreedMemory, returnFreedMemory } from './allocator.js';
 import {
   countBuffers,
@@ -26,6 +27,8 @@ import { OldBuffers } from './old-buffers.js';
  * fraction at which the member refuses writes.
  */
 const NEARLY_FULL_FRACTION = 0.75;
+/** Above this fraction, the member cannot afford to accept data while a garbage collection tells it how many buffers are dead. */
+const URGENT_FRACTION = 0.9;
 /**
  * The minimum time between two garbage collections that the gauge triggers. One takes up to a second of CPU time per
  * GiB, mostly concurrently with other work.
@@ -73,6 +76,7 @@ export function floodMeter(): (collections: readonly { readonly startTime: numbe
  */
 export function memoryGauge(mayCollect: () => boolean): MemoryGauge {
   let heapBytes = 0;
+  let collectionCount = 0;
   let returnSoon = (): void => undefined;
   const oldBuffers = new OldBuffers();
   const measureFlood = floodMeter();
@@ -85,6 +89,7 @@ export function memoryGauge(mayCollect: () => boolean): MemoryGauge {
       return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
     });
     if (!isFull) return;
+    collectionCount += 1;
     if (!isFlooded) returnSoon();
     const { used_heap_size: usedBytes, external_memory: externalBytes } = getHeapStatistics();
     heapBytes = usedBytes;
@@ -107,7 +112,7 @@ export function memoryGauge(mayCollect: () => boolean): MemoryGauge {
   });
   const bufferBytes = bufferMeter();
   let collectedAtMs = 0;
-  return () => {
+  const read = (): MemoryUse => {
     const externalBytes = bufferBytes();
     const nowMs = performance.now();
     const processLimitBytes = processLimitAt(nowMs);
@@ -119,4 +124,10 @@ export function memoryGauge(mayCollect: () => boolean): MemoryGauge {
     } else if (mayCollect() && oldBuffers.take(nowMs, externalBytes)) provokeCollection();
     return use;
   };
+  return confirmingGauge({
+    read,
+    collectionCount: () => collectionCount,
+    provokeCollection,
+    isCertain: (use) => use.of === 'heap' || use.usedBytes > URGENT_FRACTION * use.limitBytes,
+  });
 }

@@ -10,6 +10,7 @@ import type { Logger, ParsedConfig } from '@kv/server';
 import {
   Daemon,
   isRepairable,
+  processMemoryLimit,
   provokeCollection,
   StoreReplaced,
   type DaemonOptions,
@@ -22,7 +23,7 @@ import { exitBySignal } from './exit-by-signal.js';
 import { ExitCode, crash, fail, openLoggerOrExit, reportProblems } from './exits.js';
 import { HAS_LITTLE_MEMORY, postponeReducer, restoreReducerDelaysLater } from './heap.js';
 import { adviseHugePages } from './huge-pages.js';
-import { processMemoryLimit, warnOfLowMemory } from './memory-limit.js';
+import { warnOfLowMemory } from './memory-limit.js';
 import { memoryGauge } from './memory.js';
 import { nodeProblem } from './node-version.js';
 import { notifyServiceManager } from './notify.js';

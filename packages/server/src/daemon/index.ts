@@ -1,5 +1,6 @@
 /** `@kv/server/daemon`: the start and stop of a member with its listeners, which the program `etcd` and `@kv/embedded` share. */
 export { consoleUrl } from '../config/console.js';
+export { confirmingGauge } from './confirming-gauge.js';
 export { Daemon } from './daemon.js';
 export type { DaemonOptions } from './daemon.js';
 export {
@@ -9,6 +10,7 @@ export {
   nearestLimit,
   provokeCollection,
 } from './memory-limits.js';
+export { processMemoryLimit } from './process-memory.js';
 export { codesOf, hintFor, StartError } from './start-error.js';
 export { StoreReplaced } from './store-replaced.js';
 export { isRepairable } from '@kv/member';

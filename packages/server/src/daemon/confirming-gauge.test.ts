@@ -1,6 +1,6 @@
 /** Tests that garbage never counts as full memory, and that live data does. The heap is simulated. */
 import { expect, it } from 'vitest';
-import { confirmingGauge } from './memory.js';
+import { confirmingGauge } from './confirming-gauge.js';
 
 /** A heap with a limit of 100 bytes. A collection finishes only when `finish` is called, and frees its garbage one tick later. */
 function simulate() {
@@ -39,4 +39,17 @@ it('reports live data after a collection, and notices when it has been freed', (
   expect(ticks(60).at(-1)).toBe(90);
   expect(heap.provoked).toBe(1);
   expect(finish().at(-1)).toBe(20);
+});
+
+it('reports an unconfirmed first reading as almost full, and a certain one at once', () => {
+  let usedBytes = 85;
+  const gauge = confirmingGauge({
+    read: () => ({ of: 'process', usedBytes, limitBytes: 100 }),
+    collectionCount: () => 0,
+    provokeCollection: () => undefined,
+    isCertain: (use) => use.usedBytes > 90,
+  });
+  expect(gauge().usedBytes).toBe(80);
+  usedBytes = 91;
+  expect(gauge().usedBytes).toBe(91);
 });
