@@ -658,6 +658,53 @@ tests:
             exp_annotations:
               summary: A certificate or CA of a member has expired.
               runbook_url: docs/reference/alerts.md#etcdcertificateexpired
+  - name: EtcdTlsReloadFailed is silent
+    interval: 1m
+    input_series:
+      - series: kv_task_overdue{job="etcd",instance="a",task="tls-reload",cause="none"}
+        values: 0+0x90
+      - series: kv_task_overdue{job="etcd",instance="a",task="scrub",cause="failing"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdTlsReloadFailed
+  - name: EtcdTlsReloadFailed fires
+    interval: 1m
+    input_series:
+      - series: kv_task_overdue{job="etcd",instance="a",task="tls-reload",cause="failing"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: EtcdTlsReloadFailed
+        exp_alerts:
+          - exp_labels:
+              { severity: warning, job: etcd, instance: a, task: tls-reload, cause: failing }
+            exp_annotations:
+              summary: A member cannot load a changed certificate, key, CA or revocation list.
+              runbook_url: docs/reference/alerts.md#etcdtlsreloadfailed
+  - name: EtcdTaskOverdue is silent
+    interval: 1m
+    input_series:
+      - series: kv_task_overdue{job="etcd",instance="a",task="scrub",cause="none"}
+        values: 0+0x90
+      - series: kv_task_overdue{job="etcd",instance="a",task="tls-reload",cause="failing"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdTaskOverdue
+  - name: EtcdTaskOverdue fires
+    interval: 1m
+    input_series:
+      - series: kv_task_overdue{job="etcd",instance="a",task="scrub",cause="failing"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: EtcdTaskOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a, task: scrub, cause: failing }
+            exp_annotations:
+              summary: A background task of a member is overdue.
+              runbook_url: docs/reference/alerts.md#etcdtaskoverdue
   - name: EtcdRestartRequired is silent
     interval: 1m
     input_series:

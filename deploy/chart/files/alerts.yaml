@@ -184,6 +184,19 @@ groups:
         annotations:
           summary: A certificate or CA of a member has expired.
           runbook_url: docs/reference/alerts.md#etcdcertificateexpired
+      - alert: EtcdTlsReloadFailed
+        expr: kv_task_overdue{job=~".*etcd.*", task="tls-reload"} == 1
+        labels: { severity: warning }
+        annotations:
+          summary: A member cannot load a changed certificate, key, CA or revocation list.
+          runbook_url: docs/reference/alerts.md#etcdtlsreloadfailed
+      - alert: EtcdTaskOverdue
+        expr: kv_task_overdue{job=~".*etcd.*", task!="tls-reload"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A background task of a member is overdue.
+          runbook_url: docs/reference/alerts.md#etcdtaskoverdue
       - alert: EtcdRestartRequired
         expr: kv_server_restart_required{job=~".*etcd.*"} == 1
         for: 30m

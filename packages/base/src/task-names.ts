@@ -6,6 +6,16 @@ export type TaskName =
   | 'backup-verification'
   | 'backup-expiry'
   | 'scrub'
+  | 'hash-check'
+  | 'auto-compaction'
+  | 'compaction'
+  | 'shrink'
+  | 'index-file'
+  | 'checkpoint'
+  | 'lease-expiry'
+  | 'idempotency-expiry'
+  | 'quota-count'
+  | 'follower-checks'
   | 'tls-reload';
 
 /** `slow` means that no attempt has failed: a run is still in progress, or has not begun. The last two mean that runs are skipped. */

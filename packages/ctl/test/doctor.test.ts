@@ -17,6 +17,7 @@ import type {
   Status,
 } from '../src/doctor/judge/facts.js';
 import { SEVERITIES, type FindingId } from '../src/doctor/judge/finding.js';
+import { REMEDIES } from '../src/doctor/judge/tasks.js';
 
 const NOW_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
@@ -134,6 +135,67 @@ it.each<[string, Change]>([
   expect(findings.find(({ id }) => id === 'backup-outdated')?.steps).toEqual([
     { endpoints: ['https://a:2379'], args: ['move-leader', 'b'] },
   ]);
+});
+
+describe('background tasks', () => {
+  const overdue = (name: string, cause: string): Change => {
+    const page = [
+      'etcd_server_id{server_id="a"} 1',
+      'kv_task_overdue{task="shrink",cause="none"} 0',
+      `kv_task_overdue{task="${name}",cause="${cause}"} 1`,
+    ].join('\n');
+    return { state: { overdueTasks: metricsOf(parseMetrics(page)).value?.overdueTasks ?? [] } };
+  };
+
+  it.each([
+    ['backup-expiry', 'failing', 'task-overdue', 'delete files'],
+    ['backup-expiry', 'slow', 'task-overdue', 'latency'],
+    ['backup-verification', 'no-memory', 'task-overdue', 'memory limit'],
+    ['of-a-later-release', 'unheard-of', 'task-overdue', "the member's release"],
+    ['tls-reload', 'failing', 'tls-reload-failed', 'Do not restart'],
+  ])('reports %s with the cause %s', (name, cause, id, advice) => {
+    const { findings } = judge({}, overdue(name, cause));
+    expect(findings).toMatchObject([{ id, task: { memberId: 'b', name, cause } }]);
+    expect(findings[0]?.advice).toContain(advice);
+  });
+
+  it('do not count as checked on a member that does not report them', () => {
+    const statusOf = (...changes: Change[]) =>
+      judge(...changes).checks.find(({ name }) => name === 'tasks')?.status;
+    const well: Change = { state: { overdueTasks: [] } };
+    expect([statusOf(), statusOf(well), statusOf(well, well, well)]).toEqual([
+      undefined,
+      'incomplete',
+      'passed',
+    ]);
+  });
+
+  it('ask for no shorter interval if the verification lacks memory', () => {
+    const { findings } = judge({
+      ...overdue('backup-verification', 'no-memory'),
+      backup: { verifiedAtMs: 0 },
+    });
+    expect(findings).toMatchObject([
+      { id: 'backup-unverified', restarts: [] },
+      { id: 'task-overdue' },
+    ]);
+  });
+
+  it("of the backup are judged by the member's list of problems, whatever its text says", () => {
+    const idsFor = (...problems: string[]) =>
+      judge({ backup: { error: 'any text', problems } }).findings.map(({ id }) => id);
+    expect(idsFor('verification-failed')).toEqual(['backup-verification-failed']);
+    expect(idsFor('write-failed')).toEqual(['backup-outdated']);
+    expect(idsFor('expiry-failed')).toEqual([]);
+  });
+
+  it('each have a remedy, and a row in the manual', () => {
+    const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8');
+    const names = read('../../base/src/task-names.ts').match(/(?<=^ {2}\| ')[\w-]+/gm) ?? [];
+    expect([...REMEDIES.keys(), 'tls-reload']).toEqual(names);
+    for (const name of names)
+      expect(read('../../../docs/reference/doctor.md')).toContain(`| \`${name}\` `);
+  });
 });
 
 describe('a member that makes no progress', () => {

@@ -73,6 +73,14 @@ function identityJson({ endpoint, memberId, identity }: EndpointIdentity): Json 
   );
 }
 
+function taskJson({ memberId, name, cause }: NonNullable<ReportedFinding['task']>): Json {
+  return object(
+    always('memberId', fromText(memberId)),
+    always('name', fromText(name)),
+    always('cause', fromText(cause)),
+  );
+}
+
 function jsonOf(diagnosis: Diagnosis, commandOf: CommandOf): Json {
   const { status, examined, identities = [], findings, checks } = diagnosis;
   const restartJson = ({ memberId, label, settings }: Restart): Json =>
@@ -91,6 +99,7 @@ function jsonOf(diagnosis: Diagnosis, commandOf: CommandOf): Json {
       always('advice', fromText(finding.advice)),
       always('command', finding.steps.length > 0 ? fromText(commandOf(finding.steps)) : null),
       always('restarts', finding.restarts.map(restartJson)),
+      finding.task && always('task', taskJson(finding.task)),
     );
   const checkJson = (check: CheckResult): Json =>
     object(

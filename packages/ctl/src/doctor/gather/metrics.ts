@@ -5,6 +5,7 @@ const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
 const FREE = 'kv_disk_free_bytes';
 const FINDINGS = 'kv_integrity_finding';
 const RECIPE = 'kv_server_recipe_setting';
+const TASKS = 'kv_task_overdue';
 const QUOTA_BYTES = 'kv_prefix_quota_used_bytes';
 
 /** A time beyond this range could not be printed as a date. */
@@ -205,6 +206,14 @@ export function metricsOf(families: Families): Observed<Metrics> {
           .filter((series) => series.value > 0)
           .map((series) => ({ folder: labelOf(series, 'folder') ?? '', bytes: series.value })),
       },
+    }),
+    ...(families.has(TASKS) && {
+      overdueTasks: all(TASKS)
+        .filter((series) => series.value > 0)
+        .map((series) => ({
+          name: labelOf(series, 'task') ?? '',
+          cause: labelOf(series, 'cause') ?? '',
+        })),
     }),
     ...(families.has(FINDINGS) && {
       damage: all(FINDINGS)

@@ -108,10 +108,14 @@ export function backupOf(response: Observed<Page>): Observed<Backup> {
   const isWriter = fieldOf(page.value, 'isWriter') === true;
   const times = { upToDateAtMs: timeOf('backup'), verifiedAtMs: timeOf('trial') };
   const loss = fieldOf(page.value, 'loss');
+  const problems = fieldOf(page.value, 'problems');
   const status = {
     target: where,
     isWriter,
     error,
+    ...(Array.isArray(problems) && {
+      problems: problems.filter((each) => typeof each === 'string'),
+    }),
     ...times,
     ...(typeof loss === 'string' && { loss }),
   };

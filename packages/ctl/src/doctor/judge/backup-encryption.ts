@@ -1,4 +1,5 @@
 /** Checks that an encrypted backup stays encrypted whichever member leads, and that no plain files remain in it. */
+import { hasProblem } from './backup-problems.js';
 import type { Responder } from './cluster.js';
 import type { Backup } from './facts.js';
 import type { Notes } from './finding.js';
@@ -10,8 +11,7 @@ export const encrypts = ({ backup }: Keeper): boolean =>
   backup.encryption?.recipients !== undefined;
 
 /** Whether this leader writes nothing, because it has no recipients. */
-export const refusesPlaintext = ({ backup }: Keeper): boolean =>
-  backup.error.includes('has no --backup-recipient');
+export const refusesPlaintext = ({ backup }: Keeper): boolean => hasProblem(backup, 'no-recipient');
 
 export const SET_RECIPIENTS =
   'Restart the members, one at a time, with the same --backup-recipient.';

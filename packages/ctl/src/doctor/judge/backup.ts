@@ -6,6 +6,7 @@ import {
   SET_RECIPIENTS,
   type Keeper,
 } from './backup-encryption.js';
+import { hasProblem } from './backup-problems.js';
 import {
   everyMetrics,
   memberStep,
@@ -17,11 +18,6 @@ import {
 import type { Finding, Limits, Notes } from './finding.js';
 import { remedyInFolder } from './folder-advice.js';
 import { bytesText, DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
-
-/** How a member's `error` begins to describe a failed restore verification. */
-const VERIFICATION_FAILED = 'the last restore verification failed';
-const CHECK_FAILED = 'the last check of the encrypted files failed';
-const OUTDATED = 'the backup is older than --backup-interval';
 
 /** The advice must not lead the operator of an encrypted backup to save a plain snapshot. */
 const stopgapFor = (keeper: Keeper): string =>
@@ -91,7 +87,7 @@ function checkSharing(writer: Keeper, keepers: readonly Keeper[], notes: Notes):
   const { isWriter, error, upToDateAtMs, target } = writer.backup;
   if (!isWriter || error !== '' || upToDateAtMs === undefined) return;
   const apart = keepers.filter(
-    ({ backup, endpoint }) => endpoint.read.value === true && backup.error.includes(OUTDATED),
+    ({ backup, endpoint }) => endpoint.read.value === true && hasProblem(backup, 'outdated'),
   );
   if (apart.length === 0) return;
   notes.find({
@@ -133,6 +129,13 @@ function remedyOfOutdated(
   };
 }
 
+/** A shorter interval does not help a leader that cannot keep its present one. */
+function remedyOfOverdue({ endpoint }: Keeper): Pick<Finding, 'advice' | 'restarts'> | undefined {
+  const overdue = endpoint.now.metrics.value?.overdueTasks ?? [];
+  if (!overdue.some(({ name }) => name === 'backup-verification')) return undefined;
+  return { advice: 'Follow the advice of the finding task-overdue.', restarts: [] };
+}
+
 function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limits): void {
   const { target, upToDateAtMs, verifiedAtMs, error } = keeper.backup;
   const nowMs = memberTimeMs(cluster, keeper);
@@ -140,18 +143,14 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
   const age = (ms: number): string =>
     `${timeText(ms)}, ${durationText(Math.max(0, nowMs - ms))} ago`;
   const reported = error === '' ? [] : [`${keeper.label} reports: ${error}`];
-  const hasFailedVerification = error.includes(VERIFICATION_FAILED);
-  const hasFailedCheck = error.includes(CHECK_FAILED);
-  // A member puts a failure to write before its other failures.
-  const cannotWrite =
-    error !== '' && !error.startsWith(VERIFICATION_FAILED) && !error.startsWith(CHECK_FAILED);
+  const cannotWrite = hasProblem(keeper.backup, 'write-failed');
   const targetFirst =
-    cannotWrite || error.includes('ENOSPC')
+    cannotWrite || hasProblem(keeper.backup, 'no-space')
       ? 'First check that the target is writable and has free space, because the leader records the result there. '
       : '';
 
   const backupAgeMs = upToDateAtMs === undefined ? uptimeMs : nowMs - upToDateAtMs;
-  if (backupAgeMs > limits.backupAgeMs || cannotWrite || error.includes(OUTDATED)) {
+  if (backupAgeMs > limits.backupAgeMs || cannotWrite || hasProblem(keeper.backup, 'outdated')) {
     notes.find({
       id: 'backup-outdated',
       summary: `The backup in ${target} is not up to date.`,
@@ -165,7 +164,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
     });
   } else if (upToDateAtMs === undefined) notes.gap('the first backup has not been written yet');
 
-  if (hasFailedVerification) {
+  if (hasProblem(keeper.backup, 'verification-failed')) {
     notes.find({
       id: 'backup-verification-failed',
       summary: `The backup in ${target} failed its restore verification.`,
@@ -174,7 +173,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
     });
     return;
   }
-  if (hasFailedCheck) {
+  if (hasProblem(keeper.backup, 'check-failed')) {
     notes.find({
       id: 'backup-verification-failed',
       summary: `The encrypted backup in ${target} failed its check for damaged and missing files.`,
@@ -223,6 +222,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
       ],
       advice: `Set ${flag} on all members. To verify the backup once, run \`kvutl snapshot verify\` on it.`,
       restarts: restartsOf(cluster, keepers, [flag]),
+      ...remedyOfOverdue(keeper),
     });
   } else if (verifiedAtMs === undefined) notes.gap('the backup has not been verified yet');
 }

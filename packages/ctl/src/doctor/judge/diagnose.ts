@@ -29,6 +29,7 @@ import { checkRecipe } from './recipe.js';
 import { checkResources } from './resources.js';
 import { checkCompaction, checkQuota } from './space.js';
 import { checkBeforeTakeover, hasEtcd } from './takeover.js';
+import { checkTasks, reportsTasks } from './tasks.js';
 import { printable } from './text.js';
 import { checkDisks, checkElections } from './timing.js';
 import { checkCertificates, checkEncryption } from './tls.js';
@@ -83,6 +84,7 @@ const recipe: Check = (cluster, notes, _, found) => {
 function checksOf(cluster: Cluster): readonly (readonly [string, Check])[] {
   const { responders } = cluster;
   const all = Object.entries(CHECKS);
+  if (reportsTasks(cluster)) all.push(['tasks', checkTasks]);
   if (hasEtcd(cluster)) all.push(['takeover', checkBeforeTakeover]);
   if (!responders.some(({ endpoint }) => endpoint.now.metrics.value?.following)) {
     return hasEtcd(cluster) ? all : [...all, ['recipe', recipe]];
@@ -182,7 +184,7 @@ function statusOf({ findings, gaps }: Notes, kept: readonly Finding[]): CheckRes
 }
 
 function reported(check: string, finding: Finding): ReportedFinding {
-  const { id, summary, evidence, advice, steps = [], restarts = [] } = finding;
+  const { id, summary, evidence, advice, task, steps = [], restarts = [] } = finding;
   // A quorum may be known only through a load balancer, which leaves a step without an endpoint.
   const isRunnable = steps.every(({ endpoints }) => endpoints.length > 0);
   return {
@@ -192,6 +194,7 @@ function reported(check: string, finding: Finding): ReportedFinding {
     summary: printable(summary),
     evidence: evidence.map(printable),
     advice: printable(advice),
+    ...(task && { task: { ...task, name: printable(task.name), cause: printable(task.cause) } }),
     steps: (isRunnable ? steps : []).map(({ endpoints, args }) => ({
       endpoints: endpoints.map(printable),
       args: args.map(printable),

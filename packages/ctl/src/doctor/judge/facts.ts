@@ -211,6 +211,8 @@ export interface Metrics extends MemberState {
   readonly droppedLogLines?: number;
   /** Whether the member's installation has changed since it started. */
   readonly needsRestart?: boolean;
+  /** Absent if the member does not report its background tasks. */
+  readonly overdueTasks?: readonly OverdueTask[];
   /** What this member has found in itself, and what its peers have reported to it. Absent if it does not check its data. */
   readonly damage?: readonly { readonly memberId: string; readonly kind: string }[];
   /** Present only while the member is a follower of another cluster. */
@@ -249,6 +251,12 @@ export interface PrefixQuota {
   readonly maxKeys: number;
 }
 
+/** The labels of `kv_task_overdue`. */
+export interface OverdueTask {
+  readonly name: string;
+  readonly cause: string;
+}
+
 export interface Disks {
   readonly dataFreeBytes: number | undefined;
   readonly walFreeBytes: number | undefined;
@@ -270,6 +278,8 @@ export interface Backup {
   readonly verifiedAtMs: number | undefined;
   /** Empty if the member reports no problem. */
   readonly error: string;
+  /** The kinds of problem that `error` describes. Releases up to 0.5.0 do not report them. */
+  readonly problems?: readonly string[];
   /** The newest range of older restore points whose files the leader has found missing. */
   readonly loss?: string;
   /** Absent if the member's release cannot encrypt a backup. */

@@ -64,6 +64,8 @@ export const SEVERITIES = {
   'repair-in-progress': 'info',
   'repair-refused': 'warning',
   'compaction-missing': 'warning',
+  'task-overdue': 'warning',
+  'tls-reload-failed': 'warning',
   'slow-watchers': 'warning',
   follower: 'info',
   'follower-lagging': 'warning',
@@ -117,6 +119,8 @@ export interface Finding {
   readonly steps?: readonly Step[];
   /** In the order in which to restart the members. The advice must be complete without them, because they can be withheld. */
   readonly restarts?: readonly Restart[];
+  /** The background task that the finding is about, and why it is overdue. */
+  readonly task?: { readonly memberId: string; readonly name: string; readonly cause: string };
 }
 
 /** The limits that depend on how the operator has set up the backup. */

@@ -27,6 +27,8 @@ type LaterId =
   | 'descriptors-nearly-used'
   | 'log-lines-dropped'
   | 'restart-required'
+  | 'task-overdue'
+  | 'tls-reload-failed'
   | 'backup-files-missing'
   | 'backup-plain-files'
   | 'backup-recipients-differ'
@@ -73,6 +75,8 @@ const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
   'descriptors-nearly-used': 'client-memory-nearly-full',
   'log-lines-dropped': 'slow-disk',
   'restart-required': 'mixed-versions',
+  'task-overdue': 'member-lagging',
+  'tls-reload-failed': 'certificate-expiring',
   'backup-files-missing': 'backup-partial',
   'backup-plain-files': 'backup-partial',
   'backup-recipients-differ': 'backup-partial',
