@@ -64,6 +64,8 @@ class LeaderRequest {
   readonly #question: LeaderQuestion;
   readonly #deadlineMs: number;
   #stop: () => void = () => undefined;
+  /** Takes back the forwarded request that has no response yet. The leader may be holding it in front of Raft. */
+  #attempt: AbortController | undefined;
   #isDone = false;
 
   constructor(parts: AskLeaderParts, question: LeaderQuestion) {
@@ -76,6 +78,7 @@ class LeaderRequest {
     this.#ask();
     return () => {
       this.#isDone = true;
+      this.#attempt?.abort();
       this.#stop();
     };
   }
@@ -102,10 +105,14 @@ class LeaderRequest {
   #forward(leader: MemberId, timeoutMs: number): void {
     const { path, body, token, heard, isRepeatable = false } = this.#question;
     let isOver = false;
+    // A request that does no harm when it is late keeps its connection for the next one.
+    const attempt = isRepeatable ? undefined : new AbortController();
+    this.#attempt = attempt;
     /** Ends this attempt, after which its response is ignored. */
     const askAgain = (): void => {
       if (isOver) return;
       isOver = true;
+      this.#attempt?.abort();
       this.#stop();
       this.#question.unsettled?.();
       this.#retry();
@@ -117,10 +124,12 @@ class LeaderRequest {
         path,
         body,
         timeoutMs,
+        ...(attempt && { signal: attempt.signal }),
         ...(token === undefined ? {} : { token }),
       })
       .then((answer) => {
         if (this.#isDone || isOver) return;
+        this.#attempt = undefined;
         this.#stop();
         if (heard(answer)) this.#isDone = true;
         else askAgain();

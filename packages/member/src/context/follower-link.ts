@@ -47,8 +47,11 @@ export interface FollowDriver {
   answering(urls?: readonly string[]): Promise<readonly string[]>;
   /** Changes fields of the record, and resolves when that is applied. */
   note(fields: Partial<FollowRecord>): Promise<void>;
-  /** Applies what has arrived, and ends following for good. `extra` is applied in the same log entry. */
-  promote(extra?: FollowChange): Promise<void>;
+  /**
+   * Applies what has arrived, and ends following for good. `extra` is applied in the same log entry. Rejects, and goes on following, if the
+   * request is abandoned before Raft has that entry.
+   */
+  promote(extra?: FollowChange, isAbandoned?: () => boolean): Promise<void>;
 }
 
 export class FollowerLink {

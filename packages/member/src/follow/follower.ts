@@ -229,7 +229,7 @@ export class Follower implements FollowDriver {
     return change(this.#parts, { set: fields });
   }
 
-  async promote(extra: FollowChange = {}): Promise<void> {
+  async promote(extra: FollowChange = {}, isAbandoned?: () => boolean): Promise<void> {
     const parts = this.#parts;
     const { store } = parts.context.state;
     const feed = this.#feed;
@@ -247,11 +247,12 @@ export class Follower implements FollowDriver {
       const usersMs = this.#users.equalAtMs;
       // The daemon may not have recorded the restriction yet, and the record cannot change after this entry.
       const protection = parts.context.follower.isRestricted && { isProtected: true };
-      return change(parts, {
+      const promotion = {
         ...(period && { lagged: period }),
         ...extra,
         set: { ...set, usersMs, ...protection, ...extra.set, promotedMs },
-      });
+      };
+      return change(parts, promotion, isAbandoned);
     });
     this.#promoted();
     parts.logger.log('info', 'the follower was promoted', { revision: store.revision });

@@ -31,10 +31,12 @@ export function propose(
   { context }: FollowerParts,
   field: RequestField,
   request: Uint8Array,
+  isAbandoned?: () => boolean,
 ): Promise<Outcome> {
   const { proposer } = context.replica;
   return new Promise((resolve, reject) => {
     proposer.propose(proposer.draft(field, request), {
+      ...(isAbandoned && { isAbandoned }),
       applied: resolve,
       failed: (failure) => {
         reject(rpcErrorOf(failure));
@@ -44,6 +46,10 @@ export function propose(
 }
 
 /** The change has no effect once the member has been promoted. */
-export async function change(parts: FollowerParts, changed: FollowChange): Promise<void> {
-  await propose(parts, FOLLOW_CHANGE_FIELD, encodeJson(changed));
+export async function change(
+  parts: FollowerParts,
+  changed: FollowChange,
+  isAbandoned?: () => boolean,
+): Promise<void> {
+  await propose(parts, FOLLOW_CHANGE_FIELD, encodeJson(changed), isAbandoned);
 }

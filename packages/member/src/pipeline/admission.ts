@@ -33,6 +33,7 @@ import type { Access } from './access/access.js';
 import type { Rule } from './access/access-rules.js';
 import { identified } from './access/identified-call.js';
 import { IdentifiedStream } from './access/identified-stream.js';
+import { tokenOf } from './access/identities.js';
 import type { MemberContext } from '../context/context.js';
 import type { BoundRpc, BoundService } from './declare-service.js';
 import { scheduled, type HandlerFailed } from './fairness/scheduled-call.js';
@@ -102,6 +103,15 @@ function refusingKeys(handler: UnaryHandler, fullName: string): UnaryHandler {
   };
 }
 
+function onlyExamines({ examinesMember }: BoundRpc, call: UnaryCall | StreamCall): boolean {
+  if (typeof examinesMember !== 'function') return examinesMember === true;
+  try {
+    return 'request' in call && examinesMember(call.request);
+  } catch {
+    return false;
+  }
+}
+
 export function assembleAdmission(
   context: MemberContext,
   access: Access,
@@ -169,6 +179,7 @@ export class Admission {
    */
   withdraw(): void {
     this.#isWithdrawn = true;
+    this.#parts.access.unconfirmed.setOn(true);
     for (const stream of this.#streams.values()) {
       if (!this.#surviving.has(stream)) stream.abort(rpcErrorOf('noLeader'));
     }
@@ -177,6 +188,7 @@ export class Admission {
   /** While the member is aside, it serves no stream that is declared with `endsWhenAside`. */
   setAside(isAside: boolean): void {
     this.#isAside = isAside;
+    this.#parts.access.unconfirmed.setOn(isAside || this.#isWithdrawn);
     if (!isAside) return;
     for (const stream of this.#streams.values()) {
       if (this.#movable.has(stream)) stream.abort(rpcErrorOf('steppedAside'));
@@ -246,7 +258,9 @@ export class Admission {
         handler: (arrived) => {
           const call =
             audit === undefined ? arrived : new AuditedCall(arrived, fullName, auditRule, audit);
-          const refusal = isFromClient ? this.#refusal(call, 'unary', rpc) : this.#stopped();
+          const refusal = isFromClient
+            ? this.#refusal(call, 'unary', rpc)
+            : this.#innerRefusal(call, rpc);
           if (refusal !== undefined) call.fail(refusal);
           else if (auth.isEnabled) identifiedHandler(call);
           else handler(call);
@@ -260,7 +274,9 @@ export class Admission {
       type: 'stream',
       requestStream,
       handler: (call) => {
-        const refusal = isFromClient ? this.#refusal(call, 'stream', rpc) : this.#stopped();
+        const refusal = isFromClient
+          ? this.#refusal(call, 'stream', rpc)
+          : this.#innerRefusal(call, rpc);
         if (refusal !== undefined) {
           call.fail(refusal);
           return;
@@ -273,9 +289,21 @@ export class Admission {
     };
   }
 
-  /** Returns the error for a call that arrives after the member has started to close, and otherwise undefined. */
-  #stopped(): RpcError | undefined {
-    return this.#parts.signal.aborted ? rpcErrorOf('stopped') : undefined;
+  /** Returns the error for an in-process call that is not served, and otherwise undefined. */
+  #innerRefusal(call: UnaryCall | StreamCall, rpc: BoundRpc): RpcError | undefined {
+    return this.#parts.signal.aborted ? rpcErrorOf('stopped') : this.#unconfirmedRefusal(call, rpc);
+  }
+
+  /**
+   * Limits a login that no quorum has confirmed to examining this member. The errors send the client to another member. After
+   * `invalid auth token`, it would log in here again and again.
+   */
+  #unconfirmedRefusal(call: UnaryCall | StreamCall, rpc: BoundRpc): RpcError | undefined {
+    const { unconfirmed } = this.#parts.access;
+    if (!unconfirmed.isOn || !unconfirmed.has(tokenOf(call))) return undefined;
+    if (rpc.access === 'nothing' || onlyExamines(rpc, call)) return undefined;
+    if (this.#isWithdrawn) return rpcErrorOf('noLeader');
+    return rpcErrorOf(rpc.work === 'write' ? 'returned' : 'steppedAside');
   }
 
   #refusal(
@@ -298,7 +326,7 @@ export class Admission {
       return rpcErrorOf('invalidClientApiVersion');
     }
     if (call.metadata.get('hasleader') === 'true' && !hasLeader()) return rpcErrorOf('noLeader');
-    return this.#parts.followerRefusal?.(rpc, call);
+    return this.#unconfirmedRefusal(call, rpc) ?? this.#parts.followerRefusal?.(rpc, call);
   }
 
   #guardStream(

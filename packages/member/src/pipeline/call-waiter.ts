@@ -26,6 +26,16 @@ export type AnswerOutcome = (
 /** The most times that one request is proposed again because users or roles changed while it was in flight. */
 const RENEWALS_MAX = 5;
 
+/** Whether the client no longer waits for the call, because of a cancellation, its deadline or a closed connection. */
+export function isAbandoned(call: Pick<UnaryCall, 'cancelled' | 'isOrphaned'>): boolean {
+  return call.cancelled || call.isOrphaned === true;
+}
+
+/** Returns the fields that tie a proposal to a client's call. Every waiter of a call that is not a `CallWaiter` needs them. */
+export function onBehalfOf(call: UnaryCall): Pick<Waiter, 'remote' | 'isAbandoned'> {
+  return { remote: call.peer.address, isAbandoned: () => isAbandoned(call) };
+}
+
 /** Waits for the outcome of a call's proposal, then responds to the call or fails it. */
 export class CallWaiter implements Waiter {
   readonly #call: UnaryCall;
@@ -47,6 +57,10 @@ export class CallWaiter implements Waiter {
 
   get remote(): string {
     return this.#call.peer.address;
+  }
+
+  isAbandoned(): boolean {
+    return isAbandoned(this.#call);
   }
 
   applied(outcome: Outcome, entry: Buffer): void {

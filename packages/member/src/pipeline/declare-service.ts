@@ -36,6 +36,11 @@ export interface RpcRules {
   readonly survivesLeaderLoss?: true;
   /** Set if a member that has withdrawn because its WAL is gone still serves the method, as far as it needs neither Raft nor the disk. */
   readonly survivesWithdrawal?: true;
+  /**
+   * Set if the method changes nothing and reads only this member. A login that no quorum has confirmed may call no other method. For a unary
+   * method, a function can decide by the encoded request. It throws if that is malformed.
+   */
+  readonly examinesMember?: true | ((request: Uint8Array) => boolean);
   /** Set if a member that has stepped aside ends and refuses the stream, so that its client resumes it on another member. */
   readonly endsWhenAside?: true;
 }

@@ -85,6 +85,7 @@ const WIRE_KEYS = {
   tooManyRequests: 'tooManyRequests',
   requestTooLarge: 'requestTooLarge',
   notHandedOver: 'contextDeadlineExceeded',
+  abandoned: 'contextCanceled',
   dropped: 'proposalDropped',
   timedOut: 'timeout',
   timedOutLeaderFailed: 'timeoutLeaderFail',

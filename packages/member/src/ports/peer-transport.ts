@@ -90,6 +90,8 @@ export interface PeerRequest {
   readonly isBackground?: boolean;
   /** Set for a request that tests whether the peer can be reached. It waits behind no other kind, and a timeout closes its connection. */
   readonly isProbe?: boolean;
+  /** Aborting it closes the request's connection, also after a timeout, which tells the peer not to carry the request out any more. */
+  readonly signal?: AbortSignal;
 }
 
 export interface PeerAnswer {

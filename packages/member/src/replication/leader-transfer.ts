@@ -9,7 +9,7 @@ export type TransferringReplica = Pick<Replica, 'transferLeader' | 'leadership'>
 
 /**
  * Asks Raft to transfer leadership, checks every `pollMs` whether the target has become the leader, and then calls
- * `done`. Returns a function that stops the polling.
+ * `done`. Returns a function that stops the polling, and takes the request back unless Raft has it.
  */
 export function transferLeadership(
   replica: TransferringReplica,
@@ -18,13 +18,15 @@ export function transferLeadership(
   pollMs: number,
   done: () => void,
 ): () => void {
-  replica.transferLeader(target);
+  let isAbandoned = false;
+  replica.transferLeader(target, () => isAbandoned);
   const timer = clock.every(pollMs, () => {
     if (replica.leadership.leaderId !== target) return;
     timer.cancel();
     done();
   });
   return () => {
+    isAbandoned = true;
     timer.cancel();
   };
 }

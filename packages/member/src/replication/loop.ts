@@ -19,7 +19,6 @@
 import { errorOf, textOf } from '@kv/base';
 import { RaftError } from '@kv/raft';
 import type {
-  ConfChange,
   Entry,
   LogIndex,
   Message,
@@ -32,7 +31,7 @@ import type {
 } from '@kv/raft';
 import { WalError } from '@kv/wal';
 import type { AppliedBatch } from '../state/applier.js';
-import type { Proposal } from '../requests/proposal.js';
+import type { ConfChangeProposal, Proposal } from '../requests/proposal.js';
 import { ApplyQueue } from './apply-queue.js';
 import { CommitWindow, type Waiting } from './commit-window.js';
 import { CommitHistory } from './conflict/commit-history.js';
@@ -72,13 +71,6 @@ const QUIET_ITERATIONS = 32;
 /** A commit announcement often arrives during a follower's sync. A sync as young as this is no reason to resume its ticks. */
 const CALM_SYNC_MS = 10;
 
-interface ProposedConfChange {
-  readonly change: ConfChange;
-  readonly dropped: () => void;
-  /** If set, the change is dropped unless this member is the leader of that term. */
-  readonly onlyInTerm: Term | undefined;
-}
-
 export class ReplicaLoop implements DiskWaits {
   readonly #parts: LoopParts;
   readonly #listener: LoopListener;
@@ -107,7 +99,7 @@ export class ReplicaLoop implements DiskWaits {
   /** Whether a MsgSnap was passed to Raft in the current iteration. */
   #snapshotStepped = false;
   /** The configuration changes that are waiting to be proposed in an iteration in which a leader is known. */
-  #confChanges: ProposedConfChange[] = [];
+  readonly #confChanges = new Set<ConfChangeProposal>();
   /** The promise that the loop is waiting for in the state `waiting`. It never rejects. */
   #waiting: Promise<void> | undefined;
   /** The monotonic time at which each kind of refused message was last logged. */
@@ -267,12 +259,15 @@ export class ReplicaLoop implements DiskWaits {
   }
 
   /**
-   * Queues a configuration change to be proposed. `dropped` is called if Raft refuses it. A change that Raft accepts
-   * can still be lost, for example when the leader changes.
+   * Queues a configuration change to be proposed, and returns a function that takes it back unless Raft has it by then. A change that Raft
+   * accepts can still be lost, for example when the leader changes.
    */
-  proposeConfChange(change: ConfChange, dropped: () => void, onlyInTerm?: Term): void {
-    this.#confChanges.push({ change, dropped, onlyInTerm });
+  proposeConfChange(proposal: ConfChangeProposal): () => void {
+    this.#confChanges.add(proposal);
     this.wake();
+    return () => {
+      this.#confChanges.delete(proposal);
+    };
   }
 
   /**
@@ -398,10 +393,7 @@ export class ReplicaLoop implements DiskWaits {
     for (const message of this.#parts.plannedChange.release()) this.#step(message);
     const isBatchDue = this.#passWindow();
     if (this.#canPropose()) {
-      for (const { change, dropped, onlyInTerm } of this.#confChanges.splice(0)) {
-        const mayPropose = this.#leads(onlyInTerm);
-        if (!mayPropose || node.proposeConfChange(change).outcome === 'dropped') dropped();
-      }
+      if (this.#confChanges.size > 0) this.#proposeConfChanges();
       if (isBatchDue) this.#propose(inbox.takeProposals());
     }
     if (readIndex.wantsRound) readIndex.begin(clock.monotonicMs());
@@ -461,9 +453,19 @@ export class ReplicaLoop implements DiskWaits {
     }
   }
 
+  #proposeConfChanges(): void {
+    for (const proposal of this.#confChanges) {
+      this.#confChanges.delete(proposal);
+      const { change, onlyInTerm, isAbandoned, dropped } = proposal;
+      const mayPropose = this.#leads(onlyInTerm) && !isAbandoned();
+      if (!mayPropose || this.#parts.node.proposeConfChange(change).outcome === 'dropped')
+        dropped();
+    }
+  }
+
   #propose(taken: readonly Proposal[]): void {
     const { node, inbox, pending } = this.#parts;
-    const proposals = taken.filter((proposal) => this.#checkTerm(proposal));
+    const proposals = taken.filter((proposal) => this.#isStillWanted(proposal));
     if (proposals.length === 0) return;
     const result = node.propose(proposals.map((proposal) => proposal.data));
     if (result.outcome !== 'dropped') {
@@ -475,14 +477,14 @@ export class ReplicaLoop implements DiskWaits {
     }
   }
 
-  /**
-   * Returns whether a proposal may still be proposed. A proposal with `onlyInTerm` is failed as dropped if this member
-   * is not the leader of that term.
-   */
-  #checkTerm(proposal: Proposal): boolean {
-    if (this.#leads(proposal.onlyInTerm)) return true;
-    this.#parts.pending.fail(proposal, 'dropped');
-    return false;
+  /** Returns whether a proposal may still be given to Raft, and fails it if not. This is the last point at which it can be taken back. */
+  #isStillWanted(proposal: Proposal): boolean {
+    const { pending, requests } = this.#parts;
+    if (proposal.waiter.isAbandoned?.() === true) {
+      requests.proposalFailed();
+      pending.fail(proposal, 'abandoned');
+    } else if (!this.#leads(proposal.onlyInTerm)) pending.fail(proposal, 'dropped');
+    return proposal.state === 'queued';
   }
 
   /** Whether this member is the leader of `term`. Without a term, any member may propose. */

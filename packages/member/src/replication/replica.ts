@@ -5,7 +5,7 @@
 import { utf8, type Clock, type Logger, type Metrics, type Random } from '@kv/base';
 import type { Backend } from '@kv/mvcc';
 import { RawNode, toIndex, toTerm, type Message } from '@kv/raft';
-import type { ConfChange, ConfState, LogIndex, Snapshot, SoftState, Status, Term } from '@kv/raft';
+import type { ConfState, LogIndex, Snapshot, SoftState, Status, Term } from '@kv/raft';
 import { importDatabase } from '@kv/snapshot';
 import type { FileSystem } from '@kv/wal';
 import { AppliedIndex } from './applied-index.js';
@@ -30,6 +30,7 @@ import { RequestField } from '../requests/request-field.js';
 import { Pending } from '../requests/pending.js';
 import { PlannedChange } from './planned-change.js';
 import { PeerContact } from './peer-contact.js';
+import type { ConfChangeProposal } from '../requests/proposal.js';
 import { Proposer } from './proposer.js';
 import type { RequestMetrics } from './request-metrics.js';
 import { RequestIds } from '../requests/request-id.js';
@@ -645,9 +646,9 @@ export class Replica {
     return this.#loop.isDue;
   }
 
-  /** Proposes a configuration change as soon as a leader is known. `dropped` is called if Raft refuses it. */
-  proposeConfChange(change: ConfChange, dropped: () => void, onlyInTerm?: Term): void {
-    this.#loop.proposeConfChange(change, dropped, onlyInTerm);
+  /** Proposes a configuration change as soon as a leader is known. Returns a function that takes it back unless Raft has it. */
+  proposeConfChange(proposal: ConfChangeProposal): () => void {
+    return this.#loop.proposeConfChange(proposal);
   }
 
   /** Returns Raft's status. On the leader it includes the replication progress of each member. */
@@ -655,9 +656,9 @@ export class Replica {
     return this.#node.status();
   }
 
-  transferLeader(target: MemberId): void {
+  transferLeader(target: MemberId, isAbandoned?: () => boolean): void {
     this.#loop.withNode((node) => {
-      node.transferLeader(target);
+      if (isAbandoned?.() !== true) node.transferLeader(target);
     });
   }
 

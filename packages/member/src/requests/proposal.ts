@@ -1,5 +1,5 @@
 /** A request on its way through the Raft log, and the callbacks through which its caller learns the result. */
-import type { Term } from '@kv/raft';
+import type { ConfChange, Term } from '@kv/raft';
 import { offerSpecimen } from '@kv/wire';
 import type { Caller } from './caller.js';
 import type { Command } from './command.js';
@@ -14,6 +14,8 @@ export type ProposalFailure =
    * The request timed out before it was given to Raft, for example because there was no leader. It has had no effect.
    */
   | 'notHandedOver'
+  /** The request ended before it was given to Raft. It has had no effect. */
+  | 'abandoned'
   /** The proposal was dropped before it entered the log. It has had no effect. */
   | 'dropped'
   /** The member has stepped aside before it gave the request to Raft. The client may repeat it on another member. */
@@ -29,9 +31,22 @@ export type ProposalFailure =
 export interface Waiter {
   /** The address of the client, for the log. Absent if the member itself made the proposal. */
   readonly remote?: string;
+  /** Whether the request has ended. The loop asks just before it gives the proposal to Raft, and then fails it instead. */
+  isAbandoned?(): boolean;
   /** Called when the proposal's entry has been applied. `entry` is the payload that was proposed. */
   applied(outcome: Outcome, entry: Buffer): void;
   failed(failure: ProposalFailure): void;
+}
+
+/** A membership change that waits to be given to Raft. */
+export interface ConfChangeProposal {
+  readonly change: ConfChange;
+  /** If set, the change is dropped unless this member is the leader of that term. */
+  readonly onlyInTerm: Term | undefined;
+  /** As in `Waiter`. */
+  readonly isAbandoned: () => boolean;
+  /** Called if the loop or Raft refuses the change. */
+  readonly dropped: () => void;
 }
 
 export type ProposalState = 'queued' | 'proposed' | 'ended';

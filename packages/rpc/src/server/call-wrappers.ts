@@ -35,6 +35,10 @@ export abstract class UnaryCallWrapper<Inner extends UnaryCall = UnaryCall> impl
     return this.inner.cancelled;
   }
 
+  get isOrphaned(): boolean {
+    return this.inner.isOrphaned === true;
+  }
+
   onCancel(callback: () => void): void {
     this.inner.onCancel(callback);
   }

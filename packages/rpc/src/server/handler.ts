@@ -45,6 +45,11 @@ interface CallBase {
 export interface UnaryCall extends CallBase {
   /** The encoded request message. Borrowed (rule 4). */
   readonly request: Uint8Array;
+  /**
+   * True if the client has left although the call is still open: its cancellation is queued, or it is an in-process call whose caller needs
+   * the outcome to clean up. The handler should begin no change, but must still end the call.
+   */
+  readonly isOrphaned?: boolean;
   /** Ends the call with OK and this encoded response message. */
   reply(response: Uint8Array): void;
   /**

@@ -36,6 +36,8 @@ export interface HttpRequest {
   readonly timeoutMs: number;
   /** The default is `calls`. */
   readonly pool?: Pool;
+  /** Aborts the request and closes its connection. */
+  readonly signal?: AbortSignal;
 }
 
 export interface HttpResponse {
@@ -105,12 +107,14 @@ export class HttpClient {
     body,
     timeoutMs,
     pool = 'calls',
+    signal,
   }: HttpRequest): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       const outgoing = this.#request(url, {
         method,
         agent: this.#pools.agentOf(pool, isSecure(url)),
         headers: { ...headers, 'content-length': body.length.toString() },
+        signal,
       });
       const failed = (cause: unknown): void => {
         reject(

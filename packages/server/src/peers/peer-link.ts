@@ -283,6 +283,7 @@ export class PeerLink {
         return await client.send({ ...request, url: url + request.path, headers, pool });
       } catch (error) {
         last = error;
+        if (request.signal?.aborted === true) break;
         this.#urls.failed(url);
       }
     }

@@ -10,6 +10,7 @@ import { adminProblem, type PermissionView } from '../../state/permissions.js';
 import type { Requirement } from './access-rules.js';
 import type { Identities, Identity } from './identities.js';
 import { NOTHING_TO_CANCEL, type Cancel } from './tokens.js';
+import type { UnconfirmedLogins } from './unconfirmed-logins.js';
 
 export interface AccessView extends PermissionView {
   readonly auth: PermissionView['auth'] & Pick<AuthState, 'isEnabled'>;
@@ -29,15 +30,22 @@ const ANONYMOUS: Admitted = { identity: 'userEmpty', problem: undefined };
 
 export class Access {
   readonly identities: Identities;
+  readonly unconfirmed: UnconfirmedLogins;
   /** The memory budget that is charged for requests while they wait for their token to be verified. */
   readonly budget: MemoryBudget;
   readonly #view: AccessView;
   readonly #changed = new Set<() => void>();
 
-  constructor(view: AccessView, identities: Identities, budget: MemoryBudget) {
+  constructor(
+    view: AccessView,
+    identities: Identities,
+    unconfirmed: UnconfirmedLogins,
+    budget: MemoryBudget,
+  ) {
     this.budget = budget;
     this.#view = view;
     this.identities = identities;
+    this.unconfirmed = unconfirmed;
   }
 
   get auth(): AccessView['auth'] {
@@ -87,7 +95,9 @@ export class Access {
   ): Cancel {
     if (this.isEnabled && token !== undefined) {
       return this.identities.ofToken(token, (identity) => {
-        then(this.problem(identity, requirement));
+        // The requests that require root here, a promotion and a repair, change the membership.
+        const isRefused = requirement === 'root' && this.unconfirmed.has(token);
+        then(isRefused ? 'invalidAuthToken' : this.problem(identity, requirement));
       });
     }
     then(this.isEnabled ? 'userEmpty' : undefined);

@@ -6,6 +6,7 @@ import { KeyAccess } from './key-access.js';
 import { ProposalRenewal } from './renewed-proposal.js';
 import { SimpleTokens } from './simple-tokens.js';
 import { signedTokens, type Tokens } from './tokens.js';
+import { UnconfirmedLogins } from './unconfirmed-logins.js';
 
 export interface AuthParts {
   readonly access: Access;
@@ -28,26 +29,28 @@ export function assembleAuth({
 }: MemberContext): AuthParts {
   const { clock, random, budget, signedTokens: signer } = ports;
   const { auth } = state;
+  const ttlMs = config.authTokenTtlMs ?? TOKEN_TTL_MS;
   const simpleTokens = new SimpleTokens({
     clock,
     random,
     budget,
     appliedIndex: replica.appliedIndex,
     auth,
-    ttlMs: config.authTokenTtlMs ?? TOKEN_TTL_MS,
+    ttlMs,
     waitMs: config.requestTimeoutMs,
   });
   const tokens = signer === undefined ? simpleTokens : signedTokens(signer, clock);
+  const unconfirmed = new UnconfirmedLogins({ auth, clock, random, ttlMs });
   const clientCertAuth = config.clientCertAuth ?? false;
   const identities = new Identities({
     auth,
-    tokens,
+    tokens: unconfirmed.besides(tokens),
     clientCertAuth,
     budget,
     owners: follower.owners,
   });
   return {
-    access: new Access(state, identities, budget),
+    access: new Access(state, identities, unconfirmed, budget),
     keyAccess: new KeyAccess(state, identities),
     renewal: new ProposalRenewal(identities, replica.proposer),
     tokens,

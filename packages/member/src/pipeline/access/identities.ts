@@ -10,14 +10,19 @@ import type { MemoryBudget } from '@kv/load';
 import type { Peer, UnaryCall } from '@kv/rpc';
 import type { Caller } from '../../requests/caller.js';
 import { Allowance } from './allowance.js';
-import { NOTHING_TO_CANCEL, type Cancel, type Tokens, type ValidToken } from './tokens.js';
+import {
+  bareToken,
+  NOTHING_TO_CANCEL,
+  type Cancel,
+  type Tokens,
+  type ValidToken,
+} from './tokens.js';
 
 /** The authenticated caller, or the reason why there is none: no credentials (`userEmpty`) or an invalid token. */
 export type Identity = Caller | 'userEmpty' | 'invalidAuthToken';
 
 type Call = Pick<UnaryCall, 'metadata' | 'peer'>;
 
-const BEARER = 'Bearer ';
 /**
  * The memory limit of the cache of verified tokens. A token that has been evicted is verified again when it is next
  * used.
@@ -27,7 +32,7 @@ const ENTRY_BYTES = 256;
 
 export interface IdentitiesParts {
   readonly auth: Pick<AuthState, 'revision'>;
-  readonly tokens: Tokens;
+  readonly tokens: Pick<Tokens, 'find'>;
   /** Whether clients must present a verified certificate, so that its common name can be trusted as a user name. */
   readonly clientCertAuth: boolean;
   readonly budget?: MemoryBudget;
@@ -75,8 +80,7 @@ export class Identities {
    * prefix.
    */
   ofToken(token: string, then: (identity: Identity) => void): Cancel {
-    const bare = token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
-    return this.#parts.tokens.find(bare, (valid) => {
+    return this.#parts.tokens.find(bareToken(token), (valid) => {
       if (valid !== undefined) this.#remember(token, valid);
       then(valid?.use() ?? 'invalidAuthToken');
     });

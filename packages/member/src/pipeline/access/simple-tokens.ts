@@ -9,7 +9,7 @@
 import type { AuthOperation, AuthState } from '@kv/auth';
 import type { Clock, Random } from '@kv/base';
 import type { MemoryBudget } from '@kv/load';
-import { toIndex, type LogIndex } from '@kv/raft';
+import { toIndex } from '@kv/raft';
 import type { Caller } from '../../requests/caller.js';
 import type { AppliedIndex } from '../../replication/applied-index.js';
 import type { Login } from '../../requests/outcome.js';
@@ -55,6 +55,12 @@ export interface SimpleTokensParts {
    * token.
    */
   readonly waitMs: number;
+}
+
+/** Returns the secret part of a new token. */
+export function randomLetters(random: Random): string {
+  const letter = (): string => LETTERS.charAt(random(LETTERS.length));
+  return Array.from({ length: PREFIX_LETTERS }, letter).join('');
 }
 
 class StoredToken implements ValidToken {
@@ -125,24 +131,11 @@ export class SimpleTokens implements Tokens {
   }
 
   newPrefix(): string {
-    const { random } = this.#parts;
-    return Array.from({ length: PREFIX_LETTERS }, () =>
-      LETTERS.charAt(random(LETTERS.length)),
-    ).join('');
+    return randomLetters(this.#parts.random);
   }
 
   issue({ tokenPrefix, index }: Login): Promise<string> {
     return Promise.resolve(`${tokenPrefix}.${index}`);
-  }
-
-  /** Returns an applied index that no token has, for a login without a log entry. If all are taken, the oldest token gives way. */
-  unusedIndex(): LogIndex {
-    for (let index: number = this.#parts.appliedIndex.index; index > 0; index--) {
-      if (!this.#held.has(index)) return toIndex(index);
-    }
-    const [oldest] = this.#held.values();
-    if (oldest !== undefined) this.#end(oldest);
-    return toIndex(oldest?.index ?? 0);
   }
 
   /** Stores the token of a login whose entry has been applied, no matter which member received the login. */

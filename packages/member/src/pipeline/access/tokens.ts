@@ -12,6 +12,13 @@ export type Cancel = () => void;
 
 export const NOTHING_TO_CANCEL: Cancel = () => undefined;
 
+const BEARER = 'Bearer ';
+
+/** Removes the `Bearer` prefix, which a client may send before its token. */
+export function bareToken(token: string): string {
+  return token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
+}
+
 /** A token that has been verified. It can be cached, so that the token need not be verified again for each request. */
 export interface ValidToken {
   /**

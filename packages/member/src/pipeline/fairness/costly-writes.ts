@@ -10,6 +10,7 @@ import type { RpcError, UnaryCall } from '@kv/rpc';
 import type { Draft, Proposer } from '../../replication/proposer.js';
 import type { DeleteRangeCommand, TxnCommand, TxnOp } from '../../requests/command.js';
 import type { Waiter } from '../../requests/proposal.js';
+import { onBehalfOf } from '../call-waiter.js';
 import { tooManyComparedKeys } from '../status.js';
 import { QUEUED_BYTES } from './scheduled-call.js';
 
@@ -72,7 +73,7 @@ export class CostlyWrites {
     const { costUs, refusal } = this.#estimate(command);
     if (refusal !== undefined) call.fail(refusal);
     else if (costUs < COSTLY_US) proposer.propose(draft, waiter);
-    else if (!scheduler.mustWait('costly')) this.#propose(draft, waiter, costUs);
+    else if (!scheduler.mustWait('costly')) this.#propose(call, draft, waiter, costUs);
     else {
       const operations = Math.min(costUs / OPERATION_US, draft.data.length / 4);
       scheduler.enqueueCall(call, 'costly', {
@@ -81,7 +82,7 @@ export class CostlyWrites {
           // Estimate again: while this write waited, other writes may have emptied or filled its key ranges.
           const now = this.#estimate(command);
           if (now.refusal !== undefined) call.fail(now.refusal);
-          else if (!call.cancelled) this.#propose(draft, waiter, now.costUs);
+          else if (!call.cancelled) this.#propose(call, draft, waiter, now.costUs);
         },
         refuse: () => {
           waiter.failed('tooManyRequests');
@@ -90,7 +91,7 @@ export class CostlyWrites {
     }
   }
 
-  #propose(draft: Draft, waiter: Waiter, costUs: number): void {
+  #propose(call: UnaryCall, draft: Draft, waiter: Waiter, costUs: number): void {
     const { proposer, scheduler, window } = this.#parts;
     // Round up to a multiple of 1/64 ms. Such values add up without floating-point error, so `window.applyMs` returns
     // to exactly 0.
@@ -98,6 +99,7 @@ export class CostlyWrites {
     scheduler.addCost(costMs);
     window.applyMs += costMs;
     proposer.propose(draft, {
+      ...onBehalfOf(call),
       applied: (outcome, entry) => {
         window.applyMs -= costMs;
         waiter.applied(outcome, entry);

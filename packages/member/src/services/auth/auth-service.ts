@@ -107,7 +107,12 @@ export class AuthService {
         else if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) {
           call.fail(rpcErrorOf('passwordTooLong'));
         } else {
-          passwords.hash(password, { peer: call.peer }).then(propose, (error: unknown) => {
+          const ended = new AbortController();
+          call.onCancel(() => {
+            ended.abort(rpcErrorOf('abandoned'));
+          });
+          const client = { peer: call.peer, signal: ended.signal };
+          passwords.hash(password, client).then(propose, (error: unknown) => {
             call.fail(failedWith(errorOf(error)));
           });
         }

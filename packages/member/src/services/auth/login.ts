@@ -20,6 +20,7 @@ import type { Login, Outcome } from '../../requests/outcome.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { ResponseHeaders } from '../../context/header.js';
+import { isAbandoned } from '../../pipeline/call-waiter.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import type { LoginAttempts } from './login-attempts.js';
 import { failedWith, rpcErrorOf } from '../../pipeline/status.js';
@@ -50,15 +51,13 @@ export interface LoginTokens {
   issue(login: Login): Promise<string>;
 }
 
-/**
- * A member that has withdrawn has no log, and one that has stepped aside does not use it for clients. Its administrator must still be able to save
- * a snapshot, so it logs in users with the role root by itself.
- * No other member knows such a simple token, and a signed one carries this member's auth revision, which others refuse if it is old.
- */
+/** The logins that no quorum confirms. See `pipeline/access/unconfirmed-logins.ts`. */
 export interface LocalLogins {
   isOn(): boolean;
+  /** Returns the error for a password that does not match this member's copy of the users. */
+  mismatch(): RpcError;
   /** Records a login whose password was right. Returns undefined if the user does not have the role root. */
-  admit(user: string): { readonly login: Login; readonly revision: number } | undefined;
+  admit(user: string): { readonly token: string; readonly revision: number } | undefined;
 }
 
 export interface LoginParts {
@@ -107,8 +106,9 @@ class LoggingIn {
   }
 
   begin(): void {
-    if (this.#parts.local?.isOn() === true) {
-      this.#check();
+    const { local } = this.#parts;
+    if (local?.isOn() === true) {
+      this.#check(local);
       return;
     }
     this.#parts.readIndex.join({
@@ -122,9 +122,10 @@ class LoggingIn {
     });
   }
 
-  #check(): void {
+  /** `unconfirmed` is given if no linearizable read came first, so that the users may be outdated. */
+  #check(unconfirmed?: LocalLogins): void {
     if (this.#open === undefined) return;
-    const { auth, attempts, passwords } = this.#parts;
+    const { auth, attempts, passwords, local } = this.#parts;
     const { name, password } = this.#open.request;
     const { peer } = this.#open.call;
     const user = auth.findUser(name);
@@ -143,28 +144,33 @@ class LoggingIn {
     passwords
       .matches(password, user?.passwordHash, { peer, signal: this.#ended.signal })
       .then((isRight) => {
-        if (!isRight) throw rpcErrorOf('authFailed');
+        if (!isRight) throw unconfirmed?.mismatch() ?? rpcErrorOf('authFailed');
         succeeded();
-        this.#propose(revision);
+        if (local?.isOn() === true) this.#admitLocally(local, revision);
+        else if (unconfirmed === undefined) this.#propose(revision);
+        // The member has returned to the cluster during the comparison.
+        else this.begin();
       })
       .catch(this.#failWith);
+  }
+
+  #admitLocally(local: LocalLogins, revision: number): void {
+    if (this.#open === undefined) return;
+    const isCurrent = this.#parts.auth.revision === revision;
+    const admitted = isCurrent ? local.admit(this.#open.request.name) : undefined;
+    if (admitted === undefined) this.#fail(rpcErrorOf('noLeader'));
+    else this.#reply(admitted.token, admitted.revision);
   }
 
   /** Proposes the login's log entry. `revision` is the auth revision at which the password was checked. */
   #propose(revision: number): void {
     if (this.#open === undefined) return;
     this.#account?.progress();
-    const { proposer, tokens, local, auth } = this.#parts;
-    if (local?.isOn() === true) {
-      const admitted =
-        auth.revision === revision ? local.admit(this.#open.request.name) : undefined;
-      if (admitted === undefined) this.#fail(rpcErrorOf('noLeader'));
-      else this.#respond(admitted.login, admitted.revision);
-      return;
-    }
+    const { proposer, tokens } = this.#parts;
     const request = encodeAuthenticate(this.#open.request.name, tokens.newPrefix());
     proposer.propose(proposer.draft(AuthField.authenticate, request), {
       remote: this.#open.call.peer.address,
+      isAbandoned: () => this.#open === undefined || isAbandoned(this.#open.call),
       applied: (outcome) => {
         this.#applied(outcome, revision);
       },
@@ -184,11 +190,14 @@ class LoggingIn {
   }
 
   #respond(login: Login, storeRevision: number): void {
-    const { headers, tokens } = this.#parts;
-    tokens.issue(login).then((token) => {
-      const header = headers.message(storeRevision);
-      this.#end()?.reply(AuthenticateResponse.encode({ header, token }).finish());
+    this.#parts.tokens.issue(login).then((token) => {
+      this.#reply(token, storeRevision);
     }, this.#failWith);
+  }
+
+  #reply(token: string, storeRevision: number): void {
+    const header = this.#parts.headers.message(storeRevision);
+    this.#end()?.reply(AuthenticateResponse.encode({ header, token }).finish());
   }
 
   readonly #failWith = (error: unknown): void => {

@@ -18,7 +18,7 @@ import type { MemberContext } from '../../context/context.js';
 import { declareService, type DeclaredService, type Rpcs } from '../../pipeline/declare-service.js';
 import type { FeatureParts } from '../../tasks/features/assemble.js';
 import type { AuthParts } from '../../pipeline/access/assemble.js';
-import type { HealthMonitor } from '../../tasks/health/monitor.js';
+import { rpcErrorOf } from '../../pipeline/status.js';
 import { authSubjects } from './audit-subjects.js';
 import { AuthService } from './auth-service.js';
 import { LoginAttempts } from './login-attempts.js';
@@ -28,7 +28,6 @@ import { readUserAdd, readUserChangePassword } from './password-requests.js';
 interface Dependencies extends MemberContext {
   readonly auth: AuthParts;
   readonly features: FeatureParts;
-  readonly health: Pick<HealthMonitor, 'current'>;
 }
 
 function create(parts: Dependencies): AuthService {
@@ -48,20 +47,16 @@ function create(parts: Dependencies): AuthService {
   });
 }
 
-function localLogins({ replica, state, storage, auth, health }: Dependencies): LocalLogins {
+function localLogins({ replica, state, storage, auth }: Dependencies): LocalLogins {
+  const { unconfirmed } = auth.access;
   return {
-    isOn: () => replica.isWithdrawn || health.current.isAside,
-    admit: (user) => {
-      if (state.auth.findUser(user)?.roles.includes(ROOT) !== true) return undefined;
-      const login = {
-        user,
-        authRevision: state.auth.revision,
-        tokenPrefix: auth.tokens.newPrefix(),
-        index: auth.simpleTokens.unusedIndex(),
-      };
-      auth.simpleTokens.loggedIn(login);
-      return { login, revision: storage.store.revision };
-    },
+    isOn: () => unconfirmed.isOn,
+    // A member that is aside may learn the password when it returns, and a client gives up for good after `authFailed`.
+    mismatch: () => rpcErrorOf(replica.isWithdrawn ? 'authFailed' : 'steppedAside'),
+    admit: (user) =>
+      state.auth.findUser(user)?.roles.includes(ROOT) === true
+        ? { token: unconfirmed.issue(user), revision: storage.store.revision }
+        : undefined,
   };
 }
 

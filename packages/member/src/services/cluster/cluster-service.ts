@@ -28,7 +28,7 @@ import type { MemberId } from '../../ports/ids.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Identifiable } from '../../pipeline/caller.js';
 import { tokenOf } from '../../pipeline/access/identities.js';
-import { CallReader } from '../../pipeline/call-waiter.js';
+import { CallReader, isAbandoned } from '../../pipeline/call-waiter.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import { decoding, readRequest } from '../../pipeline/request-bytes.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
@@ -162,6 +162,7 @@ export class ClusterService {
 
   #change(call: UnaryCall, change: Omit<ConfChange, 'id'>, response: () => Uint8Array): void {
     const cancel = this.#parts.reconfiguration.propose(change, {
+      isAbandoned: () => isAbandoned(call),
       applied: () => {
         call.reply(response());
       },

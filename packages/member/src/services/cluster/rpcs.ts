@@ -56,6 +56,7 @@ export const CLUSTER_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/cluster/member/list'],
+      examinesMember: true,
       survivesWithdrawal: true,
     },
     memberAdd: {

@@ -42,6 +42,7 @@ export const FOLLOW_SERVICE: DeclaredService<MemberContext> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/_kv/follow/status'],
+      examinesMember: true,
     },
     compare: {
       handler: (context) => (call) => {

@@ -20,6 +20,7 @@ export const HISTORY_SERVICE: DeclaredService<HistoryServiceParts> = declareServ
         }),
       },
       routes: ['/v3/_kv/history/changes'],
+      examinesMember: true,
     },
     revisionAt: {
       handler: (history) => history.revisionAt,
@@ -28,6 +29,7 @@ export const HISTORY_SERVICE: DeclaredService<HistoryServiceParts> = declareServ
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/_kv/history/revision'],
+      examinesMember: true,
     },
   },
 });

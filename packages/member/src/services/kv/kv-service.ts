@@ -15,7 +15,12 @@ import type { CompactionDriver } from '../../tasks/compaction/driver.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { RequestMetrics } from '../../replication/request-metrics.js';
-import { CallReader, CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
+import {
+  CallReader,
+  CallWaiter,
+  onBehalfOf,
+  type AnswerOutcome,
+} from '../../pipeline/call-waiter.js';
 import type { KeyAccess } from '../../pipeline/access/key-access.js';
 import type { ProposalRenewal } from '../../pipeline/access/renewed-proposal.js';
 import type { CostlyWrites } from '../../pipeline/fairness/costly-writes.js';
@@ -181,6 +186,7 @@ export class KvService {
     // A physical compaction responds only when the records have been deleted. Even a request that fails as "already
     // compacted" waits for the compactions that were scheduled before it.
     this.#parts.proposer.propose(draft, {
+      ...onBehalfOf(call),
       applied: (outcome, entry) => {
         this.#parts.compaction.whenIdle(() => {
           waiter.applied(outcome, entry);

@@ -1,5 +1,8 @@
 /** Declares the methods of `etcdserverpb.KV`. */
 import { kvService } from '@kv/proto';
+import { bufferOver } from '@kv/base';
+import { decodeTxn } from '../../requests/kv-codec.js';
+import { isReadOnly } from '../../state/txn.js';
 import type { AuthParts } from '../../pipeline/access/assemble.js';
 import type { MemberContext } from '../../context/context.js';
 import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
@@ -75,6 +78,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: keysOfRange },
       routes: ['/v3/kv/range'],
+      examinesMember: true,
       survivesWithdrawal: true,
     },
     rangeStream: {
@@ -84,6 +88,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: keysOfRange },
       routes: [],
+      examinesMember: true,
       survivesWithdrawal: true,
     },
     put: {
@@ -112,6 +117,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       takesIdempotencyKey: true,
       audit: { record: txnMayWrite, subjects: keysOfTxn, hasWritten: txnHasWritten },
       routes: ['/v3/kv/txn'],
+      examinesMember: (request) => isReadOnly(decodeTxn(bufferOver(request), 0, request.length)),
       survivesWithdrawal: true,
     },
     compact: {

@@ -16,6 +16,7 @@ import {
 } from '@kv/proto';
 import { RpcCode, RpcError, consume, openStreamAccount } from '@kv/rpc';
 import type { InProcessCalls, StreamCall, UnaryCall } from '@kv/rpc';
+import { isAbandoned } from '../../pipeline/call-waiter.js';
 import { failedWith, rpcErrorOf } from '../../pipeline/status.js';
 
 /**
@@ -69,7 +70,7 @@ export class CallerClient {
 
   /**
    * Makes a unary request for the caller. Once sent, the request is not cancelled when the caller leaves, because its
-   * result may be needed to undo it, for example to delete a key that it created.
+   * result may be needed to undo it, for example to delete a key that it created. It is only orphaned, so it fails unless Raft already has it.
    */
   async call<Request, Response>(
     method: UnaryMethod<Request, Response>,
@@ -78,7 +79,9 @@ export class CallerClient {
     if (this.cancelSignal.aborted) throw new RpcError(RpcCode.cancelled, 'context canceled');
     const { metadata, peer } = this.#call;
     const bytes = method.request.encode(request);
-    return method.response.decode(await this.#calls.unary(method.path, bytes, { metadata, peer }));
+    const isOrphaned = (): boolean => this.cancelSignal.aborted || isAbandoned(this.#call);
+    const options = { metadata, peer, isOrphaned };
+    return method.response.decode(await this.#calls.unary(method.path, bytes, options));
   }
 
   /**

@@ -16,6 +16,7 @@ import {
   shortVersion,
 } from '../../startup/version-text.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
+import { onBehalfOf } from '../../pipeline/call-waiter.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
@@ -97,6 +98,7 @@ function set(call: UnaryCall, enabled: boolean, target: string, parts: Downgrade
   const { proposer } = parts;
   const request = encodeDowngradeSet(enabled, target);
   proposer.propose(proposer.draft(RequestField.downgradeSet, request), {
+    ...onBehalfOf(call),
     applied: () => {
       // The storage version now falls, which in etcd's guide is the signal to replace the program.
       if (enabled) {

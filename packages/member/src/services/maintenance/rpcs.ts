@@ -74,6 +74,7 @@ export const MAINTENANCE_SERVICE: DeclaredService<Dependencies> = declareService
       work: 'urgent',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/maintenance/status'],
+      examinesMember: true,
       survivesWithdrawal: true,
     },
     defragment: {
@@ -91,6 +92,7 @@ export const MAINTENANCE_SERVICE: DeclaredService<Dependencies> = declareService
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/maintenance/hash'],
+      examinesMember: true,
     },
     hashKV: {
       handler: (maintenance) => maintenance.hashKv,
@@ -99,6 +101,7 @@ export const MAINTENANCE_SERVICE: DeclaredService<Dependencies> = declareService
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/maintenance/hashkv'],
+      examinesMember: true,
       survivesWithdrawal: true,
     },
     snapshot: {
@@ -109,6 +112,7 @@ export const MAINTENANCE_SERVICE: DeclaredService<Dependencies> = declareService
       // Audit every call: a snapshot changes nothing, but it discloses all data.
       audit: { record: 'all', subjects: 'none' },
       routes: ['/v3/maintenance/snapshot'],
+      examinesMember: true,
       survivesWithdrawal: true,
       // A snapshot needs no leader once it has begun. etcd, too, checks its context only before it starts to send
       // (etcd v3.7.1, api/v3rpc/maintenance.go).

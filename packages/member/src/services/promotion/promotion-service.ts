@@ -116,9 +116,9 @@ function portsOf(context: MemberContext, driver: FollowDriver): PromotionPorts {
     sleep: (ms) => sleep(ports.clock, ms),
     revision: () => store.revision,
     record: () => recordIn(following.record),
-    commit: ({ type, revision, bump, timeMs }) =>
+    commit: ({ type, revision, bump, timeMs }, isAbandoned) =>
       type === 'promoted'
-        ? driver.promote(bump > 0 ? { set: { promotedBump: bump } } : {})
+        ? driver.promote(bump > 0 ? { set: { promotedBump: bump } } : {}, isAbandoned)
         : driver.note({ prepared: { revision, timeMs, urls: memberUrls() } }),
     hasClientWritesAfter: (revision) => hasClientWritesAfter(store, revision as Revision),
     stopReason: () => following.record?.stop,

@@ -32,7 +32,7 @@ export interface PromotionPorts {
   readonly revision: () => number;
   readonly record: () => PromotionRecord | undefined;
   /** Resolves once the record's log entry is applied. */
-  readonly commit: (record: PromotionRecord) => Promise<void>;
+  readonly commit: (record: PromotionRecord, isAbandoned?: () => boolean) => Promise<void>;
   /** Whether a later revision holds anything but the deletions of keys with a lease. */
   readonly hasClientWritesAfter: (revision: number) => boolean;
   /** Why the follower has stopped following for good, or undefined. */
@@ -144,7 +144,7 @@ export class Promotion {
       bump: request.bump,
       timeMs: ports.wallMs(),
     };
-    await ports.commit(promoted);
+    await ports.commit(promoted, request.isAbandoned);
     return { phase: 'promoted', record: ports.record() ?? promoted };
   }
 

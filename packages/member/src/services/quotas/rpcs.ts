@@ -40,6 +40,7 @@ export const QUOTAS_SERVICE: DeclaredService<QuotasServiceParts> = declareServic
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/_kv/quota/list'],
+      examinesMember: true,
     },
   },
 });

@@ -14,6 +14,7 @@ export const TOP_SERVICE: DeclaredService<TopServiceParts> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/_kv/top/traffic'],
+      examinesMember: true,
     },
     space: {
       handler: (top) => top.space,
@@ -22,6 +23,7 @@ export const TOP_SERVICE: DeclaredService<TopServiceParts> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/_kv/top/space'],
+      examinesMember: true,
     },
   },
 });

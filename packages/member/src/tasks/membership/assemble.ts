@@ -53,9 +53,7 @@ export function assembleCluster(context: MemberContext, published: () => void): 
   );
   const reconfiguration = new Reconfiguration({
     ids: replica.ids,
-    propose: (change, dropped, onlyInTerm) => {
-      replica.proposeConfChange(change, dropped, onlyInTerm);
-    },
+    propose: (proposal) => replica.proposeConfChange(proposal),
   });
   const promotion = new Promotion({
     reconfiguration,

@@ -4,16 +4,17 @@
  * progress.
  */
 import type { ConfChange, Term } from '@kv/raft';
+import type { ConfChangeProposal, Waiter } from '../../requests/proposal.js';
 import type { RequestIds } from '../../requests/request-id.js';
 import { CHANGES_WAITING_MAX } from './limits.js';
 import type { ReconfigurationFailure } from '../../pipeline/membership-failures.js';
 import type { MembershipProblem } from '../../state/membership.js';
 
 /**
- * Receives the outcome of a membership change. At most one of the methods is called, once, from the replication loop.
+ * Receives the outcome of a membership change. At most one of `applied` and `failed` is called, once, from the replication loop.
  * They must not throw.
  */
-export interface ChangeWaiter {
+export interface ChangeWaiter extends Pick<Waiter, 'isAbandoned'> {
   /** Called when this member has applied the change. */
   applied(): void;
   failed(failure: ReconfigurationFailure): void;
@@ -21,8 +22,8 @@ export interface ChangeWaiter {
 
 export interface ReconfigurationParts {
   readonly ids: Pick<RequestIds, 'next' | 'full'>;
-  /** Hands a change to Raft, at once or as soon as there is a leader. Calls `dropped` if Raft refuses the proposal. */
-  readonly propose: (change: ConfChange, dropped: () => void, onlyInTerm?: Term) => void;
+  /** Hands a change to Raft, at once or as soon as there is a leader. Returns a function that takes it back until then. */
+  readonly propose: (proposal: ConfChangeProposal) => () => void;
 }
 
 export class Reconfiguration {
@@ -35,7 +36,7 @@ export class Reconfiguration {
   }
 
   /**
-   * Proposes a membership change. Returns a function that cancels the wait; the change may still take effect after
+   * Proposes a membership change. Returns a function that cancels it; only a change that Raft already has may still take effect after
    * that. With `onlyInTerm`, the change is dropped unless this member proposes it as the leader of that term.
    */
   propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter, onlyInTerm?: Term): () => void {
@@ -49,8 +50,10 @@ export class Reconfiguration {
     const dropped = (): void => {
       this.#take(id)?.failed('dropped');
     };
-    propose({ ...change, id }, dropped, onlyInTerm);
+    const isAbandoned = (): boolean => waiter.isAbandoned?.() === true;
+    const takeBack = propose({ change: { ...change, id }, onlyInTerm, isAbandoned, dropped });
     return () => {
+      takeBack();
       this.#waiting.delete(id);
     };
   }

@@ -6,6 +6,8 @@
 export const CANCELLATIONS_PER_ITERATION = 128;
 
 interface Cancellable {
+  /** Set at once, so that a write does not enter the log while its cancellation waits here. */
+  isOrphaned?: boolean;
   cancel(): void;
 }
 
@@ -16,6 +18,7 @@ export class Cancellations {
   #next: NodeJS.Immediate | undefined;
 
   add(call: Cancellable): void {
+    call.isOrphaned = true;
     this.#next ??= setImmediate(this.#nextIteration);
     if (this.#allowed-- > 0) call.cancel();
     else this.#waiting.push(call);

@@ -52,6 +52,7 @@ export abstract class ReceivedCall extends TransportCall {
   readonly metadata: Metadata;
   readonly peer: Peer;
   readonly deadlineMs: number | undefined;
+  isOrphaned = false;
   protected readonly id: number;
   protected readonly context: ReceivingContext;
   readonly #route: Route;

@@ -12,6 +12,8 @@ export interface InProcessOptions {
   readonly deadlineMs?: number | undefined;
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
+  /** Supplies `isOrphaned` of a unary call. */
+  readonly isOrphaned?: () => boolean;
 }
 
 export type OnHandlerError = (path: string, error: unknown) => void;

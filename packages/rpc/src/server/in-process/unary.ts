@@ -16,6 +16,7 @@ const NO_MESSAGE = new Uint8Array(0);
 export class InProcessUnary extends InProcessCall implements UnaryCall {
   request: Uint8Array;
   readonly #outcome: UnaryOutcome;
+  readonly #isOrphaned: (() => boolean) | undefined;
   #response: Uint8Array = NO_MESSAGE;
 
   constructor(
@@ -27,7 +28,12 @@ export class InProcessUnary extends InProcessCall implements UnaryCall {
   ) {
     super(route, options, onHandlerError);
     this.#outcome = outcome;
+    this.#isOrphaned = options.isOrphaned;
     this.request = request;
+  }
+
+  get isOrphaned(): boolean {
+    return this.#isOrphaned?.() === true;
   }
 
   /** Runs the handler, unless there is a reason to refuse the request. */
