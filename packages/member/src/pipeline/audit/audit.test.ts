@@ -97,6 +97,14 @@ it('a request that changes no key gets no revision, and one that cannot write is
   ]);
 });
 
+it('a write whose client leaves before Raft has it is recorded as cancelled', async () => {
+  const { member, as } = world;
+  records.length = 0;
+  member.begin(kvService.put, kvService.put.request.encode(put('a', 'v')), as('ann')).cancel();
+  await member.clock.settle();
+  expect(lines()).toEqual([expect.stringMatching(/^ann Put .* 0 context canceled$/)]);
+});
+
 it('a write whose response is sent in parts, or whose client leaves, is recorded once with its revision', async () => {
   const { member, as } = world;
   const request = kvService.deleteRange.request.encode(deletion('a', 'c', { prevKv: true }));
@@ -104,17 +112,20 @@ it('a write whose response is sent in parts, or whose client leaves, is recorded
     'DeleteRange'
   ];
   if (method?.type !== 'unary') throw new Error('DeleteRange is unary');
-  for (const leaves of ['never', 'at once', 'halfway']) {
+  for (const leaves of ['never', 'during the sync', 'halfway']) {
     for (const key of ['a', 'b'])
       await member.call(kvService.put, put(key, 'v'.repeat(1_000_000)), as('ann'));
     records.length = 0;
     const call = new PartedCall(request, metadataOf(as('ann')));
     if (leaves === 'halfway') call.room = 1;
     method.handler(call);
-    if (leaves === 'at once') call.cancel();
+    member.disk.delaySyncs(() => {
+      if (leaves === 'during the sync') call.cancel();
+      return Promise.resolve();
+    });
     await member.clock.settle();
     call.cancel();
-    expect(call.parts.length > 0).toBe(leaves !== 'at once');
+    expect(call.parts.length > 0).toBe(leaves !== 'during the sync');
     expect(lines()).toEqual([expect.stringMatching(/^ann DeleteRange .* (4|7|10) ok$/)]);
   }
 });
