@@ -13,6 +13,7 @@ import { MaintenanceClient } from './cluster/maintenance.js';
 import { syncEndpoints, syncForEver } from './cluster/sync.js';
 import { bytes, type Codec } from './data/codec.js';
 import { Scope } from './data/scope.js';
+import { openFolder, type FolderOptions } from './issued-folder.js';
 import type { Counter } from './kv/counter.js';
 import { Barrier, DoubleBarrier } from './recipes/barrier.js';
 import { Election } from './recipes/election.js';
@@ -64,6 +65,21 @@ export class Client extends BaseClient {
     const problem = tls === undefined ? undefined : await tlsProblem(withTlsFiles(tls));
     if (problem !== undefined) throw new KvError('config', problem, { outcome: 'definite' });
     return new Client(await RawClient.open(options));
+  }
+
+  /**
+   * Creates a client with the endpoints and certificates in a folder from `kvutl cluster issue`. You can copy a renewed
+   * folder over it while the program runs: each new connection uses the newest complete certificates, and the endpoints
+   * are read again when a connection fails.
+   *
+   * @throws `KvError` with the code `config` if the folder is incomplete, and otherwise as `Client.open` does.
+   * @example
+   * ```ts
+   * await using client = await Client.openFolder('/etc/app/kv');
+   * ```
+   */
+  static openFolder(folder: string, options: FolderOptions = {}): Promise<Client> {
+    return openFolder(folder, options, (all) => Client.open(all));
   }
 
   private constructor(raw: RawClient) {

@@ -45,6 +45,8 @@ export type {
 export type { KeyValue } from './data/key-value.js';
 export type { Counter, CounterAddOptions } from './kv/counter.js';
 export type { GetManyOptions, GetManyResult } from './kv/get-many.js';
+export type { FolderOptions } from './issued-folder.js';
+export type { ListEntry, ListOptions } from './kv/list.js';
 export type { KeySpace } from './kv/key-space.js';
 export type { DeleteOptions, GetOptions, KvClient, PutOptions } from './kv/kv.js';
 export type {

@@ -1,5 +1,7 @@
-/** The parts of kvctl that the web console shares: the plans of `undo`, the checks of `doctor` and the rows of `top`. This is not a stable API. */
+/** The parts of kvctl that the web console shares: the listing of `ls`, the plans of `undo`, the checks of `doctor` and the rows of `top`. This is not a stable API. */
 export { decodeText, encodeText, fromByteString, toByteString } from '@kv/wire';
+export { listTree } from '@kv/wire/key-tree';
+export { ALL_KEYS, contains, covers, spanOfKey, union, within } from '@kv/wire/spans';
 export { applyAtomically, applyInBatches, applyPlan, findChanged } from './changes/apply.js';
 export { chooseSteps, omissionOf, touchesLiveLease } from './changes/choose.js';
 export {
@@ -24,10 +26,12 @@ export {
 export { healthText } from './doctor/judge/health.js';
 export { diagnose } from './doctor/judge/released-ids.js';
 export { durationText, printable, shellWord } from './doctor/judge/text.js';
+export { EVERYTHING, grantsOfUser, permissionsOf } from './grants.js';
 export { hasCode, RpcStore } from './rpc-store.js';
 export { fullestFirst } from './top/quotas.js';
 export { remainder, spaceView, trafficView, weightOf } from './top/rates.js';
 
+export type { KeySource, TreeEntry } from '@kv/wire/key-tree';
 export type { AtomicResult, LeftStep, Outcome } from './changes/apply.js';
 export type { Choices, Omission } from './changes/choose.js';
 export type { SavedPlan } from './changes/plan-format.js';
@@ -38,5 +42,6 @@ export type { Page } from './doctor/gather/responses.js';
 export type { CheckResult } from './doctor/judge/diagnose.js';
 export type { Diagnosis, ReportedFinding } from './doctor/judge/released-ids.js';
 export type { Backup, Member, Observed, Sample, Status } from './doctor/judge/facts.js';
+export type { Grants, Permission } from './grants.js';
 export type { QuotaRow } from './top/quotas.js';
 export type { Order, Rates, Sizes, SpaceView, TrafficView } from './top/rates.js';

@@ -1,4 +1,5 @@
 /** The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, tables, the export format, and `client.env`. */
+export { parseVariables } from '@kv/base/client-file';
 export {
   findCommand,
   FlagError,
@@ -19,6 +20,5 @@ export { spanOfPrefix } from './changes/store.js';
 export { propose } from './completion/propose.js';
 export { completionScript } from './completion/scripts.js';
 export { hasClientFile, readClientFile } from './connect/client-file.js';
-export { parseVariables } from './connect/variables-file.js';
 export { Progress } from './print/progress.js';
 export { table } from './print/table.js';

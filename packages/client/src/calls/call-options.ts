@@ -107,6 +107,7 @@ export type OptionsKind =
   | 'stream'
   | 'get'
   | 'getMany'
+  | 'list'
   | 'counter.add'
   | 'range'
   | 'put'
@@ -137,6 +138,7 @@ const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
   stream: stoppable,
   get,
   getMany: { ...call, revision: whole, serializable: flag, keysOnly: flag },
+  list: { ...call, revision: whole, serializable: flag, depth: unchecked },
   'counter.add': { ...wait, ttlSeconds: seconds },
   range: { ...get, pageCountMax: number, pageBytes: number, stream: flag },
   put,

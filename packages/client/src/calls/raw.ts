@@ -62,6 +62,12 @@ export class RawClient implements AsyncDisposable {
   readonly #beginnings = new Beginnings();
   /** @internal */
   readonly firstContact: FirstContact = new FirstContact();
+  /**
+   * Called when a connection is lost, or an attempt to connect fails.
+   *
+   * @internal
+   */
+  onConnectionProblem?: () => void;
   #earlyWarning: EarlyWarning | undefined;
   #closed: Promise<void> | undefined;
   readonly #token: TokenSource;
@@ -100,6 +106,7 @@ export class RawClient implements AsyncDisposable {
       const info = { endpoint: endpoint.text, state: state.kind, error };
       this.#caller.connectionChanged(endpoint);
       this.#hooks.connection(info);
+      if (error !== undefined) this.onConnectionProblem?.();
       this.firstContact.note(info, clock.monotonicMs(), this.#pool.isAwaited);
     };
     const onFirstWait = (): void => this.#earlyWarning?.waiting();

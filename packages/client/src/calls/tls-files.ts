@@ -17,44 +17,71 @@ export interface ClientTlsOptions extends TlsOptions {
   readonly keyFile?: string;
 }
 
-const NAMES = ['ca', 'cert', 'key'] as const;
+type Name = 'ca' | 'cert' | 'key';
+type Pems = Pick<TlsOptions, Name>;
 
 /** Replaces file names by the files' current contents. Throws a `KvError` with the code `config` if a file cannot be read. */
 export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
-  const { caFile, certFile, keyFile, ...texts } = options;
-  const paths = { ca: caFile, cert: certFile, key: keyFile };
+  const { caFile, certFile, keyFile, ...tls } = options;
   // Without files, the caller's own object is returned, so that later changes to its properties take effect.
-  if (NAMES.every((name) => paths[name] === undefined)) return options;
-  const tls: TlsOptions = texts;
-  for (const name of NAMES) {
-    const path = paths[name];
-    if (path === undefined) continue;
-    if (options[name] !== undefined)
-      throw configError(`\`tls.${name}\` and \`tls.${name}File\` exclude each other`);
-    Object.defineProperty(tls, name, { enumerable: true, get: lastContents(name, path) });
+  if ((caFile ?? certFile ?? keyFile) === undefined) return options;
+  const given = { ...options };
+  // A certificate is of use only with its key, so the two are renewed together.
+  for (const names of [['ca'], ['cert', 'key']] as const) {
+    const current = newestComplete(() =>
+      Object.fromEntries(names.map((name) => [name, pemOf(given, name)])),
+    );
+    for (const name of names) {
+      if (given[`${name}File`] === undefined) continue;
+      Object.defineProperty(tls, name, { enumerable: true, get: () => current()[name] });
+    }
   }
   return tls;
 }
 
-/**
- * Returns a getter for the file's contents. While the file is missing during a renewal, the getter returns its previous
- * contents.
- */
-function lastContents(name: string, path: string): () => Uint8Array {
-  // An ES import of this module would load streams and readline into every short program.
-  const { readFileSync } = process.getBuiltinModule('node:fs');
-  let contents: Uint8Array;
+function pemOf(options: ClientTlsOptions, name: Name): Pems[Name] {
+  const path = options[`${name}File`];
+  if (path === undefined) return options[name];
+  if (options[name] !== undefined)
+    throw configError(`\`tls.${name}\` and \`tls.${name}File\` exclude each other`);
   try {
-    contents = readFileSync(path);
+    // An ES import of this module would load streams and readline into every short program.
+    return process.getBuiltinModule('node:fs').readFileSync(path);
   } catch (error) {
     throw configError(`\`tls.${name}File\` cannot be read: ${(error as Error).message}`, error);
   }
+}
+
+/**
+ * Returns a getter for the files' contents. In the middle of a renewal, a file may be missing or cut short, or the key may be newer than
+ * the certificate. The getter then returns the previous contents.
+ */
+function newestComplete(read: () => Pems): () => Pems {
+  let pems = read();
+  let isFresh = false;
   return () => {
+    // A connection takes the certificate and the key in one synchronous step, and must get both from the same reading.
+    if (isFresh) return pems;
+    isFresh = true;
+    void Promise.resolve().then(() => (isFresh = false));
     try {
-      contents = readFileSync(path);
+      const found = read();
+      if (isComplete(found)) pems = found;
     } catch {
-      // The previous contents stay in use.
+      // A file cannot be read or parsed.
     }
-    return contents;
+    return pems;
   };
+}
+
+function isComplete({ ca, cert, key }: Pems): boolean {
+  if ([ca, cert].some((pem) => pem !== undefined && isCutShort(pem))) return false;
+  if (cert === undefined || key === undefined) return true;
+  const { createPrivateKey, X509Certificate } = process.getBuiltinModule('node:crypto');
+  return new X509Certificate(cert).checkPrivateKey(createPrivateKey(Buffer.from(key)));
+}
+
+function isCutShort(pem: Uint8Array | string): boolean {
+  const text = Buffer.from(pem).toString('latin1');
+  return !/-----END [^-]+-----/.test(text.slice(text.lastIndexOf('-----BEGIN')));
 }

@@ -1,6 +1,7 @@
 /** Reads users and roles. A user without the role `root` may read only itself and its own roles. */
 import { adminOf } from '@kv/client/browser-admin';
-import { isAuthEnabled, permissionsOf, type Permission } from './grants.js';
+import { permissionsOf, type Permission } from '@kv/ctl/browser';
+import { isAuthEnabled } from './grants.js';
 import { inTurns } from './in-turns.js';
 import type { Session } from './session.js';
 
@@ -36,7 +37,7 @@ export async function readAccounts(
     })),
     roles: await inTurns(roles.slice(0, wanted), async (name) => ({
       name,
-      permissions: await permissionsOf(client, name),
+      permissions: await permissionsOf(client.raw, name),
     })),
     userCount: users.length,
     roleCount: roles.length,

@@ -1,9 +1,8 @@
 /** Follows the changes of a prefix with bounded memory and CPU time, however fast the store is written. */
-import { spanOfPrefix, type Bytes, type Span } from '@kv/ctl/browser';
+import { spanOfKey, spanOfPrefix, type Bytes, type Span } from '@kv/ctl/browser';
 import { Event_EventType, type Event } from '@kv/proto/watch';
 import { fromBytes } from '../data/bytes.js';
 import { pause } from '../data/clock.js';
-import { spanOfKey } from '../data/spans.js';
 import { previewOf } from '../data/value.js';
 import { rangeOf, readPage } from './reads.js';
 import type { Session } from './session.js';

@@ -1,8 +1,7 @@
 /** Reads the versions of one key, newest first. */
-import { hasCode, type Bytes, type Pair } from '@kv/ctl/browser';
+import { hasCode, spanOfKey, type Bytes, type Pair } from '@kv/ctl/browser';
 import { historyService } from '@kv/proto/history';
 import { toBytes } from '../data/bytes.js';
-import { spanOfKey } from '../data/spans.js';
 import { isAbsent } from './problems.js';
 import { readPage } from './reads.js';
 import type { Session } from './session.js';

@@ -1,7 +1,7 @@
 /** The state of the key tree: which folders are open, and what they hold. */
 import type { Bytes } from '@kv/ctl/browser';
 import { Cell } from '../data/cell.js';
-import { listChildren, type Child, type KeySource, type Listing } from './listing.js';
+import { listChildren, type Child, type CountingSource, type Listing } from './listing.js';
 import { countKeys, readPage } from './reads.js';
 import type { Session } from './session.js';
 
@@ -116,7 +116,8 @@ export class KeyTree {
     this.#publish();
   }
 
-  #source(signal: AbortSignal): KeySource {
+  /** Reads at the newest revision: the tree is polled, and at an older one the member would walk all keys to count them. */
+  #source(signal: AbortSignal): CountingSource {
     const session = this.#session;
     return {
       readable: session.grants.value.readable,

@@ -1,8 +1,6 @@
 /** Reads leases and their keys. */
-import { scan, type Bytes } from '@kv/ctl/browser';
+import { ALL_KEYS, scan, type Bytes, type Grants } from '@kv/ctl/browser';
 import { fromBytes } from '../data/bytes.js';
-import { ALL_KEYS } from '../data/spans.js';
-import type { Grants } from './grants.js';
 import { inTurns } from './in-turns.js';
 import { isDenied } from './problems.js';
 import { pagerOf } from './reads.js';

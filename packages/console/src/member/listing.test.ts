@@ -1,14 +1,13 @@
 /** Goal: a listing equals the grouped keys that the user may read, and asks for no others. Method: random keys and grants against a model. */
-import type { Span } from '@kv/ctl/browser';
+import { ALL_KEYS, contains, covers, union, type Span } from '@kv/ctl/browser';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ALL_KEYS, contains, covers, union } from '../data/spans.js';
-import { listChildren, type Child, type KeySource } from './listing.js';
+import { listChildren, type Child, type CountingSource } from './listing.js';
 
 function sourceOf(
   keys: readonly string[],
   grants: readonly Span[],
-): KeySource & { keysRead: number } {
+): CountingSource & { keysRead: number } {
   const readable = union(grants);
   return {
     readable,

@@ -2,9 +2,8 @@
  * Finds locks and elections. The store has no list of them: each caller creates the key `<name>/<ID of its lease in hex>`, and callers are
  * served in the order in which their keys were created.
  */
-import { spanOfPrefix, type Bytes } from '@kv/ctl/browser';
+import { covers, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
 import { RangeRequest_SortOrder, RangeRequest_SortTarget } from '@kv/proto/kv';
-import { covers } from '../data/spans.js';
 import { inTurns } from './in-turns.js';
 import { listLeases, readLeases } from './leases.js';
 import { readPage, type Stored } from './reads.js';

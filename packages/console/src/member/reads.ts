@@ -3,10 +3,9 @@
  * because every write is guarded by the revision that was read.
  */
 import type { KeySelector } from '@kv/client/browser';
-import { keyAfter, type Bytes, type Pair, type Span } from '@kv/ctl/browser';
+import { keyAfter, spanOfKey, type Bytes, type Pair, type Span } from '@kv/ctl/browser';
 import { kvService, RangeRequest, type KeyValue } from '@kv/proto/kv';
 import { fromBytes, toBytes } from '../data/bytes.js';
-import { spanOfKey } from '../data/spans.js';
 import type { Session } from './session.js';
 
 export interface Stored extends Pair {

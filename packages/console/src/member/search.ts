@@ -1,6 +1,5 @@
 /** Searches the keys that the user may read. The store has an index only for prefixes, so any other match needs a scan. */
-import { scan, spanOfPrefix, type Bytes, type Pair } from '@kv/ctl/browser';
-import { ALL_KEYS } from '../data/spans.js';
+import { ALL_KEYS, scan, spanOfPrefix, type Bytes, type Pair } from '@kv/ctl/browser';
 import { countKeys, pagerOf } from './reads.js';
 import type { Session } from './session.js';
 

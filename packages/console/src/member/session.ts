@@ -1,12 +1,20 @@
 /** The connection to the member that served the page, or to the one that kvctl has chosen, for one user. A password is kept only in memory. */
 import { Client, type AuthOptions } from '@kv/client/browser';
 import { services } from '@kv/client/browser-admin';
-import { hasCode, RpcStore, statusOf, type Span, type Status } from '@kv/ctl/browser';
+import {
+  EVERYTHING,
+  hasCode,
+  RpcStore,
+  statusOf,
+  within,
+  type Grants,
+  type Span,
+  type Status,
+} from '@kv/ctl/browser';
 import { fromBytes, toBytes } from '../data/bytes.js';
 import { Cell } from '../data/cell.js';
 import { pause, repeat } from '../data/clock.js';
-import { within } from '../data/spans.js';
-import { EVERYTHING, grantsOf, type Grants } from './grants.js';
+import { grantsOf } from './grants.js';
 import { describeKvctl, isServedByKvctl, keyOfPage, urlOf, type Kvctl } from './kvctl.js';
 import { baseUrl, request } from './origin.js';
 import { isShutOut, needsLogin } from './problems.js';

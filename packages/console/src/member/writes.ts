@@ -5,13 +5,13 @@ import {
   applyPlan,
   scan,
   spanOfPrefix,
+  within,
   type AtomicResult,
   type Outcome,
   type Span,
   type Step,
 } from '@kv/ctl/browser';
 import { counted, countText } from '../data/format.js';
-import { within } from '../data/spans.js';
 import { kubernetesPrefix } from './kubernetes-prefix.js';
 import { problemText, reasonText } from './problems.js';
 import { selectorOf } from './reads.js';

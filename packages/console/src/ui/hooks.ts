@@ -1,4 +1,5 @@
 /** Connects components to the session, and to work that ends when they leave the page. */
+import type { Grants } from '@kv/ctl/browser';
 import { createContext } from 'preact';
 import {
   useContext,
@@ -11,7 +12,6 @@ import {
 } from 'preact/hooks';
 import type { Cell } from '../data/cell.js';
 import { repeat } from '../data/clock.js';
-import type { Grants } from '../member/grants.js';
 import type { Session } from '../member/session.js';
 
 export const SessionContext = createContext<Session | undefined>(undefined);

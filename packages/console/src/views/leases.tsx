@@ -1,8 +1,8 @@
 /** The view of leases and their keys. */
+import { contains } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { counted, countText, leaseText, secondsText } from '../data/format.js';
-import { contains } from '../data/spans.js';
 import {
   leaseIntervalMs,
   listLeases,

@@ -1,7 +1,11 @@
 /**
- * What history, undo, export and import need of a cluster. The files of this folder import nothing from outside it, so that they also
+ * What history, undo, export and import need of a cluster. The files of this folder import nothing from outside it but `@kv/wire`, so that they also
  * run in a browser.
  */
+import type { Span } from '@kv/wire/spans';
+
+export { keyAfter, spanOfPrefix } from '@kv/wire/spans';
+export type { Span };
 
 /** A key or a value, with one character per byte. Such strings compare in the order of the store. */
 export type Bytes = string;
@@ -16,12 +20,6 @@ export interface Pair extends Content {
   readonly key: Bytes;
   readonly modRevision: bigint;
   readonly version: bigint;
-}
-
-/** The keys from `start` up to, but not including, `end`. Without an end, all keys from `start` on. */
-export interface Span {
-  readonly start: Bytes;
-  readonly end: Bytes | undefined;
 }
 
 /** One planned write. An undefined content means that the key does not exist. */
@@ -51,19 +49,6 @@ export interface Store {
   /** Makes all steps in one transaction if every guard holds. */
   write(steps: readonly Step[]): Promise<WriteResult>;
 }
-
-export function spanOfPrefix(prefix: Bytes): Span {
-  for (let at = prefix.length - 1; at >= 0; at--) {
-    const byte = prefix.charCodeAt(at);
-    if (byte < 0xff) {
-      return { start: prefix, end: prefix.slice(0, at) + String.fromCharCode(byte + 1) };
-    }
-  }
-  return { start: prefix, end: undefined };
-}
-
-/** The smallest key that is greater than `key`. */
-export const keyAfter = (key: Bytes): Bytes => `${key}\0`;
 
 export const isSame = (a: Content | undefined, b: Content | undefined): boolean =>
   a?.value === b?.value && a?.lease === b?.lease;

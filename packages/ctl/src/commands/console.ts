@@ -1,17 +1,16 @@
 /** `console`: serves the web console on this machine, with the endpoints and the credentials of the command line. */
-import { X509Certificate } from 'node:crypto';
-import { fromText, toText, type ByteString } from '@kv/cli';
-import { KvError, type RawClient, type TlsOptions } from '@kv/client/raw';
+import { fromText, type ByteString } from '@kv/cli';
+import { KvError, type RawClient } from '@kv/client/raw';
 import { authService } from '@kv/proto/auth';
 import { isSecure, type ClientConfig } from '../connect/config.js';
 import { readTls } from '../connect/tls-files.js';
 import type { CommandContext } from '../context.js';
 import { getPage } from '../doctor/gather/pages.js';
-import { fieldOf } from '../doctor/gather/responses.js';
 import { targetOf } from '../doctor/gather/target.js';
 import { badArgs, ExitCode, ExitError } from '../exit.js';
 import { logLine, OutputClosed, type Io } from '../io.js';
 import { noArguments, orFail } from './shared/calls.js';
+import { userOf } from './shared/own-user.js';
 import { aborted, interruption } from './shared/processes.js';
 
 const PORT_MAX = 65_535n;
@@ -59,19 +58,6 @@ export async function webConsole(context: CommandContext): Promise<ExitCode> {
   } finally {
     await served.close();
   }
-}
-
-/** No RPC tells a client who it is. A member takes the user from the token, and without one from the certificate's common name. */
-function userOf({ auth, token }: ClientConfig, { cert }: TlsOptions): string | undefined {
-  if (auth !== undefined && auth.password !== '') return toText(auth.user);
-  if (token !== undefined) {
-    const claims = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString();
-    const name = fieldOf(claims, 'username');
-    return typeof name === 'string' ? name : undefined;
-  }
-  if (cert === undefined) return undefined;
-  // Of several common names, Go takes the last.
-  return [new X509Certificate(cert).toLegacyObject().subject.CN].flat().at(-1);
 }
 
 /** etcd 3.5 reports its status to anybody, so missing credentials would otherwise show only in the browser. */

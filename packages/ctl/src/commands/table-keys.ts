@@ -65,6 +65,25 @@ export const getCommand: CommandEntry = {
   load: async () => (await import('./get.js')).get,
 };
 
+export const lsCommand: CommandEntry = {
+  use: 'ls [options] [prefix]',
+  short: 'Lists the keys and folders below a prefix',
+  long: text.LS,
+  group: KEY_VALUE,
+  // Such a short name would be suggested for most short typing mistakes.
+  isUnsuggested: true,
+  flags: [
+    {
+      name: 'depth',
+      type: 'int',
+      default: 1n,
+      usage: 'Number of levels to list as a tree, or 0 for all',
+    },
+    string('at', 'List the keys at this revision or time, such as 2030-01-31T12:00:00Z or 2h-ago'),
+  ],
+  load: async () => (await import('./ls.js')).ls,
+};
+
 export const putCommand: CommandEntry = {
   use: 'put [options] <key> <value> (<value> can also be given from stdin)',
   short: 'Puts the given key into the store',

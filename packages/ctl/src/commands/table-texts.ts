@@ -113,3 +113,11 @@ PowerShell:
   PS> etcdctl completion powershell > etcdctl.ps1
   # and source this file from your PowerShell profile.
 `;
+
+export const LS = `Lists the keys and folders below a prefix, at one revision and without reading values.
+
+A folder stands for all keys that are equal up to the next slash. End the prefix with a slash to look inside: "ls /app/" lists the
+contents of that folder, whereas "ls /app" finds the folder itself and /apple. A user who may read only some of the keys gets those.
+
+A name with control characters, quotes, backslashes or invalid UTF-8 is quoted and escaped. For scripts, --write-out=json prints one
+object per line, with type, key (or key_base64), depth and revision.`;

@@ -32,6 +32,7 @@ import { topCommand } from './table-top.js';
 import { historyCommands } from './table-history.js';
 import {
   getCommand,
+  lsCommand,
   putCommand,
   delCommand,
   txnCommand,
@@ -187,6 +188,7 @@ export const commandTree: CommandEntry = {
     delCommand,
     txnCommand,
     compactionCommand,
+    lsCommand,
     ...historyCommands,
     alarmCommand,
     backupCommand,

@@ -1,8 +1,9 @@
 /** `--cluster-dir`: takes the endpoints and the credentials from a folder of `kvutl cluster`. */
+import type { ClientFile } from '@kv/base/client-file';
 import { fromText, toText, type ByteString, type FlagSet } from '@kv/cli';
 import { badArgs } from '../exit.js';
 import type { Io } from '../io.js';
-import { readClientFile, type ClientFile } from './client-file.js';
+import { readClientFile } from './client-file.js';
 import { variableOf } from './environment.js';
 import { CLUSTER_DIR_VARIABLE } from './options.js';
 import type { AppliedFolder, Environment } from './session.js';

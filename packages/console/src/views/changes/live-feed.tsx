@@ -1,10 +1,9 @@
 /** The newest revisions of a prefix, as they are written. */
-import { spanOfPrefix, type Bytes } from '@kv/ctl/browser';
+import { contains, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { pause, repeat } from '../../data/clock.js';
 import { counted, countText } from '../../data/format.js';
-import { contains } from '../../data/spans.js';
 import { Feed, FIRST_REVISIONS, type KeyChange, type Revision } from '../../member/feed.js';
 import type { Undo } from '../../member/undo.js';
 import { Key } from '../../ui/code.js';

@@ -1,9 +1,8 @@
 /** The pane of a prefix: its number of keys, its live changes, and what can be done to all of its keys. */
-import { spanOfPrefix, type Bytes } from '@kv/ctl/browser';
+import { covers, spanOfPrefix, within, type Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { counted } from '../../data/format.js';
-import { covers, within } from '../../data/spans.js';
 import { countKeys, readPage } from '../../member/reads.js';
 import { deleteSpan } from '../../member/writes.js';
 import { Key } from '../../ui/code.js';

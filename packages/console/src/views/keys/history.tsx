@@ -1,9 +1,8 @@
 /** The versions of a key, each with its difference from the one before. */
-import type { Bytes, Pair } from '@kv/ctl/browser';
+import { spanOfKey, type Bytes, type Pair } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { leaseText, timeText } from '../../data/format.js';
-import { spanOfKey } from '../../data/spans.js';
 import { historyOf, versionOf, type Change } from '../../member/history.js';
 import type { Undo } from '../../member/undo.js';
 import { Diff } from '../../ui/code.js';

@@ -1,10 +1,9 @@
 /** The pane of one key: its value or its history, and the editor. */
-import type { Bytes } from '@kv/ctl/browser';
+import { contains, type Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { draftOf } from '../../data/draft.js';
 import { countText, leaseText, sizeText } from '../../data/format.js';
-import { contains } from '../../data/spans.js';
 import type { Stored } from '../../member/reads.js';
 import { writeSteps } from '../../member/writes.js';
 import { Key } from '../../ui/code.js';

@@ -1,8 +1,7 @@
 /** Keeps one key up to date on the screen. */
-import type { Bytes } from '@kv/ctl/browser';
+import { spanOfKey, type Bytes } from '@kv/ctl/browser';
 import { useState } from 'preact/hooks';
 import { pause } from '../../data/clock.js';
-import { spanOfKey } from '../../data/spans.js';
 import { readPage, type Stored } from '../../member/reads.js';
 import { useCell, useGrants, useSession, useTask, type Query } from '../../ui/hooks.js';
 import { isDenied } from '../../member/problems.js';

@@ -1,7 +1,7 @@
 /** The headline figures of the overview. */
+import { ALL_KEYS } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
 import { counted, countText, sizeText } from '../../data/format.js';
-import { ALL_KEYS } from '../../data/spans.js';
 import type { Report } from '../../member/monitor.js';
 import { countKeys } from '../../member/reads.js';
 import { isWell, type RosterMember } from '../../member/roster.js';

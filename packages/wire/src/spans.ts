@@ -1,13 +1,31 @@
-/** Sets of keys, as sorted lists of spans that do not touch each other. */
-import type { Bytes, Span } from '@kv/ctl/browser';
+/** Sets of keys, as sorted lists of spans that do not touch each other. Keys are strings with one character per byte. */
+
+/** The keys from `start` up to, but not including, `end`. Without an end, all keys from `start` on. */
+export interface Span {
+  readonly start: string;
+  readonly end: string | undefined;
+}
+
+export function spanOfPrefix(prefix: string): Span {
+  for (let at = prefix.length - 1; at >= 0; at--) {
+    const byte = prefix.charCodeAt(at);
+    if (byte < 0xff) {
+      return { start: prefix, end: prefix.slice(0, at) + String.fromCharCode(byte + 1) };
+    }
+  }
+  return { start: prefix, end: undefined };
+}
+
+/** The smallest key that is greater than `key`. */
+export const keyAfter = (key: string): string => `${key}\0`;
 
 export const ALL_KEYS: Span = { start: '', end: undefined };
 
-export const spanOfKey = (key: Bytes): Span => ({ start: key, end: `${key}\0` });
+export const spanOfKey = (key: string): Span => ({ start: key, end: keyAfter(key) });
 
-const isBefore = (key: Bytes, end: Bytes | undefined): boolean => end === undefined || key < end;
+const isBefore = (key: string, end: string | undefined): boolean => end === undefined || key < end;
 
-export const contains = (spans: readonly Span[], key: Bytes): boolean =>
+export const contains = (spans: readonly Span[], key: string): boolean =>
   spans.some(({ start, end }) => start <= key && isBefore(key, end));
 
 export function union(spans: readonly Span[]): Span[] {

@@ -1,0 +1,43 @@
+/** Parses `client.env`, in which `kvutl cluster` records how to reach a cluster. Everything here is text, not bytes. */
+import { parseVariables } from './variables-file.js';
+
+export { parseVariables };
+
+export const CLIENT_FILE = 'client.env';
+
+/** All paths are absolute. */
+export interface ClientFile {
+  /** The values of kvctl's global flags with these names. */
+  readonly flags: Readonly<Record<'endpoints' | 'cacert' | 'cert' | 'key', string>>;
+  /** The folder or URL of the continuous backup. */
+  readonly backup: string | undefined;
+  readonly backupKeyFile: string | undefined;
+}
+
+/** `folder` is that of a cluster or of one of its users. The file's paths are relative to it, so that it can be moved. */
+export function parseClientFile(text: string, folder: string): ClientFile {
+  const paths = process.getBuiltinModule('node:path');
+  const path = paths.join(folder, CLIENT_FILE);
+  const variables = new Map([...parseVariables(text, path)].filter(([, value]) => value !== ''));
+  const required = (name: string): string => {
+    const value = variables.get(name);
+    if (value === undefined) throw new Error(`${path} does not set ${name}`);
+    return value;
+  };
+  const located = (name: string): string => {
+    const value = required(name);
+    return value.includes('://') ? value : paths.resolve(folder, value);
+  };
+  const optional = (name: string): string | undefined =>
+    variables.has(name) ? located(name) : undefined;
+  return {
+    flags: {
+      endpoints: required('ETCDCTL_ENDPOINTS'),
+      cacert: located('ETCDCTL_CACERT'),
+      cert: located('ETCDCTL_CERT'),
+      key: located('ETCDCTL_KEY'),
+    },
+    backup: optional('KVCTL_BACKUP'),
+    backupKeyFile: optional('KVCTL_BACKUP_KEY_FILE'),
+  };
+}
