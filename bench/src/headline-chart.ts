@@ -1,50 +1,69 @@
 /** Draws the README's table of figures as a bar chart. The table is the only source, so the picture cannot disagree with it. */
 
-interface Bar {
-  readonly workload: string;
-  readonly verdict: string;
-  /** How many times better our figure is than etcd's. */
-  readonly ratio: number;
+export interface Headline {
+  readonly label: string;
+  /** The section of `docs/benchmarks.md` that has the figures. */
+  readonly anchor: string;
+  readonly ours: string;
+  readonly etcd: string;
+  /** How many times better or worse our figure is than etcd's. */
+  readonly factor: number;
+  readonly verdict: 'better' | 'worse';
 }
 
-const WIDTH = 720;
-const LABEL_WIDTH = 250;
-const BARS_WIDTH = 370;
+const WIDTH = 760;
+const LABEL_WIDTH = 345;
+const BARS_WIDTH = 305;
+const GAP = 10;
 const TOP = 34;
-const ROW_HEIGHT = 32;
+const ROW_HEIGHT = 30;
 
 /** These colors are readable on both white and dark backgrounds. */
 const COLORS = { text: '#7d8590', better: '#2f81f7', worse: '#db6d28' };
 
-function barsOf(readme: string): Bar[] {
-  const rows = readme.matchAll(/^\| (.+?) +\|.+\| +\**(([\d.]+)x (better|worse))\** \|$/gm);
-  return [...rows].map(([, workload = '', verdict = '', factor, direction]) => ({
-    workload,
-    verdict,
-    ratio: direction === 'better' ? Number(factor) : 1 / Number(factor),
-  }));
+const ROW =
+  /^\| \[(.+?)\]\(docs\/benchmarks\.md#(.+?)\)(.*?) +\| +(\S+) \| +(\S+) \| +\**([\d.]+)x (better|worse)/gm;
+
+export function headlinesOf(readme: string): Headline[] {
+  return [...readme.matchAll(ROW)].map(
+    ([, topic = '', anchor = '', rest = '', ours = '', etcd = '', factor, verdict]) => ({
+      label: topic + rest,
+      anchor,
+      ours,
+      etcd,
+      factor: Number(factor),
+      verdict: verdict === 'better' ? 'better' : 'worse',
+    }),
+  );
 }
 
-export function headlineChart(readme: string): string {
-  const bars = barsOf(readme);
-  const unit = BARS_WIDTH / Math.max(1, ...bars.map(({ ratio }) => ratio));
-  const height = TOP + bars.length * ROW_HEIGHT;
-  const etcdX = LABEL_WIDTH + Math.round(unit);
-  const rows = bars.flatMap(({ workload, verdict, ratio }, row) => {
-    const y = TOP + row * ROW_HEIGHT;
-    const width = Math.round(ratio * unit);
-    const color = ratio < 1 ? COLORS.worse : COLORS.better;
+/** The scale is logarithmic, so that a loss has as long a bar as a win by the same factor. */
+const lengthOf = ({ factor, verdict }: Headline): number =>
+  (verdict === 'better' ? 1 : -1) * Math.log(factor);
+
+export function headlineChart(headlines: readonly Headline[]): string {
+  const lengths = headlines.map(lengthOf);
+  const [min, max] = [Math.min(0, ...lengths), Math.max(0, ...lengths)];
+  const xOf = (length: number): number =>
+    LABEL_WIDTH + Math.round((BARS_WIDTH * (length - min)) / (max - min));
+  const height = TOP + headlines.length * ROW_HEIGHT;
+  const etcdX = xOf(0);
+  const rows = headlines.flatMap((headline, row) => {
+    const { label, factor, verdict } = headline;
+    const [x, y] = [xOf(lengthOf(headline)), TOP + row * ROW_HEIGHT];
+    const withoutUnit = label.replace(/, \S+$/, '');
     return [
-      `<text x="${LABEL_WIDTH - 10}" y="${y + 15}" text-anchor="end">${workload}</text>`,
-      `<rect x="${LABEL_WIDTH}" y="${y}" width="${width}" height="20" rx="3" fill="${color}"/>`,
-      `<text x="${Math.max(LABEL_WIDTH + width, etcdX) + 8}" y="${y + 15}" fill="${color}">${verdict}</text>`,
+      `<text x="${LABEL_WIDTH - GAP}" y="${y + 15}" text-anchor="end">${withoutUnit}</text>`,
+      `<rect x="${Math.min(x, etcdX)}" y="${y}" width="${Math.abs(x - etcdX)}" height="20" fill="${COLORS[verdict]}"/>`,
+      `<text x="${Math.max(x, etcdX) + GAP}" y="${y + 15}" fill="${COLORS[verdict]}">${factor}x ${verdict}</text>`,
     ];
   });
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="14" fill="${COLORS.text}">`,
     ...rows,
     `<text x="${etcdX}" y="16" text-anchor="middle">etcd 3.7.1</text>`,
-    `<path d="M${etcdX} 24V${height - 4}" stroke="${COLORS.text}" stroke-width="2" stroke-dasharray="4 3"/>`,
+    `<text x="${WIDTH - GAP}" y="16" text-anchor="end" font-size="12">logarithmic scale</text>`,
+    `<path d="M${etcdX} 24V${height - 4}" stroke="${COLORS.text}" stroke-width="2"/>`,
     '</svg>\n',
   ].join('\n');
 }
