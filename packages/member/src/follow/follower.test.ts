@@ -751,3 +751,10 @@ describe('serving', () => {
     expect(await bench.status()).toMatchObject({ state: 'promoted', revisionsFollowed: 3n });
   });
 });
+
+it('a follower is not promoted by a request that ends before Raft has the entry', async () => {
+  const bench = await following();
+  const abandoned = bench.driver.promote({}, () => true).catch(String);
+  expect(await bench.outcome(abandoned)).toContain('context canceled');
+  expect(await bench.status()).toMatchObject({ state: 'following' });
+});

@@ -65,6 +65,23 @@ it('keeps the connection of a request that has timed out, and sends no check tha
   expect([...arrived.keys()]).toEqual(['/first', '/third']);
 });
 
+it('closes the connection of a request that is taken back, even after its timeout', async () => {
+  const attempt = new AbortController();
+  const request = {
+    method: 'POST',
+    url: urlOf('/promote'),
+    headers: {},
+    body: new Uint8Array(),
+    timeoutMs: 1000,
+  } as const;
+  const failure = client.send({ ...request, signal: attempt.signal }).catch(String);
+  const closed = once(await arrival('/promote'), 'close');
+  await clock.advance(1000);
+  expect(await failure).toContain('no response within 1000 ms');
+  attempt.abort();
+  await closed;
+});
+
 it('replaces a connection on which the response never comes', async () => {
   void ask('/lost', 'background');
   const closed = once(await arrival('/lost'), 'close');

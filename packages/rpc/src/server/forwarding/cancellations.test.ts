@@ -25,3 +25,11 @@ it('cancels a waiting call for each new one, and all of them when it is flushed'
   cancellations.flush();
   expect(cancelled).toHaveLength(1000);
 });
+
+it('marks a call as orphaned while its cancellation waits', () => {
+  const { cancellations, cancelled } = cancelling(CANCELLATIONS_PER_ITERATION);
+  const call = { isOrphaned: false, cancel: () => cancelled.push(-1) };
+  cancellations.add(call);
+  expect([call.isOrphaned, cancelled.includes(-1)]).toEqual([true, false]);
+  cancellations.flush();
+});
