@@ -437,6 +437,25 @@ export class MvccStore {
     return new StoreScrub(this.#core);
   }
 
+  /**
+   * Runs `pass.step()` for a store that serves. It waits for the end of a paused batch, so constant writes cannot starve the pass, and an
+   * error neither blocks this thread nor harms a write.
+   */
+  async scrubSlice(pass: ScrubPass): Promise<'more' | 'done'> {
+    const core = this.#core;
+    while (core.isPaused) await core.batchEnded();
+    if (core.inTransaction || core.backend.readInBackground === undefined) return pass.step();
+    // SQLite refuses to commit a transaction in which a read has failed.
+    core.commitGroup();
+    try {
+      return await core.backend.readInBackground(() => pass.step());
+    } catch (error) {
+      // Damage in a database that was replaced meanwhile says nothing about its successor.
+      core.guard();
+      throw error;
+    }
+  }
+
   /** Whether the store is large and its index file is missing or outdated, or it has an index file that it no longer needs. */
   get needsIndexFile(): boolean {
     const { state, savedIndex, limits, failure } = this.#core;

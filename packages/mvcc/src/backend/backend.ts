@@ -177,6 +177,11 @@ export interface Backend {
   size(): BackendSize;
   /** Frees the memory that the load since the previous call has not needed. It may be called at any time, also in a transaction. */
   trimMemory?(): void;
+  /**
+   * Runs `read` at once; call it outside a transaction. A backend that needs long to tell a failed read from damage implements this, and
+   * does that work on another thread. It stays usable after an error.
+   */
+  readInBackground?<T>(read: () => T): Promise<T>;
   /** Whether the database was deleted or moved while it is open. A backend that implements this stays readable then. */
   isGone?(): boolean;
   /** Returns up to `pagesMax` free pages to the file system. The result is `done` when no free pages are left. */

@@ -89,3 +89,23 @@ it('does not hold a compaction back', async () => {
   expect(store.finishedCompactRevision).toBe(store.revision);
   finish(pass);
 });
+
+it('ends although rows are added faster than it reads them, and each slice meets a paused request', async () => {
+  const store = await MvccStore.open(new MemoryBackend());
+  const pass = store.scrub();
+  let rows = 0;
+  for (let progress = 'more'; progress === 'more';) {
+    expect(rows).toBeLessThan(5000);
+    const txn = store.begin();
+    for (let n = 0; n < 100; n++) {
+      txn.bucket('lease').put(Buffer.from(String(rows++).padStart(8, '0')), Uint8Array.of(1));
+    }
+    txn.beginRequest();
+    txn.pause();
+    const slice = store.scrubSlice(pass);
+    txn.resume();
+    txn.endRequest();
+    txn.end();
+    progress = await slice;
+  }
+});

@@ -96,9 +96,11 @@ export class StoreScrub implements ScrubPass {
   }
 
   *#verifyRows(name: string): Generator<undefined, void> {
-    const { backend } = this.#core;
+    const { backend, state } = this.#core;
     const bucket = new Bucket(this.#core, name as BucketName);
-    for (let after: Uint8Array | undefined; ;) {
+    let after: Uint8Array | undefined;
+    // Rows may be added faster than the pass reads them. The limit leaves room for as many new rows as the store has now.
+    for (let left = 2 * state.rows.count; left >= 0; left -= SLICE_ROWS_MAX) {
       yield;
       const rows = backend.scanRows(name, after, SLICE_ROWS_MAX);
       for (const { key, value } of rows) {
@@ -116,7 +118,7 @@ export class StoreScrub implements ScrubPass {
   *#verifyTimes(): Generator<undefined, void> {
     const { backend, state } = this.#core;
     if (backend.formats === undefined || state.times === undefined) return;
-    for (let afterMs = -1; ;) {
+    for (let afterMs = -1, left = state.times.count; left >= 0; left -= SLICE_ITEMS_MAX) {
       yield;
       const rows = backend.formats.scanTimes(afterMs, SLICE_ITEMS_MAX);
       for (const row of rows) afterMs = verifiedTime(row, backend.name).timeMs;

@@ -27,6 +27,7 @@ import { LockFile } from './lock-file.js';
 import { verifyCopy } from './sqlite-image.js';
 import { SqliteRecordLoader } from './record-loader.js';
 import { prepareSchema } from './schema.js';
+import { isSuspicion } from './second-read.js';
 import { configureConnection, configureNewFile, writerSettings } from './settings.js';
 import { SqliteConnection } from './sqlite-connection.js';
 import { SqliteContents } from './sqlite-contents.js';
@@ -147,8 +148,10 @@ export class SqliteBackend extends SqliteContents implements Backend {
       return backend;
     } catch (error) {
       backend?.connection.close();
+      // This may read the database again, which needs the lock.
+      const failure = engineError(error, path, 'opening');
       lock?.release();
-      throw engineError(error, path, 'opening');
+      throw failure;
     }
   }
 
@@ -242,6 +245,21 @@ export class SqliteBackend extends SqliteContents implements Backend {
       signal.throwIfAborted();
       return Promise.resolve();
     });
+  }
+
+  async readInBackground<T>(read: () => T): Promise<T> {
+    let failure: unknown;
+    this.connection.convertsErrors = false;
+    try {
+      return read();
+    } catch (error) {
+      failure = error;
+    } finally {
+      this.connection.convertsErrors = true;
+    }
+    throw isSuspicion(failure)
+      ? await this.#copies.examine(failure)
+      : engineError(failure, this.name, 'reading');
   }
 
   async checkpoint(commitOpen: () => void = () => undefined): Promise<void> {

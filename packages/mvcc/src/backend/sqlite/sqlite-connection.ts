@@ -22,6 +22,8 @@ export class SqliteConnection {
   compresses = false;
   /** Whether that compression may use the dictionary. */
   usesDictionary = false;
+  /** If false, a failed read throws SQLite's own error, which the caller converts. */
+  convertsErrors = true;
   readonly database: Database;
   readonly #compressor: TailCompressor | undefined;
   readonly #statements: Statements;
@@ -151,7 +153,7 @@ export class SqliteConnection {
     try {
       return this.#statements[name].get(...parameters) ?? undefined;
     } catch (error) {
-      throw this.#errorOf(error, name);
+      return this.#repeatQuery(error, name, parameters);
     }
   }
 
@@ -227,12 +229,28 @@ export class SqliteConnection {
     try {
       return work();
     } catch (error) {
-      throw this.#errorOf(error, doing);
+      this.#abandonRead();
+      throw this.convertsErrors ? this.#errorOf(error, doing) : error;
     }
   }
 
   close(): void {
     this.attempt('close', () => this.database.close());
+  }
+
+  /** Gives a failed query a second attempt, so that one failed read of the disk costs no request. */
+  #repeatQuery(error: unknown, name: StatementName, parameters: readonly unknown[]): unknown {
+    // SQLite may have rolled a write transaction back, and the query would then miss its changes.
+    if (this.isWriting) throw this.#errorOf(error, name);
+    this.#abandonRead();
+    return this.attempt(name, () => this.#statements[name].get(...parameters) ?? undefined);
+  }
+
+  /** After SQLITE_CORRUPT, even a read transaction fails to commit, which would stop the next write. */
+  #abandonRead(): void {
+    if (!this.#isReading) return;
+    this.#isReading = false;
+    if (this.database.inTransaction) this.#statements.rollback.run();
   }
 
   #writeFormatChanges({ raises = [], deletedTimes = [] }: SharedChanges): void {

@@ -17,6 +17,7 @@ import { CopyFile } from './copy-file.js';
 import { Flusher, LARGE_COPY_BYTES_MIN, shrink } from './large-copies.js';
 import { copyError, verifyCopy, writeCopy } from './sqlite-image.js';
 import { StreamedImage } from './streamed-image.js';
+import { WorkerHost } from './worker-host.js';
 import type { CopyOutline } from './worker-protocol.js';
 
 /**
@@ -97,6 +98,12 @@ export class SqliteCopies {
   ): Promise<BackendImage> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
     return this.#track(this.#streamOnce(rows, signal, module));
+  }
+
+  /** See `WorkerHost.examine`. Its worker holds a connection as that of a copy does, so `stop` waits for it too. */
+  async examine(suspicion: Error): Promise<MvccError> {
+    if (this.#stopped !== undefined) return this.#stopped;
+    return this.#track(WorkerHost.examine(suspicion, this.#path, 'reading'));
   }
 
   #track<T>(making: Promise<T>): Promise<T> {

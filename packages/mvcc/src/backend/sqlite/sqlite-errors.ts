@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { systemLimitOf, withSystemLimit } from '@kv/wire';
 import { corruptError, MvccError } from '../../errors.js';
 import { isDiskFull, isDiskFullError, lacksInodes, NO_INODES } from '../disk-full.js';
+import { isSuspicion, judgeSuspicion, readAgain } from './second-read.js';
 
 /**
  * Matches SQLite's codes for a file that could not be created, extended or synced. SQLite reports `SQLITE_FULL` only
@@ -28,6 +29,7 @@ export function resultCode(error: unknown): string {
 /**
  * Converts an error of SQLite or Node to an `MvccError`; an `MvccError` is returned unchanged. `doing` describes the
  * failed operation. If the error code does not show whether the disk is full, `isFull` is called to test the folder.
+ * If it does not show whether the database is damaged, the whole database is read again.
  */
 export function engineError(
   error: unknown,
@@ -36,6 +38,7 @@ export function engineError(
   isFull: (folder: string) => boolean = isDiskFull,
 ): MvccError {
   if (error instanceof MvccError) return error;
+  if (isSuspicion(error)) return judgeSuspicion(error, readAgain(path), path, doing);
   const code = resultCode(error);
   const text = error instanceof Error ? error.message : String(error);
   const message = `${path}: ${doing} failed: ${text} (${code === '' ? 'no code' : code})`;

@@ -28,6 +28,8 @@ export interface CopyOutline {
 
 export type WorkerRequest =
   | { readonly type: 'checkpoint' }
+  /** Runs SQLite's integrity check. */
+  | { readonly type: 'check' }
   /** Switches the database to WAL mode. */
   | { readonly type: 'use-log' }
   /** Starts writing a compact copy of the database into the empty file `target`. */
@@ -86,6 +88,7 @@ export type WorkerReply =
   /** No damage was found so far, and there is more to verify. */
   | { readonly type: 'verifying' }
   | { readonly type: 'verified' }
+  | { readonly type: 'checked'; readonly report: string }
   | { readonly type: 'uses-log' }
   /** The next batch of record heads (records without their values), or undefined after the last one. */
   | { readonly type: 'heads'; readonly heads: Uint8Array | undefined }

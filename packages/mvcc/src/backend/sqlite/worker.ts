@@ -76,6 +76,10 @@ async function handle(database: Database, request: WorkerRequest): Promise<Worke
         movedFrames: row?.checkpointed ?? -1,
       };
     }
+    case 'check': {
+      const report = String(database.prepare('PRAGMA integrity_check').pluck().get());
+      return { type: 'checked', report };
+    }
     case 'use-log':
       database.pragma('journal_mode = WAL');
       return { type: 'uses-log' };
