@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { ClassicLevel } from 'classic-level';
 import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
+import { openKeepingLogs } from './keep-logs.js';
 
 /** What one part of a listing has at most. */
 const PART_PAIRS_MAX = 256;
@@ -14,12 +15,9 @@ export async function open(path: string): Promise<StorageEngine> {
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' } as const;
   // If LevelDB gets an I/O error while it checks for this file, it assumes that there is no database, and creates an empty one over ours.
   const createIfMissing = !readdirSync(path).includes('CURRENT');
-  const database = new ClassicLevel<Uint8Array, Uint8Array>(path, {
-    ...encodings,
-    createIfMissing,
-  });
-  await database.open();
-  return new LevelEngine(database);
+  const create = (): ClassicLevel<Uint8Array, Uint8Array> =>
+    new ClassicLevel(path, { ...encodings, createIfMissing });
+  return new LevelEngine(await openKeepingLogs(path, create));
 }
 
 class LevelEngine implements StorageEngine {

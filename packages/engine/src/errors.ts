@@ -6,6 +6,8 @@ import { corruptError, isDiskFull } from '@kv/mvcc/backend';
 /** Engines pass on the text of a system error without its code. */
 const FULL_TEXT = /no space left|quota exceeded/i;
 const FAILED_WRITE = /IO error|IOError/i;
+/** An engine may call a file corrupt that it could not read. These are the texts of EIO in glibc and in musl. */
+const FAILED_READ = /Input\/output error|I\/O error/i;
 const DAMAGED = /corrupt/i;
 /** Two files have no checksum. Damage to RocksDB's options shows as an invalid option, and damage to `CURRENT` as a missing manifest. */
 const DAMAGED_AT_OPENING =
@@ -31,7 +33,7 @@ export function storeError(error: unknown, path: string, doing: string): MvccErr
       { cause: error },
     );
   }
-  if (DAMAGED.test(text) || DAMAGED_AT_OPENING.test(text)) {
+  if (!FAILED_READ.test(text) && (DAMAGED.test(text) || DAMAGED_AT_OPENING.test(text))) {
     return corruptError(path, `${doing}: ${text}`, error);
   }
   return new MvccError('io', message, { cause: error });
