@@ -15,6 +15,7 @@ import {
   maintenanceService,
   MemberAddRequest,
   MoveLeaderRequest,
+  RangeRequest,
 } from '@kv/proto';
 import { describe, expect, it, vi } from 'vitest';
 import { at, openWatched, type WatchedCluster } from '../test/watched-cluster.js';
@@ -273,6 +274,55 @@ describe('the scrub', () => {
     await watched.start(away);
     await cluster.clock.advance(ROUNDS_MS);
     expect([...exits.keys()]).toEqual([damaged]);
+  });
+
+  it.each([3, 5])(
+    'leaves a quorum of %i that serves reads and raises CORRUPT, if a majority finds damage at once',
+    async (size) => {
+      const watched = await openWatched(size, { scrubIntervalMs, autopilot: true });
+      const { cluster, leader, followers, exits } = watched;
+      await watched.write(leader, 5);
+      await cluster.clock.advance(3000);
+      const damaged = followers.slice(0, (size + 1) / 2);
+      for (const { backend } of damaged) damageStore(backend, 'a bit of a value', seededRandom(1));
+      const { answers } = cluster.network;
+      cluster.network.answers = async (id, request) => {
+        // No report arrives before every scrub has made its finding.
+        await new Promise<void>((resolve) => cluster.clock.after(200, resolve));
+        return answers(id, request);
+      };
+      await cluster.clock.advance(2 * ROUNDS_MS);
+      expect([watched.findings().length, exits.size]).toEqual([damaged.length, 0]);
+      expect(leader.member.view().alarms).toMatchObject(damaged.map(() => ({ type: 'corrupt' })));
+      const { kvs } = await leader.call(kvService.range, RangeRequest.create({ key: utf8('k1') }));
+      expect(kvs).toHaveLength(1);
+    },
+  );
+
+  it('does not count on a connected peer whose response is lost', async () => {
+    const watched = await openWatched(3, { scrubIntervalMs });
+    const { cluster, leader, followers, exits } = watched;
+    await watched.write(leader, 5);
+    const lost = vi.spyOn(cluster.network, 'answers').mockReturnValue(new Promise(() => undefined));
+    await flip(watched, at(followers, 0));
+    await cluster.clock.advance(ROUNDS_MS);
+    expect([watched.findings().length, exits.size]).toEqual([1, 0]);
+    lost.mockRestore();
+    await cluster.clock.advance(ROUNDS_MS);
+    await expect(at(followers, 0).start()).rejects.toThrow('kvutl recheck --data-dir=/data"');
+  });
+
+  it('begins on one member after the other, after a common outage', async () => {
+    const { cluster, lines } = await openWatched(3);
+    await cluster.clock.advance(3000);
+    for (const member of cluster.members) await member.restart();
+    const passes: number[] = [];
+    for (const ms of [44_000, 9000, 9000]) {
+      await cluster.clock.pause(ms);
+      await cluster.clock.advance(1000);
+      passes.push(lines.filter(({ message }) => message.startsWith('finished scrub')).length);
+    }
+    expect(passes).toEqual([1, 2, 3]);
   });
 
   it('does not take a failed read for damage', async () => {

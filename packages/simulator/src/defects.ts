@@ -25,6 +25,7 @@ import {
   noComparison,
   noScrub,
   outvotedByOne,
+  unconfirmedSpare,
 } from './planted-detection.js';
 import { eagerSync } from './planted-disk.js';
 import { cutsInMemoryOnly, featuresForAll, useInMemoryOnly } from './planted-feature.js';
@@ -504,6 +505,20 @@ export const defects: readonly Defect[] = [
     foundBySeed: 5,
     overrides: damagedBy('bitFlip'),
     install: () => ({ remove: noScrub() }),
+  },
+  {
+    name: 'spare-without-asking',
+    row: '+',
+    caughtBy: ['member-ended'],
+    seedsMax: 20,
+    overrides: {
+      ...damagedBy(),
+      thinkMs: 100,
+      safetyMs: 2000,
+      clockRates: [1, 1, 1],
+      damagesSimultaneously: true,
+    },
+    install: () => ({ remove: unconfirmedSpare() }),
   },
   {
     name: 'stores-never-compared',

@@ -89,6 +89,8 @@ export interface DiskDamageParts {
 
 export class DiskDamage implements NetworkObserver {
   readonly counts = { injected: 0, found: 0 };
+  /** How many members have stopped for the scrub's finding, which they may do only if the cluster can spare them. */
+  stoppedAsSpare = 0;
   readonly #parts: DiskDamageParts;
   readonly #actor = new Actor('damage');
   /** The latest position that each process has seen each peer vouch for. */
@@ -209,6 +211,7 @@ export class DiskDamage implements NetworkObserver {
     if (this.#parts.repairs !== undefined) return false;
     const hasFinding =
       damage.foundMs !== undefined && error instanceof MemberError && damage.isRecorded !== true;
+    if (hasFinding && damage.kind === 'storeFlip') this.stoppedAsSpare += 1;
     if (!hasFinding || timeline.nowMs - (damage.foundMs ?? -Infinity) > RECORD_MS) {
       this.counts.found += 1;
       this.#discard(machine, error.message);

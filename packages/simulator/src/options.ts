@@ -118,6 +118,8 @@ export interface SimulationOptions {
   readonly damageEveryMs?: ReadonlyMap<DamageKind, number>;
   /** Whether a majority of the disks is damaged at the very end, to check that `--autopilot` then discards nothing. */
   readonly damagesMajority?: boolean;
+  /** Whether more voters than the cluster can spare find damage at the same moment, at the very end. Ignored with `--autopilot`. */
+  readonly damagesSimultaneously?: boolean;
   /** The careless operator, who needs `autopilot` in the configuration. If absent, there is none. */
   readonly operator?: OperatorOptions | undefined;
   /** Whether the founders of a strict founding build an initial state, as for a restore. It is empty, because the checkers begin with an empty store. */

@@ -40,6 +40,11 @@ export function noScrub(): () => void {
   return replaced(Scrubber.prototype, 'start', () => () => undefined);
 }
 
+/** A defect: a damaged member takes its peers for healthy without asking them. */
+export function unconfirmedSpare(): () => void {
+  return replaced(Comparison.prototype, 'confirmHealthy', () => (ids) => Promise.resolve(ids));
+}
+
 /** A defect: members never compare their stores. */
 export function noComparison(): () => void {
   return replaced(IntegrityMonitor.prototype, 'start', () => () => undefined);

@@ -184,6 +184,28 @@ describe('disks are damaged', () => {
   );
 });
 
+describe('members find damage at the same moment', () => {
+  it.each([3, 4, 5])(
+    'leaves a quorum of %i voters',
+    async (machines) => {
+      const overrides = {
+        machines,
+        clients: 1,
+        thinkMs: 100,
+        safetyMs: 2000,
+        faultEveryMs: new Map(),
+        clockRates: Array<number>(machines).fill(1),
+        damagesSimultaneously: true,
+      };
+      for (let seed = 1; seed <= 3; seed++) {
+        const { violation, lines } = await simulate(seed, { overrides });
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+      }
+    },
+    600_000,
+  );
+});
+
 describe('violations that were found, and must not come back', () => {
   /**
    * A machine without a clock battery has the same wall-clock time at each start, and so can reuse request ids. A

@@ -54,6 +54,7 @@ import { Repairs } from './repairs.js';
 import type { Sabotage } from './sabotage.js';
 import { AvailabilityTrial } from './sickness/availability.js';
 import { Outbreaks } from './sickness/outbreaks.js';
+import { damageSimultaneously } from './simultaneous-damage.js';
 import { Statistics } from './statistics.js';
 import type { OpenSimulatedStore } from './stores.js';
 import { Timeline } from './timeline.js';
@@ -292,6 +293,7 @@ class Simulation {
     if (end === 'quorumLost') this.#statistics.quorumsLost += 1;
     this.#judge(end);
     await this.#damageMajority();
+    await this.#damageSimultaneously();
   }
 
   /** Runs the trial of availability, on a calm network with fast disks, and then lets members fall sick at random. */
@@ -329,6 +331,18 @@ class Simulation {
       repairs: this.#repairs,
     });
     if (isChecked) this.#statistics.majoritiesDamaged += 1;
+  }
+
+  async #damageSimultaneously(): Promise<void> {
+    if (this.#repairs !== undefined || this.#options.damagesSimultaneously !== true) return;
+    this.#note('several stores are to be damaged at once');
+    await damageSimultaneously({
+      timeline: this.#timeline,
+      chance: this.#chance,
+      fleet: this.#fleet,
+      damage: this.#damage,
+      network: this.#network,
+    });
   }
 
   #calmDown(): void {

@@ -81,6 +81,10 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
     logger,
     metrics,
     intervalMs: config.scrubIntervalMs ?? SCRUB_INTERVAL_MS,
+    position: () => {
+      const others = membership.others(self);
+      return others.filter(({ id }) => id < self).length / (others.length + 1);
+    },
     damaged: (evidence) => {
       monitor.damaged(evidence);
     },

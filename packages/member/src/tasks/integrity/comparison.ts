@@ -94,6 +94,22 @@ export class Comparison {
     await Promise.all(Array.from(detecting, (id) => exchangeReports(peers, id, own)));
   }
 
+  /**
+   * Notifies these peers of this member's finding, and returns those that respond without one of their own. A peer that does not detect
+   * damage never stops for it, so it is returned without being asked. Never rejects.
+   */
+  async confirmHealthy(ids: readonly MemberId[]): Promise<readonly MemberId[]> {
+    const { self, findings, peers, detecting } = this.#parts;
+    const own = { from: self, summaries: [], ...findingFields(findings.own) };
+    const isHealthy = async (id: MemberId): Promise<boolean> => {
+      if (!detecting.has(id)) return true;
+      const report = await exchangeReports(peers, id, own);
+      return report !== undefined && findingOf(report) === undefined;
+    };
+    const verdicts = await Promise.all(ids.map(isHealthy));
+    return ids.filter((_, at) => verdicts[at]);
+  }
+
   /** Responds to a peer's report. Returns undefined if the sender is not another member. */
   answer(report: Report): Report | undefined {
     const { from, summaries, history } = report;

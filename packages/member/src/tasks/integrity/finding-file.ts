@@ -1,5 +1,5 @@
 /** The file `member/finding.json`, which keeps a member that has stopped because of a finding from starting again. */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fieldsOf, hexOf, parseJson, type Logger } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
 import { DamageError, type Lost } from '../../ports/errors.js';
@@ -38,7 +38,12 @@ export class FindingFile {
     if ((fields['member'] ?? this.#member) !== this.#member) return;
     const finding = findingIn(fields);
     const what = finding === undefined ? 'this member has found damage' : this.describe(finding);
-    throw new DamageError(lostBy(finding), `${this.#path} records that ${what}`);
+    const recheck =
+      finding?.kind === 'damaged'
+        ? '. If the disk may only have failed a read, first stop the member and run ' +
+          `"kvutl recheck --data-dir=${dirname(this.#memberDir)}", which lets it start again if the store is intact`
+        : '';
+    throw new DamageError(lostBy(finding), `${this.#path} records that ${what}${recheck}`);
   }
 
   /** The text of the error with which the member stops. With `--autopilot` it has no remedy, because the messages of the repair quote it. */

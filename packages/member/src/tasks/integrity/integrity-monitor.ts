@@ -112,10 +112,10 @@ export class IntegrityMonitor {
   damaged(evidence: string): void {
     if (this.#state !== 'watching' || this.#parts.findings.own?.kind === 'conflict') return;
     this.#parts.findings.add(this.#parts.self, { kind: 'damaged', evidence });
-    this.#stopIfDamagedAndSpare();
+    this.#stopIfDamagedAndSpare().catch(this.#parts.fail);
   }
 
-  /** Called when the scrub has found the store intact, as it does when an earlier error came from a read and not from the disk. */
+  /** Called when the scrub has found the store intact, as it does once a compaction has removed the damaged record. */
   intact(): void {
     const { findings, self } = this.#parts;
     if (this.#state === 'watching' && findings.own?.kind === 'damaged') findings.clear(self);
@@ -138,7 +138,7 @@ export class IntegrityMonitor {
     findings.keepOnly(isMember);
     if (this.#rollback !== undefined) this.#stop(this.#rollback, []);
     if (generation === this.#generation) this.#follow(verdict);
-    this.#stopIfDamagedAndSpare();
+    await this.#stopIfDamagedAndSpare();
   }
 
   #follow(verdict: Verdict): void {
@@ -161,16 +161,22 @@ export class IntegrityMonitor {
   /**
    * Checksums keep damaged data from being served, so the member keeps running while the cluster needs it for a quorum. Otherwise one
    * flipped bit in an old revision would stop a cluster that works.
+   *
+   * What the member remembers of its peers is not enough, because one of them may be deciding the same right now. Each member has its
+   * finding before it asks, so of two that ask each other, at least one learns of the other's finding.
    */
-  #stopIfDamagedAndSpare(): void {
-    const { self, findings, voters, isConnected } = this.#parts;
+  async #stopIfDamagedAndSpare(): Promise<void> {
+    const { self, findings, comparison, voters, isConnected } = this.#parts;
     const finding = findings.own;
     if (finding?.kind !== 'damaged') return;
-    const all = voters();
-    const healthy = all.filter(
-      (id) => id !== self && isConnected(id) && findings.of(id) === undefined,
-    );
-    if (2 * healthy.length > all.length) this.#stop(finding, healthy);
+    const seemingHealthy = (): readonly MemberId[] =>
+      voters().filter((id) => id !== self && isConnected(id) && findings.of(id) === undefined);
+    const isMajority = (ids: readonly MemberId[]): boolean => 2 * ids.length > voters().length;
+    if (!isMajority(seemingHealthy())) return;
+    const confirmed = await comparison.confirmHealthy(seemingHealthy());
+    const healthy = seemingHealthy().filter((id) => confirmed.includes(id));
+    // If the finding was withdrawn meanwhile, a peer may have counted on this member.
+    if (findings.own === finding && isMajority(healthy)) this.#stop(finding, healthy);
   }
 
   #stop(finding: Finding, successors: readonly MemberId[]): void {

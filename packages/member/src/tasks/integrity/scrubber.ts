@@ -6,6 +6,7 @@ import {
   errorOf,
   formatDuration,
   PeriodicTask,
+  TaskDeadline,
   type Clock,
   type Counter,
   type Gauge,
@@ -25,14 +26,19 @@ const PAUSE_FACTOR = 100;
 const PAUSE_MS_MIN = 20;
 /** Even on a disk so slow that every pause is this long, a pass reads 10 GB a day. */
 const PAUSE_MS_MAX = 2000;
+/** The scrub is overdue once this many passes in a row have failed to read the store. */
+const FAILURES_MAX = 3;
 
 export interface ScrubberParts {
-  readonly store: Pick<MvccStore, 'scrub' | 'consistentIndex'>;
+  readonly store: Pick<MvccStore, 'scrub' | 'scrubSlice' | 'trimCaches' | 'consistentIndex'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
   /** The time from the beginning of one pass to that of the next. 0 disables the scrub. */
   readonly intervalMs: number;
+  /** Returns a number from 0 up to 1 that differs between the members of a cluster. It staggers their passes. */
+  readonly position: () => number;
+  /** Called when a second pass has confirmed damage. */
   readonly damaged: (evidence: string) => void;
   /** Called when a pass has ended without finding damage. */
   readonly intact: () => void;
@@ -43,12 +49,17 @@ export class Scrubber {
   readonly #records: Counter;
   readonly #completed: Gauge;
   readonly #task: PeriodicTask;
-  #firstPassMs: number;
+  readonly #deadline: TaskDeadline;
+  readonly #isStoreNew: boolean;
+  /** Whether a pass has found damage that the next one has to confirm. */
+  #isSuspect = false;
+  #failures = 0;
 
   constructor(parts: ScrubberParts) {
     this.#parts = parts;
     this.#task = new PeriodicTask(parts.clock);
-    this.#firstPassMs = parts.store.consistentIndex.index === 0 ? NEW_STORE_PASS_MS : FIRST_PASS_MS;
+    this.#deadline = new TaskDeadline('scrub', parts);
+    this.#isStoreNew = parts.store.consistentIndex.index === 0;
     this.#records = parts.metrics.counter(
       'kv_scrub_records_total',
       'Records that the background scrub has read and verified.',
@@ -61,30 +72,37 @@ export class Scrubber {
   }
 
   start(): void {
-    const { intervalMs } = this.#parts;
-    if (intervalMs > 0) this.#beginIn(Math.min(this.#firstPassMs, intervalMs));
-    this.#firstPassMs = FIRST_PASS_MS;
+    const { intervalMs, position } = this.#parts;
+    // After a common outage all members start together, and they may share their storage.
+    const delayMs = this.#isStoreNew ? NEW_STORE_PASS_MS : FIRST_PASS_MS * (1 - position() / 2);
+    if (intervalMs > 0) this.#beginIn(delayMs);
   }
 
   close(): void {
     this.#task.close();
+    this.#deadline.clear();
   }
 
   #beginIn(delayMs: number): void {
-    this.#task.after(delayMs, () => {
-      this.#slice(this.#parts.store.scrub(), this.#parts.clock.monotonicMs());
+    const { store, clock, intervalMs } = this.#parts;
+    this.#task.after(Math.min(delayMs, intervalMs), () => {
+      // A shorter interval does not make the pass over a large store any faster.
+      this.#deadline.expectWithin(Math.max(intervalMs, SCRUB_INTERVAL_MS));
+      return this.#slice(store.scrub(), clock.monotonicMs());
     });
   }
 
-  #slice(pass: ScrubPass, beganMs: number): void {
-    const { clock, intervalMs } = this.#parts;
+  async #slice(pass: ScrubPass, beganMs: number): Promise<void> {
+    const { store, clock, intervalMs } = this.#parts;
     const [startedMs, recordsBefore] = [clock.monotonicMs(), pass.records];
     const untilNextMs = Math.max(PAUSE_MS_MIN, beganMs + intervalMs - startedMs);
     let progress: 'more' | 'done';
     try {
-      progress = pass.step();
+      // The pass that confirms damage must not be served from the cache of the previous one.
+      if (this.#isSuspect && pass.records === 0) store.trimCaches();
+      progress = await store.scrubSlice(pass);
     } catch (error) {
-      this.#failed(error, untilNextMs);
+      if (!this.#task.isClosed) this.#failed(error, untilNextMs);
       return;
     }
     this.#records.inc(pass.records - recordsBefore);
@@ -94,9 +112,9 @@ export class Scrubber {
       return;
     }
     const pauseMs = (clock.monotonicMs() - startedMs) * PAUSE_FACTOR;
-    this.#task.after(Math.min(Math.max(pauseMs, PAUSE_MS_MIN), PAUSE_MS_MAX), () => {
-      this.#slice(pass, beganMs);
-    });
+    this.#task.after(Math.min(Math.max(pauseMs, PAUSE_MS_MIN), PAUSE_MS_MAX), () =>
+      this.#slice(pass, beganMs),
+    );
   }
 
   #finished({ records }: ScrubPass, tookMs: number): void {
@@ -106,23 +124,46 @@ export class Scrubber {
       records,
       took: formatDuration(BigInt(Math.round(tookMs)) * 1_000_000n),
     });
+    this.#concluded();
     intact();
   }
 
+  #concluded(): void {
+    this.#isSuspect = false;
+    this.#failures = 0;
+    this.#deadline.clear();
+  }
+
   #failed(error: unknown, untilNextMs: number): void {
-    const { logger, damaged } = this.#parts;
     if (error instanceof MvccError && error.code === 'corrupt') {
+      this.#foundDamage(describeDamage(error), untilNextMs);
+    } else if (error instanceof MvccError && error.code === 'replaced') {
+      this.#isSuspect = false;
+      this.#beginIn(FIRST_PASS_MS);
+    } else this.#failedToRead(errorOf(error));
+  }
+
+  #foundDamage(evidence: string, untilNextMs: number): void {
+    const { logger, damaged } = this.#parts;
+    if (this.#isSuspect) {
+      this.#concluded();
       this.#beginIn(untilNextMs);
-      damaged(describeDamage(error));
+      damaged(evidence);
       return;
     }
-    // A read can fail for reasons that say nothing about the data, such as a lack of file descriptors. So it is no finding.
-    if (!(error instanceof MvccError && error.code === 'replaced')) {
-      logger.log('warn', 'the scrub failed to read the store, and will begin again', {
-        error: errorOf(error).message,
-        hint: 'if this is logged again, check the disk',
-      });
-    }
-    this.start();
+    this.#isSuspect = true;
+    logger.log('warn', 'the scrub suspects damage, and reads the store again', { error: evidence });
+    this.#beginIn(PAUSE_MS_MIN);
+  }
+
+  /** A failed read says nothing about the data, so it is no finding, however often it happens. */
+  #failedToRead({ message }: Error): void {
+    this.#parts.logger.log('warn', 'the scrub failed to read the store, and will begin again', {
+      error: message,
+      hint: 'if this is logged again, check the disk',
+    });
+    this.#beginIn(FIRST_PASS_MS * 2 ** this.#failures);
+    this.#deadline.failed();
+    if (++this.#failures >= FAILURES_MAX) this.#deadline.expectWithin(0);
   }
 }
