@@ -233,6 +233,14 @@ const convertCommand: CommandSpec<UtilityCommand> = {
   load: async () => (await import('./commands/convert.js')).convert,
 };
 
+const recheckCommand: CommandSpec<UtilityCommand> = {
+  use: 'recheck --data-dir {dir}',
+  short: 'Verifies a store that was reported as damaged, and lets its member start if it is intact',
+  group: BEYOND,
+  flags: [{ ...text('data-dir', 'The data directory of a stopped member'), isRequired: true }],
+  load: async () => (await import('./commands/recheck.js')).recheck,
+};
+
 const walCommand: CommandSpec<UtilityCommand> = {
   use: 'wal',
   short: 'Reads write-ahead logs',
@@ -258,6 +266,7 @@ export const commandTree: CommandSpec<UtilityCommand> = {
     { ...clusterCommand, group: BEYOND },
     convertCommand,
     exportCommand,
+    recheckCommand,
     walCommand,
     {
       use: 'defrag',
