@@ -118,7 +118,7 @@ describe('compaction', () => {
     expect(store.counts.revisions).toBe(1);
   });
 
-  it('a second compaction takes over from an unfinished one', async () => {
+  it('a second compaction follows an unfinished one', async () => {
     const store = await open();
     apply(store, 'a=1 a=2 a=3 a=4 a=5 b=1 b=2');
     compact(store, 4);
@@ -128,6 +128,18 @@ describe('compaction', () => {
     expect(store.counts.revisions).toBe(2);
     expect(store.compactionHashes).toEqual([]);
     expect(summary(store.readNewest())).toBe('a=5@6 b=2@8');
+  });
+
+  it('removes records although each compaction comes before the last has passed the old keys', async () => {
+    const store = await open();
+    apply(store, Array.from({ length: 20 }, (_, i) => `old${i}=1`).join(' '));
+    for (let n = 0; n < 200; n++) {
+      apply(store, `hot=${n}`);
+      compact(store, store.revision);
+      for (let slices = 0; slices < 3; slices++) store.compactSlice();
+    }
+    expect(store.work.removedRecords).toBeGreaterThan(180);
+    expect(store.finishedCompactRevision).toBeGreaterThan(200);
   });
 
   it('counts the bytes of all puts, and what it removed', async () => {
@@ -150,6 +162,38 @@ describe('compaction', () => {
 });
 
 describe('a crash between slices', () => {
+  it.each([1, 2, 3, 4, 5, 6, 7, 8])(
+    'of overlapping compactions changes no result (seed %i)',
+    async (seed) => {
+      let drawn = seed;
+      const random = (bound: number): number => (drawn = (drawn * 48_271) % 0x7fffffff) % bound;
+      let backend = new MemoryBackend();
+      let store = await open(backend);
+      const prompt = await open();
+      for (let n = 0; n < 150; n++) {
+        const script = random(4) === 0 ? `-k${random(12)}` : `k${random(12)}=${n}`;
+        const revision = Math.max(1, store.revision - random(6));
+        for (const each of [store, prompt]) {
+          apply(each, script);
+          compact(each, revision);
+        }
+        removeAll(prompt);
+        await store.checkpoint();
+        for (let slices = random(4); slices > 0; slices--) store.compactSlice();
+        if (random(10) === 0) {
+          backend = backend.crash(random(backend.unsyncedCommits + 1));
+          store = await open(backend);
+        }
+        expect(finish(store.hashKv())).toEqual(finish(prompt.hashKv()));
+        const oldest = store.compactRevision;
+        expect(summary(viewOf(store.read(oldest)))).toBe(summary(viewOf(prompt.read(oldest))));
+      }
+      removeAll(store);
+      await store.checkpoint();
+      expect((await open(backend.crash(0))).counts.revisions).toBe(prompt.counts.revisions);
+    },
+  );
+
   it('at any of them loses nothing visible, and the removal goes on to the same end', async () => {
     const script = 'a=1 b=1 a=2 c=1 -b a=3 -c d=1 b=2 a=4 -d e=1';
     const whole = await open();

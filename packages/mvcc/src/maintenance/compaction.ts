@@ -66,7 +66,13 @@ export class Compactor {
    * could not compare it.
    */
   onSchedule(): void {
-    const { finishedCompactRevision, scheduledCompactRevision } = this.#core.state;
+    const { state } = this.#core;
+    const { finishedCompactRevision, scheduledCompactRevision, compactedBelowSeq } = state;
+    // Each compaction begins at the oldest record. If it replaced the running one, frequent compactions of a store with many old keys
+    // would examine those again and again, and never reach an obsolete record.
+    if (compactedBelowSeq > 0) {
+      state.overtakenCompaction = { revision: scheduledCompactRevision, compactedBelowSeq };
+    }
     this.#hash = undefined;
     this.#pendingHashOf =
       finishedCompactRevision === scheduledCompactRevision ? scheduledCompactRevision : undefined;
@@ -76,23 +82,26 @@ export class Compactor {
     const core = this.#core;
     const { state, limits } = core;
     core.guard();
-    const revision = state.scheduledCompactRevision;
+    const overtaken = state.overtakenCompaction;
+    const revision = overtaken?.revision ?? state.scheduledCompactRevision;
     if (revision === state.finishedCompactRevision) return 'done';
     if (core.isStreaming) core.heldBackAfter = state.finishedCompactRevision;
     if (core.lowestPin() < revision || core.isPaused || core.isStreaming) return 'waiting';
     this.#startHash(revision);
     const finished = core.transact(() => {
-      const from = state.compactedBelowSeq;
+      const progress = overtaken ?? state;
+      const from = progress.compactedBelowSeq;
       const bytes = core.backend.scanHeads(from, limits.compactionRecordsMax, SLICE_HEAD_BYTES_MAX);
       const examined = this.#examine(bytes, from - 1, revision);
-      state.compactedBelowSeq = examined.nextSeq;
+      progress.compactedBelowSeq = examined.nextSeq;
       const timesAreLeft = core.times.drop(revision, limits.compactionRecordsMax);
       if (!examined.finished || timesAreLeft) return false;
       state.finishedCompactRevision = revision;
       state.compactedBelowSeq = 0;
+      state.overtakenCompaction = undefined;
       return true;
     });
-    if (!finished) return 'more';
+    if (!finished || overtaken !== undefined) return 'more';
     this.#finishHash(revision);
     return 'done';
   }

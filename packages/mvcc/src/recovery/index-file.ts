@@ -43,7 +43,9 @@ export interface IndexFileHeader {
 
 /** Changes whenever a compaction may have removed a record, which makes every earlier index file useless. */
 export function compactionMark(state: StoreState): string {
-  return `${state.finishedCompactRevision}/${state.scheduledCompactRevision}/${state.compactedBelowSeq}`;
+  const mark = `${state.finishedCompactRevision}/${state.scheduledCompactRevision}/${state.compactedBelowSeq}`;
+  const overtaken = state.overtakenCompaction;
+  return overtaken === undefined ? mark : `${mark}/${overtaken.compactedBelowSeq}`;
 }
 
 /**

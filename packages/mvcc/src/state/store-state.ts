@@ -78,6 +78,11 @@ export class StoreState {
    * compaction starts.
    */
   compactedBelowSeq = 0;
+  /**
+   * An earlier compaction that was still removing records when a later one was scheduled, with its progress. It is finished first. It is
+   * not stored, because the later one removes the same records after a restart.
+   */
+  overtakenCompaction: { readonly revision: number; compactedBelowSeq: number } | undefined;
   readonly records: Digest = new Digest();
   readonly rows: Digest = new Digest();
   /**
