@@ -66,7 +66,12 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const watch = assembleWatch(context);
   const compaction = assembleCompaction(context);
   const { clock, logger } = context.ports;
-  const indexKeeper = new IndexKeeper({ store: context.storage.store, clock, logger });
+  const indexKeeper = new IndexKeeper({
+    store: context.storage.store,
+    clock,
+    logger,
+    metrics: context.ports.metrics,
+  });
   const hashes = assembleHashChecks(context);
   const integrity = assembleIntegrity(context);
   const features = assembleFeatures(context);

@@ -13,6 +13,7 @@ import { defaultMemberConfig, type MemberConfig } from '../src/ports/member-conf
 import { FakeStreamCall, FakeUnaryCall, metadataOf } from '../src/testing/fake-calls.js';
 import { MemoryFollowerFiles } from '../src/testing/memory-follower-files.js';
 import { MemoryMember, seededRandom } from '../src/testing/memory-member.js';
+import { taskMetrics } from '../src/testing/overdue-tasks.js';
 import { plainPasswords } from '../src/testing/plain-passwords.js';
 import { processOn, type FakeClock } from '../src/testing/time/fake-clock.js';
 import type { ProcessClock } from '../src/testing/time/process-clock.js';
@@ -51,6 +52,7 @@ export class FollowerBench {
   /** The requests that the follower has sent, by the name of the method. */
   readonly requests: { readonly name: string; readonly request: unknown }[] = [];
   readonly logged: { readonly message: string; readonly fields: LogFields | undefined }[] = [];
+  readonly metrics = taskMetrics();
   /** The metadata of the follower's requests. */
   login: Record<string, string> = {};
   /** Changes the responses of the source, at the endpoint with this number. */
@@ -207,6 +209,7 @@ export class FollowerBench {
     const member = await Member.load(this.config, {
       clock,
       logger: this.#logger,
+      metrics: this.metrics,
       random: seededRandom(3 + this.files.snapshots),
       fileSystem: files.disk,
       walSegmentBytes: SEGMENT_BYTES,

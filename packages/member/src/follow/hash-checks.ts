@@ -2,12 +2,19 @@
  * Compares the follower's hash with the source's. etcd remembers the hash that each compaction computed, and returns it at no cost. For any
  * other hash a member scans its store, and applies no write meanwhile, so those are rare and go to a member that does not lead.
  */
-import { errorOf, textOf } from '@kv/base';
+import { errorOf, textOf, type TaskDeadline } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import { maintenanceService, type HashKVResponse } from '@kv/proto';
 import type { Comparison } from '../context/follower-link.js';
 import { FOLLOW_BUMP_KEY, FOLLOW_TABLE, type Difference } from '../requests/features/following.js';
-import { change, recordOf, wallMsOf, type FollowerParts } from './parts.js';
+import {
+  change,
+  checkDeadline,
+  CHECK_OVERDUE_MS,
+  recordOf,
+  wallMsOf,
+  type FollowerParts,
+} from './parts.js';
 import { wireKeyIn, type SourceEndpoint } from './ports.js';
 import { hasCompacted } from './resumption.js';
 import { shortHistoryOf } from './short-history.js';
@@ -49,6 +56,8 @@ class NotComparable extends Error {
 export class HashChecks {
   readonly #parts: FollowerParts;
   readonly #found: (difference: Difference, suspect: SourceEndpoint) => Promise<void>;
+  /** A failed scan is repeated only after the interval. The checks in between have nothing to do, so their success says nothing. */
+  readonly #deadline: TaskDeadline;
   #compactions: Compaction[] = [];
   /** The lowest revision that the source could still read at the last check. */
   #floor = 1;
@@ -62,6 +71,7 @@ export class HashChecks {
   ) {
     this.#parts = parts;
     this.#found = found;
+    this.#deadline = checkDeadline(parts);
   }
 
   /** Called at each check. It compares at most one hash. */
@@ -92,10 +102,15 @@ export class HashChecks {
         this.#checks >= FIRST_SCAN_CHECKS &&
         mayScanAfter(wallMsOf(this.#parts) - Math.max(hashMs, scanMs))
       ) {
+        this.#deadline.expectWithin(settings.hashIntervalMs + CHECK_OVERDUE_MS);
         await this.scan(store.revision);
       }
     } catch (error) {
-      if (!(error instanceof NotComparable) && wireKeyIn(error) !== 'compacted') throw error;
+      if (!(error instanceof NotComparable) && wireKeyIn(error) !== 'compacted') {
+        this.#deadline.failed();
+        throw error;
+      }
+      this.#deadline.clear();
     }
   }
 
@@ -133,6 +148,7 @@ export class HashChecks {
     // A request that fails may have started a scan too.
     if (isCompaction && revision === this.#floor) this.#missedMs = parts.clock.monotonicMs();
     const first = await this.#ask(endpoint, revision, isCompaction);
+    this.#deadline.clear();
     if (first.compactRevision < revision) this.#missedMs = missedBeforeMs;
     const difference =
       first.theirs === first.ours

@@ -26,7 +26,7 @@ export class Leases {
   async confirmNew(endpoint: SourceEndpoint): Promise<void> {
     const { following, lessor } = this.#parts.context.state;
     const ids = following.unconfirmedLeases().filter((id) => lessor.find(id)?.keyCount !== 0);
-    await this.#save(await this.#ask(endpoint, ids));
+    await this.#copyTtls(endpoint, ids);
   }
 
   /**
@@ -41,11 +41,12 @@ export class Leases {
     const unconfirmed = new Set(following.unconfirmedLeases());
     const gone = unused.filter(({ id }) => !listed.has(id));
     const unknown = [...listed].filter((id) => !lessor.has(id) || unconfirmed.has(id));
-    const asked = await this.#ask(endpoint, unknown);
-    await this.#save([...gone.map(({ id }): LeaseTtl => [String(id), 0]), ...asked]);
+    await this.#save(gone.map(({ id }): LeaseTtl => [String(id), 0]));
+    await this.#copyTtls(endpoint, unknown);
   }
 
-  async #ask(endpoint: SourceEndpoint, all: readonly LeaseId[]): Promise<readonly LeaseTtl[]> {
+  /** Saves the TTLs that it has got even if a request fails. Otherwise no large round would ever succeed with an unreliable source. */
+  async #copyTtls(endpoint: SourceEndpoint, all: readonly LeaseId[]): Promise<void> {
     const ask = async (id: LeaseId): Promise<LeaseTtl> => {
       try {
         const request = { ID: id, keys: false };
@@ -62,10 +63,15 @@ export class Leases {
     };
     const ids = all.slice(0, TTL_REQUESTS_PER_ROUND);
     const ttls: LeaseTtl[] = [];
-    while (ids.length > 0) {
-      ttls.push(...(await Promise.all(ids.splice(0, TTL_REQUESTS_AT_ONCE).map(ask))));
+    const failures: unknown[] = [];
+    while (ids.length > 0 && failures.length === 0) {
+      for (const result of await Promise.allSettled(ids.splice(0, TTL_REQUESTS_AT_ONCE).map(ask))) {
+        if (result.status === 'fulfilled') ttls.push(result.value);
+        else failures.push(result.reason);
+      }
     }
-    return ttls;
+    await this.#save(ttls);
+    if (failures.length > 0) throw failures[0];
   }
 
   async #save(leases: readonly LeaseTtl[]): Promise<void> {

@@ -1,4 +1,5 @@
 /** What the tasks of a follower share, and how they write to its log. */
+import { TaskDeadline } from '@kv/base';
 import { invariant } from '@kv/wire';
 import type { MemberContext } from '../context/context.js';
 import { rpcErrorOf } from '../pipeline/status.js';
@@ -53,3 +54,10 @@ export async function change(
 ): Promise<void> {
   await propose(parts, FOLLOW_CHANGE_FIELD, encodeJson(changed), isAbandoned);
 }
+
+/** A check is overdue when it has not succeeded for this long beyond its interval. */
+export const CHECK_OVERDUE_MS: number = 15 * 60_000;
+
+/** Returns a deadline that holds until the follower stops or is promoted. */
+export const checkDeadline = ({ context, signal }: FollowerParts): TaskDeadline =>
+  new TaskDeadline('follower-checks', context.ports, () => (signal.aborted ? undefined : 0));

@@ -1,10 +1,10 @@
 /** Schedules what a follower does beside applying revisions. The tasks run independently, so that a long hash or snapshot delays no other. */
-import { errorOf, PeriodicTask } from '@kv/base';
+import { errorOf, PeriodicTask, type TaskDeadline } from '@kv/base';
 import type { HashChecks } from './hash-checks.js';
 import type { Lag } from './lag.js';
 import type { Leases, Users } from './leases-and-users.js';
 import { snapshotBackoffMs } from './new-store.js';
-import { change, recordOf, type FollowerParts } from './parts.js';
+import { change, checkDeadline, CHECK_OVERDUE_MS, recordOf, type FollowerParts } from './parts.js';
 import type { SourceEndpoint } from './ports.js';
 import type { Retention } from './retention.js';
 
@@ -21,13 +21,23 @@ export interface UpkeepTasks {
   readonly retention: Retention;
 }
 
-type TaskName = 'history' | 'record' | 'new leases' | 'lists' | 'users' | 'snapshot' | 'hashes';
+type TaskName =
+  | 'history'
+  | 'record'
+  | 'new leases'
+  | 'survey'
+  | 'members'
+  | 'leases'
+  | 'users'
+  | 'snapshot'
+  | 'hashes';
 
 export class Upkeep {
   readonly #parts: FollowerParts;
   readonly #tasks: UpkeepTasks;
   readonly #failed: (error: unknown) => void;
   readonly #running = new Map<TaskName, PeriodicTask>();
+  readonly #deadlines = new Map<TaskName, TaskDeadline>();
   readonly #lastErrors = new Map<TaskName, string>();
   #snapshotFailures = 0;
   #snapshotDueMs = 0;
@@ -46,7 +56,15 @@ export class Upkeep {
     const checkMs = this.#parts.settings.checkIntervalMs;
     this.#run('history', 0, () => retention.check(lag.current.timeMs));
     if (this.#isRecordOld()) this.#run('record', 0, () => this.#saveRecord());
-    if (watched === undefined) return;
+    else this.#deadlines.get('record')?.clear();
+    if (!users.areStale) this.#deadlines.get('snapshot')?.clear();
+    if (watched === undefined) {
+      // The follower's state and lag report an outage of the source.
+      for (const [name, deadline] of this.#deadlines) {
+        if (name !== 'history' && name !== 'record') deadline.clear();
+      }
+      return;
+    }
     this.#run('new leases', 0, () => leases.confirmNew(watched));
     // The read of the source's revision in each tick has to log in as soon as the source requires it. That reveals the change at no cost.
     const isLoggedIn = watched.isLoggedIn === true;
@@ -66,13 +84,10 @@ export class Upkeep {
   /** Reads the source's members and leases, if that is due. */
   readLists(watched: SourceEndpoint): void {
     const { members, settings } = this.#parts;
-    this.#run('lists', LIST_CHECKS * settings.checkIntervalMs, async () => {
-      await Promise.all([
-        members.survey(),
-        members.refreshList(watched),
-        this.#tasks.leases.compareLists(watched),
-      ]);
-    });
+    const pauseMs = LIST_CHECKS * settings.checkIntervalMs;
+    this.#run('survey', pauseMs, () => members.survey());
+    this.#run('members', pauseMs, () => members.refreshList(watched));
+    this.#run('leases', pauseMs, () => this.#tasks.leases.compareLists(watched));
   }
 
   /** After a crash, all times since the saved one count as lag if the source has changed. So it is saved more often while that happens. */
@@ -104,19 +119,24 @@ export class Upkeep {
     }
   }
 
-  #run(name: TaskName, pauseMs: number, work: () => Promise<void>): void {
+  #run(name: TaskName, pauseMs: number, work: () => Promise<unknown>): void {
     const { clock, logger, signal } = this.#parts;
     const task = this.#running.get(name) ?? new PeriodicTask(clock);
     this.#running.set(name, task);
     if (!task.isDue) return;
     // Ticks come late by varying amounts, so a task that is due a little early does not miss its tick.
     task.postponeBy(0.95 * pauseMs);
+    const deadline = this.#deadlines.get(name) ?? checkDeadline(this.#parts);
+    this.#deadlines.set(name, deadline);
+    deadline.expectWithin(pauseMs + CHECK_OVERDUE_MS);
     void task.run(async () => {
       try {
         await work();
+        deadline.clear();
         this.#lastErrors.delete(name);
       } catch (cause) {
         if (signal.aborted) return;
+        deadline.failed();
         const error = errorOf(cause);
         if (this.#lastErrors.get(name) !== error.message) {
           logger.log('warn', 'a task of the follower failed, and will be repeated', {

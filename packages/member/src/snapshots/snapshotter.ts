@@ -19,6 +19,7 @@ import {
   doublingBuckets,
   errorOf,
   PeriodicTask,
+  TaskDeadline,
   type Clock,
   type Histogram,
   type Logger,
@@ -64,6 +65,7 @@ const FILE_LAG_MS = 2000;
  * the heartbeat interval to several seconds.
  */
 const FILE_CHECK_MS = 500;
+const OVERDUE_MS = 10 * 60_000;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -112,6 +114,7 @@ export class Snapshotter {
   /** The monotonic time at which the last checkpoint began. */
   #checkpointMs: number;
   readonly #fileCheck: PeriodicTask;
+  readonly #deadline: TaskDeadline;
   #running: Promise<void> | undefined;
   #closed = false;
 
@@ -119,6 +122,7 @@ export class Snapshotter {
   constructor(parts: SnapshotterParts, recorded: LogIndex) {
     this.#parts = parts;
     this.#fileCheck = new PeriodicTask(parts.clock);
+    this.#deadline = new TaskDeadline('checkpoint', parts);
     this.#recorded = recorded;
     this.dueFrom = recorded + parts.snapshotCount;
     this.#recordedBytes = -(parts.recoveredBytes ?? 0);
@@ -272,11 +276,13 @@ export class Snapshotter {
   }
 
   #start(work: () => Promise<void>): void {
+    this.#deadline.expectWithin(OVERDUE_MS);
     this.#running = work()
       .catch((error: unknown) => {
         if (!isClosed(error)) this.#parts.onError(errorOf(error));
       })
       .finally(() => {
+        this.#deadline.clear();
         this.#running = undefined;
       });
   }

@@ -1,6 +1,7 @@
 /** Goal: the index file is written when it is of use, a failure harms nothing, and a stop waits for it only for a bounded time. */
 import { expect, it, vi } from 'vitest';
-import { silentLogger } from '@kv/base';
+import { silentLogger, sleep } from '@kv/base';
+import { taskMetrics } from '../testing/overdue-tasks.js';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { IndexKeeper, type IndexKeeperParts } from './index-keeper.js';
 
@@ -15,13 +16,15 @@ function setUp() {
       return Promise.resolve(true);
     }),
   };
+  const metrics = taskMetrics();
   const keeper = new IndexKeeper({
     store: store as unknown as IndexKeeperParts['store'],
     clock,
     logger: silentLogger,
+    metrics,
   });
   keeper.start();
-  return { clock, store, keeper };
+  return { clock, store, keeper, metrics };
 }
 
 it('saves once a compaction has finished, and not again while the file is current', async () => {
@@ -79,3 +82,17 @@ it('saves at a stop, even during a compaction, and gives up after 20 s', async (
   await clock.advance(1000);
   expect(closed).toHaveBeenCalled();
 });
+
+it.each(['slow', 'failing'])(
+  'is overdue while the disk is %s, and writes keep the file outdated',
+  async (cause) => {
+    const { clock, store, metrics } = setUp();
+    if (cause === 'failing') store.saveIndexFile.mockRejectedValue(new Error('permission denied'));
+    else store.saveIndexFile.mockImplementation(() => sleep(clock, 3_750_000).then(() => true));
+    await clock.advance(3_700_000);
+    expect(metrics.overdue()).toEqual({ 'index-file': cause });
+    store.saveIndexFile.mockResolvedValue(true);
+    await clock.advance(100_000);
+    expect(metrics.overdue()).toEqual({});
+  },
+);

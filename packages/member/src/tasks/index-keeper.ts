@@ -1,5 +1,12 @@
 /** Keeps the index file of a large store current, so that the next start need not read every record. */
-import { errorOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
+import {
+  errorOf,
+  PeriodicTask,
+  TaskDeadline,
+  type Clock,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 
 const CHECK_MS = 5000;
@@ -11,6 +18,7 @@ const PAUSE_FACTOR = 200;
 const COMPACTED_PAUSE_FACTOR = 5;
 /** The pause after a failure, such as a full disk. */
 const RETRY_MS = 60_000;
+const OVERDUE_MS = 3_600_000;
 /** The longest that writing the file may delay a stop. Kubernetes kills a container after 30 s. */
 const STOP_MS_MAX = 20_000;
 
@@ -21,18 +29,21 @@ export interface IndexKeeperParts {
   >;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly metrics: Metrics;
 }
 
 export class IndexKeeper {
   readonly #parts: IndexKeeperParts;
   readonly #giveUp = new AbortController();
   readonly #task: PeriodicTask;
+  readonly #deadline: TaskDeadline;
   /** The last attempt to write the file, and the compaction that had finished by then. */
   #last: { endMs: number; tookMs: number; hasFailed: boolean; compacted: number } | undefined;
 
   constructor(parts: IndexKeeperParts) {
     this.#parts = parts;
     this.#task = new PeriodicTask(parts.clock);
+    this.#deadline = new TaskDeadline('index-file', parts);
   }
 
   start(): void {
@@ -41,7 +52,10 @@ export class IndexKeeper {
       // A running compaction would make the file useless at once.
       const isCompacting = store.finishedCompactRevision < store.compactRevision;
       const isDue = clock.monotonicMs() >= this.#notBeforeMs();
-      return isDue && !isCompacting && store.needsIndexFile ? this.#save() : undefined;
+      if (!isDue || isCompacting) return undefined;
+      if (store.needsIndexFile) return this.#save();
+      this.#deadline.clear();
+      return undefined;
     });
   }
 
@@ -77,12 +91,15 @@ export class IndexKeeper {
     const startedMs = clock.monotonicMs();
     const compacted = store.finishedCompactRevision;
     let hasFailed = false;
+    this.#deadline.expectWithin(OVERDUE_MS);
     try {
       if (await store.saveIndexFile(this.#giveUp.signal)) {
         const fields = { 'took-ms': Math.round(clock.monotonicMs() - startedMs) };
         logger.log('info', 'saved the key index', fields);
       }
+      this.#deadline.clear();
     } catch (error) {
+      this.#deadline.failed();
       hasFailed = true;
       logger.log('warn', 'failed to save the key index, so the next start may read every record', {
         error: errorOf(error).message,

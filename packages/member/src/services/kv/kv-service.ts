@@ -188,7 +188,7 @@ export class KvService {
     this.#parts.proposer.propose(draft, {
       ...onBehalfOf(call),
       applied: (outcome, entry) => {
-        this.#parts.compaction.whenIdle(() => {
+        this.#parts.compaction.whenRemoved(() => {
           waiter.applied(outcome, entry);
         });
       },

@@ -57,7 +57,7 @@ export interface RaftView {
 export interface MaintenanceParts {
   readonly store: MvccStore;
   readonly alarms: Alarms;
-  readonly compaction: Pick<CompactionDriver, 'whenIdle'>;
+  readonly compaction: Pick<CompactionDriver, 'whenRemoved'>;
   readonly membership: Membership;
   readonly proposer: Proposer;
   readonly readIndex: ReadIndexRounds;
@@ -197,7 +197,7 @@ export class MaintenanceService {
       const start = (): void => void run().then(done);
       // Under NOSPACE the operator has just compacted and needs that space back. Wait until the compaction has removed
       // its records, or the defragmentation would succeed and free nothing.
-      if (alarms.inForce('nospace')) compaction.whenIdle(start);
+      if (alarms.inForce('nospace')) compaction.whenRemoved(start);
       else start();
     });
   });

@@ -1,4 +1,5 @@
 /** Builds the tasks that decide when to compact the store's history, that remove what a compaction has made obsolete, and that return its space. */
+import { TaskDeadline } from '@kv/base';
 import type { MemberContext } from '../../context/context.js';
 import { compactionPace } from '../../startup/compaction-pace.js';
 import { autoCompactor } from './auto-compactor.js';
@@ -30,6 +31,7 @@ export function assembleCompaction(context: MemberContext): CompactionTasks {
       store,
       clock,
       logger,
+      metrics: ports.metrics,
       signal: context.signal,
       isCorrupt: () => context.state.alarms.inForce('corrupt'),
       collectGarbage: ports.collectGarbage,
@@ -38,6 +40,7 @@ export function assembleCompaction(context: MemberContext): CompactionTasks {
     autoCompactor: autoCompactor(config.autoCompaction, {
       clock,
       logger,
+      deadline: new TaskDeadline('auto-compaction', ports, () => replica.leaderTerm),
       proposer: replica.proposer,
       currentRevision: () => store.revision,
       compactRevision: () => store.compactRevision,

@@ -2,7 +2,7 @@
  * Automatic compaction of the store's history, by age or by number of revisions. Only the leader proposes these
  * compactions.
  */
-import type { Clock, Logger } from '@kv/base';
+import type { Clock, Logger, TaskDeadline } from '@kv/base';
 import { assertNever } from '@kv/wire';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeCompact } from '../../requests/state-codec.js';
@@ -13,9 +13,13 @@ import { EagerCompactor } from './eager.js';
 import { PeriodicCompactor } from './periodic.js';
 import { RevisionCompactor } from './revision.js';
 
+/** Each compactor makes at least three attempts in this time. */
+const OVERDUE_MS = 15 * 60_000;
+
 export interface AutoCompactorParts {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly deadline: TaskDeadline;
   readonly proposer: Proposer;
   readonly currentRevision: () => number;
   readonly compactRevision: () => number;
@@ -28,7 +32,12 @@ export function autoCompactor(setting: AutoCompaction, parts: AutoCompactorParts
     currentRevision: parts.currentRevision,
     isLeader: parts.isLeader,
     compact: (revision, done) => {
-      compact(parts, revision, done);
+      parts.deadline.expectWithin(OVERDUE_MS);
+      compact(parts, revision, (compacted) => {
+        if (compacted) parts.deadline.clear();
+        else parts.deadline.failed();
+        done(compacted);
+      });
     },
   };
   switch (setting.mode) {

@@ -18,6 +18,7 @@ async function compact(checkpoint: (log: { bytes: number }) => void) {
     },
     checkpoint: vi.fn(() => Promise.resolve(log).then(checkpoint)),
     gate: () => undefined,
+    compactRevision: 5,
     size: () => ({ logBytes: log.bytes }),
     work: { removedRecords: 0 },
   };
@@ -29,7 +30,7 @@ async function compact(checkpoint: (log: { bytes: number }) => void) {
     onError,
   });
   driver.start();
-  driver.whenIdle(onIdle);
+  driver.whenRemoved(onIdle);
   await clock.advance(1000);
   const [checkpoints, errors, idle] = [store.checkpoint, onError, onIdle].map(
     ({ mock }) => mock.calls.length,

@@ -1,11 +1,12 @@
 /**
  * Physically removes the records that compactions have made obsolete. It works in slices between the batches of applied
  * entries, and pauses after each slice. Compactions run one after another, and a client that asked for a physical
- * compaction waits until none is left.
+ * compaction waits until its own has finished.
  */
 import {
   doublingBuckets,
   formatDuration,
+  TaskDeadline,
   type Clock,
   type Gauge,
   type Histogram,
@@ -31,12 +32,14 @@ export interface CompactionDriverOptions {
  * a disk takes them, and each sync of the Raft log would have to wait for all of them.
  */
 const CHECKPOINT_BYTES = 1024 * 1024;
+const OVERDUE_MS = 3_600_000;
 
 type CompactedStore = Pick<
   MvccStore,
   | 'compactSlice'
   | 'checkpoint'
   | 'gate'
+  | 'compactRevision'
   | 'finishedCompactRevision'
   | 'compactionHashes'
   | 'size'
@@ -50,8 +53,9 @@ export class CompactionDriver {
   readonly #sliceTime: Histogram;
   readonly #wholeTime: Histogram;
   readonly #last: Gauge;
+  readonly #deadline: TaskDeadline;
   #timer: Timer | undefined;
-  #idleWaiters: (() => void)[] = [];
+  #waiters: { readonly revision: number; readonly callback: () => void }[] = [];
   #closed = false;
   /** The size of the store's write-ahead log after the last checkpoint. A long reader can keep it from being emptied. */
   #keptLogBytes = 0;
@@ -66,6 +70,7 @@ export class CompactionDriver {
     this.#clock = clock;
     this.#options = options;
     const { metrics } = options;
+    this.#deadline = new TaskDeadline('compaction', { clock, metrics });
     this.#sliceTime = metrics.histogram(
       'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
       'Duration of one step of a compaction, during which the main thread is busy.',
@@ -92,19 +97,19 @@ export class CompactionDriver {
   }
 
   /**
-   * Calls back once no records are left to remove, synchronously if that is already so. Waiters that remain at `close`
-   * are never called.
+   * Calls back once the compactions so far have removed their records, synchronously if that is already so. It does not wait for later
+   * ones, which may never stop coming. Waiters that remain at `close` are never called.
    */
-  whenIdle(callback: () => void): void {
+  whenRemoved(callback: () => void): void {
     if (this.#timer === undefined) callback();
-    else this.#idleWaiters.push(callback);
+    else this.#waiters.push({ revision: this.#store.compactRevision, callback });
   }
 
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#idleWaiters = [];
+    this.#waiters = [];
   }
 
   #next(delayMs: number): void {
@@ -115,6 +120,7 @@ export class CompactionDriver {
 
   #slice(): void {
     const { pauseMs } = this.#options;
+    this.#deadline.expectWithin(OVERDUE_MS);
     // The store asks writers to wait (backpressure), so try again after a pause.
     if (this.#store.gate() !== undefined) {
       this.#next(pauseMs);
@@ -131,7 +137,14 @@ export class CompactionDriver {
       return;
     }
     this.#timer = undefined;
-    for (const callback of this.#idleWaiters.splice(0)) callback();
+    this.#removedUpTo(Infinity);
+  }
+
+  #removedUpTo(finished: number): void {
+    this.#deadline.clear();
+    const served = this.#waiters.filter(({ revision }) => revision <= finished);
+    this.#waiters = this.#waiters.filter(({ revision }) => revision > finished);
+    for (const { callback } of served) callback();
   }
 
   #needsCheckpoint(): boolean {
@@ -170,10 +183,9 @@ export class CompactionDriver {
     // `progress` is `waiting` while a long read still uses records that the compaction is to remove. The slice is then
     // tried again after the pause.
     if (hasFinished || progress !== 'done') this.#sliceTime.observe(nowMs - startedMs);
-    if (progress !== 'done') return true;
     if (hasFinished) this.#finished(nowMs - this.#begun.atMs, this.#begun.removedRecords);
-    this.#begun = undefined;
-    return false;
+    if (hasFinished || progress === 'done') this.#begun = undefined;
+    return progress !== 'done';
   }
 
   #finished(tookMs: number, removedBefore: number): void {
@@ -187,5 +199,6 @@ export class CompactionDriver {
       hash: compactionHashes.find(({ hashRevision }) => hashRevision === revision)?.hash,
       ...sizeFields(this.#store.size()),
     });
+    this.#removedUpTo(revision);
   }
 }

@@ -2,10 +2,11 @@
 import type { Logger } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import { expect, it, vi } from 'vitest';
+import { taskMetrics } from '../../testing/overdue-tasks.js';
 import { FakeClock } from '../../testing/time/fake-clock.js';
 import { Reclaimer, type ReclaimerParts } from './reclaimer.js';
 
-function setUp() {
+function setUp(tickMs = 1000) {
   const clock = new FakeClock();
   const [step, fail, log] = [vi.fn(() => Promise.resolve()), vi.fn(), vi.fn<Logger['log']>()];
   const closing = new AbortController();
@@ -28,19 +29,21 @@ function setUp() {
     },
   };
   const logger = { log } as unknown as Logger;
+  const metrics = taskMetrics();
   const reclaimer = new Reclaimer({
     store,
     clock,
     logger,
+    metrics,
     signal: closing.signal,
     isCorrupt,
     collectGarbage: undefined,
     fail,
   });
-  clock.every(1000, () => {
+  clock.every(tickMs, () => {
     if (!closing.signal.aborted) reclaimer.tick(clock.monotonicMs());
   });
-  return { clock, store, step, fail, log, closing, isCorrupt };
+  return { clock, store, step, fail, log, closing, isCorrupt, metrics };
 }
 
 it('packs the index once after records have been removed', async () => {
@@ -92,4 +95,29 @@ it('tries again a minute after a full disk, and stops the member only if the sto
   step.mockImplementation(() => Promise.reject((store.failure = new MvccError('io', 'sync'))));
   await clock.advance(10_000);
   expect(fail).toHaveBeenCalledExactlyOnceWith(store.failure);
+});
+
+it.each([
+  ['slow', 25, () => new Promise<void>(() => undefined)],
+  ['no-space', 2, () => Promise.reject(new MvccError('disk-full', 'no room'))],
+])('is overdue as %s after %i hours, and still packs the index', async (cause, hours, work) => {
+  const { clock, store, step, metrics } = setUp(600_000);
+  step.mockImplementation(work);
+  for (let hour = 0; hour < hours; hour++) {
+    expect(metrics.overdue()).toEqual({});
+    store.work.putBytes++;
+    store.work.removedRecords++;
+    await clock.advance(3_600_000);
+  }
+  expect(metrics.overdue()).toEqual({ shrink: cause });
+  expect(store.packIndexSlice).toHaveBeenCalledTimes(hours);
+});
+
+it('is not overdue after a failure if writes have used up the free space', async () => {
+  const { clock, store, step, metrics } = setUp(60_000);
+  step.mockRejectedValue(new Error('input/output error'));
+  await clock.advance(600_000);
+  store.size = () => ({ bytes: 1e9, inUseBytes: 1e9, logBytes: 0 });
+  await clock.advance(7_200_000);
+  expect(metrics.overdue()).toEqual({});
 });

@@ -1,5 +1,13 @@
 /** Returns the memory and the disk space that compactions have freed. It runs on the member's tick, and has a timer only while it works. */
-import { errorOf, PeriodicTask, sleep, type Clock, type Logger } from '@kv/base';
+import {
+  errorOf,
+  PeriodicTask,
+  sleep,
+  TaskDeadline,
+  type Clock,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import { MvccError, type MvccStore } from '@kv/mvcc';
 import { ShrinkPolicy } from './shrink-policy.js';
 
@@ -18,6 +26,9 @@ const PAUSE_MS_MAX = 5000;
 const LONG_STEP_MS = 4;
 const LONG_STEP_PAUSE_MS = 500;
 const RETRY_MS = 60_000;
+/** Shrinking a large store beside writes takes hours, so it gets much time unless it fails. */
+const OVERDUE_MS = 24 * 3_600_000;
+const FAILED_OVERDUE_MS = 3_600_000;
 
 export interface ReclaimerParts {
   readonly store: Pick<
@@ -34,6 +45,7 @@ export interface ReclaimerParts {
   >;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly metrics: Metrics;
   /** Aborted when the member starts to close. */
   readonly signal: AbortSignal;
   /** Whether the alarm CORRUPT is raised. The files are evidence then, and must stay as they are. */
@@ -48,12 +60,14 @@ export class Reclaimer {
   readonly #policy = new ShrinkPolicy();
   readonly #packing: PeriodicTask;
   readonly #shrinking: PeriodicTask;
+  readonly #deadline: TaskDeadline;
   /** The store's count of removed records when the index was last found to be packed, and the time of that. */
   #packed = { removedRecords: 0, atMs: 0 };
   #putBytesAtLongStep = 0;
 
   constructor(parts: ReclaimerParts) {
     this.#parts = parts;
+    this.#deadline = new TaskDeadline('shrink', parts);
     this.#packing = new PeriodicTask(parts.clock);
     this.#shrinking = new PeriodicTask(parts.clock);
   }
@@ -72,6 +86,7 @@ export class Reclaimer {
       usedBytes: store.size().inUseBytes,
     };
     const spareBytes = this.#policy.observe(sample);
+    if (!this.#policy.hasSpaceToReturn) this.#deadline.clear();
     if (spareBytes !== undefined) void this.#shrinking.run(() => this.#shrink(spareBytes));
   }
 
@@ -96,6 +111,7 @@ export class Reclaimer {
   /** Never rejects. */
   async #shrink(spareBytes: number): Promise<void> {
     const { store, clock, logger, signal, isCorrupt, collectGarbage } = this.#parts;
+    this.#deadline.expectWithin(OVERDUE_MS);
     try {
       const [beforeBytes, usedBytes] = [store.fileBytes(), store.size().inUseBytes];
       logger.log('info', 'shrinking the store', {
@@ -109,6 +125,7 @@ export class Reclaimer {
         if (signal.aborted || isCorrupt() || store.isFileGone()) return;
         stepMs = clock.monotonicMs();
       }
+      this.#deadline.clear();
       const fileBytes = store.fileBytes();
       this.#policy.finished(
         clock.monotonicMs(),
@@ -138,8 +155,12 @@ export class Reclaimer {
   #failed(error: unknown): void {
     const { store, clock, logger, fail } = this.#parts;
     this.#policy.finished(clock.monotonicMs(), 0);
+    const code = error instanceof MvccError ? error.code : undefined;
     if (store.failure !== undefined) fail(error);
-    else if (!(error instanceof MvccError && error.code === 'replaced')) {
+    else if (code === 'replaced') this.#deadline.clear();
+    else {
+      this.#deadline.expectWithin(FAILED_OVERDUE_MS);
+      this.#deadline.failed(code === 'disk-full' ? 'no-space' : 'failing');
       logger.log('warn', 'failed to shrink the store', { error: errorOf(error).message });
       this.#shrinking.postponeBy(RETRY_MS);
     }

@@ -51,6 +51,11 @@ export class ShrinkPolicy {
   #stuckBytes = 0;
   #stuckUntilMs = 0;
 
+  /** Whether the last sample had enough free space for a rule to apply, now or after its wait. */
+  get hasSpaceToReturn(): boolean {
+    return this.#stretches.size > 0;
+  }
+
   /** Returns how many free bytes to keep if the files should shrink now, and otherwise undefined. */
   observe(sample: SpaceSample): number | undefined {
     const { nowMs, fileBytes, isCompacting } = sample;

@@ -22,6 +22,7 @@ export function assembleIdempotency(context: MemberContext): IdempotencyParts {
       config,
       proposer,
       clock: ports.clock,
+      metrics: ports.metrics,
       random: ports.random,
       leaderTerm: () => replica.leaderTerm,
     }),

@@ -3,7 +3,7 @@
  * clock by the monotonic time that has passed since this member saw the clock's present value, so a wrong wall clock or a change of leader
  * cannot expire a result early. While no results are kept there are no ticks, and an idle cluster writes nothing.
  */
-import { PeriodicTask, type Clock, type Random } from '@kv/base';
+import { PeriodicTask, TaskDeadline, type Clock, type Metrics, type Random } from '@kv/base';
 import type { Term } from '@kv/raft';
 import type { MemberConfig } from '../../ports/member-config.js';
 import type { Proposer } from '../../replication/proposer.js';
@@ -12,6 +12,7 @@ import type { KeptResults } from '../../state/kept-results.js';
 
 const CHECK_INTERVAL_MS = 100;
 const TICKS_PER_RETENTION = 10;
+const OVERDUE_MS = 5 * 60_000;
 /** The retention of a restored cluster whose leader has no `--idempotency-keys`. */
 const RETENTION_MS_DEFAULT = 300_000;
 const BYTES_MAX_DEFAULT: number = 16 * 1024 * 1024;
@@ -27,6 +28,7 @@ export interface ResultTicksParts {
   >;
   readonly proposer: Pick<Proposer, 'draft' | 'propose'>;
   readonly clock: Clock;
+  readonly metrics: Metrics;
   readonly random: Random;
   /** Returns the current term if this member is the leader, and undefined otherwise. */
   readonly leaderTerm: () => Term | undefined;
@@ -35,6 +37,7 @@ export interface ResultTicksParts {
 export class ResultTicks {
   readonly #parts: ResultTicksParts;
   readonly #task: PeriodicTask;
+  readonly #deadline: TaskDeadline;
   #isProposing = false;
   /** The epoch and the time of the results, and the monotonic time at which this member first saw them. */
   #seen = { epoch: 0, timeMs: 0, atMs: 0 };
@@ -42,6 +45,7 @@ export class ResultTicks {
   constructor(parts: ResultTicksParts) {
     this.#parts = parts;
     this.#task = new PeriodicTask(parts.clock);
+    this.#deadline = new TaskDeadline('idempotency-expiry', parts, parts.leaderTerm);
   }
 
   start(): void {
@@ -56,7 +60,10 @@ export class ResultTicks {
   check(): void {
     const { results, leaderTerm } = this.#parts;
     this.#task.stop();
-    if (this.#task.isClosed || !results.isOn) return;
+    if (this.#task.isClosed || !results.isOn) {
+      this.#deadline.clear();
+      return;
+    }
     this.#task.after(CHECK_INTERVAL_MS, () => {
       this.check();
     });
@@ -70,7 +77,10 @@ export class ResultTicks {
       bytesMax !== results.bytesMax ||
       results.isOverdue ||
       elapsedMs >= retentionMs / TICKS_PER_RETENTION;
-    if (!isDue) return;
+    if (!isDue) {
+      this.#deadline.clear();
+      return;
+    }
     const timeMs = results.timeMs + elapsedMs;
     this.#propose(
       encodeResultsTick({ epoch: this.#newEpoch(), timeMs, retentionMs, bytesMax }),
@@ -116,11 +126,21 @@ export class ResultTicks {
   #propose(tick: Uint8Array, term: Term): void {
     const { proposer } = this.#parts;
     this.#isProposing = true;
+    this.#deadline.expectWithin(OVERDUE_MS);
     const ended = (): void => {
       this.#isProposing = false;
       this.#observe();
     };
-    const waiter = { applied: ended, failed: ended };
+    const waiter = {
+      applied: (): void => {
+        this.#deadline.clear();
+        ended();
+      },
+      failed: (): void => {
+        this.#deadline.failed();
+        ended();
+      },
+    };
     proposer.propose(proposer.draft(RESULTS_TICK_FIELD, tick), waiter, term);
   }
 }

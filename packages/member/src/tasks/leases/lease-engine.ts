@@ -2,10 +2,10 @@
  * Runs the lease timers on the leader: finds expired leases, proposes their revocation, and renews leases. Expiry times
  * exist only in the leader's memory. A lease really ends only when the proposed revocation is applied.
  */
-import { PeriodicTask, type Clock, type Counter, type Metrics } from '@kv/base';
+import { PeriodicTask, TaskDeadline, type Clock, type Counter, type Metrics } from '@kv/base';
 import type { AuthState } from '@kv/auth';
 import { Primary } from '@kv/lease';
-import type { LeaseCheckpoint, LeaseId, Lessor, RenewOutcome } from '@kv/lease';
+import type { Lease, LeaseCheckpoint, LeaseId, Lessor, RenewOutcome } from '@kv/lease';
 import type { Term } from '@kv/raft';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeLeaseCheckpoint, encodeLeaseRevoke } from '../../requests/state-codec.js';
@@ -26,6 +26,7 @@ const PENDING_REVOKES_MAX = 16;
  * then confirms its leadership with a quorum before it revokes expired leases.
  */
 const CONFIRM_AFTER_HEARTBEATS = 3;
+const OVERDUE_MS = 5 * 60_000;
 
 export interface LeaseEngineParts {
   readonly lessor: Lessor;
@@ -63,6 +64,14 @@ export class LeaseEngine {
   readonly #waiting = new Set<(hasPassed: boolean) => void>();
   /** The expired leases whose revocation has not been proposed yet. */
   #due: LeaseId[] = [];
+  /**
+   * The leases that are in `#due` or being revoked. A scan reports a lease again every few seconds until it is gone, and with a slow
+   * disk those repetitions would grow without bound and crowd out the leases that expire later.
+   */
+  readonly #revoking = new Set<LeaseId>();
+  readonly #deadline: TaskDeadline;
+  /** The expired lease by whose revocation the deadline is met. */
+  #awaited: Lease | undefined;
   #pendingRevokes = 0;
   #checkpointPending = false;
   /** Called once no revocation is queued or in flight. */
@@ -78,6 +87,7 @@ export class LeaseEngine {
   constructor(parts: LeaseEngineParts) {
     this.#parts = parts;
     this.#task = new PeriodicTask(parts.clock);
+    this.#deadline = new TaskDeadline('lease-expiry', parts, () => this.#term);
     this.#clock = new LeaseClock({
       monotonicMs: () => parts.clock.monotonicMs(),
       blockedMs: parts.blockedMs ?? (() => 0),
@@ -112,6 +122,7 @@ export class LeaseEngine {
   /** Makes this member the primary lessor. Called when it has applied the first entry of its term as leader. */
   promote(term: Term): void {
     this.#term = term;
+    this.#awaited = undefined;
     this.#primary.promote(this.#now(), this.#parts.electionTimeoutMs);
   }
 
@@ -120,7 +131,7 @@ export class LeaseEngine {
    * are woken: a member with a stalled disk would otherwise hold them until it has applied its successor's entries.
    */
   demote(): void {
-    this.#due = [];
+    this.#dropQueue();
     this.#term = undefined;
     this.#primary.demote();
     for (const end of [...this.#waiting]) end(false);
@@ -167,7 +178,7 @@ export class LeaseEngine {
   resume({ term, remainingMs }: LeaseTimes): Promise<void> {
     if (this.#term !== term + 1) return Promise.resolve();
     this.#primary.shorten(remainingMs as ReadonlyMap<LeaseId, number>, this.#now());
-    this.#due = this.#due.concat(this.#primary.due(this.#now(), Infinity));
+    this.#enqueue(this.#primary.due(this.#now(), Infinity));
     return new Promise((resolve) => {
       this.#onRevoked = resolve;
       this.#revokeNext();
@@ -212,16 +223,17 @@ export class LeaseEngine {
 
   close(): void {
     this.#task.close();
-    this.#due = [];
+    this.#dropQueue();
   }
 
   #scan(): void {
     if (!this.#primary.isPrimary) return;
     const due = this.#primary.due(this.#now());
+    this.#updateDeadline(due.at(-1));
     if (due.length > 0) {
       this.#confirmAfterPause((leads) => {
         if (!leads) return;
-        this.#due.push(...due);
+        this.#enqueue(due);
         this.#revokeNext();
       });
     }
@@ -241,6 +253,25 @@ export class LeaseEngine {
     else this.confirmLeadership(then);
   }
 
+  #updateDeadline(expired: LeaseId | undefined): void {
+    const { lessor } = this.#parts;
+    if (this.#awaited !== undefined && lessor.find(this.#awaited.id) === this.#awaited) return;
+    this.#deadline.clear();
+    this.#awaited = expired === undefined ? undefined : lessor.find(expired);
+    if (this.#awaited !== undefined) this.#deadline.expectWithin(OVERDUE_MS);
+  }
+
+  #enqueue(ids: readonly LeaseId[]): void {
+    for (const id of ids) {
+      if (!this.#revoking.has(id)) this.#due.push(id);
+      this.#revoking.add(id);
+    }
+  }
+
+  #dropQueue(): void {
+    for (const id of this.#due.splice(0)) this.#revoking.delete(id);
+  }
+
   #revokeNext(): void {
     const { proposer, auth } = this.#parts;
     while (this.#pendingRevokes < PENDING_REVOKES_MAX) {
@@ -254,6 +285,7 @@ export class LeaseEngine {
       this.#pendingRevokes += 1;
       const ended = (): void => {
         this.#pendingRevokes -= 1;
+        this.#revoking.delete(id);
         this.#revokeNext();
       };
       const draft = proposer.draft(
@@ -266,8 +298,13 @@ export class LeaseEngine {
           if (outcome.type === 'leaseRevoke') this.#expired.inc();
           ended();
         },
-        // No retry is needed here: a later scan reports the lease as expired again.
-        failed: ended,
+        // A later scan reports these leases as expired again. The queued ones would now fail too, and since a refusal is synchronous,
+        // a long queue would overflow the stack.
+        failed: () => {
+          this.#deadline.failed();
+          this.#dropQueue();
+          ended();
+        },
       };
       proposer.propose(draft, waiter, this.#term);
     }

@@ -5,7 +5,7 @@
  * which gives the use at the quota's creation. Unlike the present use, that number is still right when its entry is applied, and unlike a
  * count at the old revision, it needs no history that a compaction may have removed.
  */
-import { PeriodicTask } from '@kv/base';
+import { PeriodicTask, TaskDeadline } from '@kv/base';
 import type { Scheduler } from '@kv/load';
 import { WorkMeter, type Steps } from '@kv/mvcc';
 import { prefixText } from '@kv/proto/quota-errors';
@@ -18,6 +18,7 @@ import { endOfPrefix } from '../../state/prefix-quotas.js';
 
 const STEP_US = 500;
 const RETRY_MS = 500;
+const OVERDUE_MS = 15 * 60_000;
 
 type Counting = Steps<QuotaCount | undefined>;
 
@@ -25,6 +26,7 @@ export class QuotaCounter {
   readonly #context: MemberContext;
   readonly #scheduler: Scheduler;
   readonly #retry: PeriodicTask;
+  readonly #deadline: TaskDeadline;
   readonly #meter = new WorkMeter();
   /** True from the start of a count until its entry has an outcome. */
   #isBusy = false;
@@ -33,13 +35,22 @@ export class QuotaCounter {
     this.#context = context;
     this.#scheduler = scheduler;
     this.#retry = new PeriodicTask(context.ports.clock);
+    this.#deadline = new TaskDeadline(
+      'quota-count',
+      context.ports,
+      () => context.replica.leaderTerm,
+    );
   }
 
   /** Begins the next count, if this member leads and a quota needs one. Called when a quota was set, and when a term begins. */
   check(): void {
     const { replica, state } = this.#context;
     if (this.#isBusy || this.#retry.isClosed || replica.leaderTerm === undefined) return;
-    if (!state.quotas.all.some(({ isCounting }) => isCounting)) return;
+    if (!state.quotas.all.some(({ isCounting }) => isCounting)) {
+      this.#deadline.clear();
+      return;
+    }
+    this.#deadline.expectWithin(OVERDUE_MS);
     this.#isBusy = true;
     this.#run(this.#count());
   }
@@ -74,7 +85,7 @@ export class QuotaCounter {
         this.#meter.refill(STEP_US);
         const step = steps.next();
         if (step.done !== true) this.#run(steps);
-        else if (step.value === undefined) this.#isBusy = false;
+        else if (step.value === undefined) this.#finished();
         else this.#propose(step.value);
       } catch (error) {
         // Unless a snapshot merely replaced the store, the member must stop, because it cannot read its data.
@@ -95,8 +106,7 @@ export class QuotaCounter {
           keys,
           bytes,
         });
-        this.#isBusy = false;
-        this.check();
+        this.#finished();
       },
       failed: () => {
         this.#tryLater();
@@ -104,7 +114,14 @@ export class QuotaCounter {
     });
   }
 
+  #finished(): void {
+    this.#deadline.clear();
+    this.#isBusy = false;
+    this.check();
+  }
+
   #tryLater(): void {
+    this.#deadline.failed();
     this.#isBusy = false;
     this.#retry.after(RETRY_MS, () => {
       this.check();

@@ -19,6 +19,7 @@ export function assembleHashChecks(context: MemberContext): HashChecks {
     self: identity.memberId,
     clock,
     logger,
+    metrics: ports.metrics,
     hasher,
     proposer: replica.proposer,
     compactionHashes: () => store.compactionHashes,
@@ -29,7 +30,7 @@ export function assembleHashChecks(context: MemberContext): HashChecks {
       );
     },
     linearizableRead: () => linearizableRead(replica.readIndex, signal),
-    isLeader: () => replica.leadership.isLeader,
+    leaderTerm: () => replica.leaderTerm,
     periodMs: config.corruptCheckIntervalMs,
     compactionPeriodMs: config.compactHashCheckIntervalMs,
   });

@@ -3,20 +3,32 @@
  * differs gets the CORRUPT alarm, and the cluster then refuses writes until an operator intervenes. The check at
  * start-up is in `initial-check.ts`.
  */
-import { errorOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
+import {
+  errorOf,
+  PeriodicTask,
+  TaskDeadline,
+  type Clock,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import type { KeyValueHash } from '@kv/mvcc';
+import type { Term } from '@kv/raft';
 import { RequestField } from '../../../requests/entry-codec.js';
 import { encodeAlarmActivation } from '../../../requests/state-codec.js';
 import type { MemberId } from '../../../ports/ids.js';
 import type { Proposer } from '../../../replication/proposer.js';
-import type { PeerHashResult } from './peer-hash.js';
+import { HASH_REFUSALS, type PeerHashResult } from './peer-hash.js';
 import { describeHash, type StoreHash, type StoreHasher } from './store-hash.js';
 import { compactionVerdict, periodicSuspect, type Suspect } from './suspects.js';
+
+/** A check is overdue when three in a row have failed. This is the time for the third one itself. */
+const CHECK_MS_MAX = 10 * 60_000;
 
 export interface CorruptionCheckerParts {
   readonly self: MemberId;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly metrics: Metrics;
   readonly hasher: StoreHasher;
   /** Returns the hashes that the store computed during finished compactions, in ascending order of revision. */
   readonly compactionHashes: () => readonly KeyValueHash[];
@@ -24,7 +36,8 @@ export interface CorruptionCheckerParts {
   readonly askOthers: (revision: number) => Promise<readonly PeerHashResult[]>;
   readonly linearizableRead: () => Promise<void>;
   readonly proposer: Proposer;
-  readonly isLeader: () => boolean;
+  /** Returns the current term if this member is the leader, and undefined otherwise. */
+  readonly leaderTerm: () => Term | undefined;
   /** The interval between comparisons of the whole store's hash. 0 disables them. */
   readonly periodMs: number;
   /** The interval between comparisons of the hashes computed during compactions. 0 disables them. */
@@ -48,11 +61,8 @@ export class CorruptionChecker {
 
   start(): void {
     const { periodMs, compactionPeriodMs } = this.#parts;
-    if (periodMs !== 0) this.#full.every(periodMs, () => this.#asLeader(() => this.#checkAll()));
-    if (compactionPeriodMs === 0) return;
-    this.#compactions.every(compactionPeriodMs, () =>
-      this.#asLeader(() => this.#checkCompactions()),
-    );
+    this.#schedule(this.#full, periodMs, () => this.#checkAll());
+    this.#schedule(this.#compactions, compactionPeriodMs, () => this.#checkCompactions());
   }
 
   close(): void {
@@ -61,15 +71,24 @@ export class CorruptionChecker {
   }
 
   /**
-   * Runs a check if this member is the leader and no other check is running. A failure is logged, and the next period
-   * tries again.
+   * Runs a check in each period in which this member is the leader. The two checks do not wait for each other: if one period is a multiple
+   * of the other, the same check would always be skipped.
    */
-  #asLeader(check: () => Promise<void>): Promise<void> | undefined {
-    const { isLeader, logger } = this.#parts;
-    if (this.#full.isBusy || this.#compactions.isBusy || !isLeader()) return undefined;
-    return check().catch((error: unknown) => {
-      if (this.#full.isClosed) return;
-      logger.log('warn', 'failed to check hash KV', { error: errorOf(error).message });
+  #schedule(task: PeriodicTask, periodMs: number, check: () => Promise<void>): void {
+    if (periodMs === 0) return;
+    const { leaderTerm, logger } = this.#parts;
+    const deadline = new TaskDeadline('hash-check', this.#parts, leaderTerm);
+    task.every(periodMs, async () => {
+      if (leaderTerm() === undefined) return;
+      deadline.expectWithin(2 * periodMs + CHECK_MS_MAX);
+      try {
+        await check();
+        deadline.clear();
+      } catch (error) {
+        if (task.isClosed) return;
+        deadline.failed();
+        logger.log('warn', 'failed to check hash KV', { error: errorOf(error).message });
+      }
     });
   }
 
@@ -86,6 +105,7 @@ export class CorruptionChecker {
     logger.log('info', 'finished peer corruption check', {
       'number-of-peers-checked': peers.filter(({ type }) => type === 'hash').length,
     });
+    requireHash(peers);
   }
 
   /**
@@ -98,10 +118,12 @@ export class CorruptionChecker {
       ({ hashRevision }) => hashRevision > this.#checkedRevision,
     );
     let checked = 0;
+    const results: PeerHashResult[] = [];
     for (const own of unchecked.toReversed()) {
       const peers = await askOthers(own.hashRevision);
       if (peers.length === 0) continue;
       checked += 1;
+      results.push(...peers);
       const verdict = compactionVerdict(self, own, peers);
       if (verdict.type === 'undecided') continue;
       if (verdict.type === 'agreed') this.#checkedRevision = own.hashRevision;
@@ -109,6 +131,10 @@ export class CorruptionChecker {
       break;
     }
     logger.log('info', 'finished compaction hash check', { 'number-of-hashes-checked': checked });
+    // A member that has restarted has forgotten these hashes, which is no failure.
+    requireHash(
+      results.filter((each) => each.type === 'hash' || each.reason !== HASH_REFUSALS.compacted),
+    );
   }
 
   #alarm({ id, reason }: Suspect, own: Omit<StoreHash, 'revision'>): void {
@@ -121,4 +147,11 @@ export class CorruptionChecker {
       { applied: again, failed: again },
     );
   }
+}
+
+/** Throws if members were asked and none returned a hash, because such a check has compared nothing. */
+function requireHash(results: readonly PeerHashResult[]): void {
+  const [first] = results;
+  if (first?.type !== 'none' || results.some(({ type }) => type === 'hash')) return;
+  throw new Error(`no other member returned its hash: ${first.reason}`);
 }
