@@ -8,6 +8,7 @@ export interface Finding {
   readonly summary: string;
   readonly evidence: readonly string[];
   readonly command: string | null;
+  readonly task?: { readonly name: string; readonly cause: string };
 }
 
 export interface Report {

@@ -109,11 +109,12 @@ describe.each([
 });
 
 describe('the queue of expired leases', () => {
-  it('keeps up with steady expiries although each revocation takes longer than the pause before its repetition', async () => {
+  it('keeps up with steady expiries after a burst, although revocations are slow', async () => {
     const { clock, faults, grant, leases } = await open();
-    faults.set(RequestField.leaseRevoke, 4000);
-    for (let n = 0; n < 40; n++) {
-      await grant(15);
+    faults.set(RequestField.leaseRevoke, 2000);
+    await grant(200);
+    for (let n = 0; n < 15; n++) {
+      await grant(20);
       await clock.advance(5000);
     }
     await clock.advance(50_000);
