@@ -48,6 +48,7 @@ export function backupSource(
       const found = await hasher.hashAt(revision === store.revision ? 0 : revision);
       return typeof found === 'string' ? undefined : found;
     },
+    indexBytes: () => store.indexBytes,
     assertRoom: (bytes) => store.assertRoom(bytes),
   };
 }

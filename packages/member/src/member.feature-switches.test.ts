@@ -215,6 +215,22 @@ describe('disabling a feature', () => {
     expectPurged(member);
   });
 
+  it('discards entries again that are back in the WAL, but that the start had no memory for', async () => {
+    const member = await openAlone({
+      memory: () => ({ of: 'process', usedBytes: 80, limitBytes: 100 }),
+    });
+    await member.call(featuresService.disable, TIMES);
+    await member.clock.advance(PURGE_MS);
+    for (let n = 0; n < 3; n++) await member.call(kvService.put, put('k', 'v'.repeat(1_000_000)));
+    await member.stop();
+    for (const name of member.disk.list('/data/member/snap')) {
+      if (name.endsWith('.snap')) member.disk.remove(`/data/member/snap/${name}`);
+    }
+    await member.start();
+    await member.clock.advance(PURGE_MS);
+    expectPurged(member);
+  });
+
   it.each([0, 1, 2, 3, 4].map((step) => 250 * step))(
     'completes after a power loss %i ms later',
     async (ms) => {

@@ -42,11 +42,16 @@ import type {
   StoreImage,
   StoreWork,
 } from './api/options.js';
-import { PreparedStore, recoverVerified } from './copies/prepared-store.js';
+import {
+  fitsBeside,
+  PreparedStore,
+  recoverVerified,
+  verifyWithoutIndex,
+} from './copies/prepared-store.js';
 import { NewestView, PastView, RevisionPin } from './reads/read-view.js';
 import { raiseFormat } from './writes/raise-format.js';
 import { visitRecordSizes, type SizeVisitor } from './reads/record-sizes.js';
-import { recover, hasRecords } from './recovery/recovery.js';
+import { recover, hasRecords, restoreIndexNow } from './recovery/recovery.js';
 import { shrinkInSteps } from './maintenance/shrink.js';
 import { StoreScrub, type ScrubPass } from './maintenance/scrub.js';
 import { confStateKey, StoreCore } from './core/store-core.js';
@@ -125,6 +130,7 @@ export class MvccStore {
           leases = await recover(core, indexFile);
         } catch (error) {
           problem = indexFileProblem(error);
+          core.markClosed();
           core = new StoreCore(backend, limits, verify);
         }
       }
@@ -132,6 +138,7 @@ export class MvccStore {
       if (core.verify) core.index.verify();
       return new MvccStore(core, leases, indexFile, problem);
     } catch (error) {
+      core.markClosed();
       // Ignore an error from closing a damaged database. The caller needs the original reason why opening failed.
       await backend.close().catch(() => undefined);
       throw error;
@@ -208,6 +215,11 @@ export class MvccStore {
       cachedRecords: cache.entries + recent.count,
       pins: this.#core.pinCount,
     };
+  }
+
+  /** The memory that the key index takes, in bytes. */
+  get indexBytes(): number {
+    return this.#core.index.byteLength;
   }
 
   get work(): StoreWork {
@@ -751,13 +763,22 @@ export class MvccStore {
   /**
    * Prepares a database file received from another member for `install`: verifies every record and row, and builds its
    * key index. This store continues to serve meanwhile. Throws MvccError `corrupt`, `not-a-store` or `newer-schema`.
+   *
+   * If a second key index would take more than `spareBytes` of memory, `install` builds it after it has freed the first. That blocks the event
+   * loop for about as long as opening the store takes.
    */
-  async prepare(path: string, backend: Backend): Promise<PreparedStore> {
+  async prepare(
+    path: string,
+    backend: Backend,
+    spareBytes: number = Infinity,
+  ): Promise<PreparedStore> {
     const core = new StoreCore(backend, this.#core.limits, this.#core.verify);
     try {
       const { newestFormat } = this;
       if (core.format > newestFormat) throw newerFormatError(path, core.format, newestFormat);
-      const leases = await recoverVerified(core);
+      let leases: ReadonlyMap<Key, LeaseId> | undefined;
+      if (fitsBeside(this.#core, core, spareBytes)) leases = await recoverVerified(core);
+      else await verifyWithoutIndex(core);
       const { consistentIndex: index, term } = core.state;
       const confState = new Bucket(core, 'meta').get(confStateKey);
       return new PreparedStore(path, { index, term }, confState, core, leases);
@@ -794,9 +815,9 @@ export class MvccStore {
       core.work = this.#core.work;
       this.#core.markReplaced();
       this.#core = core;
+      this.#leases = prepared.lacksIndex === true ? restoreIndexNow(core) : leases;
       this.#newest = new NewestView(core);
       this.#compactor = new Compactor(core);
-      this.#leases = leases;
     } catch (error) {
       this.#core.poison(error);
       throw error;

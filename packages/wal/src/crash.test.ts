@@ -4,10 +4,13 @@
 // Promise: durable
 import { describe, expect, it } from 'vitest';
 import { describeRecovered, Driver, History } from '../test/model.js';
-import { create, entry, makeDisk, METADATA, open, state } from '../test/support.js';
+import { create, DIRECTORY, entry, makeDisk, METADATA, open, state } from '../test/support.js';
 import { PowerLoss, type CrashPolicy, type FaultyDisk } from './testing/index.js';
 import { seededRandom } from './testing/random.js';
 import { WalError } from './errors.js';
+import { StableLog } from './log-storage.js';
+import type { Recovered } from './options.js';
+import { readLog } from './read-log.js';
 
 const POLICIES: readonly CrashPolicy[] = ['none', 'all', 'sectors', 'prefix'];
 const STEPS = 14;
@@ -40,6 +43,23 @@ function isPowerLoss(error: unknown): boolean {
   return false;
 }
 
+/** An abridged recovery differs from the whole one only in the data of committed entries that are not needed. */
+function verifyAbridged(disk: FaultyDisk, history: History, whole: Recovered): void {
+  const isNeeded = ({ index }: { readonly index: number }): boolean => index % 3 === 0;
+  const appliedIndex = whole.snapshot.index + Math.ceil(whole.entries.length * 0.75);
+  const abridge = { appliedIndex, bytesMax: 0, isNeeded };
+  const found = readLog(DIRECTORY, { snapshots: history.files, fileSystem: disk, abridge });
+  const { index } = found.abridged ?? found.snapshot;
+  const indexMax = Math.min(appliedIndex, whole.hardState?.commit ?? 0);
+  expect(index).toBeLessThanOrEqual(indexMax);
+  expect(found.entries).toEqual(
+    whole.entries.map((one) =>
+      one.index > indexMax || isNeeded(one) ? one : { ...one, data: new Uint8Array(0) },
+    ),
+  );
+  expect(StableLog.fromRecovered(found).firstIndex()).toBe(index + 1);
+}
+
 async function verify(
   disk: FaultyDisk,
   history: History,
@@ -64,6 +84,7 @@ async function verify(
     );
   }
   expect(recovered.metadata).toEqual(METADATA);
+  verifyAbridged(disk, history, recovered);
   // The log that came back works: it takes more, and a second crash does not take away what was found.
   // As in Raft, a new leader's entry follows what is committed, and replaces what is not.
   const commit = recovered.hardState?.commit ?? 0;

@@ -2,6 +2,7 @@
 export { Wal } from './wal.js';
 export { SEGMENT_BYTES, UNSYNCED_BYTES_MAX } from './options.js';
 export type {
+  AbridgeOptions,
   OpenOptions,
   Recovered,
   SnapshotId,

@@ -39,14 +39,16 @@ export class StableLog implements LogStorage {
 
   /**
    * The log that was recovered. `confState` is the configuration as of the applied index; that of the snapshot if the
-   * application keeps none of its own.
+   * application keeps none of its own. Abridged entries count as compacted.
    */
   static fromRecovered(
     recovered: Recovered,
     confState: ConfState = recovered.snapshot.confState,
   ): StableLog {
-    const { hardState, snapshot, entries } = recovered;
-    return new StableLog(hardState ?? EMPTY_HARD_STATE, confState, snapshot, entries);
+    const { hardState, snapshot, entries, abridged } = recovered;
+    const count = (abridged ?? snapshot).index - snapshot.index;
+    const before = entries[count - 1] ?? snapshot;
+    return new StableLog(hardState ?? EMPTY_HARD_STATE, confState, before, entries.slice(count));
   }
 
   /** A new member's. */

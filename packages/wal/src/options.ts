@@ -31,6 +31,18 @@ export interface OpenOptions extends WalOptions {
    * is also recorded in the log at or below the commit index, else at the beginning of the log.
    */
   readonly snapshots?: readonly SnapshotId[];
+  /** Without this, the data of all entries after the snapshot are read into memory. */
+  readonly abridge?: AbridgeOptions | undefined;
+}
+
+/** Bounds the memory of a recovery: the oldest entries that are both committed and applied are returned with empty data. */
+export interface AbridgeOptions {
+  /** The last entry whose effects the application has stored. Later entries always keep their data. */
+  readonly appliedIndex: number;
+  /** Entries are abridged until the data of the remaining ones take at most this many bytes. */
+  readonly bytesMax: number;
+  /** Returns whether an entry must keep its data all the same. It is called in log order, and must not keep the entry. */
+  readonly isNeeded?: (entry: Entry) => boolean;
 }
 
 /** What one `append` makes durable. The bytes of entries are copied before `append` returns. */
@@ -64,6 +76,8 @@ export interface Recovered {
   readonly hardState: HardState | undefined;
   /** Entries after `snapshot`, consecutive. Those above `hardState.commit` may still be overwritten. */
   readonly entries: readonly Entry[];
+  /** Set if `OpenOptions.abridge` took effect. The entries up to `index` lack `bytes` of their data in all, and must not be applied or sent. */
+  readonly abridged?: { readonly index: LogIndex; readonly bytes: number };
   /** Where `entries` begin: the record of the snapshot chosen; index 0 for the beginning of the log. */
   readonly snapshot: SnapshotMeta;
   /** Set if the log records a committed snapshot after `snapshot`, which was not among the available ones. */

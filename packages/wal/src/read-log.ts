@@ -2,7 +2,7 @@
 import { listDirectory } from './file-io.js';
 import type { FileSystem } from './file-system.js';
 import { nodeFileSystem } from './node-file-system.js';
-import type { Recovered, SnapshotId } from './options.js';
+import type { AbridgeOptions, Recovered, SnapshotId } from './options.js';
 import { readContents } from './recovery.js';
 import { segmentsOf } from './segment-name.js';
 
@@ -12,10 +12,14 @@ import { segmentsOf } from './segment-name.js';
  */
 export function readLog(
   directory: string,
-  options: { readonly snapshots?: readonly SnapshotId[]; readonly fileSystem?: FileSystem } = {},
+  options: {
+    readonly snapshots?: readonly SnapshotId[];
+    readonly fileSystem?: FileSystem;
+    readonly abridge?: AbridgeOptions;
+  } = {},
 ): Recovered {
-  return readContents(options.fileSystem ?? nodeFileSystem, directory, options.snapshots ?? [])
-    .recovered;
+  const { fileSystem = nodeFileSystem, snapshots = [], abridge } = options;
+  return readContents(fileSystem, directory, snapshots, abridge).recovered;
 }
 
 /** Whether there is a log in `directory`; false also if there is no such directory. */

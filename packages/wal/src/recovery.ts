@@ -9,7 +9,7 @@ import { WalError } from './errors.js';
 import { listDirectory, withFile } from './file-io.js';
 import type { FileHandle, FileSystem } from './file-system.js';
 import { RecordType } from './record.js';
-import type { Recovered, SnapshotId } from './options.js';
+import type { AbridgeOptions, Recovered, SnapshotId } from './options.js';
 import { repairOf } from './repair.js';
 import { adviceOf, Replay, replayError } from './replay.js';
 import { formatSegmentName, segmentsOf, type SegmentId } from './segment-name.js';
@@ -48,6 +48,7 @@ export function readContents(
   fileSystem: FileSystem,
   directory: string,
   snapshots: readonly SnapshotId[],
+  abridge?: AbridgeOptions,
 ): LogContents {
   const segments = segmentsOf(listDirectory(fileSystem, directory));
   if (segments.length === 0)
@@ -57,7 +58,7 @@ export function readContents(
     if (first < 0) continue;
     const needed = segments.slice(first);
     checkSequence(directory, needed);
-    const contents = replayFrom(fileSystem, directory, needed, start);
+    const contents = replayFrom(fileSystem, directory, needed, new Replay(start, abridge));
     if (contents !== undefined) return { ...contents, segments };
   }
   const known = snapshots.map((snapshot) => snapshot.index).join(', ');
@@ -69,14 +70,13 @@ export function readContents(
   );
 }
 
-/** Undefined if `start` is not recorded, or above the commit index. */
+/** Undefined if the start of the replay is not recorded, or above the commit index. */
 function replayFrom(
   fileSystem: FileSystem,
   directory: string,
   segments: readonly SegmentId[],
-  start: SnapshotId,
+  replay: Replay,
 ): Omit<LogContents, 'segments'> | undefined {
-  const replay = new Replay(start);
   let tail: TailPosition | undefined;
   for (const id of segments) {
     const path = join(directory, formatSegmentName(id));
@@ -90,7 +90,7 @@ function replayFrom(
   if (problem !== undefined) throw replayError(problem, tail.path, tail.offset);
   const { snapshot, metadata } = replay;
   if (snapshot === undefined || metadata === undefined) return undefined;
-  const { hardState, entries, laterSnapshotIndex } = replay;
+  const { hardState, entries, laterSnapshotIndex, abridged } = replay;
   const repair = repairOf(tail, undefined);
   return {
     recovered: {
@@ -99,6 +99,7 @@ function replayFrom(
       entries,
       snapshot,
       repair,
+      ...(abridged && { abridged }),
       ...(laterSnapshotIndex !== undefined && { laterSnapshotIndex }),
     },
     tail,

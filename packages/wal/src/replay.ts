@@ -19,9 +19,9 @@ import type { Entry, HardState, LogIndex, SnapshotMeta, Term } from '@kv/raft';
 import { RaftError } from '@kv/raft';
 import { decodeEntry, decodeHardState } from '@kv/raft/codec';
 import { WalError, type WalErrorCode } from './errors.js';
-import type { SnapshotId } from './options.js';
+import type { AbridgeOptions, Recovered, SnapshotId } from './options.js';
 import { decodeSnapshotRecord } from './proto.js';
-import { Slab } from './slab.js';
+import { ReplayedEntries } from './replayed-entries.js';
 import { RecordType, type RecordBounds } from './record.js';
 
 /** A record that cannot be part of this log; the caller adds file and offset. */
@@ -37,8 +37,7 @@ export class ReplayProblem {
 
 export class Replay {
   readonly #start: SnapshotId;
-  readonly #entries: Entry[] = [];
-  readonly #slab: Slab = new Slab();
+  readonly #entries: ReplayedEntries;
   #metadata: Uint8Array | undefined;
   #hardState: HardState | undefined;
   /** The record of `start`, once seen. */
@@ -50,7 +49,8 @@ export class Replay {
   /** The lowest index of a snapshot record above `start`. */
   #laterIndex: LogIndex | undefined;
 
-  constructor(start: SnapshotId) {
+  constructor(start: SnapshotId, abridge?: AbridgeOptions) {
+    this.#entries = new ReplayedEntries(abridge);
     this.#start = start;
   }
 
@@ -63,7 +63,11 @@ export class Replay {
   }
 
   get entries(): readonly Entry[] {
-    return this.#entries;
+    return this.#entries.all;
+  }
+
+  get abridged(): Recovered['abridged'] {
+    return this.#entries.abridged;
   }
 
   /** The record of `start`, if it was found at or below the commit index. */
@@ -80,7 +84,7 @@ export class Replay {
 
   /** The last entry's index, or that of `start`. */
   get lastIndex(): LogIndex {
-    return this.#entries.at(-1)?.index ?? this.#start.index;
+    return this.entries.at(-1)?.index ?? this.#start.index;
   }
 
   /** Takes the next record; its data is copied where it is kept. */
@@ -145,26 +149,25 @@ export class Replay {
     }
     const offset = entry.index - this.#start.index - 1;
     if (offset < 0) {
-      this.#entries.length = 0;
+      this.#entries.truncate(0);
       this.#termAtStart = offset === -1 ? entry.term : undefined;
       return undefined;
     }
-    if (offset > this.#entries.length) {
+    if (offset > this.entries.length) {
       return new ReplayProblem('entry-gap', `entry ${entry.index} follows entry ${this.lastIndex}`);
     }
     // Before the record of a leader's snapshot `start`, the log may still be the one that it replaced.
     const settled = this.#found !== undefined && this.#replacement === undefined;
     const startTerm = settled ? this.#start.term : 0;
-    const previousTerm = this.#entries[offset - 1]?.term ?? startTerm;
+    const previousTerm = this.entries[offset - 1]?.term ?? startTerm;
     if (entry.term < previousTerm) {
       return new ReplayProblem(
         'corrupt',
         `entry ${entry.index} has term ${entry.term} after term ${previousTerm}`,
       );
     }
-    this.#entries.length = offset;
-    const { term, index, type } = entry;
-    this.#entries.push({ term, index, type, data: this.#slab.copy(entry.data) });
+    this.#entries.truncate(offset);
+    this.#entries.push(entry);
     return undefined;
   }
 
@@ -185,13 +188,14 @@ export class Replay {
     this.#hardState = state;
     const replacement = this.#replacement;
     if (replacement !== undefined && replacement.index <= state.commit) this.#adopt(replacement);
+    this.#entries.abridge(state.commit);
     return undefined;
   }
 
   /** The log begins at `replacement` now; false if that is not where this replay starts. */
   #adopt(replacement: SnapshotMeta): boolean {
     if (replacement.index !== this.#start.index) return false;
-    this.#entries.length = 0;
+    this.#entries.truncate(0);
     this.#replacement = undefined;
     return true;
   }
@@ -211,7 +215,7 @@ export class Replay {
     }
     if (meta.index === index) this.#found = meta;
     const known =
-      meta.index === index ? this.#termAtStart : this.#entries[meta.index - index - 1]?.term;
+      meta.index === index ? this.#termAtStart : this.entries[meta.index - index - 1]?.term;
     if (meta.index > 0 && known !== meta.term) this.#replacement = meta;
     return undefined;
   }

@@ -161,6 +161,7 @@ export class Wal implements AsyncDisposable {
       fileSystem,
       directory,
       options.snapshots ?? [],
+      options.abridge,
     );
     const repair = await repairTail(fileSystem, directory, tail);
     removeUnfinished(fileSystem, directory, listDirectory(fileSystem, directory));

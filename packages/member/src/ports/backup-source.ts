@@ -57,6 +57,8 @@ export interface BackupSource {
    * compacted.
    */
   hashAt(revision: number): Promise<BackedUpHash | undefined>;
+  /** Returns the memory that the store's key index takes. A restored copy of the store needs as much again. */
+  indexBytes?(): number;
   /** Rejects with MvccError `disk-full` if a file of this size would take disk space that the member needs. */
   assertRoom(bytes: number): Promise<void>;
 }

@@ -13,6 +13,7 @@ import type { ApplyObserver } from '../state/apply-observer.js';
 import { encodeV2Store } from '../state/v2-store.js';
 import { Applier, type ReplicatedState } from '../state/applier.js';
 import { handlesIdentity } from '../state/cluster-identity.js';
+import { spareBytesOf } from '../ports/memory.js';
 import type { Quota } from '../state/quota.js';
 import { NO_IDENTITY } from '../ports/cluster-identity.js';
 import { removedError } from '../ports/errors.js';
@@ -226,8 +227,9 @@ export class Replica {
         this.#loop.wake();
       },
     });
-    this.#snapshots = this.#makeSnapshots(storage, state, ports, listener);
-    this.retention = this.#makeRetention(config, ports);
+    this.#snapshots = this.#makeSnapshots(storage, state, quota, ports, listener);
+    this.retention = this.#makeRetention(config, quota, ports);
+    this.retention.recovered(storage.log, this.#node.applied);
     storage.log.snapshotFrom(() => this.#snapshot());
     const timing = {
       clock,
@@ -391,6 +393,7 @@ export class Replica {
   #makeSnapshots(
     { store, wal, dirs }: Storage,
     state: ReplicatedState,
+    quota: Quota,
     ports: ReplicaPorts,
     { exclusively }: ReplicaListener,
   ): SnapshotExchange {
@@ -414,7 +417,8 @@ export class Replica {
       },
       v2Store: () => encodeV2Store(state.membership),
       convert: importDatabase,
-      prepare: async (path) => store.prepare(path, await ports.openImage(path)),
+      prepare: async (path) =>
+        store.prepare(path, await ports.openImage(path), spareBytesOf(quota.memory)),
       assertRoom: (bytes) => store.assertRoom(bytes),
       deliver: (message) => {
         if (this.rollback.receiving(message) && this.conflicts.receiving(message))
@@ -439,11 +443,12 @@ export class Replica {
     return (type === 'MsgHeartbeat' || type === 'MsgApp') && message.term >= this.#node.term;
   }
 
-  #makeRetention(config: MemberConfig, { budget }: ReplicaPorts): LogRetention {
+  #makeRetention(config: MemberConfig, quota: Quota, { budget }: ReplicaPorts): LogRetention {
     return new LogRetention(
       {
         catchupEntries: config.snapshotCatchupEntries,
         budgetBytes: budget?.limitBytes,
+        isMemoryShort: () => quota.isMemoryShort,
         others: () => this.#membership.others(this.#memberId).map(({ id }) => id),
         isConnected: (id) => this.#peers.connectedSinceMs(id) !== undefined,
         takesSnapshots: (id) =>
@@ -584,9 +589,13 @@ export class Replica {
     this.#loop.start(follower);
   }
 
-  /** Frees the old entries that no member needs. Raft reads the log from the entry after the last that it knows to be applied. */
+  /** Frees the old entries that no member needs. */
   trimLog(): void {
-    const discardTo = this.retention.trimOld();
+    this.#discardLog(this.retention.trimOld());
+  }
+
+  /** Raft reads the log from the entry after the last that it knows to be applied. */
+  #discardLog(discardTo: LogIndex | undefined): void {
     if (discardTo !== undefined && discardTo <= this.#node.applied) this.#log.compact(discardTo);
   }
 
@@ -596,6 +605,7 @@ export class Replica {
     this.#lastTickMs = nowMs;
     this.#initialElection.tick(nowMs);
     this.retention.tick();
+    this.#discardLog(this.retention.trimExcess());
     this.#loop.tick();
     this.diskHandover.tick();
     this.proposer.tick(nowMs);

@@ -10,11 +10,18 @@
  *
  * A follower that can receive snapshots needs no old entries, since it can catch up from a snapshot and the entries
  * after it. For a follower that may be unable to, and for a backup that has not saved them yet, entries are kept up to
- * a higher limit.
+ * a higher limit, but only while the member has memory to spare. They must not be the reason for a NOSPACE alarm.
  *
  * While all members are connected, none needs old entries, so `trimOld` frees their memory. The WAL keeps them all the same.
  */
-import { toIndex, type ConfState, type LogIndex, type ProgressStatus, type Term } from '@kv/raft';
+import {
+  toIndex,
+  type ConfState,
+  type LogIndex,
+  type LogStorage,
+  type ProgressStatus,
+  type Term,
+} from '@kv/raft';
 import type { MemberId } from '../ports/ids.js';
 
 /**
@@ -30,7 +37,7 @@ const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const HELD_ENTRIES_MAX = 1_000_000;
 
 /** `trimOld` leaves this much, so that a new member of a small cluster can be sent the log instead of a snapshot. */
-const KEPT_BYTES_MIN: number = 2 * 1024 * 1024;
+export const KEPT_BYTES_MIN: number = 2 * 1024 * 1024;
 
 /** A snapshot mark, a remembered point at which the log can be cut, is set after this many entries or bytes. */
 const MARK_ENTRIES = 500;
@@ -40,6 +47,9 @@ const MARK_BYTES: number = 8 * 1024 * 1024;
  * is dropped. This many marks span more entries than are ever retained.
  */
 const MARKS_MAX = 4096;
+
+/** The entries that a start has read are freed in batches of this size. */
+const RECOVERED_BATCH_BYTES: number = 64 * 1024;
 
 const NO_ENTRY: LogIndex = toIndex(Number.MAX_SAFE_INTEGER);
 const EVERY_ENTRY: LogIndex = toIndex(0);
@@ -65,6 +75,8 @@ export interface LogRetentionParts {
    * process keeps fewer entries.
    */
   readonly budgetBytes?: number | undefined;
+  /** Returns whether the member is about to refuse data for lack of memory. */
+  readonly isMemoryShort?: () => boolean;
   /** Returns the ids of all other members. */
   readonly others: () => readonly MemberId[];
   readonly isConnected: (id: MemberId) => boolean;
@@ -116,6 +128,18 @@ export class LogRetention {
   constructor(parts: LogRetentionParts, applied: AppliedPoint) {
     this.#parts = parts;
     this.#applied = applied;
+  }
+
+  /** Records the entries that the start has read into `log` and that Raft counts as applied, so that they are freed like any others. */
+  recovered(log: Pick<LogStorage, 'firstIndex' | 'entries'>, applied: LogIndex): void {
+    for (let from = log.firstIndex(); from <= applied;) {
+      const entries = log.entries(from, toIndex(applied + 1), RECOVERED_BATCH_BYTES);
+      const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
+      from = toIndex(from + entries.length);
+      this.#add({ lastIndex: toIndex(from - 1), entries: entries.length, bytes });
+      // Until the first tick, it is unknown which member needs them.
+      this.#laggingFrom = EVERY_ENTRY;
+    }
   }
 
   /**
@@ -183,9 +207,12 @@ export class LogRetention {
       if (this.#marks.length === MARKS_MAX) this.#marks.shift();
       this.#marks.push({ ...last, confState: this.#parts.confState() });
     }
-    this.#batches.push({ lastIndex: last.index, entries, bytes });
-    this.#entries += entries;
-    this.#bytes += bytes;
+    this.#add({ lastIndex: last.index, entries, bytes });
+    return this.trimExcess();
+  }
+
+  /** Gives up the entries beyond the limits, which can fall while nothing is applied. Returns the same as `applied`. */
+  trimExcess(): LogIndex | undefined {
     return this.#isOverBound() ? this.#trim(this.#neededFrom()) : undefined;
   }
 
@@ -236,15 +263,24 @@ export class LogRetention {
     return toIndex(Math.min(this.#laggingFrom, heldFrom, backupFrom, this.#repairFrom));
   }
 
+  #add(batch: RetainedBatch): void {
+    this.#batches.push(batch);
+    this.#entries += batch.entries;
+    this.#bytes += batch.bytes;
+  }
+
+  get #keptBytesMax(): number {
+    return Math.min(KEPT_BYTES_MAX, (this.#parts.budgetBytes ?? Infinity) / 8);
+  }
+
   #isOverBound(): boolean {
-    const { catchupEntries, budgetBytes = Infinity } = this.#parts;
-    return (
-      this.#entries > catchupEntries || this.#bytes > Math.min(KEPT_BYTES_MAX, budgetBytes / 8)
-    );
+    return this.#entries > this.#parts.catchupEntries || this.#bytes > this.#keptBytesMax;
   }
 
   #trim(neededFrom: LogIndex): LogIndex | undefined {
-    const heldBytesMax = Math.min(HELD_BYTES_MAX, this.#parts.budgetBytes ?? Infinity);
+    const { budgetBytes = Infinity, isMemoryShort } = this.#parts;
+    const heldBytesMax =
+      isMemoryShort?.() === true ? this.#keptBytesMax : Math.min(HELD_BYTES_MAX, budgetBytes);
     return this.#dropWhile(({ lastIndex }) => {
       const fits = this.#bytes <= heldBytesMax && this.#entries <= HELD_ENTRIES_MAX;
       return this.#isOverBound() && !(fits && lastIndex >= neededFrom);

@@ -10,8 +10,9 @@ import { hexOf, type Logger } from '@kv/base';
 import { defaultMvccLimits, findUnreadableCompression, MvccStore, type Backend } from '@kv/mvcc';
 import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
 import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
-import { toIndex } from '@kv/raft';
+import { toIndex, type Entry } from '@kv/raft';
 import { confStateOf } from '../state/conf-state.js';
+import { abridgeOptionsOf, outlineOf } from './abridged-log.js';
 import { compactionPace } from './compaction-pace.js';
 import { dataDirOf, type DataDir } from './data-dir.js';
 import type { Joining } from '../ports/bootstrap-network.js';
@@ -34,6 +35,7 @@ import { reconcileMembership } from './reconcile-membership.js';
 import { dropIdentity, syncIfWithoutIdentity } from './stored-identity.js';
 import { DamageError, MemberError, removedError } from '../ports/errors.js';
 import type { MemberConfig } from '../ports/member-config.js';
+import { spareBytesOf, type MemoryGauge } from '../ports/memory.js';
 import { receivedName, removeReceived } from '../snapshots/snapshot-inbox.js';
 
 const INDEX_FILE = 'key-index';
@@ -57,6 +59,7 @@ export interface StoragePorts {
    * smaller record cache.
    */
   readonly budget: { readonly limitBytes: number };
+  readonly memory?: MemoryGauge;
   /** Locks the WAL directory against use by other members. */
   lockLog(directory: string): Lock;
   /** Opens the database file. Fails if another process has it open. */
@@ -72,6 +75,8 @@ export interface StoragePorts {
 export interface RecoveredSummary extends Pick<Recovered, 'hardState' | 'snapshot'> {
   readonly entriesCount: number;
   readonly entriesBytes: number;
+  /** What remains of the entries between `snapshot` and `Storage.log`, if they did not fit into memory. See `abridged-log.ts`. */
+  readonly outline?: readonly Entry[];
 }
 
 export interface Storage {
@@ -166,9 +171,18 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
         : found;
       await syncIfWithoutIdentity(store);
       const log = StableLog.fromRecovered(recovered, confStateOf(stored.members()));
-      const { hardState, snapshot, entries } = recovered;
-      const entriesBytes = entries.reduce((bytes, { data }) => bytes + data.length, 0);
-      const summary = { hardState, snapshot, entriesCount: entries.length, entriesBytes };
+      const { hardState, snapshot, entries, abridged } = recovered;
+      const entriesBytes = entries.reduce(
+        (bytes, { data }) => bytes + data.length,
+        abridged?.bytes ?? 0,
+      );
+      const summary = {
+        hardState,
+        snapshot,
+        entriesCount: entries.length,
+        entriesBytes,
+        outline: outlineOf(recovered),
+      };
       return { dirs, identity, store, wal, logLock, log, recovered: summary, introduced };
     } catch (error) {
       await wal.close();
@@ -200,7 +214,8 @@ async function finishInstall(
   }
   removeReceived(fileSystem, snapDir, index);
   const path = join(snapDir, name);
-  await store.install(await store.prepare(path, await ports.openImage(path)));
+  const spareBytes = spareBytesOf(ports.memory?.());
+  await store.install(await store.prepare(path, await ports.openImage(path), spareBytes));
   logger.log('info', 'finished installing a snapshot from another member', {
     'snapshot-index': index,
     revision: store.revision,
@@ -252,7 +267,8 @@ async function openLog(
   for (const { file, reason } of rejected) {
     logger.log('warn', 'set a damaged snapshot file aside', { path: file, error: reason });
   }
-  const opened = await Wal.open(dirs.walDir, { ...options, snapshots });
+  const abridge = abridgeOptionsOf(store, ports.memory?.());
+  const opened = await Wal.open(dirs.walDir, { ...options, snapshots, abridge });
   const { repair, entries, snapshot, metadata } = opened.recovered;
   if (repair !== undefined) {
     logger.log(

@@ -2,7 +2,7 @@
  * Limits the size of the store, both on disk and in memory. The quota is checked before a request is proposed, and
  * again when its entry is applied.
  */
-import type { MemoryGauge, MemoryUse } from '../ports/memory.js';
+import { MEMORY_PART_MAX, type MemoryGauge, type MemoryUse } from '../ports/memory.js';
 import type { Command } from '../requests/command.js';
 import { costBytesOf } from './quota-cost.js';
 
@@ -15,11 +15,8 @@ const NEAR_BYTES: number = 256 * 1024 * 1024;
 /** The quota that applies when the configured value is 0. */
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 
-/**
- * The fraction of the memory limit above which the member refuses new data. The remainder is reserved for deletions,
- * compactions and reads.
- */
-const MEMORY_PART_MAX = 0.8;
+/** From this part of the level at which new data are refused, the member gives up memory that it can do without. */
+const SHORT_PART = 0.95;
 
 export class Quota {
   /** How far the store may exceed its quota, because `--autopilot` is about to remove that much history. */
@@ -75,6 +72,10 @@ export class Quota {
   get memoryPart(): number {
     const use = this.#memory;
     return use === undefined ? 0 : use.usedBytes / (MEMORY_PART_MAX * use.limitBytes);
+  }
+
+  get isMemoryShort(): boolean {
+    return this.memoryPart > SHORT_PART;
   }
 
   /** The memory usage at the last tick. Undefined before the first tick, and without a memory gauge. */

@@ -1,10 +1,10 @@
 /**
- * A database received from another member that has been verified and indexed, and is ready to replace the running
+ * A database received from another member that has been verified, and is ready to replace the running
  * store.
  */
 import type { Key, LeaseId } from '../model.js';
 import type { ConsistentIndex } from '../api/options.js';
-import { hasRecords, recover, runWithYields } from '../recovery/recovery.js';
+import { hasRecords, recover, recoverState, runWithYields } from '../recovery/recovery.js';
 import type { StoreCore } from '../core/store-core.js';
 import { fullCheck } from './store-image.js';
 import { verifyRecords } from '../state/verification.js';
@@ -35,6 +35,22 @@ export async function recoverVerified(core: StoreCore): Promise<Map<Key, LeaseId
   }
 }
 
+/** Like `recoverVerified`, but with little memory: it builds no key index, and starts no thread. */
+export async function verifyWithoutIndex(core: StoreCore): Promise<void> {
+  await recoverState(core);
+  await runWithYields(verifyRecords(core.backend, core.state));
+}
+
+/** An index below this part of the spare memory says little about the size of the next one, and freeing it first would gain little. */
+const SMALL_INDEX_PART: number = 1 / 8;
+
+/** Whether the key index of `received` should be built while that of `own` still exists. Its size is estimated from the numbers of records. */
+export function fitsBeside(own: StoreCore, received: StoreCore, spareBytes: number): boolean {
+  const { byteLength } = own.index;
+  if (byteLength <= SMALL_INDEX_PART * spareBytes) return true;
+  return !hasRecords(received, (own.state.records.count * spareBytes) / byteLength);
+}
+
 export class PreparedStore {
   /** The path of the database file. */
   readonly path: string;
@@ -46,18 +62,21 @@ export class PreparedStore {
    */
   readonly core: StoreCore;
   readonly leases: ReadonlyMap<Key, LeaseId>;
+  /** True if the key index and `leases` are still empty, so that `install` has to build them. */
+  readonly lacksIndex?: boolean;
 
   constructor(
     path: string,
     consistentIndex: ConsistentIndex,
     confState: Uint8Array | undefined,
     core: StoreCore,
-    leases: ReadonlyMap<Key, LeaseId>,
+    leases: ReadonlyMap<Key, LeaseId> | undefined,
   ) {
     this.path = path;
     this.consistentIndex = consistentIndex;
     this.confState = confState;
     this.core = core;
-    this.leases = leases;
+    this.leases = leases ?? new Map();
+    this.lacksIndex = leases === undefined;
   }
 }

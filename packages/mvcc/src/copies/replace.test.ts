@@ -43,8 +43,12 @@ async function copyOf(store: MvccStore, beside: string): Promise<string> {
   return `${beside}.received`;
 }
 
-async function prepare(store: MvccStore, file: string): Promise<PreparedStore> {
-  return store.prepare(file, await SqliteBackend.open(file, { locked: false }));
+async function prepare(
+  store: MvccStore,
+  file: string,
+  spareBytes?: number,
+): Promise<PreparedStore> {
+  return store.prepare(file, await SqliteBackend.open(file, { locked: false }), spareBytes);
 }
 
 /** Creates a store with five entries and, next to it, the copy of a store with nine. */
@@ -94,6 +98,27 @@ describe('a store that is replaced', () => {
     expect(again.consistentIndex.index).toBe(12);
     expect(again.verify()).toEqual([]);
     await again.close();
+  });
+
+  it('never has two key indexes if the memory is short', async () => {
+    const { store, file } = await pair();
+    expect((await prepare(store, file, 2 * store.indexBytes)).core.index.keys).toBe(9);
+    const prepared = await prepare(store, file, 1.5 * store.indexBytes);
+    expect(prepared.core.index.keys).toBe(0);
+    await store.install(prepared);
+    expect(summary(store.readNewest())).toContain('key-9=v@10');
+    expect(store.takeRecoveredLeases().size).toBe(9);
+    expect(store.verify()).toEqual([]);
+    await store.close();
+    expect(store.indexBytes).toBe(0);
+  });
+
+  it('refuses a damaged record also if the memory is short', async () => {
+    const { store, file } = await pair();
+    writeFileSync(file, readFileSync(file, 'latin1').replaceAll('key-7', 'kex-7'), 'latin1');
+    await expect(prepare(store, file, 0)).rejects.toMatchObject({ code: 'corrupt' });
+    expect(store.revision).toBe(6);
+    await store.close();
   });
 
   it('ends reads that are under way with `replaced`: their place means nothing any more', async () => {

@@ -137,10 +137,12 @@ export class StoreCore {
       `${this.backend.name}: the store was replaced by a snapshot. Read again`,
     );
     this.cache.clear();
+    this.index.free(this.failure);
   }
 
   markClosed(): void {
     this.failure = new MvccError('closed', `${this.backend.name}: the store is closed`);
+    this.index.free(this.failure);
     this.recent.clear();
     this.cache.clear();
   }

@@ -107,6 +107,7 @@ export class BlockPool {
   /** The units of all slabs that are not being drained, by the size of their blocks. */
   readonly #unitsByBlock = new Map<number, number>();
   #units = 0;
+  #freedBecause: Error | undefined;
 
   /** The total size of all slabs in bytes, including their unused space. */
   get byteLength(): number {
@@ -116,8 +117,19 @@ export class BlockPool {
   /** Returns the slab that contains a block. The block's contents are meaningless once it has been released. */
   slab(address: number): Slab {
     const slab = this.#slabs[address >>> SLAB_BITS];
-    if (slab === undefined) invariant(false, 'a block is used before it is released', { address });
-    return slab;
+    return slab ?? this.#throwMissing(address);
+  }
+
+  #throwMissing(address: number): never {
+    if (this.#freedBecause !== undefined) throw this.#freedBecause;
+    invariant(false, 'a block is used before it is released', { address });
+  }
+
+  /** Frees all blocks at once. Any later access to one of them throws `reason`. */
+  free(reason: Error): void {
+    this.#freedBecause = reason;
+    this.#open.length = 0;
+    for (const slab of this.#slabs) if (slab !== undefined) this.#dropSlab(slab);
   }
 
   /** Allocates a block of at least `bytes` and returns its address. Its contents are not initialized. */

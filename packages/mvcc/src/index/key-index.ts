@@ -69,6 +69,11 @@ export class KeyIndex {
     return this.#pool.byteLength;
   }
 
+  /** Frees the index without waiting for a garbage collection, because its successor may need the memory. Later lookups throw `reason`. */
+  free(reason: Error): void {
+    this.#pool.free(reason);
+  }
+
   /** Returns the entry of a key (the number that identifies it in the index), or 0 if the key is not in the index. */
   find(key: Key): number {
     return this.#tree.locate(key);

@@ -25,6 +25,11 @@ const BYTES_PER_SCAN = 1024 * 1024;
  * error then says nothing about the store, and the caller must try again without the file, on a new `core`.
  */
 export async function recover(core: StoreCore, indexFile?: string): Promise<Map<Key, LeaseId>> {
+  return (await recoverState(core)) === 'new' ? new Map() : restoreIndex(core, indexFile);
+}
+
+/** Loads and verifies everything but the records, and leaves the key index empty. */
+export async function recoverState(core: StoreCore): Promise<'new' | 'loaded'> {
   const { format, newestFormat } = core;
   if (format > newestFormat) throw newerFormatError(core.backend.name, format, newestFormat);
   const stored = core.backend.readRow(STATE_BUCKET, stateKey);
@@ -40,14 +45,14 @@ export async function recover(core: StoreCore, indexFile?: string): Promise<Map<
     if (format >= revisionTimesFormat) core.state.times = new Digest();
     core.transact(() => undefined);
     core.commitGroup();
-    return new Map();
+    return 'new';
   }
   core.state = StoreState.decode(stored, core.backend.name);
   verifyBuckets(core.backend, core.state, (bucket, key) => {
     core.content.addRow(bucket, key);
   });
   await runWithYields(core.times.load());
-  return restoreIndex(core, indexFile);
+  return 'loaded';
 }
 
 /** Whether the store has at least `count` records. It is false if the state row is unreadable, which `recover` then reports. */
@@ -64,7 +69,6 @@ async function restoreIndex(core: StoreCore, indexFile?: string): Promise<Map<Ke
   const found = new Digest();
   const position = { after: 0, main: 0 };
   const { backend, state } = core;
-  const head = new HeadReader();
   if (indexFile !== undefined) {
     const saved = await loadIndexFile(core, indexFile, leases);
     core.savedIndex = saved;
@@ -77,15 +81,47 @@ async function restoreIndex(core: StoreCore, indexFile?: string): Promise<Map<Ke
       ? undefined
       : backend.headsAhead?.(position.after + 1, HEADS_PER_SCAN, BYTES_PER_SCAN);
   for await (const bytes of ahead ?? scannedHeads(backend, position)) {
-    const run = new JoinedRun(head, bytes, false, position.after, backend.name);
-    try {
-      restoreRun(core, run, bytes, position, { found, leases });
-    } catch (error) {
-      // A buffer of records is verified only once it has been read to its end, so a damaged record may have caused this
-      // error. If so, report the damage instead.
-      throw run.problem() ?? error;
-    }
+    restoreHeads(core, bytes, position, { found, leases });
   }
+  assertComplete(core, found, position);
+  return leases;
+}
+
+/** Builds the key index after `recoverState`, and blocks the event loop until it is done. Returns the same as `recover`. */
+export function restoreIndexNow(core: StoreCore): Map<Key, LeaseId> {
+  const gathered = { found: new Digest(), leases: new Map<Key, LeaseId>() };
+  const position = { after: 0, main: 0 };
+  for (;;) {
+    const bytes = core.backend.scanHeads(position.after + 1, HEADS_PER_SCAN, BYTES_PER_SCAN);
+    if (bytes.length === 0) break;
+    restoreHeads(core, bytes, position, gathered);
+  }
+  assertComplete(core, gathered.found, position);
+  return gathered.leases;
+}
+
+function restoreHeads(
+  core: StoreCore,
+  bytes: Uint8Array,
+  position: { after: number; main: number },
+  gathered: Gathered,
+): void {
+  const run = new JoinedRun(new HeadReader(), bytes, false, position.after, core.backend.name);
+  try {
+    restoreRun(core, run, bytes, position, gathered);
+  } catch (error) {
+    // A buffer of records is verified only once it has been read to its end, so a damaged record may have caused this
+    // error. If so, report the damage instead.
+    throw run.problem() ?? error;
+  }
+}
+
+function assertComplete(
+  core: StoreCore,
+  found: Digest,
+  position: { readonly after: number },
+): void {
+  const { state } = core;
   if (!found.equals(state.records) || position.after >= state.nextSeq) {
     throw corruptError(
       core.backend.name,
@@ -93,7 +129,6 @@ async function restoreIndex(core: StoreCore, indexFile?: string): Promise<Map<Ke
         `${state.nextSeq} were written, or other ones`,
     );
   }
-  return leases;
 }
 
 /** Reads all records without their values, and yields to the event loop after each scan. */

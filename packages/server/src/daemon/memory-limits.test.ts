@@ -19,6 +19,7 @@ it('the heap is the bound of a process with many objects, the container that of 
     of: 'heap',
     usedBytes: 900 * MIB,
     limitBytes: 1000 * MIB,
+    process: { usedBytes: 1064 * MIB, limitBytes: 2000 * MIB },
   });
   expect(nearestLimit({ ...limits, heapBytes: 36 * MIB, externalBytes: 1600 * MIB })).toEqual({
     of: 'process',

@@ -28,10 +28,13 @@ export interface MemoryReading {
 /** Returns the use and the limit of the heap or of the whole process, whichever is closer to its limit. */
 export function nearestLimit(reading: MemoryReading): MemoryUse {
   const { heapBytes, heapLimitBytes, externalBytes, processLimitBytes } = reading;
-  const processBytes = heapBytes + externalBytes + OTHER_BYTES;
-  return heapBytes / heapLimitBytes > processBytes / processLimitBytes
-    ? { of: 'heap', usedBytes: heapBytes, limitBytes: heapLimitBytes }
-    : { of: 'process', usedBytes: processBytes, limitBytes: processLimitBytes };
+  const process = {
+    usedBytes: heapBytes + externalBytes + OTHER_BYTES,
+    limitBytes: processLimitBytes,
+  };
+  return heapBytes / heapLimitBytes > process.usedBytes / process.limitBytes
+    ? { of: 'heap', usedBytes: heapBytes, limitBytes: heapLimitBytes, process }
+    : { of: 'process', ...process };
 }
 
 /**

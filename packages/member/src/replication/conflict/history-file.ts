@@ -27,6 +27,7 @@ export class HistoryFile {
     this.#file = new NoteFile({ ...ports, path, identity, subject: 'the commit history' });
     const saved = CommitHistory.decode(this.#file.read() ?? '');
     this.history.restart(recovered.snapshot, saved);
+    this.history.append(recovered.outline ?? []);
     // The commit index is not synced on its own, so the store may know of more committed entries than the WAL does.
     const applied = store.consistentIndex;
     const isInLog = log.term(toIndex(applied.index)) === applied.term;

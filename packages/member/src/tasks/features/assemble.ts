@@ -54,6 +54,7 @@ export function assembleFeatures(context: MemberContext): FeatureParts {
     members: () => state.membership.members(),
     store,
     log: storage.log,
+    outline: storage.recovered.outline,
     replica,
     snapshotter: context.snapshotter,
     peers,

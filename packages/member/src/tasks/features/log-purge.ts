@@ -13,7 +13,7 @@
  */
 import { bufferOver, hexOf, PeriodicTask, type Clock } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
-import { toIndex, type LogIndex } from '@kv/raft';
+import { toIndex, type Entry, type LogIndex } from '@kv/raft';
 import type { StableLog } from '@kv/wal';
 import type { MemberId } from '../../ports/ids.js';
 import type { MemberRecord } from '../../ports/member-record.js';
@@ -51,6 +51,8 @@ export interface LogPurgeParts {
   readonly members: () => readonly MemberRecord[];
   readonly store: MvccStore;
   readonly log: StableLog;
+  /** Has the entries of disabled features that are in the WAL, but that the start has left out of `log`. */
+  readonly outline?: readonly Entry[] | undefined;
   readonly replica: Replica;
   readonly snapshotter: Pick<Snapshotter, 'recordedIndex' | 'snapshotAt'>;
   readonly peers: PeerTransport;
@@ -275,21 +277,26 @@ export class LogPurge {
    * if there is none. It also notes the features that such entries name.
    */
   #findLastEntry(enabled: readonly string[]): number {
-    const { log, store } = this.#parts;
-    const end = toIndex(store.consistentIndex.index + 1);
     let found = 0;
-    for (let from = log.firstIndex(); from < end;) {
-      const entries = log.entries(from, end, SCAN_BYTES_MAX);
-      for (const entry of entries) {
-        const feature = featureOfEntry(entry);
-        if (feature === undefined || enabled.includes(feature.name)) continue;
-        found = entry.index;
-        const command = decodeCommand(bufferOver(entry.data));
-        this.#named.add(command.type === 'featureSwitch' ? command.name : feature.name);
-      }
-      from = toIndex(from + entries.length);
+    for (const entry of this.#appliedEntries()) {
+      const feature = featureOfEntry(entry);
+      if (feature === undefined || enabled.includes(feature.name)) continue;
+      found = entry.index;
+      const command = decodeCommand(bufferOver(entry.data));
+      this.#named.add(command.type === 'featureSwitch' ? command.name : feature.name);
     }
     return found;
+  }
+
+  *#appliedEntries(): Generator<Entry, void> {
+    const { log, store, outline = [] } = this.#parts;
+    yield* outline;
+    const end = toIndex(store.consistentIndex.index + 1);
+    for (let from = log.firstIndex(); from < end;) {
+      const entries = log.entries(from, end, SCAN_BYTES_MAX);
+      yield* entries;
+      from = toIndex(from + entries.length);
+    }
   }
 }
 

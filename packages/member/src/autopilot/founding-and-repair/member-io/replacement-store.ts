@@ -10,6 +10,7 @@ import { loadSnapshots, saveSnapshotFile, Wal } from '@kv/wal';
 import type { ResolvedPorts } from '../../../member-ports.js';
 import type { MemberConfig } from '../../../ports/member-config.js';
 import { receivedName, RECEIVING } from '../../../snapshots/snapshot-inbox.js';
+import { WITHOUT_DATA } from '../../../startup/abridged-log.js';
 import type { DataDir } from '../../../startup/data-dir.js';
 import { confStateOf } from '../../../state/conf-state.js';
 import { Membership } from '../../../state/membership.js';
@@ -118,7 +119,7 @@ export async function recordStore(
 ): Promise<void> {
   const { snapshots } = await loadSnapshots(snapDir, fileSystem);
   const options = { fileSystem, fsync: !unsafeNoFsync, segmentBytes: walSegmentBytes, snapshots };
-  const opened = await Wal.open(walDir, options);
+  const opened = await Wal.open(walDir, { ...options, abridge: WITHOUT_DATA });
   await using wal = opened.wal;
   const own = opened.recovered.hardState;
   const kept = own !== undefined && own.term >= term ? own : { term: toTerm(term), vote: NONE };

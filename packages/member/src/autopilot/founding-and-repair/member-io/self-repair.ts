@@ -6,6 +6,7 @@ import type { Joining } from '../../../ports/bootstrap-network.js';
 import { DamageError, MemberError } from '../../../ports/errors.js';
 import type { MemberConfig } from '../../../ports/member-config.js';
 import { ConflictFile } from '../../../tasks/integrity/conflict-file.js';
+import { WITHOUT_DATA } from '../../../startup/abridged-log.js';
 import { dataDirOf, type DataDir } from '../../../startup/data-dir.js';
 import { decodeIdentity, type Identity } from '../../../startup/founding.js';
 import {
@@ -194,7 +195,9 @@ export class SelfRepair {
     const { snapDir, walDir } = this.#dirs;
     try {
       const { snapshots } = await loadSnapshots(snapDir, fileSystem);
-      return decodeIdentity(readLog(walDir, { snapshots, fileSystem }).metadata);
+      return decodeIdentity(
+        readLog(walDir, { snapshots, fileSystem, abridge: WITHOUT_DATA }).metadata,
+      );
     } catch (error) {
       const isMissing = error instanceof Error && 'code' in error && error.code === 'not-found';
       if (isMissing || lostIn(error) === 'log') return undefined;
