@@ -40,14 +40,13 @@ import {
 } from './status.js';
 import type { BackupTarget } from './target/target.js';
 import { Upkeep } from './upkeep.js';
+import type { MemoryGuardParts } from './verification/memory-guard.js';
 import { lastVerificationOf, type RunVerification } from './verification/scheduler.js';
 
 export type { BackupSettings };
 
-export interface BackupParts extends Pick<
-  ListingParts,
-  'runListingJob' | 'outlines' | 'recentFiles'
-> {
+export interface BackupParts
+  extends MemoryGuardParts, Pick<ListingParts, 'runListingJob' | 'outlines' | 'recentFiles'> {
   readonly source: BackupSource;
   readonly target: BackupTarget;
   readonly settings: BackupSettings;

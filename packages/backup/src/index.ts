@@ -39,6 +39,8 @@ export type { BackupTarget, ScanRange, StoredFile } from './target/target.js';
 export { recordVerification } from './verification/record.js';
 export { runTrial } from './verification/restore-and-hash.js';
 export type { TrialResult, TrialTask } from './verification/restore-and-hash.js';
+export { attemptFile, type AttemptNote } from './verification/attempt-note.js';
+export type { MemoryGuardParts } from './verification/memory-guard.js';
 export { listInThread, tryOutInThread } from './verification/run-in-thread.js';
 export type { TrialPlace } from './verification/run-in-thread.js';
 export { checkFiles, checkHistory } from './check-files.js';

@@ -104,6 +104,7 @@ export class Upkeep {
     this.#busySinceMs = undefined;
     this.#deadline.clear();
     this.#expiry.resign();
+    this.#verifications.resign();
   }
 
   /** Prepares the last rounds: a failed full backup is retried at once, and no further verification begins. */

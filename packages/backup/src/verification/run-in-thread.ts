@@ -14,6 +14,9 @@ import type { ListingTask, ThreadTask } from './thread.js';
 /** The disk space needed, as a multiple of the full backup's size: the downloaded backup, the scratch store and SQLite's auxiliary files. */
 const SCRATCH_PER_BACKUP_BYTE = 3;
 
+/** Both jobs make much short-lived garbage, for which V8 would otherwise grow the young generation by tens of mebibytes. */
+const THREAD_LIMITS = { maxYoungGenerationSizeMb: 12 };
+
 /** Where a restore verification reads the backup, and where it builds its scratch store. */
 export interface TrialPlace extends TargetPlace {
   /** A scratch folder that is used for nothing else. Its files are emptied before and after each verification. */
@@ -35,15 +38,15 @@ export function tryOutInThread(
       // The module is resolved by its package name, because a worker thread runs compiled code only.
       const module = createRequire(import.meta.url).resolve('@kv/backup/trial-thread');
       const name = 'the verification thread';
-      return await runJob<TrialResult>({ module, name, errorClasses: [BackupError], signal }, task);
+      return await runJob<TrialResult>(
+        { module, name, resourceLimits: THREAD_LIMITS, errorClasses: [BackupError], signal },
+        task,
+      );
     } finally {
       await emptyScratch(folder);
     }
   };
 }
-
-/** A listing makes only short-lived garbage, for which V8 would otherwise grow the young generation by tens of mebibytes. */
-const LISTING_LIMITS = { maxYoungGenerationSizeMb: 12 };
 
 /** Returns the function for `BackupParts.runListingJob`, which runs each job in a new worker thread. */
 export function listInThread({ address, below, isIsolated }: TargetPlace): RunListingJob {
@@ -51,6 +54,6 @@ export function listInThread({ address, below, isIsolated }: TargetPlace): RunLi
     const task: ListingTask = { job, address, below, isIsolated };
     const module = createRequire(import.meta.url).resolve('@kv/backup/trial-thread');
     const name = 'the thread that lists the backup';
-    return runJob({ module, name, resourceLimits: LISTING_LIMITS, signal }, task);
+    return runJob({ module, name, resourceLimits: THREAD_LIMITS, signal }, task);
   };
 }

@@ -4,8 +4,16 @@
  *
  * A member has no key for an encrypted backup. On the same schedule, it then only checks the files against their digests.
  */
-import { errorOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
+import {
+  errorOf,
+  PeriodicTask,
+  TaskDeadline,
+  type Clock,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import type { BackupSource } from '@kv/member';
+import { MvccError } from '@kv/mvcc';
 import { writeEmpty } from '../encrypted-files.js';
 import { isEncrypted, lastCheckOf, lastKeyedVerificationOf } from '../encryption-state.js';
 import { BackupError } from '../errors.js';
@@ -15,10 +23,13 @@ import type { Listing } from '../listing/listing.js';
 import type { Run } from '../runs.js';
 import type { BackupReports } from '../status.js';
 import type { BackupTarget } from '../target/target.js';
+import { runGuarded, Skipped, type MemoryGuardParts } from './memory-guard.js';
 import type { TrialResult, TrialTask } from './restore-and-hash.js';
 
 /** A verification that failed or was inconclusive is repeated after this fraction of the verification interval. */
 const RETRY_FRACTION: number = 1 / 24;
+/** A verification is overdue one interval after it became due, but a short interval must leave time to restore a large store. */
+const OVERDUE_MS_MIN: number = 10 * 60_000;
 /** A verification reads about this many files besides the newest two runs. That is all of a backup with the default settings. */
 const PORTION_FILES = 25_000;
 
@@ -32,11 +43,12 @@ export type RunVerification = (
   signal: AbortSignal,
 ) => Promise<TrialResult>;
 
-export interface VerificationParts {
+export interface VerificationParts extends MemoryGuardParts {
   readonly source: BackupSource;
   readonly target: BackupTarget;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly metrics: Metrics;
   readonly reports: BackupReports;
   readonly listing: Pick<Listing, 'changed'>;
   readonly tryOut: RunVerification;
@@ -57,9 +69,17 @@ export function lastVerificationOf(history: BackupHistory): Moment | undefined {
   return history.files.findLast(({ kind }) => kind === 'ok');
 }
 
+/** Estimates the data that a restore holds in memory: a key index like the member's, and one log file, both in chunks and in one piece. */
+function restoreBytesOf(source: BackupSource, { logs }: Run): number {
+  const logBytes = logs.reduce((largest, { bytes }) => Math.max(largest, bytes), 0);
+  return (source.indexBytes?.() ?? 0) + 2 * logBytes;
+}
+
 export class VerificationScheduler {
   readonly #parts: VerificationParts;
   readonly #task: PeriodicTask;
+  readonly #deadline: TaskDeadline;
+  #skipLoggedMs = -Infinity;
   /** The name of the full backup that the last verification started from. */
   #attempted = '';
   #hasFailed = false;
@@ -74,14 +94,20 @@ export class VerificationScheduler {
   constructor(parts: VerificationParts) {
     this.#parts = parts;
     this.#task = new PeriodicTask(parts.clock);
+    this.#deadline = new TaskDeadline('backup-verification', parts);
   }
 
   get running(): Promise<void> | undefined {
     return this.#task.running;
   }
 
+  /** Call this while the member is not the leader. */
+  resign(): void {
+    this.#deadline.clear();
+  }
+
   startIfDue(history: BackupHistory): void {
-    const { clock, intervalMs, signal, reports, onBadBackup } = this.#parts;
+    const { clock, intervalMs } = this.#parts;
     const [run] = history.runs;
     if (run === undefined || intervalMs === 0 || this.#task.isBusy) return;
     const isKeyless = isEncrypted(run);
@@ -89,6 +115,8 @@ export class VerificationScheduler {
     // A verification that is dated in the future was made with a wrong clock. The absolute value keeps it from
     // postponing the next one.
     const ageMs = Math.abs(clock.wallMs() - (last?.timeMs ?? -Infinity));
+    if (ageMs < intervalMs) this.#deadline.clear();
+    else this.#deadline.expectWithin(Math.max(intervalMs, OVERDUE_MS_MIN));
     // After a failed verification, a new full backup is verified at once, so that the error is cleared as soon as its
     // cause is gone.
     const isEarly = this.#hasFailed && run.image.name !== this.#attempted && !this.#wasEarly;
@@ -97,23 +125,56 @@ export class VerificationScheduler {
     this.#attempted = run.image.name;
     this.#hasFailed = false;
     void this.#task.run(async () => {
-      try {
-        this.#task.postponeBy(
-          await (isKeyless ? this.#check(history, run) : this.#verify(history, run)),
-        );
-      } catch (error) {
-        this.#task.postponeBy(intervalMs * RETRY_FRACTION);
-        if (signal.aborted) return;
-        this.#hasFailed = true;
-        const code = error instanceof BackupError ? error.code : undefined;
-        if (code === 'damaged' || code === 'different') onBadBackup(history, code);
-        reports.failed(isKeyless ? 'check' : 'trial', errorOf(error));
-      }
+      this.#task.postponeBy(await this.#attempt(history, run));
     });
   }
 
-  async #tryOut(task: Omit<TrialTask, 'folder'>, fullBackupBytes: number): Promise<TrialResult> {
-    const { tryOut, clock, signal } = this.#parts;
+  /** Reports every outcome. Returns the minimum delay before the next attempt, in milliseconds. */
+  async #attempt(history: BackupHistory, run: Run): Promise<number> {
+    const { source, intervalMs, reports, onBadBackup } = this.#parts;
+    const isKeyless = isEncrypted(run);
+    const soon = intervalMs * RETRY_FRACTION;
+    try {
+      return await (isKeyless
+        ? runGuarded(this.#parts, 0, (signal) => this.#check(history, run, signal))
+        : runGuarded(this.#parts, restoreBytesOf(source, run), (signal) =>
+            this.#verify(history, run, signal),
+          ));
+    } catch (error) {
+      if (this.#parts.signal.aborted) return soon;
+      if (error instanceof Skipped) {
+        this.#reportSkip(error);
+        return error.pauseMs ?? soon;
+      }
+      this.#hasFailed = true;
+      const isDiskFull = error instanceof MvccError && error.code === 'disk-full';
+      this.#deadline.failed(isDiskFull ? 'no-space' : 'failing');
+      const code = error instanceof BackupError ? error.code : undefined;
+      if (code === 'damaged' || code === 'different') onBadBackup(history, code);
+      reports.failed(isKeyless ? 'check' : 'trial', errorOf(error));
+      return soon;
+    }
+  }
+
+  #reportSkip({ message, overdueCause }: Skipped): void {
+    const { clock, logger, intervalMs, target } = this.#parts;
+    this.#deadline.expectWithin(0);
+    this.#deadline.failed(overdueCause);
+    if (clock.monotonicMs() - this.#skipLoggedMs < intervalMs) return;
+    this.#skipLoggedMs = clock.monotonicMs();
+    logger.log('warn', 'skipped the restore verification', {
+      target: target.address,
+      reason: message,
+      hint: 'the backup is still written; give the member more memory, or run `kvutl snapshot verify` on another machine',
+    });
+  }
+
+  async #tryOut(
+    task: Omit<TrialTask, 'folder'>,
+    fullBackupBytes: number,
+    signal: AbortSignal,
+  ): Promise<TrialResult> {
+    const { tryOut, clock } = this.#parts;
     const portion = {
       from: this.#nextPortion,
       seed: Math.floor(clock.wallMs()),
@@ -123,6 +184,7 @@ export class VerificationScheduler {
     const result = await tryOut({ ...task, portion }, fullBackupBytes, signal);
     this.#nextPortion = result.nextPortion;
     this.#damagedIndexes = result.damagedIndexes;
+    if (result.problems.length > 0) this.#deadline.failed();
     return result;
   }
 
@@ -130,14 +192,15 @@ export class VerificationScheduler {
     const { target, listing, signal } = this.#parts;
     await writeEmpty(target, name, signal);
     listing.changed(name);
+    this.#deadline.clear();
   }
 
   /** Checks the files of the history against their digests. Returns the minimum delay before the next attempt, in milliseconds. */
-  async #check({ id, folder }: BackupHistory, { end }: Run): Promise<number> {
+  async #check({ id, folder }: BackupHistory, { end }: Run, signal: AbortSignal): Promise<number> {
     const { target, intervalMs, clock, logger, reports } = this.#parts;
     const { revision } = end;
     const task = { history: id, revision, compactRevision: 0, isKeyless: true };
-    const { problems } = await this.#tryOut(task, 0);
+    const { problems } = await this.#tryOut(task, 0, signal);
     if (problems.length > 0) {
       reports.failed('check', new BackupError('damaged', problems.join('; ')));
       return intervalMs;
@@ -156,7 +219,11 @@ export class VerificationScheduler {
    * Restores this full backup and its log files, and compares the result with the member's store. Returns the minimum
    * delay before the next attempt, in milliseconds.
    */
-  async #verify({ id, folder }: BackupHistory, { image, end }: Run): Promise<number> {
+  async #verify(
+    { id, folder }: BackupHistory,
+    { image, end }: Run,
+    signal: AbortSignal,
+  ): Promise<number> {
     const { source, target, intervalMs, clock, logger, reports } = this.#parts;
     const { revision } = end;
     const soon = intervalMs * RETRY_FRACTION;
@@ -164,7 +231,7 @@ export class VerificationScheduler {
     // The member has compacted this revision meanwhile, so there is no hash to compare with.
     if (own === undefined) return soon;
     const task = { history: id, revision, compactRevision: own.compactRevision };
-    const found = await this.#tryOut(task, image.bytes);
+    const found = await this.#tryOut(task, image.bytes, signal);
     // The restored store and the member's store are compacted to different revisions, so their hashes cannot be
     // compared.
     if (found.compactRevision !== own.compactRevision) return soon;

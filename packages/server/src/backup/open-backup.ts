@@ -4,6 +4,7 @@
  */
 import { join, resolve, sep } from 'node:path';
 import {
+  attemptFile,
   ContinuousBackup,
   lineageFile,
   listInThread,
@@ -22,6 +23,8 @@ export interface BackupPorts {
   readonly isForced?: boolean;
   /** Whether the member runs inside an application. */
   readonly isEmbedded?: boolean;
+  /** Returns how many more bytes the process can allocate. A restore verification is skipped if that is too little. */
+  readonly freeMemoryBytes?: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -60,6 +63,7 @@ export async function openBackup(
     lineage: lineageFile(dataDir, isEmbedded),
     outlines: outlineFile(dataDir, `${address} ${below}`),
     runListingJob: listInThread(place),
+    attemptNote: attemptFile(`${place.folder}-begun`),
     tryOut: tryOutInThread(place, source),
   });
   backup.start();

@@ -7,6 +7,7 @@ import type { MemberConfig } from '@kv/member';
 import { CodedError } from '@kv/wire';
 import { openBackup } from '../backup/open-backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
+import { freeMemoryBytes } from './process-memory.js';
 import { StartError } from './start-error.js';
 
 /** How long a standalone member may take to complete its backup when it stops. */
@@ -60,6 +61,7 @@ export async function backupPort(
       dataDir,
       isForced: forceNewCluster,
       isEmbedded: isStandalone,
+      freeMemoryBytes,
       clock: systemClock,
       logger,
       metrics,
