@@ -34,7 +34,7 @@ import type { LogRetention, SnapshotMark } from './log-retention.js';
 const INTERVAL_MIN_MS = 2000;
 /**
  * Once the WAL has grown by this many bytes, a snapshot is due, however few entries that were. A start reads all entries
- * since the last snapshot into memory. A member whose memory budget is smaller uses that size, down to the minimum.
+ * since the last snapshot. A member whose memory budget is smaller uses that size, down to the minimum.
  */
 const LOG_BYTES_MAX: number = 256 * 1024 * 1024;
 const LOG_BYTES_MIN: number = 64 * 1024 * 1024;
