@@ -1,5 +1,6 @@
 /** Goal: kvctl reports neither a success nor a problem that is none. Method: commands in this process, against our server. */
 import * as fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DAEMON, Member } from '@kv/harness';
@@ -65,6 +66,23 @@ test.each([
   const { exit, stderr } = await kvctl(server, 'snapshot', 'save', path);
   expect(stderr).toContain(`Error: ${text} ${path}.part: no space left on device\n`);
   expect([exit, fs.readdirSync(folder.path)]).toEqual([5, []]);
+});
+
+test('snapshot save syncs the final name, and says if it cannot', async () => {
+  await using server = await Member.start();
+  using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kvctl-'));
+  using sync = vi.spyOn(process.getBuiltinModule('node:fs'), 'fsyncSync');
+  syncBuiltinESMExports();
+  onTestFinished(syncBuiltinESMExports);
+  for (const [code, expected] of Object.entries({ EIO: 5, EACCES: 0 })) {
+    const path = join(folder.path, `${code}.db`);
+    sync.mockImplementation((fd) => {
+      const isFolder = fs.fstatSync(fd).ino === fs.statSync(folder.path).ino;
+      if (isFolder && fs.existsSync(path)) throw Object.assign(new Error(code), { code });
+    });
+    const { exit, stderr } = await kvctl(server, 'snapshot', 'save', path);
+    expect([exit, stderr]).toEqual([expected, expect.stringContaining('a power loss')]);
+  }
 });
 
 test('doctor reports --autopilot without the feature repair, until that is enabled', async () => {

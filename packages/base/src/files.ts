@@ -2,9 +2,20 @@
  * The rules about file systems that every package which writes files must follow alike: how free space is computed, how a file or a directory
  * is synced on each system, which failures of a sync can be ignored, and when a temporary file may be renamed.
  */
-import { closeSync, fstatSync, fsyncSync, lstatSync, openSync, unlinkSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import type { BigIntStats, PathLike } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
 
 /** The fields of `statfs` that give the free space. Older versions of Node lack `frsize`. */
 export interface FileSystemStats {
@@ -48,7 +59,7 @@ export function cannotSyncDirectories(error: unknown): boolean {
 }
 
 /** Syncs a directory, so that the names that were created, changed or removed in it survive a power loss. It blocks the calling thread. */
-export function syncDirectoryNow(path: string): void {
+export function syncDirectoryNow(path: PathLike): void {
   let descriptor;
   try {
     descriptor = openSync(path, 'r');
@@ -71,6 +82,31 @@ export async function syncDirectory(path: string): Promise<void> {
   } finally {
     await directory?.close();
   }
+}
+
+/**
+ * Creates the missing directories of a path durably and for their owner only, and returns whether there were any. Node's recursive `mkdir` is not used,
+ * because it never returns if a parent exists but cannot hold directories, as with `/proc/x`.
+ */
+export function makeDirectories(path: string): boolean {
+  const missing: string[] = [];
+  for (let at = resolve(path); !existsSync(at); at = dirname(at)) missing.unshift(at);
+  for (const directory of missing) {
+    try {
+      mkdirSync(directory, { mode: 0o700 });
+    } catch (error) {
+      // Another process that starts at the same time may have been quicker.
+      if (systemCode(error) !== 'EEXIST' || !existsSync(directory)) throw error;
+    }
+    syncDirectoryNow(dirname(directory));
+  }
+  return missing.length > 0;
+}
+
+/** Writes a small file, and syncs its contents and its name. A crash before it returns can leave the file incomplete. */
+export function writeDurablyNow(path: string, text: string, mode: number = 0o600): void {
+  writeFileSync(path, text, { mode, flush: true });
+  syncDirectoryNow(dirname(path));
 }
 
 /** libuv's UV_FS_O_EXLOCK on Windows, which Node passes on but does not export. It opens a file without sharing it. */

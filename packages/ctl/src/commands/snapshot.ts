@@ -2,8 +2,9 @@
  * `snapshot save`: saves a snapshot of one member's store. The file gets its final name only when it is complete and
  * synced. With `--recipient`, no plain text reaches the disk.
  */
+import { dirname } from 'node:path';
 import type { Encrypter } from '@kv/age';
-import { OwnFile } from '@kv/base/files';
+import { OwnFile, syncDirectoryNow, systemCode } from '@kv/base/files';
 import { withSignalListener } from '@kv/base/signals';
 import { fromText, toBytes, toText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
@@ -157,6 +158,7 @@ async function download(
           `${partPath} was removed or replaced, probably by another save to ${path}; give each snapshot its own name`,
         );
       }
+      syncName(io, path);
       log(io, 'saved', { path });
       return version;
     } finally {
@@ -224,6 +226,19 @@ function sync({ fd, path }: Target): void {
     },
     (reason) => `could not fsync snapshot: sync ${path}: ${reason}`,
   );
+}
+
+/** Without this, a power loss could undo the rename of a snapshot that was reported as saved. */
+function syncName(io: Io, path: ByteString): void {
+  const folder = dirname(path);
+  try {
+    syncDirectoryNow(fileName(folder));
+  } catch (cause) {
+    const message = `${path} is complete, but may not survive a power loss (sync ${folder}: ${errnoText(cause)})`;
+    // A user who may write to a folder but not read it cannot sync it, and etcdctl saves there.
+    if (systemCode(cause) !== 'EACCES') throw failure(message, cause);
+    io.stderr(`Warning: ${message}. Run \`sync\`.\n`);
+  }
 }
 
 function write({ fd, path }: Target, bytes: Uint8Array): void {

@@ -36,6 +36,7 @@ export class CopyAccess {
   /** What this process knows about the source, which may not be in the record yet. */
   #finding: boolean | undefined;
   #owner: OwnerSocket | undefined;
+  #hasWarnedOfRoot = false;
 
   /** `isStoreNew` says that a follower's store comes from a snapshot that this process has fetched. */
   constructor(member: Member, daemon: DaemonConfig, isStoreNew: boolean) {
@@ -88,7 +89,7 @@ export class CopyAccess {
 
   /** Guards the peer routes, which show hashes and the keys of leases, and accept Raft messages, all without a login. */
   guardPeers(routes: RequestListener): RequestListener {
-    const { state, follower, config } = this.#context;
+    const { follower, config } = this.#context;
     const { listenPeerUrls, peerTls } = this.#daemon;
     // A member that has joined over the network learns of the protection from its leader, and must not then lock that leader out.
     const mayGuard =
@@ -97,9 +98,7 @@ export class CopyAccess {
     if (follower.isOpen || !mayGuard) return routes;
     const verdicts = new WeakMap<Socket, Promise<boolean>>();
     return (request, response) => {
-      const { following, auth } = state;
-      const needsLogin = auth.isEnabled ? following.isOn : following.record?.isLocked === true;
-      if (!needsLogin && !this.#isProtected()) {
+      if (!this.#needsLogin() && !this.#isProtected()) {
         routes(request, response);
         return;
       }
@@ -125,6 +124,11 @@ export class CopyAccess {
   #isProtected(): boolean {
     const { record, isOn } = this.#context.state.following;
     return this.#finding ?? record?.isProtected ?? isOn;
+  }
+
+  #needsLogin(): boolean {
+    const { following, auth } = this.#context.state;
+    return auth.isEnabled ? following.isOn : following.record?.isLocked === true;
   }
 
   #lacksUsersForGood(): boolean {
@@ -168,7 +172,19 @@ export class CopyAccess {
     void this.#task.run(run);
   }
 
+  /** The listeners admit the member's own user, and many processes that cannot read its files have the UID 0 too. */
+  #warnOfRoot(): void {
+    const { follower, ports } = this.#context;
+    if (this.#hasWarnedOfRoot || follower.isOpen || process.geteuid?.() !== 0) return;
+    if (!this.#isProtected() && !this.#needsLogin()) return;
+    this.#hasWarnedOfRoot = true;
+    ports.logger.log('warn', 'this copy of a protected cluster runs as root', {
+      hint: 'every process with UID 0 in its network namespace, such as a hostNetwork pod, can connect without a certificate. Run the member as a user of its own',
+    });
+  }
+
   #apply(): void {
+    this.#warnOfRoot();
     const { follower, ports } = this.#context;
     const isOn = this.#isProtected() && !follower.isOpen;
     if (isOn === this.isRestricted()) return;

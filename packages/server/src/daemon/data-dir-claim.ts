@@ -4,9 +4,10 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { makeDirectories } from '@kv/base/files';
 import { reserveStore } from '@kv/engine';
 import { holdsEtcd } from './adopt-etcd.js';
-import { inUseError, makeDirectories, refuseHeldDataDir } from './data-dir.js';
+import { inUseError, refuseHeldDataDir } from './data-dir.js';
 import { codesOf } from './start-error.js';
 
 export class DataDirClaim implements Disposable {

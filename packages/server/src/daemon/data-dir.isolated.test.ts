@@ -5,8 +5,11 @@ import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { need, needs } from '@kv/harness';
+import type { Member } from '@kv/member';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { autoCertificate } from '../tls/auto-tls.js';
 import { inspectDataDir, prepareDataDir } from './data-dir.js';
+import { saveLeaseTimes } from './lease-times.js';
 import { PERMISSION_HINT } from './start-error.js';
 
 const { opened, flushed } = vi.hoisted(() => ({
@@ -74,4 +77,22 @@ it("warns if etcd's kept files are all that is left in the directory", () => {
   mkdirSync(join(root, 'member'));
   inspectDataDir(root, '', { ...silent, log });
   expect(log).toHaveBeenCalledTimes(1);
+});
+
+it('the names of a self-signed certificate, its key and their folders are flushed', () => {
+  const directory = join(root, 'a', 'b');
+  autoCertificate({ directory, hosts: [], alsoClient: false, validityYears: 1 }, silent);
+  expect(flushed).toEqual([root, join(root, 'a'), directory, directory]);
+});
+
+it('the name of the saved lease times is flushed before one of these leases is extended', () => {
+  const member: Pick<Member, 'remainingLeaseTimes' | 'beforeExtendingLease'> = {
+    remainingLeaseTimes: () => ({ term: 1, remainingMs: new Map([[1n, 1000]]) }),
+    beforeExtendingLease: (listener) => {
+      listener(1n);
+    },
+  };
+  mkdirSync(join(root, 'member', 'snap'), { recursive: true });
+  saveLeaseTimes(member as Member, root, silent);
+  expect(flushed).toEqual([expect.stringContaining(root)]);
 });

@@ -9,7 +9,6 @@
 import {
   chmodSync,
   existsSync,
-  mkdirSync,
   readFileSync,
   readdirSync,
   rmSync,
@@ -17,9 +16,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { hostname } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import type { Logger } from '@kv/base';
-import { syncDirectoryNow, systemCode } from '@kv/base/files';
+import { makeDirectories, systemCode } from '@kv/base/files';
 import { system } from '@kv/base/system';
 import { isKeptOriginal } from '@kv/member';
 import { systemText } from '../logging/sink.js';
@@ -88,25 +87,6 @@ export function inspectDataDir(dataDir: string, walDir: string, logger: Logger):
   const logDir = walDir === '' ? join(dataDir, 'member', 'wal') : walDir;
   const hasLog = (list(logDir) ?? []).some((name) => name.endsWith('.wal'));
   return { initialized, hasLog };
-}
-
-/**
- * Creates the missing directories of a path, and returns whether there were any. Node's recursive `mkdir` is not used,
- * because it never returns if a parent exists but cannot hold directories, as with `/proc/x`.
- */
-export function makeDirectories(path: string): boolean {
-  const missing: string[] = [];
-  for (let at = resolve(path); !existsSync(at); at = dirname(at)) missing.unshift(at);
-  for (const directory of missing) {
-    try {
-      mkdirSync(directory, { mode: PRIVATE });
-    } catch (error) {
-      // Another process that starts at the same time may have been quicker.
-      if (systemCode(error) !== 'EEXIST' || !existsSync(directory)) throw error;
-    }
-    syncDirectoryNow(dirname(directory));
-  }
-  return missing.length > 0;
 }
 
 /** Creates the data and WAL directories if necessary, and checks that they are writable. */

@@ -4,10 +4,10 @@
  *
  * The daemon writes the label itself, because a repair can fill an emptied directory without a new process.
  */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { syncDirectoryNow, syncFileNow } from '@kv/base/files';
-import { makeDirectories, type DataDirState } from './data-dir.js';
+import { makeDirectories, writeDurablyNow } from '@kv/base/files';
+import type { DataDirState } from './data-dir.js';
 import { StartError } from './start-error.js';
 
 /** Labels a directory without data, and throws if one with data lacks the label. */
@@ -26,7 +26,5 @@ export function requireLabel(dataDir: string, label: string, { hasLog }: DataDir
   // The label is durable before any data exist, so one that a crash has torn is simply written again.
   makeDirectories(dirname(path));
   rmSync(path, { force: true });
-  writeFileSync(path, label, { mode: 0o600 });
-  syncFileNow(path);
-  syncDirectoryNow(dirname(path));
+  writeDurablyNow(path, label);
 }

@@ -2,10 +2,11 @@
  * Notices that a process with `--follow` is really a promoted member that has lost its data. Its flags and its empty directory look like those
  * of a new follower. But the other members keep connecting to its peer URL, and they list its name there.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import { systemClock } from '@kv/base';
+import { writeDurablyNow } from '@kv/base/files';
 import { askCluster } from '@kv/member';
 import type { BootstrapNetwork, ClusterId, MemberConfig, MemberId } from '@kv/member';
 import { peerUrlsOf } from '../peers/headers.js';
@@ -65,7 +66,7 @@ export class FormerPlace {
       askedMs = systemClock.monotonicMs();
       if ((await this.find(callers)) === undefined || !isFollower()) return;
       try {
-        writeFileSync(this.#markPath, this.#config.name, { mode: 0o600, flush: true });
+        writeDurablyNow(this.#markPath, this.#config.name);
       } catch {
         // The operator needs the error below more than that of the disk.
       }

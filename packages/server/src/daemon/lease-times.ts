@@ -84,8 +84,9 @@ function withdraw(path: string, id: bigint): void {
   } catch {
     // This works on a full disk too. If it fails as well, the error keeps the extension from being acknowledged.
     rmSync(path, { force: true });
-    syncDirectoryNow(dirname(path));
   }
+  // The file's name may not be durable yet, and a power loss would bring back its predecessor, which lacks this line.
+  syncDirectoryNow(dirname(path));
 }
 
 /** Call this when the member is ready, and before it serves clients. */

@@ -2,10 +2,11 @@
  * Stops a member that has founded its cluster for the second time. `loneFounder` of `@kv/member` decides that. This file shows it the
  * requests of peers, and records its verdict in the data directory.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
+import { writeDurablyNow } from '@kv/base/files';
 import { CLUSTER_ID_HEADER, loneFounder } from '@kv/member';
 import type { LoneFounderState, MemberId, PeerApi } from '@kv/member';
 import { memberIdOf } from '../peers/headers.js';
@@ -64,7 +65,7 @@ export function guardFounding(
     state = loneFounder.step(before, senderOf(request), view);
     if (state === 'refused' && before !== 'refused') {
       try {
-        writeFileSync(markPath(dataDir), `${id}\n`, { mode: 0o600, flush: true });
+        writeDurablyNow(markPath(dataDir), `${id}\n`);
       } catch {
         // The operator needs the error below more than that of the disk.
       }

@@ -7,9 +7,8 @@
 import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncDirectoryNow } from '@kv/base/files';
+import { makeDirectories, syncDirectoryNow } from '@kv/base/files';
 import { findEngine, type EngineName } from '@kv/engine';
-import { makeDirectories } from './data-dir.js';
 
 const FOLDER = 'set-aside';
 const INCOMPLETE = 'incomplete';

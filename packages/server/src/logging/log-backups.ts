@@ -4,9 +4,11 @@
  */
 import { createReadStream, createWriteStream } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { SteadyClock, type Clock } from '@kv/base';
+import { syncDirectory } from '@kv/base/files';
 import { goParts, timeOf } from './rotation.js';
 import type { LogRotation } from './rotation.js';
 
@@ -86,10 +88,11 @@ export class LogBackups {
   }
 }
 
-/** Compresses a file with gzip. The original is deleted only after the compressed file is complete. */
+/** Compresses a file with gzip. The original is deleted only after the compressed file is durable. */
 async function compressFile(path: string): Promise<void> {
   const { mode } = await stat(path);
-  const target = createWriteStream(path + GZIP_SUFFIX, { mode: mode & 0o777 });
+  const target = createWriteStream(path + GZIP_SUFFIX, { mode: mode & 0o777, flush: true });
   await pipeline(createReadStream(path), createGzip(), target);
+  await syncDirectory(dirname(path));
   await rm(path);
 }

@@ -6,9 +6,10 @@
  * P-521.
  */
 import { X509Certificate, createPrivateKey, generateKeyPairSync } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { systemClock, type Logger } from '@kv/base';
+import { makeDirectories, writeDurablyNow } from '@kv/base/files';
 import { issueCertificate } from '@kv/rpc';
 import { systemText } from '../logging/sink.js';
 import { TlsError } from './tls-error.js';
@@ -81,10 +82,10 @@ export function autoCertificate(
   });
   const { cert, key } = selfSignedCertificate(auto, nowMs, untilMs);
   try {
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    makeDirectories(directory);
     for (const path of [keyFile, certFile]) setAside(path, logger);
-    writeFileSync(keyFile, key, { mode: 0o600, flush: true });
-    writeFileSync(certFile, cert, { mode: 0o644, flush: true });
+    writeDurablyNow(keyFile, key);
+    writeDurablyNow(certFile, cert, 0o644);
   } catch (error) {
     const text = systemText('open', directory, error);
     const hint = 'the certificate of --auto-tls and --peer-auto-tls is kept in the data directory';
