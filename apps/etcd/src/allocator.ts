@@ -3,7 +3,7 @@
  * only from the end, so a single live buffer keeps everything below it resident. V8's heap cannot reuse that memory. A
  * flood that fills buffers, followed by one that fills V8's heap, would thus need the sum of both peaks.
  */
-import { importFfi } from './ffi.js';
+import { importFfi } from '@kv/base/ffi';
 
 /** Resident memory must have grown by this much since the last trim before the next one is worth its time. */
 export const TRIM_GROWTH_BYTES: number = 16 * 1024 * 1024;

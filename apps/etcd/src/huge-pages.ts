@@ -4,7 +4,7 @@
  * the page cache, where processes share them and the kernel can evict them.
  */
 import { readFileSync } from 'node:fs';
-import { importFfi } from './ffi.js';
+import { importFfi } from '@kv/base/ffi';
 
 /** This advice returns at once. The kernel merges the pages in the background, if it can and its settings allow it. */
 const MADV_HUGEPAGE = 14;

@@ -3,10 +3,11 @@
  * The entry point of `etcd`. It runs a member, runs a proxy, or prints the version, and loads only the modules that
  * this needs.
  */
-import { ignoreStraySignals } from '@kv/cli/signals';
+import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
 import { nameProcess } from './process-name.js';
 
 ignoreStraySignals();
+await exitOnSignalsAsProcessOne(0);
 nameProcess();
 const [word = '', more] = process.argv.slice(2);
 if (word === 'gateway' || word === 'grpc-proxy') {

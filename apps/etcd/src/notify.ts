@@ -7,7 +7,7 @@
 import { execFile } from 'node:child_process';
 import { system } from '@kv/base/system';
 import type { Logger } from '@kv/server';
-import { importFfi } from './ffi.js';
+import { importFfi } from '@kv/base/ffi';
 
 const READY = 'READY=1';
 

@@ -53,10 +53,7 @@ class Signals {
     this.#logger = logger;
   }
 
-  /**
-   * Without a daemon, a signal makes the process exit at once. `--join` and a repair may wait for their cluster without a limit, and the kernel
-   * ignores a signal without a handler for PID 1, as in a container. Both resume from any point, so there is nothing to finish first.
-   */
+  /** Without a daemon, a signal is logged and the process exits at once. `--join` and a repair resume from any point, so there is nothing to finish. */
   stop(daemon: Daemon | undefined): void {
     this.#daemon = daemon;
     if (this.#isListening) return;

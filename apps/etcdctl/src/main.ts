@@ -5,10 +5,11 @@
  * Most of the time of a short command is Node finding and loading modules, so this file makes that cheap before it imports the rest. The
  * measures are listed in DESIGN.md.
  */
-import { ignoreStraySignals } from '@kv/cli/signals';
+import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
 import type { ServeConsole } from '@kv/ctl';
 
 ignoreStraySignals();
+await exitOnSignalsAsProcessOne();
 
 // As in @kv/ctl: `import` of a Node module would load more than is used.
 const module = process.getBuiltinModule('node:module');

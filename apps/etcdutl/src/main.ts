@@ -1,8 +1,9 @@
 #!/usr/bin/env node
 /** kvutl: from the process to `@kv/utl` and back. */
-import { ignoreStraySignals } from '@kv/cli/signals';
+import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
 
 ignoreStraySignals();
+await exitOnSignalsAsProcessOne();
 
 /** On older versions of Node, a hook changes how CommonJS packages are loaded. */
 const NODE_WITH_HOOKS = 26;

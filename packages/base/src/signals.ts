@@ -3,6 +3,7 @@
  * handlers are installed only while a listener is registered.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { exitCodeOf, hasHandler } from './process-one.js';
 import { system } from './system.js';
 
 /** The signals on which a server shuts down cleanly. On Windows, Ctrl+C is SIGINT, Ctrl+Break is SIGBREAK, and a closed console is SIGHUP. */
@@ -45,7 +46,9 @@ function onSignal(signal: NodeJS.Signals): void {
  * its own, that handler has already seen the signal, and nothing is sent.
  */
 export function raise(signal: NodeJS.Signals): void {
-  if (process.listenerCount(signal) > 0) return;
+  if (hasHandler(signal)) return;
+  // The kernel would discard the signal, and the command would go on without what it has just cleaned up.
+  if (process.pid === 1) process.exit(exitCodeOf(signal));
   // On Windows, libuv refuses to send SIGHUP and SIGBREAK. The other signals all terminate the process with exit code 1.
   process.kill(process.pid, system.hasSignals ? signal : 'SIGKILL');
 }

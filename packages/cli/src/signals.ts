@@ -42,6 +42,16 @@ export function ignoreStraySignals(): void {
   }
 }
 
+/**
+ * Makes SIGINT and SIGTERM terminate the program as process 1 of a container too, whenever it has no handler for them. The default exit codes are
+ * 130 and 143. In any other process, this does nothing.
+ */
+export async function exitOnSignalsAsProcessOne(exitCode?: number): Promise<void> {
+  if (process.pid !== 1) return;
+  const { supplyDefaultActions } = await import('@kv/base/process-one');
+  await supplyDefaultActions(exitCode);
+}
+
 function closeDebugger(): void {
   if (!process.features.inspector) return;
   const inspector = process.getBuiltinModule('node:inspector');

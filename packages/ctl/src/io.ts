@@ -1,4 +1,5 @@
 /** The process's streams as commands see them, the real ones on file descriptors, and log lines for standard error. */
+import { interruptibly } from '@kv/base/process-one';
 import { readWithoutEcho } from '@kv/base/terminal';
 import { fromText, type ByteString } from '@kv/cli';
 import { InputText } from './input-text.js';
@@ -56,7 +57,8 @@ export function processIo(): Io {
     readLine: () => input.line(),
     readSecret: (prompt) => {
       if (process.getBuiltinModule('node:tty').isatty(0)) {
-        return readWithoutEcho(Buffer.from(prompt, 'latin1').toString()).toString('latin1');
+        const text = Buffer.from(prompt, 'latin1').toString();
+        return interruptibly(() => readWithoutEcho(text)).toString('latin1');
       }
       writeFully(1, Buffer.from(prompt, 'latin1'));
       return input.line();
@@ -79,6 +81,12 @@ export function processIo(): Io {
 
 /** Writes all bytes, even to a pipe that is full or non-blocking. Throws `OutputClosed`. */
 function writeFully(fd: number, bytes: Uint8Array): void {
+  interruptibly(() => {
+    writeBlocking(fd, bytes);
+  });
+}
+
+function writeBlocking(fd: number, bytes: Uint8Array): void {
   for (let offset = 0; offset < bytes.length;) {
     try {
       offset += fs.writeSync(fd, bytes, offset);
@@ -134,7 +142,7 @@ class StandardInput {
   #read(): Buffer | undefined {
     if (this.#isEnded) return undefined;
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-    const length = readSomething(chunk);
+    const length = interruptibly(() => readSomething(chunk));
     if (length > 0) return chunk.subarray(0, length);
     this.#isEnded = true;
     return undefined;

@@ -1,4 +1,4 @@
-/** Loads `node:ffi`, through which the daemon calls the few functions of the C library that Node does not offer. */
+/** Loads `node:ffi`, through which our programs call the few functions of the C library that Node does not offer. */
 import type * as Ffi from 'node:ffi';
 
 /**
