@@ -115,7 +115,7 @@ async function start(cluster: Cluster, { source: protection, flags = [], env = {
     listenPeerUrl: `http://0.0.0.0:${PEER}`,
   });
   const { dataDir } = follower;
-  const daemon = await follower.start(
+  await follower.start(
     ...(protection === 'certificates' || protection === 'both'
       ? [
           `--follow=${secure}`,
@@ -136,7 +136,7 @@ async function start(cluster: Cluster, { source: protection, flags = [], env = {
     ? await post(`http://127.0.0.1:${PLAIN}/v3/auth/authenticate`, root)
     : '{}';
   const isRestricted = protection !== 'nothing' && !flags.includes('--follow-open-access');
-  await expect.poll(() => daemon.stderr.includes('runs as root')).toBe(isRestricted);
+  await expect.poll(() => follower.process.stderr.includes('runs as root')).toBe(isRestricted);
   const { token } = JSON.parse(login) as { token?: string };
   // A WebSocket takes its token from the cookie.
   const headers = token === undefined ? {} : { authorization: token, cookie: `token=${token}` };
