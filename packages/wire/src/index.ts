@@ -1,6 +1,25 @@
 /** What every other package stands on: bytes of protobuf, brands, assertions, and the form of error classes. */
+export {
+  checkArray,
+  checkBigint,
+  checkBytes,
+  checkChoice,
+  checkCounter,
+  checkFunction,
+  checkKey,
+  checkKeyRange,
+  checkLimits,
+  checkMethods,
+  checkNumber,
+  checkObject,
+  checkString,
+  checkWhole,
+  copyBytes,
+  wrongArgument,
+} from './arguments.js';
 export type { Brand } from './brand.js';
 export { decodeText, encodeText, fromByteString, toByteString } from './byte-string.js';
+export { DeferredError } from './deferred-error.js';
 export { readEndpoint, withLocalHost } from './endpoint.js';
 export type { EndpointParts } from './endpoint.js';
 export { brandError, CodedError } from './errors.js';
@@ -28,6 +47,7 @@ export {
   writeVarint,
   writeVarint64,
 } from './varint.js';
+export { keyFromText, keyToText } from './text-keys.js';
 export { textOfFile, utf8Decoder, utf8Encoder } from './utf8.js';
 export { WireError } from './wire-error.js';
 export type { WireErrorCode } from './wire-error.js';
