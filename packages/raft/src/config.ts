@@ -1,4 +1,5 @@
 /** The settings of a node, with their defaults and checks. */
+import { checkChoice, checkObject, wrongArgument } from '@kv/wire';
 import { RaftError } from './errors.js';
 import type { Observer } from './events.js';
 import { NONE, toIndex, type LogIndex, type NodeId } from './types.js';
@@ -75,7 +76,10 @@ export interface RaftConfig {
   /** If true, storage work may overlap instead of waiting for `advance`. See `Ready`. Default false. */
   readonly asyncStorageWrites?: boolean;
 
-  /** Receives the node's events, for logs, metrics and tests. It must not call back into the node. */
+  /**
+   * Receives the node's events, for logs, metrics and tests. It must not call back into the node. If it throws, the node
+   * finishes its work, and the next `tick` throws that exception.
+   */
   readonly observer?: Observer;
 }
 
@@ -129,13 +133,15 @@ export const LOCAL_APPEND: NodeId = 0xffff_ffff_ffff_ffffn as NodeId;
 /** Names the state machine in etcd's messages. No member may have this identifier. */
 export const LOCAL_APPLY: NodeId = 0xffff_ffff_ffff_fffen as NodeId;
 
-/** Returns all problems of a config. The list is empty if it is valid. */
+/** Returns all problems of a config. The list is empty if it is valid. Throws a TypeError for a field of the wrong type. */
 export function validateConfig(config: RaftConfig): Problem[] {
+  checkObject(config, 'config');
   const problems: Problem[] = [];
   const check = (holds: boolean, field: keyof RaftConfig, message: string): void => {
     if (!holds) problems.push({ field, message });
   };
   const resolved = withDefaults(config);
+  checkTypes(resolved);
   const { id, electionTicks, heartbeatTicks, messageBytesMax, inflightBytesMax } = resolved;
 
   check(
@@ -175,4 +181,14 @@ export function validateConfig(config: RaftConfig): Problem[] {
     'readIndexMode leaseBased needs checkQuorum',
   );
   return problems;
+}
+
+/** Each field must have the type of its default. */
+function checkTypes(config: ResolvedConfig): void {
+  for (const [field, usual] of Object.entries(withDefaults({ id: NONE }))) {
+    const value = config[field as keyof RaftConfig];
+    if (typeof value !== typeof usual)
+      throw wrongArgument(`config.${field}`, `a ${typeof usual}`, value);
+  }
+  checkChoice(config.readIndexMode, 'config.readIndexMode', ['safe', 'leaseBased']);
 }

@@ -4,7 +4,7 @@ import { brandError, CodedError } from '@kv/wire';
 /**
  * The kind of a `RaftError`.
  * - `malformed`: bytes are not the expected protobuf message, or hold a number outside its range.
- * - `invalidConfig`: a {@link RaftConfig} has problems, which the message lists.
+ * - `invalidConfig`: a {@link RaftConfig} has problems, which the message lists, or `bootstrap` was called wrongly.
  * - `invalidMessage`: no correct member would send this message, for example because its entries are out of order.
  *   Nothing was changed. Count the error and close the connection.
  * - `commitBeyondLog`: this member has acknowledged entries that its log does not have, so its data was lost or is an

@@ -51,6 +51,22 @@ export function checkMessage(core: Core, message: Message): void {
   }
 }
 
+/**
+ * Throws if the leader's log shows that the group began with fewer members than this node has bootstrapped with. The node regards its
+ * first `count` entries, of term 1, as committed. It would therefore reject the leader's entries forever.
+ */
+export function checkFounder(core: Core, message: Message, count: number): void {
+  if (message.type !== 'MsgApp' || message.term < core.term || message.index > count) return;
+  const differs =
+    message.logTerm > 1 || message.entries.some(({ index, term }) => index <= count && term > 1);
+  if (!differs) return;
+  throw new RaftError(
+    'invalidConfig',
+    `the group of leader ${message.from.toString(16)} was not founded by the peers that were passed to bootstrap: ` +
+      'start a member that joins with an empty storage, and do not call bootstrap',
+  );
+}
+
 /** A message without a term would bypass every check of terms. */
 function checkTerm(message: Message): void {
   if (message.term === 0) throw refuse(message, 'it has no term');

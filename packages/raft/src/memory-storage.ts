@@ -1,4 +1,6 @@
 /** A log in memory: the reference implementation of {@link LogStorage}, and the part of a real one that is kept in RAM. */
+import { checkBytes, checkCounter, checkWhole } from '@kv/wire';
+import { checkConfState, checkEntries, checkHardState, checkSnapshot } from './arguments.js';
 import { sliceWithin } from './log/limit-size.js';
 import { RaftError } from './errors.js';
 import { invariant } from './invariant.js';
@@ -72,16 +74,19 @@ export class MemoryStorage implements LogStorage {
   }
 
   setHardState(state: HardState): void {
+    checkHardState(state);
     this.#hardState = state;
   }
 
   /** The configuration as of the applied index, for a node that starts with more applied than the snapshot has. */
   setConfState(confState: ConfState): void {
+    checkConfState(confState);
     this.#confState = confState;
   }
 
   /** Appends entries, replacing the log from the first one's index on. What is released already is skipped. */
   append(entries: readonly Entry[]): void {
+    checkEntries(entries);
     const skipped = entries.findIndex((entry) => entry.index > this.#before.index);
     const first = entries[skipped];
     if (first === undefined) return;
@@ -98,6 +103,7 @@ export class MemoryStorage implements LogStorage {
 
   /** Replaces the log by a snapshot. Returns false, and does nothing, when a newer one is here already. */
   applySnapshot(snapshot: Snapshot): boolean {
+    checkSnapshot(snapshot);
     const { index, term } = snapshot.meta;
     if (this.#snapshot.meta.index !== 0 && this.#snapshot.meta.index >= index) return false;
     this.#snapshot = snapshot;
@@ -109,6 +115,9 @@ export class MemoryStorage implements LogStorage {
 
   /** Makes the snapshot that `snapshot()` returns, of the state as of `index`, which must be in the log. */
   createSnapshot(index: LogIndex, confState: ConfState, data: Uint8Array): Snapshot {
+    checkCounter(index, 'index');
+    checkConfState(confState);
+    checkBytes(data, 'data');
     const term = this.term(index);
     invariant(term !== undefined, 'a snapshot is of an entry in the log', { index });
     invariant(index >= this.#snapshot.meta.index, 'snapshots go forward', { index });
@@ -122,6 +131,7 @@ export class MemoryStorage implements LogStorage {
    * gone.
    */
   releaseUpTo(index: LogIndex): void {
+    checkWhole(index, 'index');
     if (index <= this.#before.index) return;
     const term = this.term(index);
     invariant(term !== undefined, 'only what is in the log can be released', {

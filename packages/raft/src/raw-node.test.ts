@@ -38,7 +38,11 @@ describe('proposals', () => {
   it('a leader tells where a batch is', () => {
     const { node } = new TestCluster(1).elect(1);
     const batch = Array.from({ length: 1000 }, (_, at) => Uint8Array.of(at & 255));
-    expect(node.propose(batch)).toEqual({ outcome: 'appended', term: 1, firstIndex: 2 });
+    expect(node.propose(batch, { copy: false })).toEqual({
+      outcome: 'appended',
+      term: 1,
+      firstIndex: 2,
+    });
     expect(node.lastIndex).toBe(1001);
     expect(node.ready().entries[7]?.data).toBe(batch[7]);
   });

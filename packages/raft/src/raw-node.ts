@@ -1,4 +1,16 @@
 /** One member of a Raft group, as the application sees it. */
+import {
+  checkArray,
+  checkBigint,
+  checkBytes,
+  checkChoice,
+  checkFunction,
+  checkMethods,
+  checkObject,
+  copyBytes,
+  DeferredError,
+} from '@kv/wire';
+import { checkConfChange, checkMessageFields, checkPeers } from './arguments.js';
 import { encodeConfChange, encodeConfChangeV2 } from './codec/conf.js';
 import type { ConfChange, ConfChangeV2 } from './conf-change.js';
 import { fromConfState, toConfState } from './confchange/configuration.js';
@@ -6,8 +18,8 @@ import { resolveConfig, type Random, type RaftConfig } from './config.js';
 import { Core } from './core.js';
 import { startElection } from './election.js';
 import { RaftError } from './errors.js';
-import { checkMessage } from './gateway.js';
-import { invariant } from './invariant.js';
+import type { Observer } from './events.js';
+import { checkFounder, checkMessage } from './gateway.js';
 import { applyConfChange, switchConfiguration } from './membership.js';
 import { isResponse, type Message } from './message.js';
 import { propose, type ProposeResult } from './proposal.js';
@@ -49,12 +61,16 @@ export interface BootstrapPeer {
  * work that results: what to persist, send and apply.
  *
  * Do not use the node after `RaftError('storage')`, `RaftError('invalidConfChange')` or an `InvariantViolation`. All
- * other errors leave it unchanged.
+ * other errors leave it unchanged, such as the TypeError for a wrong argument. So does an `InvariantViolation` about the
+ * order of `ready` and `advance`.
  */
 export class RawNode {
   readonly #core: Core;
   readonly #storage: LogStorage;
   readonly #ready: ReadyBuilder;
+  readonly #observerError = new DeferredError();
+  /** The number of entries that `bootstrap` has written. */
+  #bootstrapped = 0;
 
   /**
    * Starts from what `storage` has. Throws `RaftError('invalidConfig')`, or `RaftError('storage')` when hard state,
@@ -62,8 +78,19 @@ export class RawNode {
    */
   constructor(config: RaftConfig, storage: LogStorage, random: Random) {
     const resolved = resolveConfig(config);
+    checkMethods(storage, 'storage', [
+      'initialState',
+      'firstIndex',
+      'lastIndex',
+      'term',
+      'entries',
+    ]);
+    checkFunction(random, 'random');
+    const observer: Observer = (event) => {
+      this.#observerError.call(resolved.observer, event);
+    };
     const { hardState, confState } = storage.initialState();
-    const core = new Core(resolved, storage, random, hardState);
+    const core = new Core({ ...resolved, observer }, storage, random, hardState);
     this.#core = core;
     this.#storage = storage;
 
@@ -126,13 +153,15 @@ export class RawNode {
 
   /**
    * Writes the first configuration of a new group as committed entries of term 1, one `addNode` per peer. All first
-   * members must do so with the same peers in the same order. Needs an empty storage.
+   * members must do so with the same peers in the same order. Needs an empty storage. A member that joins later must not
+   * call this.
    *
    * An alternative is a storage that starts at an index above 1 with the configuration as its state.
    */
   bootstrap(peers: readonly BootstrapPeer[]): void {
+    checkPeers(peers);
     const core = this.#core;
-    if (peers.length === 0 || this.#storage.lastIndex() !== 0) {
+    if (peers.length === 0 || core.log.lastIndex() !== 0) {
       throw new RaftError('invalidConfig', 'bootstrap needs peers, and a storage without entries');
     }
     becomeFollower(core, toTerm(1), NONE);
@@ -141,6 +170,7 @@ export class RawNode {
       return { term: toTerm(1), index: toIndex(at + 1), type: 'confChange', data };
     });
     core.log.append(entries);
+    this.#bootstrapped = entries.length;
     core.log.commitTo(toIndex(entries.length));
     // The changes take effect at once, so that an election can be held. The application applies them again when `ready`
     // returns them, which changes nothing.
@@ -151,6 +181,7 @@ export class RawNode {
 
   /** Advances the node's logical clock by one tick. */
   tick(): void {
+    this.#observerError.rethrow();
     tick(this.#core);
   }
 
@@ -163,13 +194,19 @@ export class RawNode {
   }
 
   /**
-   * Proposes a batch of entries, which is accepted or dropped as a whole. The log owns the bytes from now on. Batching
-   * is what makes a busy leader fast, because one call sends one append message per follower.
+   * Proposes a batch of entries, which is accepted or dropped as a whole. Batching is what makes a busy leader fast,
+   * because one call sends one append message per follower.
+   *
+   * The bytes are copied. With `copy: false`, the log keeps them instead, and the caller must never change them again.
    */
-  propose(batch: readonly Uint8Array[]): ProposeResult {
-    invariant(batch.length > 0, 'a proposal has entries');
+  propose(batch: readonly Uint8Array[], options?: { readonly copy?: boolean }): ProposeResult {
+    checkArray(batch, 'batch');
+    if (batch.length === 0) throw new TypeError('batch must have at least one entry');
     const drafts: Draft[] = [];
-    for (const data of batch) drafts.push({ type: 'normal', data });
+    for (const data of batch) {
+      checkBytes(data, 'each entry of batch');
+      drafts.push({ type: 'normal', data: options?.copy === false ? data : copyBytes(data) });
+    }
     return propose(this.#core, this.#core.id, drafts);
   }
 
@@ -178,6 +215,7 @@ export class RawNode {
    * or when it does not fit the active configuration.
    */
   proposeConfChange(change: ConfChange | ConfChangeV2): ProposeResult {
+    checkObject(change, 'change');
     const draft: Draft =
       'changes' in change
         ? { type: 'confChangeV2', data: encodeConfChangeV2(change) }
@@ -191,15 +229,17 @@ export class RawNode {
    * applied index.
    */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
+    checkConfChange(change);
     return applyConfChange(this.#core, change);
   }
 
   /**
    * Handles a message from another member, or a response from storage. The entries and contexts in it must not change
    * for as long as they are in the log. Throws `RaftError` with `invalidMessage` or `commitBeyondLog` without changing
-   * anything.
+   * anything, or with `invalidConfig` if the message shows that this node should not have called `bootstrap`.
    */
   step(message: Message | StorageResponse): StepResult {
+    checkObject(message, 'message');
     const core = this.#core;
     if (message.type === 'MsgStorageAppendResp') {
       handleAppended(core, message);
@@ -209,7 +249,9 @@ export class RawNode {
       handleApplied(core, message);
       return 'stepped';
     }
+    checkMessageFields(message);
     checkMessage(core, message);
+    if (this.#bootstrapped > 0) checkFounder(core, message, this.#bootstrapped);
     if (isResponse(message.type) && core.tracker.get(message.from) === undefined) {
       return 'unknownPeer';
     }
@@ -220,10 +262,11 @@ export class RawNode {
   /**
    * Requests the index at which a linearizable read may be served. The result appears in `Ready.readStates` with this
    * `context`. There is no result if no leader is known or a message is lost, so the caller must retry. Never use a
-   * context twice.
+   * context twice. The bytes are copied.
    */
   readIndex(context: Uint8Array): void {
-    handleReadIndex(this.#core, { from: this.#core.id, context });
+    checkBytes(context, 'context');
+    handleReadIndex(this.#core, { from: this.#core.id, context: copyBytes(context) });
   }
 
   /**
@@ -231,6 +274,7 @@ export class RawNode {
    * timeout.
    */
   transferLeader(to: NodeId): void {
+    checkBigint(to, 'to');
     handleTransfer(this.#core, to);
   }
 
@@ -252,6 +296,7 @@ export class RawNode {
 
   /** Reports that the last message to `id` could not be sent. The leader returns to probing that member. */
   reportUnreachable(id: NodeId): void {
+    checkBigint(id, 'id');
     handleUnreachable(this.#core, id);
   }
 
@@ -260,6 +305,8 @@ export class RawNode {
    * response.
    */
   reportSnapshot(id: NodeId, outcome: 'finished' | 'failed'): void {
+    checkBigint(id, 'id');
+    checkChoice(outcome, 'outcome', ['finished', 'failed']);
     handleSnapshotStatus(this.#core, id, outcome === 'finished');
   }
 
@@ -275,7 +322,8 @@ export class RawNode {
 
   /** Reports that all the work of the last {@link ready} is done. Do not call it with `asyncStorageWrites`. */
   advance(): void {
-    for (const response of this.#ready.takeResponses()) this.step(response);
+    for (const response of this.#ready.takeResponses(this.#storage.lastIndex()))
+      this.step(response);
   }
 
   /** Returns a copy of the node's state. Its cost is linear in the number of members. */

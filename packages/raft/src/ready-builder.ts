@@ -114,10 +114,17 @@ export class ReadyBuilder {
     return { unstable, after };
   }
 
-  /** Returns the responses to the last Ready, whose work is done. */
-  takeResponses(): readonly (Message | StorageResponse)[] {
+  /** Returns the responses to the last Ready, whose work is done. `storedIndex` is the last index that the storage has. */
+  takeResponses(storedIndex: number): readonly (Message | StorageResponse)[] {
     const responses = this.#responses;
     invariant(responses !== undefined, 'advance follows a Ready, and only without async writes');
+    const lastIndex =
+      responses.find((one) => one.type === 'MsgStorageAppendResp')?.last?.index ?? 0;
+    invariant(
+      storedIndex >= lastIndex,
+      'ready.entries are appended to the storage before advance',
+      { storedIndex, lastIndex },
+    );
     this.#responses = undefined;
     return responses;
   }

@@ -1,5 +1,6 @@
 /** Encodes and decodes raftpb.ConfState, ConfChange, ConfChangeV2 and Snapshot. */
 import type { WireReader } from '@kv/wire';
+import { checkConfChange, checkSnapshot } from '../arguments.js';
 import type {
   ConfChange,
   ConfChangeSingle,
@@ -62,11 +63,7 @@ export function encodeConfState(state: ConfState): Uint8Array {
 }
 
 /** Throws `RaftError('malformed')`. */
-export function decodeConfState(
-  bytes: Uint8Array,
-  start = 0,
-  end: number = bytes.length,
-): ConfState {
+export function decodeConfState(bytes: Uint8Array, start = 0, end?: number): ConfState {
   return decode('ConfState', (reader) => readConfState(reader), bytes, start, end);
 }
 
@@ -109,6 +106,7 @@ function writeSingle(change: ConfChangeSingle, sink: Sink): void {
 }
 
 export function encodeConfChange(change: ConfChange): Uint8Array {
+  checkConfChange(change);
   return encode((sink) => {
     if (change.id !== 0n) sink.identifier(0x08, change.id);
     sink.counter(0x10, CHANGE_TYPES.indexOf(change.type));
@@ -119,7 +117,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
 
 /** `context` of the result is borrowed from `bytes`. Throws `RaftError('malformed')`. */
 export function decodeConfChange(bytes: Uint8Array): ConfChange {
-  return decode('ConfChange', readConfChange, bytes, 0, bytes.length);
+  return decode('ConfChange', readConfChange, bytes);
 }
 
 function readConfChange(reader: WireReader): ConfChange {
@@ -150,6 +148,7 @@ function readConfChange(reader: WireReader): ConfChange {
 }
 
 export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
+  checkConfChange(change);
   return encode((sink) => {
     sink.counter(0x08, TRANSITIONS.indexOf(change.transition));
     for (const single of change.changes) {
@@ -169,7 +168,7 @@ export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
  * `RaftError('malformed')`.
  */
 export function decodeConfChangeV2(bytes: Uint8Array): ConfChangeV2 {
-  return decode('ConfChangeV2', readConfChangeV2, bytes, 0, bytes.length);
+  return decode('ConfChangeV2', readConfChangeV2, bytes);
 }
 
 function readConfChangeV2(reader: WireReader): ConfChangeV2 {
@@ -239,13 +238,14 @@ export function writeSnapshotFields(snapshot: Snapshot, writer: Writer): void {
 }
 
 export function encodeSnapshot(snapshot: Snapshot): Uint8Array {
+  checkSnapshot(snapshot);
   const writer = new Writer(new Uint8Array(snapshotSize(snapshot)), 0);
   writeSnapshotFields(snapshot, writer);
   return writer.bytes;
 }
 
 /** `data` of the result is borrowed from `bytes`. Throws `RaftError('malformed')`. */
-export function decodeSnapshot(bytes: Uint8Array, start = 0, end: number = bytes.length): Snapshot {
+export function decodeSnapshot(bytes: Uint8Array, start = 0, end?: number): Snapshot {
   return decode('Snapshot', (reader) => readSnapshot(reader), bytes, start, end);
 }
 

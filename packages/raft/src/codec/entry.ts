@@ -1,5 +1,6 @@
 /** Encodes and decodes raftpb.Entry and raftpb.HardState. */
 import type { WireReader } from '@kv/wire';
+import { checkEntry } from '../arguments.js';
 import {
   NONE,
   NO_DATA,
@@ -51,6 +52,7 @@ export function writeEntryFields(entry: Entry, writer: Writer): void {
 }
 
 export function encodeEntry(entry: Entry): Uint8Array {
+  checkEntry(entry);
   const bytes = new Uint8Array(entrySize(entry));
   writeEntry(entry, bytes, 0);
   return bytes;
@@ -60,7 +62,7 @@ export function encodeEntry(entry: Entry): Uint8Array {
  * Decodes `bytes` from `start` (inclusive) to `end` (exclusive). `data` of the result is borrowed from `bytes`.
  * Throws `RaftError('malformed')`.
  */
-export function decodeEntry(bytes: Uint8Array, start = 0, end: number = bytes.length): Entry {
+export function decodeEntry(bytes: Uint8Array, start = 0, end?: number): Entry {
   return decode('Entry', readEntry, bytes, start, end);
 }
 
@@ -103,11 +105,7 @@ export function encodeHardState(state: HardState): Uint8Array {
 }
 
 /** Throws `RaftError('malformed')`. */
-export function decodeHardState(
-  bytes: Uint8Array,
-  start = 0,
-  end: number = bytes.length,
-): HardState {
+export function decodeHardState(bytes: Uint8Array, start = 0, end?: number): HardState {
   return decode('HardState', readHardState, bytes, start, end);
 }
 

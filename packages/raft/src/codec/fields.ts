@@ -1,5 +1,5 @@
 /** Reads the fields of raftpb messages, and reports invalid bytes as `RaftError('malformed')`. */
-import { WireReader } from '@kv/wire';
+import { checkBytes, WireReader } from '@kv/wire';
 import { RaftError } from '../errors.js';
 import {
   NO_DATA,
@@ -19,9 +19,11 @@ export function decode<T>(
   name: string,
   read: (reader: WireReader) => T,
   bytes: Uint8Array,
-  start: number,
-  end: number,
+  start = 0,
+  end?: number,
 ): T {
+  checkBytes(bytes, 'bytes');
+  end ??= bytes.length;
   if (start < 0 || start > end || end > bytes.length) {
     throw new RaftError('malformed', `range ${start} to ${end} exceeds ${bytes.length} bytes`);
   }

@@ -1,5 +1,6 @@
 /** Converts between our union of message types and raftpb.Message, which is one flat record of optional fields. */
 import type { WireReader } from '@kv/wire';
+import { checkMessageFields } from '../arguments.js';
 import { RaftError } from '../errors.js';
 import { assertNever } from '../invariant.js';
 import type { Message } from '../message.js';
@@ -80,6 +81,7 @@ export function writeMessage(message: Message, bytes: Uint8Array, at: number): n
 }
 
 export function encodeMessage(message: Message): Uint8Array {
+  checkMessageFields(message);
   const bytes = new Uint8Array(messageSize(message));
   writeMessage(message, bytes, 0);
   return bytes;
@@ -176,7 +178,7 @@ interface Fields {
  * Decodes `bytes` from `start` (inclusive) to `end` (exclusive). Data of entries, contexts and snapshots is borrowed
  * from `bytes`. Throws `RaftError('malformed')`, also for message types that members never send to one another.
  */
-export function decodeMessage(bytes: Uint8Array, start = 0, end: number = bytes.length): Message {
+export function decodeMessage(bytes: Uint8Array, start = 0, end?: number): Message {
   return toMessage(decode('Message', readFields, bytes, start, end));
 }
 

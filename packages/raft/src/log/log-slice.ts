@@ -2,7 +2,7 @@
  * A piece of a leader's log, as an append message carries it.
  *
  * 1. `entries[i].index` = `prev.index` + 1 + i: no gaps.
- *  2. `prev.term` <= `entries[0].term`, and terms do not fall from entry to entry.
+ *  2. `prev.term` <= `entries[0].term`, and terms do not fall from entry to entry. No entry has term 0.
  *  3. The last entry's term <= `term`: a leader has no entries of later terms.
  *
  * {@link findSliceFlaw} checks this once, where messages come in; later code may rely on it. Two slices of the
@@ -29,6 +29,7 @@ export function findSliceFlaw(slice: LogSlice): string | undefined {
   for (const entry of slice.entries) {
     if (entry.index !== index + 1) return `entry ${entry.index} follows entry ${index}`;
     if (entry.term < term) return `the term falls from ${term} to ${entry.term} at ${entry.index}`;
+    if (entry.term === 0) return `entry ${entry.index} has no term`;
     ({ term, index } = entry);
   }
   return term > slice.term ? `entry ${index} has term ${term} above ${slice.term}` : undefined;
