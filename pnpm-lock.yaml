@@ -1416,6 +1416,9 @@ importers:
       '@kv/wire':
         specifier: workspace:*
         version: link:../wire
+      fs-native-extensions:
+        specifier: 'catalog:'
+        version: 1.6.0
     devDependencies:
       '@kv/harness':
         specifier: workspace:*

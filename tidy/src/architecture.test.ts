@@ -24,7 +24,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/age': [],
   '@kv/load': ['@kv/base'],
   '@kv/rpc': ['@kv/base/system', '@kv/load'],
-  '@kv/wal': ['@kv/base/files', '@kv/raft'],
+  '@kv/wal': ['@kv/base/system', '@kv/base/files', '@kv/raft'],
   '@kv/watch': ['@kv/mvcc'],
   '@kv/snapshot': ['@kv/threads', '@kv/bolt', '@kv/mvcc'],
   '@kv/engine': ['@kv/base/system', '@kv/threads', '@kv/mvcc'],
@@ -178,7 +178,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
 /** Which packages may use a library from outside: the ports stay ports. */
 const outside: Readonly<Record<string, readonly string[]>> = {
   'better-sqlite3': ['@kv/mvcc'],
-  'fs-native-extensions': ['@kv/mvcc'],
+  'fs-native-extensions': ['@kv/mvcc', '@kv/wal'],
   '@harperfast/rocksdb-js': ['@kv/engine-rocksdb'],
   'classic-level': ['@kv/engine-leveldb'],
   '@grpc/grpc-js': ['@kv/client', '@kv/server', '@kv/rpc'],

@@ -1,13 +1,23 @@
-/** What opening and creating a log share: its settings, and what an earlier process left half done in its directory. */
+/** What opening and creating a log share: its settings, its lock, and what an earlier process left half done in its directory. */
 import { join } from 'node:path';
+import { checkChoice, checkLimits, checkMethods, checkObject, checkString } from '@kv/wire';
+import { WalError } from './errors.js';
 import { attempt, listDirectory } from './file-io.js';
 import type { FileSystem } from './file-system.js';
 import { nodeFileSystem } from './node-file-system.js';
 import { SEGMENT_BYTES, type WalOptions } from './options.js';
+import { logExists } from './read-log.js';
 import { copiedSegment, isUnfinishedName, type SegmentId } from './segment-name.js';
 import type { SegmentSettings, SegmentWriter } from './segment-writer.js';
+import { lockWriter, type Unlock } from './writer-lock.js';
 
 export function settingsOf(directory: string, options: WalOptions): SegmentSettings {
+  checkString(directory, 'directory');
+  checkObject(options, 'options');
+  const { segmentBytes, unsyncedBytesMax } = options;
+  checkLimits({ segmentBytes, unsyncedBytesMax }, 'options');
+  checkChoice(options.fsync ?? true, 'options.fsync', [true, false]);
+  checkMethods(options.fileSystem ?? nodeFileSystem, 'options.fileSystem', ['list', 'open']);
   return {
     fileSystem: options.fileSystem ?? nodeFileSystem,
     directory,
@@ -58,4 +68,23 @@ export async function closeOnFailure(
     writer.close();
     throw error;
   }
+}
+
+/** Locks the directory for `work`, which keeps the lock unless it fails. */
+export async function withLock<T>(
+  { fileSystem, directory }: SegmentSettings,
+  work: (unlock: Unlock) => Promise<T>,
+): Promise<T> {
+  const unlock = lockWriter(fileSystem, directory);
+  try {
+    return await work(unlock);
+  } catch (error) {
+    unlock();
+    throw error;
+  }
+}
+
+export function refuseExistingLog({ fileSystem, directory }: SegmentSettings): void {
+  if (!logExists(directory, fileSystem)) return;
+  throw new WalError('exists', `there is a log in ${directory} already`, { file: directory });
 }

@@ -7,7 +7,14 @@
 import type { ConfState, Entry, HardState, LogIndex, LogStorage, Snapshot, Term } from '@kv/raft';
 import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, RaftError, toIndex, toTerm } from '@kv/raft';
 import { entrySize } from '@kv/raft/codec';
-import { invariant, SHARED_VALUE_BYTES_MIN } from '@kv/wire';
+import {
+  checkFunction,
+  checkObject,
+  checkWhole,
+  invariant,
+  SHARED_VALUE_BYTES_MIN,
+} from '@kv/wire';
+import { checkEntries, checkHardState, checkSnapshot } from '@kv/raft/arguments';
 import type { Recovered, SnapshotId } from './options.js';
 import { PackedEntries } from './packed-entries.js';
 
@@ -41,13 +48,13 @@ export class StableLog implements LogStorage {
    * The log that was recovered. `confState` is the configuration as of the applied index; that of the snapshot if the
    * application keeps none of its own. Abridged entries count as compacted.
    */
-  static fromRecovered(
-    recovered: Recovered,
-    confState: ConfState = recovered.snapshot.confState,
-  ): StableLog {
+  static fromRecovered(recovered: Recovered, confState?: ConfState): StableLog {
+    checkObject(recovered, 'recovered');
+    checkObject(recovered.snapshot, 'recovered.snapshot');
     const { hardState, snapshot, entries, abridged } = recovered;
     const count = (abridged ?? snapshot).index - snapshot.index;
     const before = entries[count - 1] ?? snapshot;
+    confState ??= snapshot.confState;
     return new StableLog(hardState ?? EMPTY_HARD_STATE, confState, before, entries.slice(count));
   }
 
@@ -100,11 +107,13 @@ export class StableLog implements LogStorage {
 
   /** Snapshots for followers are made when Raft asks for one, and not kept. */
   snapshotFrom(source: () => Snapshot | undefined): void {
+    checkFunction(source, 'source');
     this.#source = source;
   }
 
   /** After the entries are durable; they must not change any more. The first one replaces the entry of its index and all that follow it. */
   append(entries: readonly Entry[]): void {
+    checkEntries(entries);
     const first = entries[0];
     if (first === undefined) return;
     invariant(
@@ -126,17 +135,20 @@ export class StableLog implements LogStorage {
 
   /** After it is durable, or for the commit index alone at once. */
   setHardState(hardState: HardState): void {
+    checkHardState(hardState);
     this.#hardState = hardState;
   }
 
   /** The snapshot to offer to followers; `undefined` while none is at hand. Does not touch entries. */
   setSnapshot(snapshot: Snapshot | undefined): void {
+    if (snapshot !== undefined) checkSnapshot(snapshot);
     this.#snapshot = snapshot;
     if (snapshot !== undefined) this.#confState = snapshot.meta.confState;
   }
 
   /** A snapshot of the leader replaces the whole log, after it is durable. */
   applySnapshot(snapshot: Snapshot): void {
+    checkSnapshot(snapshot);
     invariant(snapshot.meta.index > this.#before.index, 'a snapshot moves the log forward', {
       snapshot: snapshot.meta.index,
       before: this.#before.index,
@@ -149,6 +161,7 @@ export class StableLog implements LogStorage {
 
   /** Forgets entries up to and including `index`, which must be applied. No effect if they are forgotten already. */
   compact(index: LogIndex): void {
+    checkWhole(index, 'index');
     if (index <= this.#before.index) return;
     const term = this.term(index);
     invariant(term !== undefined, 'only what the log has is compacted', {

@@ -1,4 +1,5 @@
 /** Reading a log without owning it: for tools. Nothing on disk is changed. */
+import { checkObject, checkString } from '@kv/wire';
 import { listDirectory } from './file-io.js';
 import type { FileSystem } from './file-system.js';
 import { nodeFileSystem } from './node-file-system.js';
@@ -18,11 +19,14 @@ export function readLog(
     readonly abridge?: AbridgeOptions;
   } = {},
 ): Recovered {
+  checkString(directory, 'directory');
+  checkObject(options, 'options');
   const { fileSystem = nodeFileSystem, snapshots = [], abridge } = options;
   return readContents(fileSystem, directory, snapshots, abridge).recovered;
 }
 
 /** Whether there is a log in `directory`; false also if there is no such directory. */
 export function logExists(directory: string, fileSystem: FileSystem = nodeFileSystem): boolean {
+  checkString(directory, 'directory');
   return segmentsOf(listDirectory(fileSystem, directory)).length > 0;
 }

@@ -5,6 +5,7 @@
  */
 import { join } from 'node:path';
 import { toIndex, toTerm } from '@kv/raft';
+import { checkArray, checkCounter, checkObject } from '@kv/wire';
 import { WalError } from './errors.js';
 import { listDirectory, withFile } from './file-io.js';
 import type { FileHandle, FileSystem } from './file-system.js';
@@ -50,9 +51,13 @@ export function readContents(
   snapshots: readonly SnapshotId[],
   abridge?: AbridgeOptions,
 ): LogContents {
-  const segments = segmentsOf(listDirectory(fileSystem, directory));
-  if (segments.length === 0)
-    throw new WalError('not-found', `no log in ${directory}`, { file: directory });
+  checkArray(snapshots, 'options.snapshots');
+  for (const snapshot of snapshots) {
+    checkObject(snapshot, 'each of options.snapshots');
+    checkCounter(snapshot.index, 'the index of each of options.snapshots');
+    checkCounter(snapshot.term, 'the term of each of options.snapshots');
+  }
+  const segments = findSegments(fileSystem, directory);
   for (const start of [...snapshots, BEGINNING]) {
     const first = segments.findLastIndex((id) => id.firstIndex <= start.index);
     if (first < 0) continue;
@@ -68,6 +73,13 @@ export function readContents(
       `(${known === '' ? 'none' : known}) is recorded in it at or below the commit index; ${adviceOf('snapshot-missing')}`,
     { file: directory },
   );
+}
+
+/** Returns the segments in order. Throws WalError `not-found` if there are none. */
+export function findSegments(fileSystem: FileSystem, directory: string): readonly SegmentId[] {
+  const segments = segmentsOf(listDirectory(fileSystem, directory));
+  if (segments.length > 0) return segments;
+  throw new WalError('not-found', `no log in ${directory}`, { file: directory });
 }
 
 /** Undefined if the start of the replay is not recorded, or above the commit index. */

@@ -7,8 +7,9 @@
 import { join } from 'node:path';
 import { RaftError, type Snapshot } from '@kv/raft';
 import { decodeSnapshot, encodeSnapshot } from '@kv/raft/codec';
-import { invariant } from '@kv/wire';
+import { checkCounter, checkNumber, checkObject, checkString, invariant } from '@kv/wire';
 import { crc32c } from '@kv/wire/crc32c';
+import { checkSnapshot } from '@kv/raft/arguments';
 import { ioError, WalError } from './errors.js';
 import {
   attempt,
@@ -45,6 +46,9 @@ export interface LoadedSnapshots {
 
 /** Name of the file of a snapshot. */
 export function snapshotFileName(id: SnapshotId): string {
+  checkObject(id, 'id');
+  checkCounter(id.term, 'id.term');
+  checkCounter(id.index, 'id.index');
   return `${hex16(id.term)}-${hex16(id.index)}.snap`;
 }
 
@@ -54,6 +58,8 @@ export async function saveSnapshotFile(
   snapshot: Snapshot,
   fileSystem: FileSystem = nodeFileSystem,
 ): Promise<void> {
+  checkString(directory, 'directory');
+  checkSnapshot(snapshot);
   invariant(snapshot.meta.index > 0, 'a snapshot stands for at least one entry');
   const data = encodeSnapshot(snapshot);
   const path = join(directory, snapshotFileName(snapshot.meta));
@@ -73,6 +79,7 @@ export async function saveSnapshotFile(
 
 /** Reads one file. Throws WalError: `corrupt`, `crc-mismatch`, `io`. */
 export function readSnapshotFile(path: string, fileSystem: FileSystem = nodeFileSystem): Snapshot {
+  checkString(path, 'path');
   const bytes = withFile(fileSystem, path, (file) => {
     const size = attempt('stat', path, () => file.size());
     if (size > SNAPSHOT_FILE_BYTES_MAX) {
@@ -112,6 +119,7 @@ export async function loadSnapshots(
   directory: string,
   fileSystem: FileSystem = nodeFileSystem,
 ): Promise<LoadedSnapshots> {
+  checkString(directory, 'directory');
   const names = [...listDirectory(fileSystem, directory)].sort().reverse();
   const snapshots: SnapshotId[] = [];
   const rejected: RejectedSnapshot[] = [];
@@ -149,6 +157,8 @@ export async function purgeSnapshots(
   keep: number,
   fileSystem: FileSystem = nodeFileSystem,
 ): Promise<readonly string[]> {
+  checkString(directory, 'directory');
+  checkNumber(keep, 'keep');
   const names = listDirectory(fileSystem, directory).filter((name) => PATTERN.test(name));
   const removed = names.sort().slice(0, -Math.max(1, keep));
   // They are small, but a disk that is told of each freed block takes 15 ms for one.

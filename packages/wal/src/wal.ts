@@ -10,15 +10,29 @@ import {
   EMPTY_CONF_STATE,
   toIndex,
   toTerm,
-  type Entry,
   type HardState,
   type LogIndex,
   type SnapshotMeta,
 } from '@kv/raft';
-import { invariant } from '@kv/wire';
+import {
+  checkBytes,
+  checkNumber,
+  checkObject,
+  copyBytes,
+  invariant,
+  wrongArgument,
+} from '@kv/wire';
+import { checkEntries, checkHardState, checkSnapshotMeta } from '@kv/raft/arguments';
 import { WalError, ioError } from './errors.js';
 import { attempt, listDirectory, syncDirectory } from './file-io.js';
-import { closeOnFailure, removeUnfinished, settingsOf } from './log-directory.js';
+import {
+  closeOnFailure,
+  refuseExistingLog,
+  removeUnfinished,
+  settingsOf,
+  withLock,
+} from './log-directory.js';
+import { isEmptyState, LogOrder } from './log-order.js';
 import {
   UNSYNCED_BYTES_MAX,
   type OpenOptions,
@@ -31,10 +45,11 @@ import { Purger } from './purger.js';
 import { RecordType } from './record.js';
 import { Retention } from './retention.js';
 import { RecordWriter } from './record-writer.js';
-import { readContents } from './recovery.js';
+import { findSegments, readContents } from './recovery.js';
 import { repairTail } from './repair.js';
-import { formatSegmentName, segmentsOf, type SegmentId } from './segment-name.js';
+import { formatSegmentName, type SegmentId } from './segment-name.js';
 import { SegmentWriter, type SegmentSettings } from './segment-writer.js';
+import type { Unlock } from './writer-lock.js';
 
 /** Where a log goes on, and what its last records said. */
 interface WalState {
@@ -45,6 +60,8 @@ interface WalState {
   readonly lastIndex: LogIndex;
   readonly hardState: HardState | undefined;
   readonly snapshotIndex: LogIndex;
+  readonly order: LogOrder;
+  readonly unlock: Unlock;
 }
 
 /** A buffer on its way to the disk, and what its end means. */
@@ -67,6 +84,8 @@ export class Wal implements AsyncDisposable {
   readonly #metadata: Uint8Array;
   readonly #retention: Retention;
   readonly #purger: Purger;
+  readonly #order: LogOrder;
+  readonly #unlock: Unlock;
   #filling: RecordWriter = new RecordWriter();
   #idle: RecordWriter = new RecordWriter();
   /** The segment that the filling buffer goes to, and where in it the buffer begins. */
@@ -89,12 +108,16 @@ export class Wal implements AsyncDisposable {
     writer: SegmentWriter,
     state: WalState,
   ) {
+    if (!(writer instanceof SegmentWriter))
+      throw new TypeError('a Wal must come from Wal.create() or Wal.open()');
     const target = state.segments.at(-1);
     invariant(target !== undefined, 'an open log has a segment');
     this.#settings = settings;
     this.#unsyncedBytesMax = options.unsyncedBytesMax ?? UNSYNCED_BYTES_MAX;
     this.#writer = writer;
-    this.#metadata = state.metadata;
+    this.#order = state.order;
+    this.#unlock = state.unlock;
+    this.#metadata = copyBytes(state.metadata);
     this.#target = target;
     this.#base = state.offset;
     this.#durable = state.offset;
@@ -116,15 +139,26 @@ export class Wal implements AsyncDisposable {
     options: WalOptions = {},
   ): Promise<Wal> {
     const settings = settingsOf(directory, options);
-    const { fileSystem } = settings;
+    checkBytes(metadata, 'metadata');
     attempt('create', directory, () => {
-      fileSystem.makeDirectory(directory);
+      settings.fileSystem.makeDirectory(directory);
     });
-    const names = listDirectory(fileSystem, directory);
-    if (segmentsOf(names).length > 0) {
-      throw new WalError('exists', `there is a log in ${directory} already`, { file: directory });
-    }
-    removeUnfinished(fileSystem, directory, names);
+    refuseExistingLog(settings);
+    return withLock(settings, (unlock) =>
+      Wal.#create(settings, copyBytes(metadata), options, unlock),
+    );
+  }
+
+  static async #create(
+    settings: SegmentSettings,
+    metadata: Uint8Array,
+    options: WalOptions,
+    unlock: Unlock,
+  ): Promise<Wal> {
+    const { fileSystem, directory } = settings;
+    // Another process may have created a log just before we got the lock.
+    refuseExistingLog(settings);
+    removeUnfinished(fileSystem, directory, listDirectory(fileSystem, directory));
     const header = new RecordWriter();
     header.chain();
     header.record(RecordType.metadata, metadata);
@@ -135,28 +169,40 @@ export class Wal implements AsyncDisposable {
       if (settings.fsync) await syncDirectory(fileSystem, dirname(directory));
     });
     return new Wal(settings, options, writer, {
-      metadata: metadata.slice(),
+      metadata,
       segments: [FIRST_SEGMENT],
       offset: header.length,
       chain: header.crc,
       lastIndex: toIndex(0),
       hardState: undefined,
       snapshotIndex: toIndex(0),
+      order: new LogOrder(BEGINNING, { entries: [] }),
+      unlock,
     });
   }
 
   /**
    * Opens the log in `directory` and reads it from the newest usable snapshot. What is returned is durable, also when
    * the last process died before it had synced it. A torn tail is cut (`recovered.repair`); anything else that is
-   * wrong is a WalError, and nothing is changed. The caller must have locked the directory: Node has no flock, so
-   * two processes on one log are not noticed here.
+   * wrong is a WalError, and nothing is changed. The directory stays locked against another `open` until the log is
+   * closed or has failed, or the process exits.
    */
   static async open(
     directory: string,
     options: OpenOptions = {},
   ): Promise<{ readonly wal: Wal; readonly recovered: Recovered }> {
     const settings = settingsOf(directory, options);
-    const { fileSystem } = settings;
+    // A directory without a log gets no lock file.
+    findSegments(settings.fileSystem, directory);
+    return withLock(settings, (unlock) => Wal.#open(settings, options, unlock));
+  }
+
+  static async #open(
+    settings: SegmentSettings,
+    options: OpenOptions,
+    unlock: Unlock,
+  ): Promise<{ readonly wal: Wal; readonly recovered: Recovered }> {
+    const { fileSystem, directory } = settings;
     const { recovered, segments, tail } = readContents(
       fileSystem,
       directory,
@@ -175,6 +221,8 @@ export class Wal implements AsyncDisposable {
       lastIndex: recovered.entries.at(-1)?.index ?? recovered.snapshot.index,
       hardState: recovered.hardState,
       snapshotIndex: recovered.snapshot.index,
+      order: new LogOrder(recovered.snapshot, recovered),
+      unlock,
     });
     return { wal, recovered: { ...recovered, repair } };
   }
@@ -209,14 +257,19 @@ export class Wal implements AsyncDisposable {
 
   /**
    * Takes a batch; synchronous, no system call. Entries must be consecutive and reach back to at most `lastIndex` + 1.
+   * Terms must not fall, and the log must reach the commit index. A batch that is refused changes nothing.
    * May be called while a sync runs: then the next one covers it. Throws `dead`, `closed`, `backlog`.
    */
   append(batch: WalBatch): void {
     this.#checkUsable();
+    checkObject(batch, 'batch');
     const { entries, hardState } = batch;
+    checkEntries(entries);
+    if (hardState !== undefined) checkHardState(hardState);
     if (entries.length === 0 && hardState === undefined) return;
     this.#checkBacklog();
-    this.#checkOrder(entries);
+    this.#order.check(batch, this.#lastIndex);
+    this.#order.record(batch);
     this.#beginRecords();
     const first = entries[0];
     if (first !== undefined) {
@@ -267,6 +320,10 @@ export class Wal implements AsyncDisposable {
    */
   async saveSnapshot(meta: SnapshotMeta): Promise<void> {
     this.#checkUsable();
+    checkSnapshotMeta(meta);
+    if (meta.index === 0 && meta.term !== 0)
+      throw wrongArgument('meta.index', 'above 0', meta.index);
+    this.#order.recordSnapshot(meta);
     this.#beginRecords();
     this.#filling.record(RecordType.snapshot, encodeSnapshotRecord(meta));
     if (meta.index > this.#lastIndex) this.#lastIndex = meta.index;
@@ -279,6 +336,7 @@ export class Wal implements AsyncDisposable {
    * recovery can start from (W4), may then be deleted by `purge`. As etcd's ReleaseLockTo, keeps one segment more than needed.
    */
   release(before: LogIndex): void {
+    checkNumber(before, 'before');
     this.#retention.release(before);
   }
 
@@ -287,6 +345,7 @@ export class Wal implements AsyncDisposable {
    * that repairs have left of them. Returns the names of the segments. Appends and syncs go on meanwhile.
    */
   async purge(segmentsMax: number): Promise<readonly string[]> {
+    checkNumber(segmentsMax, 'segmentsMax');
     this.#checkUsable();
     return this.#purger.purge(segmentsMax);
   }
@@ -333,21 +392,6 @@ export class Wal implements AsyncDisposable {
     );
   }
 
-  #checkOrder(entries: readonly Entry[]): void {
-    const first = entries[0];
-    if (first === undefined) return;
-    invariant(first.index >= 1 && first.index <= this.#lastIndex + 1, 'entries leave no gap', {
-      first: first.index,
-      lastIndex: this.#lastIndex,
-    });
-    for (let i = 1; i < entries.length; i++) {
-      invariant(entries[i]?.index === first.index + i, 'entries are consecutive', {
-        first: first.index,
-        i,
-      });
-    }
-  }
-
   /** What goes before the next record: the header of a new segment if one is due, else a sync mark if one is. */
   #beginRecords(): void {
     if (this.#filling.length === 0 && this.#base >= this.#settings.segmentBytes) {
@@ -370,7 +414,7 @@ export class Wal implements AsyncDisposable {
 
   #appendState(state: HardState): void {
     this.#hardState = state;
-    if (state.term === 0 && state.vote === 0n && state.commit === 0) return;
+    if (isEmptyState(state)) return;
     this.#filling.record(RecordType.state, encodeHardState(state));
   }
 
@@ -431,8 +475,9 @@ export class Wal implements AsyncDisposable {
     this.#retention.commitDurable(commit);
   }
 
-  /** After this nothing is written any more (W3). */
+  /** After this nothing is written any more (W3), so the owner may open the log again without closing this object. */
   #dead(error: unknown): WalError {
+    this.#unlock();
     this.#failure = ioError('write', this.#settings.directory, error);
     return this.#failure;
   }
@@ -448,6 +493,7 @@ export class Wal implements AsyncDisposable {
       }
     } finally {
       await this.#purger.idle;
+      this.#unlock();
       this.#writer.close();
     }
   }
