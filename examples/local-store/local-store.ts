@@ -9,8 +9,8 @@ import {
   NO_LEASE,
   Primary,
 } from '@kv/lease';
-import { keyFromBytes, keyToBytes, MvccStore, SqliteBackend, valueOf } from '@kv/mvcc';
-import type { Key, LeaseId, Revision, StoreEvent, WriteTxn } from '@kv/mvcc';
+import { keyFromText, keyToText, MvccStore, SqliteBackend, valueOf } from '@kv/mvcc';
+import type { Changes, LeaseId, Revision, StoreEvent } from '@kv/mvcc';
 import { AUTO_WATCH_ID, WatchHub } from '@kv/watch';
 import { historyOf } from './history.ts';
 
@@ -23,12 +23,10 @@ export interface Change {
   readonly value: string | undefined;
 }
 
-const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-const keyOf = (text: string): Key => keyFromBytes(bytesOf(text));
 const changeOf = ({ type, kv }: StoreEvent): Change => ({
   revision: kv.modRevision,
-  key: textOf(keyToBytes(kv.key)),
+  key: keyToText(kv.key),
   value: type === 'put' ? textOf(valueOf(kv)) : undefined,
 });
 
@@ -69,25 +67,28 @@ export class LocalStore {
   get(key: string, revision?: number): string | undefined {
     const view = this.#store.read(revision as Revision | undefined);
     if (view.type !== 'view') throw new Error(`The revision cannot be read: ${view.type}.`);
-    const pair = view.get(keyOf(key));
+    const pair = view.get(keyFromText(key));
     return pair && textOf(valueOf(pair));
   }
 
   /** Resolves with the new revision once the write is durable. Readers and watchers see it before that. */
   async put(key: string, value: string, lease: LeaseId = NO_LEASE): Promise<number> {
-    // `attach` throws if the lease has ended. It comes first, because an error inside a batch would be fatal for the store.
-    if (lease === NO_LEASE) this.#lessor.detach(keyOf(key));
-    else this.#lessor.attach(lease, keyOf(key));
-    const revision = this.#write((txn) => txn.put(keyOf(key), bytesOf(value), lease));
+    const stored = keyFromText(key);
+    const revision = this.#write((changes) => {
+      changes.put(stored, Buffer.from(value), lease);
+      // `attach` throws if the lease has ended, which aborts the write.
+      if (lease === NO_LEASE) this.#lessor.detach(stored);
+      else this.#lessor.attach(lease, stored);
+    });
     await this.#store.checkpoint();
     return revision;
   }
 
-  /** Grants a lease, which becomes durable with the next `put`. Its keys are deleted when it expires. */
+  /** Grants a lease for whole seconds. It becomes durable with the next `put`. Its keys are deleted when it expires. */
   grant(ttlSeconds: number): LeaseId {
     const lease = this.#lessor.grant(leaseId(randomBytes(8).readBigInt64BE()), ttlSeconds);
-    this.#write((txn) => {
-      txn.bucket('lease').put(leaseRecordKey(lease.id), encodeLeaseRecord(lease));
+    this.#write((changes) => {
+      changes.bucket('lease').put(leaseRecordKey(lease.id), encodeLeaseRecord(lease));
     });
     this.#countdowns.settle(performance.now());
     return lease.id;
@@ -122,24 +123,19 @@ export class LocalStore {
   async close(): Promise<void> {
     clearInterval(this.#timer);
     clearImmediate(this.#catchingUp);
-    await this.#store.checkpoint();
-    await this.#store.close();
+    await this.#store.checkpoint().finally(() => this.#store.close());
   }
 
   #revoke(id: LeaseId): void {
-    this.#write((txn) => {
-      for (const key of this.#lessor.revoke(id)) txn.deleteRange({ type: 'single', key });
-      txn.bucket('lease').delete(leaseRecordKey(id));
+    this.#write((changes) => {
+      for (const key of this.#lessor.revoke(id)) changes.deleteRange({ type: 'single', key });
+      changes.bucket('lease').delete(leaseRecordKey(id));
     });
   }
 
-  /** Makes the changes atomically, in one revision. The hub is notified after the batch, when the history has the events too. */
-  #write(change: (txn: WriteTxn) => void): Revision {
-    const txn = this.#store.begin();
-    txn.beginRequest();
-    change(txn);
-    const { revision, events } = txn.endRequest();
-    txn.end();
+  /** Makes the changes atomically, in one revision. The hub is notified after the write, when the history has the events too. */
+  #write(callback: (changes: Changes) => void): Revision {
+    const { revision, events } = this.#store.write(callback);
     if (events.length > 0) this.#hub.notify(revision, events);
     return revision;
   }

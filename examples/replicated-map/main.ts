@@ -70,7 +70,6 @@ if (![port, ...founders].every(isPort) || (list !== 'join' && !founders.includes
   process.exit(2);
 }
 
-// Only one process can have the port, and the directory is named after it. Listening first therefore locks the directory.
 const server = createServer().listen(Number(port), '127.0.0.1');
 const opening = once(server, 'listening').then(async () => {
   const stored = await Disk.open(`data-${port}`);

@@ -12,6 +12,7 @@ export type {
   RevisionTimes,
   WriteTxn,
 } from './api/api.js';
+export type { Changes } from './writes/changes.js';
 export type { PausableTxn } from './writes/write-txn.js';
 export type {
   Backend,
@@ -50,7 +51,7 @@ export { findIdentityRow, recordIdentityRow, type IdentityRow } from './state/cl
 export { emptyFingerprint, findFingerprint, recordFingerprint } from './state/fingerprint.js';
 export { describeDamage, MvccError } from './errors.js';
 export type { MvccErrorCode } from './errors.js';
-export { InvariantError } from '@kv/wire';
+export { InvariantError, keyFromText, keyToText } from '@kv/wire';
 export { keyFromBytes, keyToBytes } from './api/key.js';
 export { NO_ACCOUNT, type UseTracker } from './api/key-use.js';
 export { KvHashBuilder } from './copies/kv-hash-builder.js';
@@ -99,7 +100,7 @@ export { MvccStore } from './store.js';
 export { isTableName } from './api/tables.js';
 export type { RowReplacer, RowStamp, TableName, TableReader, TableWriter } from './api/tables.js';
 export { verifyStore } from './state/verification.js';
-export { valueOf } from './codec/record.js';
+export { borrowValue, valueOf } from './codec/record.js';
 export { HAS_ZSTD, hasZstdDictionaries } from './backend/sqlite/zstd.js';
 export {
   COMPRESSION_FEATURE,

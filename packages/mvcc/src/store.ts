@@ -7,7 +7,20 @@
  */
 import { existsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { invariant } from '@kv/wire';
+import {
+  checkFunction,
+  checkKey,
+  checkKeyRange,
+  checkLimits,
+  checkMethods,
+  checkNumber,
+  checkObject,
+  checkString,
+  checkWhole,
+  invariant,
+  wrongArgument,
+} from '@kv/wire';
+import { checkBucketName } from './api/arguments.js';
 import type {
   BucketName,
   BucketReader,
@@ -15,6 +28,7 @@ import type {
   HistoryQuery,
   Pin,
   ReadView,
+  RequestResult,
   RevisionTimes,
 } from './api/api.js';
 import type { Backend, BackendSize } from './backend/backend.js';
@@ -33,6 +47,7 @@ import { rangeEnd } from './key-range.js';
 import { defaultMvccLimits } from './api/limits.js';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue, StoreEvent } from './model.js';
 import type {
+  CompactOutcome,
   ConsistentIndex,
   KeyValueHash,
   MvccOptions,
@@ -61,6 +76,7 @@ import type { TableName, TableReader } from './api/tables.js';
 import type { UseTracker } from './api/key-use.js';
 import type { Steps, WorkMeter } from './api/work-meter.js';
 import { currentUse, visitUse } from './reads/key-use.js';
+import { collectChanges, type Changes } from './writes/changes.js';
 import { BatchTxn, type PausableTxn } from './writes/write-txn.js';
 
 /**
@@ -71,6 +87,9 @@ const DEFRAGMENT_LOG_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The index file is written anew once this part of the records is newer than it, even if no compaction has run. */
 const UNSAVED_RECORDS_PART: number = 1 / 16;
+
+/** Two stores on one backend would give the same sequence numbers to different records. */
+const ownedBackends = new WeakSet<Backend>();
 
 export class MvccStore {
   /** Why the index file could not be used when the store was opened, if the store is large enough to have one. */
@@ -91,6 +110,10 @@ export class MvccStore {
     revisionAt: (timeMs) => this.#core.times.revisionAt(timeMs) as Revision | undefined,
   };
   #closing: Promise<void> | undefined;
+  /** The batch that was begun last, which `close` aborts if it is still open. */
+  #batch: BatchTxn | undefined;
+  /** Whether the callback of `write` is running. */
+  #isCollecting = false;
   /** The number of checkpoints, copies and defragmentations in progress. */
   #backgroundCount = 0;
   #damageListener: ((error: MvccError) => void) | undefined;
@@ -101,6 +124,8 @@ export class MvccStore {
     indexFile: string | undefined,
     indexFileProblem?: string,
   ) {
+    if (!(core instanceof StoreCore))
+      throw new TypeError('a store must come from MvccStore.open()');
     this.#indexFile = indexFile;
     this.indexFileProblem = indexFileProblem;
     this.hasLoadedIndexFile = core.savedIndex !== undefined;
@@ -114,14 +139,24 @@ export class MvccStore {
   }
 
   /**
-   * Opens the store in `backend`. The store takes ownership of the backend, and closes it if opening fails. Throws
+   * Opens the store in `backend`. The store takes ownership of the backend, and closes it if reading it fails. Throws
    * MvccError `corrupt` if anything that it reads is missing or damaged. An interrupted compaction resumes with the
    * next `compactSlice`.
    */
   static async open(backend: Backend, options: MvccOptions = {}): Promise<MvccStore> {
+    checkMethods(backend, 'backend', ['begin', 'close']);
+    checkObject(options, 'options');
+    checkLimits(options.limits, 'options.limits');
+    if (options.indexFile !== undefined) checkString(options.indexFile, 'options.indexFile');
+    if (ownedBackends.has(backend))
+      throw new MvccError(
+        'in-use',
+        `${backend.name}: the backend belongs to an open store. Use that store`,
+      );
     const limits = { ...defaultMvccLimits, ...options.limits };
     const { indexFile, verify = false } = options;
     let core = new StoreCore(backend, limits, verify);
+    ownedBackends.add(backend);
     try {
       let leases: ReadonlyMap<Key, LeaseId> | undefined;
       let problem: string | undefined;
@@ -139,6 +174,7 @@ export class MvccStore {
       return new MvccStore(core, leases, indexFile, problem);
     } catch (error) {
       core.markClosed();
+      ownedBackends.delete(backend);
       // Ignore an error from closing a damaged database. The caller needs the original reason why opening failed.
       await backend.close().catch(() => undefined);
       throw error;
@@ -168,6 +204,7 @@ export class MvccStore {
    * know the format. The member must then stop, and a newer release must apply the entry.
    */
   raiseFormat(to: number): void {
+    checkWhole(to, 'to');
     raiseFormat(this.#core, to);
   }
 
@@ -244,6 +281,7 @@ export class MvccStore {
     this.#core.guard();
     invariant(!this.#core.inRequest, 'a running request is read through its transaction');
     if (at === undefined) return this.#newest;
+    checkWhole(at, 'the revision `at`');
     return this.#core.revisionProblem(at) ?? new PastView(this.#core, at);
   }
 
@@ -252,6 +290,7 @@ export class MvccStore {
    * it includes that request's changes so far.
    */
   estimateCount(range: KeyRange): number {
+    checkKeyRange(range);
     return this.#core.index.countNewest(range);
   }
 
@@ -267,6 +306,7 @@ export class MvccStore {
    * compacted nor in the future.
    */
   fixView(at: Revision = this.revision): FixedView {
+    checkWhole(at, 'the revision `at`');
     const core = this.#core;
     core.guard();
     invariant(!core.inRequest, 'a running request is read through its transaction');
@@ -274,11 +314,57 @@ export class MvccStore {
     return new FixedView(core, at, Infinity);
   }
 
-  /** Begins a batch of writes. End it, or pause it, within this event-loop iteration. */
+  /**
+   * Makes the changes that `callback` asks for, atomically and in one revision. They are durable after the next `checkpoint`. If the
+   * callback throws, nothing changes and the store stays usable. It must be synchronous, and its reads see the store before the write.
+   *
+   * ```ts
+   * const { revision } = store.write((changes) => changes.put(keyFromText('colour'), Buffer.from('blue')));
+   * ```
+   */
+  write(callback: (changes: Changes) => void): RequestResult {
+    this.#checkWritable();
+    this.#isCollecting = true;
+    let collected;
+    try {
+      collected = collectChanges(callback);
+    } finally {
+      this.#isCollecting = false;
+    }
+    return this.#inBatch((txn) => {
+      txn.beginRequest();
+      for (const change of collected) change(txn);
+      return txn.endRequest();
+    });
+  }
+
+  /** Makes the revisions below `revision` unreadable, in a batch of its own. `compactSlice` then removes their records. */
+  compact(revision: Revision): CompactOutcome {
+    checkWhole(revision, 'revision');
+    return this.#inBatch((txn) => txn.compact(revision));
+  }
+
+  /** Commits at once, because a caller without a log could not repeat this batch if a later one were aborted together with it. */
+  #inBatch<T>(work: (txn: PausableTxn) => T): T {
+    const txn = this.begin();
+    const result = work(txn);
+    txn.end();
+    this.#core.commitGroup();
+    return result;
+  }
+
+  #checkWritable(): void {
+    this.#core.guard();
+    invariant(!this.#isCollecting, 'writes do not nest: use the changes of the running write()');
+  }
+
+  /** Begins a batch of writes. End it, pause it or abort it within this event-loop iteration. */
   begin(): PausableTxn {
-    return new BatchTxn(this.#core, this.#newest, () => {
+    this.#checkWritable();
+    this.#batch = new BatchTxn(this.#core, this.#newest, () => {
       this.#compactor.onSchedule();
     });
+    return this.#batch;
   }
 
   /**
@@ -302,6 +388,7 @@ export class MvccStore {
   }
 
   bucket(name: BucketName): BucketReader {
+    checkBucketName(name);
     this.#core.guard();
     return new Bucket(this.#core, name);
   }
@@ -317,6 +404,7 @@ export class MvccStore {
    * waits for it.
    */
   pin(revision: Revision): Pin {
+    checkWhole(revision, 'revision');
     this.#core.guard();
     return new RevisionPin(this.#core, revision);
   }
@@ -326,6 +414,10 @@ export class MvccStore {
    * `next` reports it.
    */
   history(query: HistoryQuery): HistoryCursor {
+    checkObject(query, 'query');
+    checkKeyRange(query.range);
+    checkWhole(query.from, 'query.from');
+    if (query.to !== undefined) checkWhole(query.to, 'query.to');
     this.#core.guard();
     return new RecordHistory(this.#core, query);
   }
@@ -338,6 +430,8 @@ export class MvccStore {
     key: Key,
     at: number,
   ): { readonly revision: number; readonly isDeletion: boolean } | undefined {
+    checkKey(key, 'key');
+    checkWhole(at, 'the revision `at`');
     this.#core.guard();
     if (at < this.compactRevision) return undefined;
     let change: { revision: number; isDeletion: boolean } | undefined;
@@ -364,6 +458,8 @@ export class MvccStore {
    * revision is compacted.
    */
   previous(event: StoreEvent): StoredKeyValue | undefined {
+    checkObject(event, 'event');
+    checkObject(event.kv, 'event.kv');
     const core = this.#core;
     const { key, modRevision } = event.kv;
     core.guard();
@@ -397,6 +493,7 @@ export class MvccStore {
    * refused, but hashed as given.
    */
   hashKv(at?: number): SlicedTask<KeyValueHash> | RevisionProblem {
+    if (at !== undefined) checkNumber(at, 'the revision `at`');
     this.#core.guard();
     const known = this.#compactor.hashes.find((hash) => hash.hashRevision === (at ?? 0));
     if (known !== undefined) return { step: () => known, close: () => undefined };
@@ -420,6 +517,7 @@ export class MvccStore {
 
   /** Returns the create revision and the version of a key that exists now. It reads only the index. */
   generation(key: Key): { readonly createRevision: number; readonly version: number } | undefined {
+    checkKey(key, 'key');
     const { index } = this.#core;
     const entry = index.find(key);
     if (entry === 0 || index.seqAt(entry, Infinity) === 0) return undefined;
@@ -544,11 +642,13 @@ export class MvccStore {
 
   /** Reports every later change of a key to `tracker`, until a snapshot replaces the database. Undefined ends the reports. */
   setUseTracker(tracker: UseTracker | undefined): void {
+    if (tracker !== undefined) checkMethods(tracker, 'tracker', ['changed']);
     this.#core.useTracker = tracker;
   }
 
   /** Returns the bytes of a key and its current value, or 0 if the key does not exist. It nearly never reads the disk. */
   usedBytesOf(key: Key): number {
+    checkKey(key, 'key');
     return currentUse(this.#core, key);
   }
 
@@ -689,7 +789,8 @@ export class MvccStore {
    * the file is smaller afterwards. Reads and writes continue between the slices. Each page that moves goes through the
    * backend's write-ahead log, which would grow to the size of the database without the checkpoints in between.
    */
-  async defragment(signal: AbortSignal): Promise<void> {
+  async defragment(signal: AbortSignal = new AbortController().signal): Promise<void> {
+    checkMethods(signal, 'signal', ['throwIfAborted']);
     signal.throwIfAborted();
     await this.#inBackground(async () => {
       for (;;) {
@@ -748,6 +849,7 @@ export class MvccStore {
    * failed copy or report it to a client, so the member would otherwise never learn of the damage.
    */
   onDamage(listener: (error: MvccError) => void): void {
+    checkFunction(listener, 'listener');
     this.#damageListener = listener;
   }
 
@@ -793,6 +895,8 @@ export class MvccStore {
    * `takeRecoveredLeases` returns the leases of the new database's keys.
    */
   async install(prepared: PreparedStore): Promise<void> {
+    if (!(prepared instanceof PreparedStore))
+      throw wrongArgument('prepared', 'the awaited result of prepare()', prepared);
     this.#core.guard();
     invariant(!this.#core.inTransaction, 'the store is replaced between batches');
     // Checkpoint first, so that closing the old database, which blocks the event loop, has little left to do.
@@ -816,6 +920,7 @@ export class MvccStore {
       this.#core.markReplaced();
       this.#core = core;
       this.#leases = prepared.lacksIndex === true ? restoreIndexNow(core) : leases;
+      this.#batch = undefined;
       this.#newest = new NewestView(core);
       this.#compactor = new Compactor(core);
     } catch (error) {
@@ -834,7 +939,10 @@ export class MvccStore {
     return this.#core.backend.verify();
   }
 
-  /** Closes the backend. Idempotent; later calls of other methods fail with `closed`. */
+  /**
+   * Closes the backend, and always releases its files. Idempotent; later calls of other methods fail with `closed`. A batch that is still
+   * open is aborted. If earlier batches are lost with it, because they shared its transaction, this rejects with `poisoned`.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#closeOnce();
     return this.#closing;
@@ -845,13 +953,25 @@ export class MvccStore {
   }
 
   async #closeOnce(): Promise<void> {
-    invariant(!this.#core.inTransaction, 'the store closes between batches');
     try {
+      if (this.#core.inTransaction) this.#abortOpenBatch();
       this.#core.commitGroup();
     } finally {
       this.#core.markClosed();
+      ownedBackends.delete(this.#core.backend);
       await this.#core.backend.close();
     }
+  }
+
+  #abortOpenBatch(): void {
+    const { backend, group } = this.#core;
+    const lost = group.uncommittedBatches;
+    this.#batch?.abort(new Error('the store was closed inside a batch'));
+    if (lost === 0) return;
+    throw new MvccError(
+      'poisoned',
+      `${backend.name}: the store was closed inside a batch, which is lost together with the ${lost} before it. End each batch, or use write()`,
+    );
   }
 
   /** @deprecated Call `store.hashKvLike()`. */

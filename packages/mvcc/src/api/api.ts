@@ -79,9 +79,9 @@ export interface RequestResult {
  * A batch: it writes the effects of some log entries together with their consistent index, in one transaction of the
  * backend. Several batches may share that transaction.
  *
- * A batch must begin and end within one event-loop iteration, unless it pauses (`PausableTxn`). Any error thrown
- * inside it, whether an MvccError or a failed invariant, is fatal: nothing of the batch is kept, and the store is
- * poisoned, so that every later call fails.
+ * A batch must begin and end within one event-loop iteration, unless it pauses (`PausableTxn`). A wrong argument, or a
+ * call in the wrong order, throws before anything changes. Any other error is fatal: nothing of the batch is kept, and
+ * the store is poisoned, so that every later call fails. `MvccStore.write` is the simpler way to make one request.
  */
 export interface WriteTxn {
   /** Starts a request. All changes up to `endRequest` share one main revision. Requests do not nest. */
@@ -132,7 +132,7 @@ export interface WriteTxn {
   end(): void;
   /**
    * Abandons the batch because of an error in the caller. Nothing of it is kept, and the store is poisoned with
-   * `cause`, so that every later call fails.
+   * `cause`, so that every later call fails. As in a crash, the batches since the last checkpoint may be lost too.
    */
   abort(cause: unknown): void;
 }

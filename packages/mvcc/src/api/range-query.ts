@@ -3,7 +3,8 @@
  * `RangeTask` describes. The code is pure and independent of the wire format. It reads the store only through {@link
  * RangeSource}.
  */
-import { encodeKeyOnly, valueOf } from '../codec/record.js';
+import { checkChoice, checkObject, checkWhole } from '@kv/wire';
+import { encodeKeyOnly, borrowValue } from '../codec/record.js';
 import type { KeyRange, Revision, StoredKeyValue } from '../model.js';
 import type { SlicedTask } from './options.js';
 
@@ -114,7 +115,7 @@ function comparator(target: SortTarget): (a: StoredKeyValue, b: StoredKeyValue) 
     case 'mod':
       return (a, b) => a.modRevision - b.modRevision;
     case 'value':
-      return (a, b) => compareBytes(valueOf(a), valueOf(b));
+      return (a, b) => compareBytes(borrowValue(a), borrowValue(b));
   }
 }
 
@@ -263,9 +264,22 @@ export function withoutValue(kv: StoredKeyValue): StoredKeyValue {
  * any size.
  */
 export function runRangeQuery(source: RangeSource, query: RangeQuery): RangeQueryResult {
+  checkQuery(query);
   const task = new RangeTask(source, query);
   for (;;) {
     const result = task.step();
     if (result !== undefined) return result;
   }
+}
+
+/** A missing filter would otherwise match no pair. */
+function checkQuery(query: RangeQuery): void {
+  checkObject(query, 'query');
+  checkChoice(query.sortOrder, 'query.sortOrder', ['none', 'ascend', 'descend']);
+  checkChoice(query.sortTarget, 'query.sortTarget', ['key', 'version', 'create', 'mod', 'value']);
+  checkWhole(query.limit, 'query.limit');
+  checkWhole(query.minModRevision, 'query.minModRevision');
+  checkWhole(query.maxModRevision, 'query.maxModRevision');
+  checkWhole(query.minCreateRevision, 'query.minCreateRevision');
+  checkWhole(query.maxCreateRevision, 'query.maxCreateRevision');
 }

@@ -6,7 +6,16 @@
  * The KeyValue has the same bytes that Go's protobuf writes (fields in ascending order, zero values omitted), so that
  * hashes can be compared with etcd's. Source: etcd v3.7.1 api/mvccpb/kv.proto, server/storage/mvcc/kvstore_txn.go.
  */
-import { varintSize, WireReader, WireType, writeVarint, writeVarint64 } from '@kv/wire';
+import {
+  checkBytes,
+  checkObject,
+  copyBytes,
+  varintSize,
+  WireReader,
+  WireType,
+  writeVarint,
+  writeVarint64,
+} from '@kv/wire';
 import type { Key, LeaseId, Revision, StoredKeyValue } from '../model.js';
 import { crc32c, crc32cOfView } from '@kv/wire/crc32c';
 import { VarintReader } from './head-numbers.js';
@@ -310,11 +319,15 @@ export function deletedKeyValue(key: Key, main: number): StoredKeyValue {
   };
 }
 
-/**
- * Returns a view of the value inside an encoded KeyValue, which is empty if there is no value. Compares and sorts by
- * value use it.
- */
+/** Returns a copy of the pair's value, which is empty if it has none. */
 export function valueOf(kv: StoredKeyValue): Uint8Array {
+  checkObject(kv, 'kv');
+  checkBytes(kv.encoded, 'kv.encoded');
+  return copyBytes(borrowValue(kv));
+}
+
+/** Like `valueOf`, without the copy. The bytes belong to the store's cache, so changing them would change what later reads return. */
+export function borrowValue(kv: StoredKeyValue): Uint8Array {
   const reader = new WireReader(kv.encoded);
   while (reader.next()) {
     if (reader.is(5, WireType.length)) return kv.encoded.subarray(reader.from, reader.to);

@@ -35,6 +35,11 @@ export class CommitGroup {
     this.#limits = limits;
   }
 
+  /** The number of batches that have ended, and that a rollback would lose. */
+  get uncommittedBatches(): number {
+    return this.#batches;
+  }
+
   /** Begins a batch, and opens a transaction of the backend unless one is already open. */
   begin(): void {
     if (this.#open) return;

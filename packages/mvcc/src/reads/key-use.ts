@@ -5,7 +5,7 @@
 import { varint64Size, varintSize } from '@kv/wire';
 import { NO_ACCOUNT } from '../api/key-use.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
-import { valueOf } from '../codec/record.js';
+import { borrowValue } from '../codec/record.js';
 import type { StoreCore } from '../core/store-core.js';
 import type { Key, Revision } from '../model.js';
 import { RevisionPin } from './read-view.js';
@@ -35,7 +35,7 @@ export function replacedUseOf(
 }
 
 function loadedUseOf(core: StoreCore, key: Key, seq: number): number {
-  return key.length + valueOf(core.loadOnce(seq, key)).length;
+  return key.length + borrowValue(core.loadOnce(seq, key)).length;
 }
 
 /** For the newest record of a key, the use follows from the length of its encoded KeyValue, which the index holds. Returns 0 if it does not. */

@@ -2,6 +2,7 @@
  * The read views of the store: the view of the newest state, views of older revisions, and the cursor that reads a
  * range over several event-loop iterations.
  */
+import { checkKey, checkKeyRange, checkNumber, checkObject } from '@kv/wire';
 import type { Pin, ReadView } from '../api/api.js';
 import { encodeKeyOnly } from '../codec/record.js';
 import { rangeEnd, rangeStart } from '../key-range.js';
@@ -32,6 +33,7 @@ export class NewestView implements ReadView {
   }
 
   get(key: Key): StoredKeyValue | undefined {
+    checkKey(key, 'key');
     this.#core.guard();
     if (this.#core.isPaused) return this.#beforePause().get(key);
     const seq = this.#core.index.liveSeq(key);
@@ -39,18 +41,22 @@ export class NewestView implements ReadView {
   }
 
   has(key: Key): boolean {
+    checkKey(key, 'key');
     this.#core.guard();
     if (this.#core.isPaused) return this.#beforePause().has(key);
     return this.#core.index.liveSeq(key) !== 0;
   }
 
   count(range: KeyRange): number {
+    checkKeyRange(range);
     this.#core.guard();
     if (this.#core.isPaused) return this.#beforePause().count(range);
     return this.#core.index.countNewest(range);
   }
 
   cursor(range: KeyRange, options: { readonly keysOnly: boolean }): RangeCursor {
+    checkKeyRange(range);
+    checkObject(options, 'options');
     this.#core.guard();
     return new IndexCursor(this.#core, range, this.#core.state.revision, options.keysOnly);
   }
@@ -76,15 +82,18 @@ export class PastView implements ReadView {
   }
 
   get(key: Key): StoredKeyValue | undefined {
+    checkKey(key, 'key');
     const seq = this.#seqOf(key);
     return seq === 0 ? undefined : this.#core.load(seq, key);
   }
 
   has(key: Key): boolean {
+    checkKey(key, 'key');
     return this.#seqOf(key) !== 0;
   }
 
   count(range: KeyRange): number {
+    checkKeyRange(range);
     this.#core.guard();
     this.#core.assertReadable(this.revision);
     const { index, state, isPaused } = this.#core;
@@ -94,6 +103,8 @@ export class PastView implements ReadView {
   }
 
   cursor(range: KeyRange, options: { readonly keysOnly: boolean }): RangeCursor {
+    checkKeyRange(range);
+    checkObject(options, 'options');
     this.#core.guard();
     return new IndexCursor(this.#core, range, this.revision, options.keysOnly);
   }
@@ -133,6 +144,7 @@ class IndexCursor implements RangeCursor {
   }
 
   next(keysMax: number): StoredKeyValue[] {
+    checkNumber(keysMax, 'keysMax');
     this.#core.guard();
     this.#core.assertReadable(this.#at);
     const { readBytesPerStepMax, readKeysPerStepMax, readRecordsPerStepMax } = this.#core.limits;

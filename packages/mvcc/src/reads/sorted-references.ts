@@ -6,7 +6,7 @@
  * prefix that it shares with the pivot, and the next two bytes. Values that still tie are ranked again with a pivot of their own. Each
  * round reads the values once, and a long common prefix costs no extra round.
  */
-import { valueOf } from '../codec/record.js';
+import { borrowValue } from '../codec/record.js';
 import type { FixedView } from './fixed-view.js';
 import { LARGE_RECORD_BYTES } from '../records/large-records.js';
 import type { RangeQuery } from '../api/range-query.js';
@@ -177,12 +177,13 @@ export class SortedReferences {
   #rankGroup(pivotSlot: number, from: number, to: number, meter: WorkMeter): number {
     const view = this.#view;
     const pivot = view.load(this.#entryAt(pivotSlot), this.#seqs[pivotSlot] ?? 0, meter);
-    const pivotValue = valueOf(pivot);
+    const pivotValue = borrowValue(pivot);
     const group = new RecordGroup(view, Infinity, LARGE_RECORD_BYTES / 4);
     this.fill(group, from, to);
     let at = from;
     for (const kv of view.loadGroup(group, false, meter)) {
-      this.#ranks[this.#order[at++] ?? 0] = this.#sign * rankAgainstPivot(valueOf(kv), pivotValue);
+      this.#ranks[this.#order[at++] ?? 0] =
+        this.#sign * rankAgainstPivot(borrowValue(kv), pivotValue);
     }
     return at;
   }

@@ -3,6 +3,7 @@
  * store's state row holds a digest of all these checksums, which reveals lost rows.
  */
 import { Buffer } from 'node:buffer';
+import { checkBytes } from '@kv/wire';
 import type { BucketName, BucketReader, BucketWriter } from '../api/api.js';
 import type { Backend } from '../backend/backend.js';
 import { crc32c } from '@kv/wire/crc32c';
@@ -53,6 +54,7 @@ export class Bucket implements BucketReader {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    checkBytes(key, 'key');
     this.owner.guard();
     const stored = this.owner.backend.readRow(this.name, key);
     return stored === undefined ? undefined : this.opened(key, stored);
@@ -140,6 +142,8 @@ export class WritableBucket extends Bucket implements BucketWriter, RowReplacer 
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
+    // Without this check, a missing value would delete the row.
+    checkBytes(value, 'value');
     this.replace(key, value, undefined);
   }
 
@@ -149,6 +153,8 @@ export class WritableBucket extends Bucket implements BucketWriter, RowReplacer 
 
   /** The stamp of a row is its checksum. */
   replace(key: Uint8Array, value: Uint8Array | undefined, before: RowStamp | undefined): RowStamp {
+    checkBytes(key, 'key');
+    if (value !== undefined) checkBytes(value, 'value');
     try {
       this.owner.guard();
       const { backend, state, content } = this.owner;

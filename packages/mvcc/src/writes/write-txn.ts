@@ -2,7 +2,18 @@
  * The write transaction of one batch of log entries. It changes keys request by request, writes bucket rows, and
  * records the consistent index.
  */
-import { invariant, offerSpecimen, unreachable } from '@kv/wire';
+import {
+  checkBytes,
+  checkCounter,
+  checkFunction,
+  checkKeyRange,
+  checkObject,
+  checkWhole,
+  invariant,
+  offerSpecimen,
+  unreachable,
+} from '@kv/wire';
+import { checkBucketName, checkPut } from '../api/arguments.js';
 import type { BucketName, BucketWriter, ReadView, RequestResult, WriteTxn } from '../api/api.js';
 import { replacedUseOf } from '../reads/key-use.js';
 import { WritableBucket } from '../state/bucket.js';
@@ -58,6 +69,13 @@ export interface PausableTxn extends WriteTxn {
 /** The phase of a write transaction. Calling a method in the wrong phase is a bug of the caller, and throws. */
 type Phase = 'between requests' | 'in a request' | 'paused' | 'ended';
 
+const NEXT_CALL: Readonly<Record<Phase, string>> = {
+  'between requests': 'call beginRequest() first',
+  'in a request': 'call endRequest() first',
+  paused: 'call resume() first',
+  ended: 'begin a new one',
+};
+
 export class BatchTxn implements PausableTxn {
   readonly #core: StoreCore;
   readonly #newest: NewestView;
@@ -82,7 +100,7 @@ export class BatchTxn implements PausableTxn {
     this.#onCompact = onCompact;
     this.#revisionBefore = core.state.revision;
     core.guard();
-    invariant(!core.inTransaction, 'transactions do not nest');
+    invariant(!core.inTransaction, 'transactions do not nest: call end() on the open one first');
     try {
       core.group.begin();
     } catch (error) {
@@ -122,6 +140,7 @@ export class BatchTxn implements PausableTxn {
   }
 
   put(key: Key, value: Uint8Array, lease: LeaseId): StoredKeyValue {
+    checkPut(key, value, lease);
     this.#expect('in a request');
     const core = this.#core;
     try {
@@ -153,6 +172,7 @@ export class BatchTxn implements PausableTxn {
   }
 
   deleteRange(range: KeyRange): number {
+    checkKeyRange(range);
     if (range.type !== 'single') return finishSteps(this.deleteInSteps(range, new WorkMeter()));
     this.#expect('in a request');
     try {
@@ -165,6 +185,7 @@ export class BatchTxn implements PausableTxn {
   }
 
   *deleteInSteps(range: KeyRange, meter: WorkMeter): Steps<number> {
+    checkKeyRange(range);
     const { index, large } = this.#core;
     const end = rangeEnd(range);
     let deleted = 0;
@@ -216,6 +237,7 @@ export class BatchTxn implements PausableTxn {
     this.#expectOpen();
     const core = this.#core;
     if (at === undefined) return new FixedView(core, this.#revisionBefore, core.state.nextSeq);
+    checkWhole(at, 'the revision `at`');
     invariant(core.revisionProblem(at) === undefined, 'a fixed view is readable', { at });
     return new FixedView(core, at, Infinity);
   }
@@ -226,6 +248,7 @@ export class BatchTxn implements PausableTxn {
   }
 
   read(at: Revision): ReadView | RevisionProblem {
+    checkWhole(at, 'the revision `at`');
     this.#expectOpen();
     const problem = this.#core.revisionProblem(at);
     if (problem !== undefined) return problem;
@@ -240,6 +263,7 @@ export class BatchTxn implements PausableTxn {
   }
 
   bucket(name: BucketName): BucketWriter {
+    checkBucketName(name);
     return this.#bucket(name);
   }
 
@@ -249,6 +273,7 @@ export class BatchTxn implements PausableTxn {
   }
 
   beforeCommit(name: TableName, write: (table: RowReplacer) => void): void {
+    checkFunction(write, 'write');
     this.#expectOpen();
     if (!this.#core.lateWrites.has(name)) this.#expectTable(name);
     this.#core.lateWrites.set(name, write);
@@ -272,6 +297,7 @@ export class BatchTxn implements PausableTxn {
   }
 
   compact(revision: Revision): CompactOutcome {
+    checkWhole(revision, 'revision');
     this.#expect('between requests');
     const { state } = this.#core;
     if (revision <= state.scheduledCompactRevision) {
@@ -301,6 +327,10 @@ export class BatchTxn implements PausableTxn {
   }
 
   setConsistentIndex(at: ConsistentIndex, confState?: Uint8Array): void {
+    checkObject(at, 'at');
+    checkCounter(at.index, 'at.index');
+    checkCounter(at.term, 'at.term');
+    if (confState !== undefined) checkBytes(confState, 'confState');
     this.#expect('between requests');
     const { state } = this.#core;
     invariant(
@@ -386,7 +416,10 @@ export class BatchTxn implements PausableTxn {
 
   #expect(phase: Phase): void {
     this.#core.guard();
-    if (this.#phase !== phase) unreachable(`the transaction is ${phase}`, { phase: this.#phase });
+    if (this.#phase === phase) return;
+    unreachable(`this call requires that the transaction is ${phase}: ${NEXT_CALL[this.#phase]}`, {
+      phase: this.#phase,
+    });
   }
 
   #fatal(error: unknown): never {
