@@ -1,4 +1,5 @@
 /** Leases as replicated state, and the leader's view of when they run out. */
+export { keyFromText, keyToText } from '@kv/wire';
 export { LeaseError } from './errors.js';
 export type { LeaseErrorCode } from './errors.js';
 export { leaseId, NO_LEASE } from './lease.js';

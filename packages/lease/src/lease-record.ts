@@ -2,9 +2,9 @@
  * Bytes of a stored lease: `leasepb.Lease { int64 ID = 1; int64 TTL = 2; int64 RemainingTTL = 3 }`, under its identifier as
  * 8 bytes big endian (etcd server/storage/schema/lease.go). Fields that are 0 are left out, as proto3 has it.
  */
-import { WireReader, WireWriter } from '@kv/wire';
+import { checkBigint, checkBytes, WireReader, WireWriter } from '@kv/wire';
 import { LeaseError } from './errors.js';
-import { leaseId } from './lease.js';
+import { checkRecord, leaseId } from './lease.js';
 import type { LeaseId, LeaseRecord } from './lease.js';
 
 const KEY_BYTES = 8;
@@ -16,6 +16,7 @@ const TAG_REMAINING_TTL = 0x18;
 
 /** The key of a lease in its bucket. Negative identifiers come after positive ones, as in etcd. */
 export function leaseRecordKey(id: LeaseId): Uint8Array {
+  checkBigint(id, 'id');
   const key = new Uint8Array(KEY_BYTES);
   new DataView(key.buffer).setBigInt64(0, id);
   return key;
@@ -23,6 +24,7 @@ export function leaseRecordKey(id: LeaseId): Uint8Array {
 
 /** The stored bytes of a lease; a new array that the caller owns. */
 export function encodeLeaseRecord(lease: LeaseRecord): Uint8Array {
+  checkRecord(lease);
   const writer = new WireWriter();
   if (lease.id !== 0n) writer.uint32(TAG_ID).int64(lease.id);
   if (lease.ttlSeconds !== 0) writer.uint32(TAG_TTL).int64(BigInt(lease.ttlSeconds));
@@ -36,6 +38,7 @@ export function encodeLeaseRecord(lease: LeaseRecord): Uint8Array {
  * Throws `bad_record` for bytes that are no such message, or whose seconds are beyond 2^53. The bytes are not kept.
  */
 export function decodeLeaseRecord(bytes: Uint8Array): LeaseRecord {
+  checkBytes(bytes, 'bytes');
   const reader = new WireReader(bytes);
   let id = 0n;
   let ttlSeconds = 0n;

@@ -1,5 +1,5 @@
 /** One lease as every member knows it: the names and shapes that the rest of this package is about. */
-import type { Brand } from '@kv/wire';
+import { checkBigint, checkObject, checkWhole, type Brand } from '@kv/wire';
 
 /** Identifies a lease; a signed 64-bit number on the wire, negative ones included. `0n` means "no lease". */
 export type LeaseId = Brand<bigint, 'LeaseId'>;
@@ -12,6 +12,7 @@ export const NO_LEASE: LeaseId = leaseId(0n);
 
 /** Takes a signed 64-bit number for a lease's identifier. */
 export function leaseId(value: bigint): LeaseId {
+  checkBigint(value, 'a lease ID');
   return BigInt.asIntN(64, value) as LeaseId;
 }
 
@@ -34,4 +35,12 @@ export interface Lease extends LeaseRecord {
 export interface LeaseCheckpoint {
   readonly id: LeaseId;
   readonly remainingTtlSeconds: number;
+}
+
+/** Throws a TypeError for a field of the wrong type. Any number of whole seconds passes, because a stored record may have it. */
+export function checkRecord(record: LeaseRecord): void {
+  checkObject(record, 'record');
+  checkBigint(record.id, 'record.id');
+  checkWhole(record.ttlSeconds, 'record.ttlSeconds');
+  checkWhole(record.remainingTtlSeconds, 'record.remainingTtlSeconds');
 }

@@ -2,9 +2,17 @@
  * The replicated half: which leases there are, and which key belongs to which. Every member applies the same entries to
  * it, so nothing here depends on time. Source of the behaviour: etcd server/lease/lessor.go.
  */
-import { invariant } from '@kv/wire';
+import {
+  checkBigint,
+  checkKey,
+  checkMethods,
+  checkObject,
+  checkWhole,
+  invariant,
+  wrongArgument,
+} from '@kv/wire';
 import { LeaseError } from './errors.js';
-import { NO_LEASE } from './lease.js';
+import { checkRecord, NO_LEASE } from './lease.js';
 import type { Key, Lease, LeaseCheckpoint, LeaseId, LeaseRecord } from './lease.js';
 import { TTL_SECONDS_MAX } from './limits.js';
 
@@ -48,6 +56,7 @@ export class Lessor {
   #observer: LessorObserver | undefined;
 
   constructor(options: LessorOptions) {
+    checkObject(options, 'options');
     invariant(
       Number.isSafeInteger(options.minTtlSeconds) && options.minTtlSeconds >= 1,
       'the minimum ttl is whole seconds',
@@ -69,9 +78,11 @@ export class Lessor {
   /**
    * Adds a lease. A TTL below the minimum, 0 and negative ones included, is raised to it; the result says what was
    * granted, for the answer and the stored record. Throws `not_found` for 0n (which etcd answers so), `ttl_too_large`,
-   * `exists`.
+   * `exists`, or a TypeError unless the TTL is whole seconds.
    */
   grant(id: LeaseId, ttlSeconds: number): Lease {
+    checkBigint(id, 'id');
+    checkWhole(ttlSeconds, 'ttlSeconds');
     if (id === NO_LEASE) throw notFound(id);
     if (ttlSeconds > TTL_SECONDS_MAX) {
       const message = `lease ttl ${ttlSeconds} s exceeds ${TTL_SECONDS_MAX} s`;
@@ -99,6 +110,7 @@ export class Lessor {
 
   /** Gives a key to a lease, taking it from the one that had it. Throws `not_found`, with the key where it was. */
   attach(id: LeaseId, key: Key): void {
+    checkKey(key, 'key');
     const lease = this.#held(id);
     const before = this.#leaseOfKey.get(key);
     if (before === lease) return;
@@ -109,6 +121,7 @@ export class Lessor {
 
   /** The key belongs to no lease any more: it was put without one, or deleted. */
   detach(key: Key): void {
+    checkKey(key, 'key');
     const lease = this.#leaseOfKey.get(key);
     if (lease === undefined) return;
     const had = lease.keys.delete(key);
@@ -118,6 +131,7 @@ export class Lessor {
 
   /** The lease of a key, or 0n. */
   leaseOf(key: Key): LeaseId {
+    checkKey(key, 'key');
     return this.#leaseOfKey.get(key)?.id ?? NO_LEASE;
   }
 
@@ -136,6 +150,9 @@ export class Lessor {
    * record the caller stores; `undefined` for an unknown one, which is no error: it was revoked meanwhile.
    */
   checkpoint(checkpoint: LeaseCheckpoint): Lease | undefined {
+    checkObject(checkpoint, 'checkpoint');
+    checkBigint(checkpoint.id, 'checkpoint.id');
+    checkWhole(checkpoint.remainingTtlSeconds, 'checkpoint.remainingTtlSeconds');
     const lease = this.#leases.get(checkpoint.id);
     if (lease === undefined) return undefined;
     lease.remainingTtlSeconds = checkpoint.remainingTtlSeconds;
@@ -144,10 +161,12 @@ export class Lessor {
   }
 
   find(id: LeaseId): Lease | undefined {
+    checkBigint(id, 'id');
     return this.#leases.get(id);
   }
 
   has(id: LeaseId): boolean {
+    checkBigint(id, 'id');
     return this.#leases.has(id);
   }
 
@@ -161,22 +180,27 @@ export class Lessor {
    * raised. Attachments follow from the keys: call {@link attach} for each stored key with a lease.
    */
   restore(records: Iterable<LeaseRecord>): void {
-    this.#leases = new Map();
-    this.#leaseOfKey = new Map();
-    for (const { id, ttlSeconds, remainingTtlSeconds } of records) {
-      const ttl = Math.max(ttlSeconds, this.#minTtlSeconds);
-      this.#leases.set(id, new HeldLease(id, ttl, remainingTtlSeconds));
+    if (!(Symbol.iterator in Object(records))) throw wrongArgument('records', 'iterable', records);
+    const leases = new Map<LeaseId, HeldLease>();
+    for (const record of records) {
+      checkRecord(record);
+      const ttl = Math.max(record.ttlSeconds, this.#minTtlSeconds);
+      leases.set(record.id, new HeldLease(record.id, ttl, record.remainingTtlSeconds));
     }
+    this.#leases = leases;
+    this.#leaseOfKey = new Map();
     this.#observer?.restored();
   }
 
   /** For the clockwork of this member; there is only one. */
   observe(observer: LessorObserver): void {
+    checkMethods(observer, 'observer', ['granted', 'revoked', 'checkpointed', 'restored']);
     invariant(this.#observer === undefined, 'a lessor has one primary');
     this.#observer = observer;
   }
 
   #held(id: LeaseId): HeldLease {
+    checkBigint(id, 'id');
     const lease = this.#leases.get(id);
     if (lease === undefined) throw notFound(id);
     return lease;

@@ -4,7 +4,16 @@
  *
  * All times are milliseconds of one monotonic clock, given by the caller. A value older than an earlier one counts as that.
  */
-import { invariant } from '@kv/wire';
+import {
+  checkBigint,
+  checkFunction,
+  checkLimits,
+  checkMethods,
+  checkNumber,
+  checkObject,
+  DeferredError,
+  invariant,
+} from '@kv/wire';
 import { CheckpointSchedule } from './checkpoint-schedule.js';
 import { Deadline, DeadlineHeap } from './deadline-heap.js';
 import type { Lease, LeaseCheckpoint, LeaseId } from './lease.js';
@@ -79,6 +88,8 @@ export class Primary {
   readonly #offers = new DeadlineHeap();
   readonly #countdowns = new Map<LeaseId, Countdown>();
   readonly #waiters = new Map<LeaseId, Set<(outcome: GoneOutcome) => void>>();
+  /** An exception from a callback must not cost `revoke` its result, or other leases their countdowns. */
+  readonly #callbackError = new DeferredError();
   /** Granted since the last call that carried a time; started by the next one. */
   #unstarted: LeaseId[] = [];
   /** Checkpoints applied since then, whose next one is to be planned. */
@@ -87,10 +98,15 @@ export class Primary {
   #nowMs = -Infinity;
 
   constructor(lessor: Lessor, options: PrimaryOptions = {}) {
+    checkMethods(lessor, 'lessor', ['observe']);
+    checkObject(options, 'options');
+    const { revokeRetryMs, checkpointIntervalMs, beforeExtension } = options;
+    checkLimits({ revokeRetryMs, checkpointIntervalMs }, 'options');
+    if (beforeExtension !== undefined) checkFunction(beforeExtension, 'options.beforeExtension');
     this.#lessor = lessor;
-    this.#revokeRetryMs = options.revokeRetryMs ?? REVOKE_RETRY_MS;
-    this.#beforeExtension = options.beforeExtension;
-    const intervalMs = options.checkpointIntervalMs ?? CHECKPOINT_INTERVAL_MS;
+    this.#revokeRetryMs = revokeRetryMs ?? REVOKE_RETRY_MS;
+    this.#beforeExtension = beforeExtension;
+    const intervalMs = checkpointIntervalMs ?? CHECKPOINT_INTERVAL_MS;
     this.#checkpoints = new CheckpointSchedule(options.checkpoints === true, intervalMs);
     lessor.observe({
       granted: (id) => {
@@ -127,6 +143,7 @@ export class Primary {
    * `extend` is an election timeout: no lease ends early because of the change. 1,000 leases or more are spread.
    */
   promote(nowMs: number, extendMs: number): void {
+    checkNumber(extendMs, 'extendMs');
     const now = this.#advance(nowMs);
     this.#clear();
     this.#isPrimary = true;
@@ -151,6 +168,7 @@ export class Primary {
     const now = this.#advance(nowMs);
     if (this.#unstarted.length > 0) this.#startGranted(now);
     if (this.#checkpointed.length > 0) this.#planCheckpointed(now);
+    this.#callbackError.rethrow();
   }
 
   /**
@@ -158,6 +176,7 @@ export class Primary {
    * 7 s is offered again. Never before its time; nothing if not primary.
    */
   due(nowMs: number, max: number = REVOKES_PER_ROUND_MAX): readonly LeaseId[] {
+    checkNumber(max, 'max');
     this.settle(nowMs);
     const ids: LeaseId[] = [];
     while (ids.length < max) {
@@ -174,12 +193,14 @@ export class Primary {
     nowMs: number,
     max: number = CHECKPOINTS_PER_ENTRY_MAX,
   ): readonly LeaseCheckpoint[] {
+    checkNumber(max, 'max');
     this.settle(nowMs);
     return this.#checkpoints.due(this.#nowMs, max, (id) => this.#countdowns.get(id));
   }
 
   /** Begins the countdown of a lease anew, unless it has run out. Check leadership before. */
   renew(id: LeaseId, nowMs: number): RenewOutcome {
+    checkBigint(id, 'id');
     if (!this.#isPrimary) return NOT_PRIMARY;
     this.settle(nowMs);
     const countdown = this.#countdowns.get(id);
@@ -196,9 +217,12 @@ export class Primary {
 
   /**
    * Calls back once, when the lease is revoked or leadership is lost (at once if that is so already). The result stops
-   * waiting. Callbacks run inside the call that ends the wait and must not change leases.
+   * waiting. Callbacks run inside the call that ends the wait and must not change leases. If one throws, that call
+   * finishes, and the next `settle` throws the exception, as do the methods that call it.
    */
   onceGone(id: LeaseId, callback: (outcome: GoneOutcome) => void): () => void {
+    checkBigint(id, 'id');
+    checkFunction(callback, 'callback');
     if (!this.#isPrimary || !this.#lessor.has(id)) {
       callback(this.#isPrimary ? 'not_found' : 'not_primary');
       return () => undefined;
@@ -207,7 +231,7 @@ export class Primary {
     this.#waiters.set(id, callbacks);
     // Wrapped: the same function may wait twice.
     const waiter = (outcome: GoneOutcome): void => {
-      callback(outcome);
+      this.#callbackError.call(callback, outcome);
     };
     callbacks.add(waiter);
     return () => {
@@ -218,6 +242,7 @@ export class Primary {
 
   /** Time left of a lease. */
   timeToLive(id: LeaseId, nowMs: number): TimeToLiveOutcome {
+    checkBigint(id, 'id');
     if (!this.#isPrimary) return NOT_PRIMARY;
     this.settle(nowMs);
     const countdown = this.#countdowns.get(id);
@@ -238,6 +263,8 @@ export class Primary {
 
   /** Lets leases expire after at most these times. The caller must know that none was renewed since they were measured. */
   shorten(remainingMs: ReadonlyMap<LeaseId, number>, nowMs: number): void {
+    checkMethods(remainingMs, 'remainingMs', ['get', 'values']);
+    for (const leftMs of remainingMs.values()) checkNumber(leftMs, 'each value of remainingMs');
     this.settle(nowMs);
     for (const [id, leftMs] of remainingMs) {
       const countdown = this.#countdowns.get(id);
@@ -278,7 +305,7 @@ export class Primary {
       const lease = this.#lessor.find(id);
       // Revoked since, or granted, revoked and granted again: then the first of the two has started it.
       if (lease === undefined || this.#countdowns.has(id)) continue;
-      this.#beforeExtension?.(id);
+      if (this.#beforeExtension !== undefined) this.#callbackError.call(this.#beforeExtension, id);
       this.#start(lease, now + lease.ttlSeconds * 1000);
     }
   }

@@ -1,6 +1,17 @@
 /** All watchers of a member. Live watchers get each new revision, and lagging ones catch up from history. */
 import type { KeyRange, Revision, StoreEvent } from '@kv/mvcc/model';
-import { invariant } from '@kv/wire';
+import {
+  checkArray,
+  checkBytes,
+  checkChoice,
+  checkCounter,
+  checkKeyRange,
+  checkLimits,
+  checkMethods,
+  checkObject,
+  checkString,
+  invariant,
+} from '@kv/wire';
 import { catchUpSlice } from './catch-up.js';
 import { newCounters } from './counters.js';
 import type { Counters } from './counters.js';
@@ -16,6 +27,8 @@ import type { WatchId } from './watch-id.js';
 import { HubStream } from './watch-stream.js';
 import type { StreamContext, StreamOptions, WatchStream } from './watch-stream.js';
 import type { Watcher } from './watcher.js';
+
+const EVENT_TYPES = ['put', 'delete'];
 
 export interface WatchHubOptions {
   readonly history: HistoryReader;
@@ -55,6 +68,7 @@ export class WatchHub {
   readonly #large: LargeRevision[] = [];
 
   constructor(options: WatchHubOptions) {
+    checkOptions(options);
     this.#history = options.history;
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.#population = new Population(options.revision);
@@ -86,6 +100,8 @@ export class WatchHub {
 
   /** Opens a stream for one client. */
   openStream(options: StreamOptions): WatchStream {
+    checkMethods(options, 'options', ['onReady']);
+    if (options.memory !== undefined) checkMethods(options.memory, 'options.memory', ['hold']);
     return new HubStream(this.#context, options);
   }
 
@@ -97,12 +113,15 @@ export class WatchHub {
    * and sub-revision. The hub keeps them without copying, so they must not be modified.
    */
   notify(revision: Revision, events: readonly StoreEvent[]): number {
-    const first = this.#population.advance(revision);
+    checkCounter(revision, 'revision');
+    checkEvents(events);
+    const first = this.#population.firstUpTo(revision);
     invariant(
       events[0]?.kv.modRevision === first && events.at(-1)?.kv.modRevision === revision,
       'a revision has events of its own, and they come in order',
       { first, revision },
     );
+    this.#population.advance(revision);
     if (this.#population.liveCount === 0) return 0;
     const subsets = new EventSubsets(events, this.#history);
     const touched = deal(events, this.#population.live, subsets);
@@ -116,19 +135,22 @@ export class WatchHub {
       // Watchers are left over only if a read of previous pairs has failed. They then get their events from history
       // (W2).
       for (const watcher of touched.slice(served)) this.#fallBack(watcher, first);
+      this.#signals.flush();
     }
-    this.#signals.flush();
     return touched.length;
   }
 
   /** Like `notify`, but without the events. It may be used only while no watcher is live. */
   pass(revision: Revision): void {
+    checkCounter(revision, 'revision');
     invariant(this.#population.liveCount === 0, 'events that nobody is told of concern nobody');
     this.#population.advance(revision);
   }
 
   /** Like `notify`, for a revision with too many events to hold. All its keys are in `range`, whose watchers read it from history. */
   notifyLarge(revision: Revision, range: KeyRange): void {
+    checkCounter(revision, 'revision');
+    checkKeyRange(range);
     this.#population.skip(revision, range);
     if (this.#population.queue.size > 0) this.#signals.catchUpNeeded();
     this.#signals.flush();
@@ -158,6 +180,7 @@ export class WatchHub {
    * continue from their positions through history. Those whose position is compacted there get a `compacted` response.
    */
   restore(revision: Revision): void {
+    checkCounter(revision, 'revision');
     this.#population.restore(revision);
     for (const large of this.#large.splice(0)) large.giveUp();
     if (this.#population.queue.size > 0) this.#signals.catchUpNeeded();
@@ -193,5 +216,24 @@ export class WatchHub {
       this.#population.place(watcher);
       this.#signals.catchUpNeeded();
     } else this.#population.park(watcher);
+  }
+}
+
+function checkOptions(options: WatchHubOptions): void {
+  checkMethods(options, 'options', ['envelopeBytes', 'onCatchUpNeeded']);
+  checkMethods(options.history, 'options.history', ['read', 'previous']);
+  checkCounter(options.revision, 'options.revision');
+  checkLimits({ fragmentBytesMax: options.fragmentBytesMax }, 'options');
+  checkLimits(options.limits, 'options.limits');
+}
+
+function checkEvents(events: readonly StoreEvent[]): void {
+  checkArray(events, 'events');
+  for (const event of events) {
+    checkObject(event, 'each of events');
+    checkChoice(event.type, 'event.type', EVENT_TYPES);
+    checkObject(event.kv, 'event.kv');
+    checkString(event.kv.key, 'event.kv.key');
+    checkBytes(event.kv.encoded, 'event.kv.encoded');
   }
 }

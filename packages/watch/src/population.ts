@@ -31,10 +31,16 @@ export class Population {
     return this.#parkedCount;
   }
 
-  /** Advances to `revision`, and returns the first revision that this step covers. */
-  advance(revision: Revision): Revision {
+  /** Returns the first revision that a step to `revision` would cover. */
+  firstUpTo(revision: Revision): Revision {
     const first = afterRevision(this.#revision);
     invariant(revision >= first, 'revisions are notified once, in order', { revision, first });
+    return first;
+  }
+
+  /** Advances to `revision`, and returns the first revision that this step covers. */
+  advance(revision: Revision): Revision {
+    const first = this.firstUpTo(revision);
     this.#revision = revision;
     return first;
   }

@@ -1,8 +1,13 @@
 /** Defers the callbacks to owners until the hub's state is consistent, so that none runs in the middle of matching. */
+import { DeferredError } from '@kv/wire';
 
 /** A stream whose owner is to be called. */
 export interface ReadyStream {
   signalReady(): void;
+}
+
+function signalReady(stream: ReadyStream): void {
+  stream.signalReady();
 }
 
 export class Signals {
@@ -11,6 +16,9 @@ export class Signals {
   /** The streams before this index have been signalled. */
   #readyHead = 0;
   #isFlushing = false;
+  readonly #callbackError = new DeferredError();
+  /** Whether `onCatchUpNeeded` has thrown during this flush. The next flush calls it again. */
+  #catchUpFailed = false;
   #catchUpWanted = false;
   /** The owner knows of catch-up work and has not been told that it ended. */
   #catchUpRuns = false;
@@ -33,22 +41,22 @@ export class Signals {
     this.#catchUpRuns = false;
   }
 
-  /** Runs the callbacks, including those that become due while it runs. */
+  /** Runs the callbacks, including those that become due while it runs. If some throw, it throws the first exception at its end. */
   flush(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;
-    try {
-      while (this.#callNext());
-    } finally {
-      this.#isFlushing = false;
-    }
+    this.#catchUpFailed = false;
+    while (this.#callNext());
+    this.#isFlushing = false;
+    this.#callbackError.rethrow();
   }
 
   /** Returns false if no callback was due. */
   #callNext(): boolean {
-    if (this.#catchUpWanted && !this.#catchUpRuns) {
+    if (this.#catchUpWanted && !this.#catchUpRuns && !this.#catchUpFailed) {
       this.#catchUpRuns = true;
-      this.#onCatchUpNeeded();
+      this.#catchUpFailed = !this.#callbackError.call(this.#onCatchUpNeeded, undefined);
+      if (this.#catchUpFailed) this.#catchUpRuns = false;
       return true;
     }
     const stream = this.#ready[this.#readyHead++];
@@ -57,7 +65,7 @@ export class Signals {
       this.#readyHead = 0;
       return false;
     }
-    stream.signalReady();
+    this.#callbackError.call(signalReady, stream);
     return true;
   }
 }

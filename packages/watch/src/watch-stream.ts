@@ -3,7 +3,15 @@
  * server/etcdserver/api/v3rpc/watch.go).
  */
 import type { KeyRange, Revision } from '@kv/mvcc/model';
-import { invariant } from '@kv/wire';
+import {
+  checkBigint,
+  checkFunction,
+  checkKeyRange,
+  checkObject,
+  checkString,
+  checkWhole,
+  invariant,
+} from '@kv/wire';
 import type { Counters } from './counters.js';
 import type { WatchCreateRequest } from './create-request.js';
 import { WatchError } from './errors.js';
@@ -37,6 +45,7 @@ export interface StreamOptions {
   /**
    * Called when the stream has responses to take, at the end of the hub's method that produced them. It is not called
    * again until {@link WatchStream.take} has returned `undefined`. It may call the stream's methods.
+   * If it throws, the hub's method first serves the other streams and then rethrows. The responses wait for `take`.
    */
   readonly onReady: () => void;
   /** Default: only the hub's limits apply. */
@@ -133,6 +142,10 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
   }
 
   create(request: WatchCreateRequest): WatchId | undefined {
+    checkObject(request, 'request');
+    checkKeyRange(request.range);
+    checkWhole(request.startRevision, 'request.startRevision');
+    checkBigint(request.watchId, 'request.watchId');
     this.#assertOpen();
     const { population, counters, signals } = this.#context;
     const revision = population.revision;
@@ -161,11 +174,13 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
   }
 
   revoke(id: WatchId, reason: string): boolean {
+    checkString(reason, 'reason');
     invariant(reason !== '', 'the server ends a watcher with a reason', { id });
     return this.#remove(id, reason);
   }
 
   revokeWhere(reasonFor: (range: KeyRange) => string | undefined): void {
+    checkFunction(reasonFor, 'reasonFor');
     for (const { id, range } of [...this.#watchers.values()]) {
       const reason = reasonFor(range);
       // The owner may have closed the stream when it was signalled for the previous watcher.
@@ -174,6 +189,7 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
   }
 
   rangeOf(id: WatchId): KeyRange | undefined {
+    checkBigint(id, 'id');
     return this.#watchers.get(id)?.range;
   }
 
@@ -287,6 +303,7 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
   }
 
   #remove(id: WatchId, reason: string): boolean {
+    checkBigint(id, 'id');
     this.#assertOpen();
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return false;
