@@ -467,7 +467,8 @@ export class ReplicaLoop implements DiskWaits {
     const { node, inbox, pending } = this.#parts;
     const proposals = taken.filter((proposal) => this.#isStillWanted(proposal));
     if (proposals.length === 0) return;
-    const result = node.propose(proposals.map((proposal) => proposal.data));
+    const batch = proposals.map((proposal) => proposal.data);
+    const result = node.propose(batch, { copy: false });
     if (result.outcome !== 'dropped') {
       for (const proposal of proposals) proposal.handedOver(node.term);
     } else if (result.reason === 'noLeader') {

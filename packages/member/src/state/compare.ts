@@ -2,7 +2,7 @@
  * Evaluates the compares of a Txn request (etcd v3.7.1 server/etcdserver/txn/txn.go, applyCompare). It only reads from
  * the store and has no side effects.
  */
-import { RangeReader, valueOf } from '@kv/mvcc';
+import { RangeReader, borrowValue } from '@kv/mvcc';
 import type { FixedView, Key, ReaderMemory, Steps, StoredKeyValue, WorkMeter } from '@kv/mvcc';
 import { assertNever } from '@kv/wire';
 import type {
@@ -115,7 +115,7 @@ function order(kv: StoredKeyValue | undefined, operand: CompareOperand): number 
       return stored < operand.lease ? -1 : stored > operand.lease ? 1 : 0;
     }
     case 'value':
-      return kv === undefined ? -1 : Buffer.compare(valueOf(kv), operand.value);
+      return kv === undefined ? -1 : Buffer.compare(borrowValue(kv), operand.value);
     case 'unknown':
       return 0;
     default:

@@ -4,7 +4,7 @@
  * Key-value pairs that only the response needs, such as `prev_kv`, are not read here. On the member where the client is
  * waiting, `withReads` is true, and the outcome records a view of the store from which they can be read later.
  */
-import { COST_US, valueOf } from '@kv/mvcc';
+import { COST_US, borrowValue } from '@kv/mvcc';
 import type {
   KeyRange,
   PausableTxn,
@@ -54,7 +54,7 @@ export function executePut(
   if (put.ignoreValue || put.ignoreLease) {
     // `checkPut` has found the key, so it can be missing here only if an earlier operation of the same Txn deleted it.
     const previous = txn.fixView().get(key, meter);
-    if (put.ignoreValue) value = previous ? valueOf(previous) : NO_BYTES;
+    if (put.ignoreValue) value = previous ? borrowValue(previous) : NO_BYTES;
     if (put.ignoreLease) lease = previous?.lease ?? put.lease;
   }
   return {
