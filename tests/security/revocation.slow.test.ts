@@ -1,6 +1,6 @@
 /** Goal: a new revocation list ends every kind of open connection of a real process, although no handshake makes it look at the file. */
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import {
   Authority,
@@ -9,6 +9,9 @@ import {
   eventually,
   freePort,
   Member,
+  need,
+  needs,
+  succeed,
   TestClient,
   type TlsFiles,
 } from '@kv/harness';
@@ -81,6 +84,21 @@ it.each([
   writeList(cluster.authority);
   expect(await overdue()).toBe('0');
 });
+
+it(
+  'a member does not wait for a list that has become a pipe',
+  needs(need.programs('mkfifo')),
+  async () => {
+    await using cluster = await Cluster.create({ members: 1, tls: 'mutual' });
+    const member = cluster.member(0);
+    const file = writeList(cluster.authority);
+    await member.start(`--client-crl-file=${file}`);
+    rmSync(file);
+    await succeed('mkfifo', [file]);
+    await member.process.find('the pipe', (line) => String(line['error']).includes('a pipe'));
+    expect(await member.client.get('k')).toBeUndefined();
+  },
+);
 
 it('the gRPC proxy ends them', async () => {
   await using member = await Member.start();

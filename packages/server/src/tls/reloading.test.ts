@@ -1,11 +1,10 @@
 /** Goal: a revocation takes effect and stays in effect, whatever happens to the files. Method: real files, a fake clock and fake sockets. */
-import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import type { Logger } from '@kv/base';
-import { Authority, need, needs, temporaryDirectory, type TlsFiles } from '@kv/harness';
+import { Authority, temporaryDirectory, type TlsFiles } from '@kv/harness';
 import { FakeClock } from '@kv/member/testing';
 import { certificatesIn, pemOf } from '@kv/rpc/tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -178,14 +177,6 @@ describe('a slow file', () => {
     writeFileSync(files.crlFile, ca.revocationList(user));
     await clock.advance(10_000);
     expect([blockedMs, socket.destroyed]).toEqual([1000, true]);
-  });
-
-  it('is not waited for if it has become a pipe', needs(need.programs('mkfifo')), () => {
-    const { ca, files, material } = setUp();
-    rmSync(files.crlFile);
-    execFileSync('mkfifo', [files.crlFile]);
-    ca.issue('member');
-    expect([material.refresh(), material.isStale]).toEqual([true, true]);
   });
 });
 
