@@ -2,7 +2,6 @@
  * Goal: log rounds, full backups, verification and expiry always end, and one that is slow or fails starves no other and is reported.
  * Method: a member that is written to all the time, on a fake clock, with a target that delays or refuses chosen requests.
  */
-import { sleep } from '@kv/base';
 import { taskMetrics } from '@kv/member/testing';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { HOUR_MS, newFolder, removeFolders } from '../test/memory-backup.js';
@@ -39,7 +38,9 @@ async function open(settings: Partial<BackupSettings> = {}, restores = false) {
   let real: Promise<unknown> | undefined;
   const request = async <T>(step: Step | 'other', name: string, work: () => Promise<T>) => {
     const startedMs = clock.monotonicMs();
-    while (clock.monotonicMs() < startedMs + rule(step, name)) await sleep(clock, 1000);
+    while (clock.monotonicMs() < startedMs + rule(step, name)) {
+      await new Promise<void>((resolve) => clock.after(1000, resolve));
+    }
     const result = await work();
     if (step !== 'expiry' || name.endsWith('.db')) done.push(step);
     return result;
