@@ -79,6 +79,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/client': [
     '@kv/base/client-file',
+    '@kv/base/key-tree',
     '@kv/base/files',
     '@kv/rpc/client',
     '@kv/rpc/port',
@@ -92,6 +93,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/kubernetes',
     '@kv/base/signals',
     '@kv/base/client-file',
+    '@kv/base/key-tree',
     '@kv/base/files',
     '@kv/base/lists',
     '@kv/base/secrets',

@@ -89,7 +89,11 @@ test('the client follows new endpoints, but none from half a file or without TLS
   const [old, moved] = [`https://${first.endpoint}`, `https://${second.endpoint}`];
   writeFileSync(envFile, envOf(old));
   let failureCount = 0;
-  const hooks = { onConnection: (): void => void failureCount++ };
+  const hooks = {
+    onConnection: (): void => {
+      failureCount++;
+    },
+  };
   await using client = await Client.openFolder(folder, { hooks, timeoutMs: 60_000 });
   expect(await client.kv.count('k')).toBe(1);
   await first[Symbol.asyncDispose]();

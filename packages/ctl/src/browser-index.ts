@@ -1,6 +1,6 @@
 /** The parts of kvctl that the web console shares: the listing of `ls`, the plans of `undo`, the checks of `doctor` and the rows of `top`. This is not a stable API. */
 export { decodeText, encodeText, fromByteString, toByteString } from '@kv/wire';
-export { listTree } from '@kv/wire/key-tree';
+export { listTree } from '@kv/base/key-tree';
 export { ALL_KEYS, contains, covers, spanOfKey, union, within } from '@kv/wire/spans';
 export { applyAtomically, applyInBatches, applyPlan, findChanged } from './changes/apply.js';
 export { chooseSteps, omissionOf, touchesLiveLease } from './changes/choose.js';
@@ -31,7 +31,7 @@ export { hasCode, RpcStore } from './rpc-store.js';
 export { fullestFirst } from './top/quotas.js';
 export { remainder, spaceView, trafficView, weightOf } from './top/rates.js';
 
-export type { KeySource, TreeEntry } from '@kv/wire/key-tree';
+export type { KeySource, TreeEntry } from '@kv/base/key-tree';
 export type { AtomicResult, LeftStep, Outcome } from './changes/apply.js';
 export type { Choices, Omission } from './changes/choose.js';
 export type { SavedPlan } from './changes/plan-format.js';

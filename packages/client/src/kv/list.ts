@@ -1,6 +1,6 @@
 /** Lists the keys of a namespace like a directory, at one revision. */
 import { fromByteString, toByteString } from '@kv/wire';
-import { listTree, type KeySource, type TreeEntry } from '@kv/wire/key-tree';
+import { listTree, type KeySource, type TreeEntry } from '@kv/base/key-tree';
 import { ALL_KEYS } from '@kv/wire/spans';
 import { callSettings } from '../calls/call-options.js';
 import type { CallSettings } from '../calls/raw.js';

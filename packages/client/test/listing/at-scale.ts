@@ -8,7 +8,7 @@ import { fakeServer } from '../fake-server.js';
 import { serverForTest } from '../with-server.js';
 
 const FOLDERS = Array.from({ length: 20 }, (_, at) => `/folder-${10 + at}/`);
-const timeoutMs = 120_000;
+const TIMEOUT_MS = 120_000;
 
 async function fill(client: Client, keyCount: number): Promise<void> {
   for (let first = 0; first < keyCount / FOLDERS.length; first += 100) {
@@ -25,11 +25,11 @@ async function fill(client: Client, keyCount: number): Promise<void> {
 
 const LISTERS: Readonly<Record<string, (endpoint: string) => Promise<string[]>>> = {
   'kvctl ls': async (endpoint) => {
-    const flags = [`--endpoints=${endpoint}`, `--command-timeout=${timeoutMs}ms`];
+    const flags = [`--endpoints=${endpoint}`, `--command-timeout=${TIMEOUT_MS}ms`];
     return (await succeed(KVCTL, [...flags, 'ls', '/'])).trimEnd().split('\n');
   },
   'kv.list': async (endpoint) => {
-    await using client = await Client.open({ endpoints: [endpoint], timeoutMs });
+    await using client = await Client.open({ endpoints: [endpoint], timeoutMs: TIMEOUT_MS });
     const paths: string[] = [];
     for await (const entry of client.kv.list('/')) paths.push(entry.keyText());
     return paths;
@@ -39,7 +39,7 @@ const LISTERS: Readonly<Record<string, (endpoint: string) => Promise<string[]>>>
 /** Returns the figures, as a line for each way of listing. */
 export async function checkListing(program: string, keyCount: number): Promise<string> {
   const { endpoint } = await serverForTest({ program });
-  await using client = await Client.open({ endpoints: [endpoint], timeoutMs });
+  await using client = await Client.open({ endpoints: [endpoint], timeoutMs: TIMEOUT_MS });
   await fill(client, keyCount);
   const lines: string[] = [];
   for (const [name, list] of Object.entries(LISTERS)) {

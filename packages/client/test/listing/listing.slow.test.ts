@@ -1,4 +1,4 @@
-/** Goal: `kv.list` and `kvctl ls` work on real members, for any bytes and for a user with one prefix. `@kv/wire` has the model test. */
+/** Goal: `kv.list` and `kvctl ls` work on real members, for any bytes and for a user with one prefix. `@kv/base` has the model test. */
 import { KVCTL, needs, run, type Member } from '@kv/harness';
 import { fromByteString, toByteString } from '@kv/wire';
 import { beforeAll, describe, expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /** `ls`: the keys and folders below a prefix, at one revision. */
 import { fromText, quote, type ByteString } from '@kv/cli';
-import { listTree, type KeySource, type TreeEntry } from '@kv/wire/key-tree';
+import { listTree, type KeySource, type TreeEntry } from '@kv/base/key-tree';
 import { spanOfPrefix, within, type Span } from '@kv/wire/spans';
 import { bytesMember, lineOf } from '../changes/json-lines.js';
 import type { Session } from '../connect/session.js';

@@ -2,7 +2,7 @@
  * Lists keys as a tree, for the client, kvctl and the console. The store has no folders, so the listing reads keys in order and jumps over
  * each folder that it does not open. Keys are strings with one character per byte.
  */
-import { keyAfter, spanOfPrefix, within, type Span } from './spans.js';
+import { keyAfter, spanOfPrefix, within, type Span } from '@kv/wire/spans';
 
 export interface KeySource {
   /** The keys that may be requested. A member refuses a whole range if the user may not read one key of it. */

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { listTree, type KeySource, type TreeEntry } from './key-tree.js';
-import { ALL_KEYS, contains, covers, union, type Span } from './spans.js';
+import { ALL_KEYS, contains, covers, union, type Span } from '@kv/wire/spans';
 
 function sourceOf(
   keys: readonly string[],
