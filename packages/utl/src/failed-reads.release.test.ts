@@ -13,7 +13,7 @@ const ROUNDS = {
   request: 20,
   write: 10,
   writeInThread: 10,
-  snapshot: 26,
+  snapshot: 30,
   stream: 26,
   backup: 26,
 };

@@ -58,7 +58,7 @@ it.each(['a bit of a value', 'a lost record', 'a lost row'] as const)(
 
 it('keeps the finding for a malformed page, and for a store that is empty or gone', async () => {
   const { path, recheck } = await condemned(DAMAGED);
-  writeFileSync(path, readFileSync(path).fill(0xff, 4096, 8192));
+  writeFileSync(path, readFileSync(path).fill(0xff, 2 * 4096, 3 * 4096));
   expect(await recheck()).toMatchObject({ code: 1, isKept: true });
   truncateSync(path);
   expect(await recheck()).toMatchObject({ code: 1, isKept: true });
