@@ -11,6 +11,8 @@ const MIB = 1024 * 1024;
 const THREAD_BYTES = 48 * MIB;
 /** This much must stay free, for the pages of Node's code and for what is allocated between two measurements. */
 const RESERVE_BYTES = 32 * MIB;
+/** A larger member allocates in larger steps, and its thread takes longer to exit. */
+const RESERVE_PER_DATA_BYTE: number = 1 / 4;
 const MEASURE_INTERVAL_MS = 50;
 
 export interface MemoryGuardParts {
@@ -48,10 +50,9 @@ export async function runGuarded<T>(
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { clock, intervalMs, attemptNote, freeMemoryBytes } = parts;
-  const [needed, free] = [
-    dataBytes + THREAD_BYTES + RESERVE_BYTES,
-    freeMemoryBytes?.() ?? Infinity,
-  ];
+  const reserveBytes = RESERVE_BYTES + RESERVE_PER_DATA_BYTE * dataBytes;
+  const needed = dataBytes + THREAD_BYTES + reserveBytes;
+  const free = freeMemoryBytes?.() ?? Infinity;
   if (free < needed) {
     throw new Skipped(
       `it needs about ${sizeText(needed)} of memory, and ${sizeText(free)} are free`,
@@ -66,7 +67,7 @@ export async function runGuarded<T>(
   }
   await attemptNote?.write(clock.wallMs());
   try {
-    return await runWatched(parts, work);
+    return await runWatched(parts, reserveBytes, work);
   } finally {
     // An error here must not hide the verdict on the backup. A note that stays only delays the next verification.
     await attemptNote?.write(undefined).catch(() => undefined);
@@ -75,13 +76,14 @@ export async function runGuarded<T>(
 
 async function runWatched<T>(
   { clock, intervalMs, signal, freeMemoryBytes }: Parts,
+  reserveBytes: number,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   if (freeMemoryBytes === undefined) return work(signal);
   const shortage = new AbortController();
   const timer = clock.every(MEASURE_INTERVAL_MS, () => {
     const free = freeMemoryBytes();
-    if (free >= RESERVE_BYTES) return;
+    if (free >= reserveBytes) return;
     const reason = `it was stopped when only ${sizeText(free)} of memory were free`;
     shortage.abort(new Skipped(reason, 'no-memory', intervalMs));
   });

@@ -24,7 +24,7 @@ const hang: RunVerification = (_task, _bytes, signal) =>
 
 /** A member with a key index of 100 MiB. Its verifications succeed, unless `tryOut` is set. */
 class Scene {
-  freeBytes = 200 * MIB;
+  freeBytes = 250 * MIB;
   begunMs: number | undefined;
   attempts = 0;
   tryOut: RunVerification | undefined;
@@ -77,9 +77,9 @@ it('is skipped and reported while a second key index does not fit, and the backu
   await site.save('a', 'b', 'c');
   expect([scene.attempts, scene.overdue]).toEqual([0, 'no-memory']);
   expect(site.lines.filter((line) => line.includes('skipped'))).toEqual([
-    expect.stringContaining('it needs about 180 MiB of memory, and 150 MiB are free'),
+    expect.stringContaining('it needs about 205 MiB of memory, and 150 MiB are free'),
   ]);
-  scene.freeBytes = 200 * MIB;
+  scene.freeBytes = 250 * MIB;
   await verified(site);
   expect([scene.overdue, scene.begunMs]).toEqual([undefined, undefined]);
 });
@@ -88,10 +88,10 @@ it('is stopped when the memory runs low, and then waits for a whole interval', a
   const [scene, site] = await open({ tryOut: hang });
   await site.until(() => scene.attempts === 1, 'it runs');
   const startedMs = site.nowMs;
-  scene.freeBytes = 10 * MIB;
+  scene.freeBytes = 50 * MIB;
   await site.memory.clock.advance(100);
   expect([scene.overdue, site.backup.status().error]).toEqual(['no-memory', '']);
-  Object.assign(scene, { freeBytes: 200 * MIB, tryOut: undefined });
+  Object.assign(scene, { freeBytes: 250 * MIB, tryOut: undefined });
   await verified(site);
   expect(site.nowMs - startedMs).toBeGreaterThan(VERIFY_MS);
 });
