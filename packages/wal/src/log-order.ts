@@ -40,7 +40,7 @@ export class LogOrder {
   }
 
   record({ entries, hardState }: WalBatch): void {
-    this.#hardState = this.#stateAfter(hardState);
+    this.#hardState = this.#stateAfter(hardState && { ...hardState });
     const starts = this.#termStarts;
     const first = entries[0]?.index ?? Infinity;
     while ((starts.at(-1)?.index ?? -1) >= first) starts.pop();

@@ -413,7 +413,7 @@ export class Wal implements AsyncDisposable {
   }
 
   #appendState(state: HardState): void {
-    this.#hardState = state;
+    this.#hardState = { ...state };
     if (isEmptyState(state)) return;
     this.#filling.record(RecordType.state, encodeHardState(state));
   }

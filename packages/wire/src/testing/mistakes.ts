@@ -1,7 +1,7 @@
 /** Calls a library as a careless program without a type checker would: in any order, and with a wrong value somewhere in the arguments. */
-import { CodedError } from './errors.js';
-import type { Random } from './hostile-input.js';
-import { InvariantError } from './invariant.js';
+import { CodedError } from '../errors.js';
+import type { Random } from '../hostile-input.js';
+import { InvariantError } from '../invariant.js';
 
 const WRONG_VALUES: readonly unknown[] = [
   undefined,
