@@ -2,7 +2,6 @@
  * Goal: under writes that never stop, each background task ends with a slow dependency, and is reported as overdue with one that keeps
  * failing, while the others go on. Method: one member in memory, of whose proposals and disk operations some are delayed or refused.
  */
-import { sleep } from '@kv/base';
 import { kvService, leaseService } from '@kv/proto';
 import { idempotencyService } from '@kv/proto/idempotency';
 import { quotasService } from '@kv/proto/quotas';
@@ -176,7 +175,9 @@ describe('the deletion of old WAL files', () => {
     const { clock, wal, writeFor, metrics } = await open({ snapshotCount: 2 });
     const purge = vi
       .spyOn(wal, 'purge')
-      .mockImplementationOnce(() => sleep(clock, 15 * MINUTE_MS).then(() => []));
+      .mockImplementationOnce(() =>
+        new Promise<void>((resolve) => clock.after(15 * MINUTE_MS, resolve)).then(() => []),
+      );
     await writeFor(14 * MINUTE_MS);
     expect(metrics.overdue()).toEqual({ checkpoint: 'slow' });
     await writeFor(6 * MINUTE_MS);

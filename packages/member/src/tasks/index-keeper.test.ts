@@ -1,6 +1,6 @@
 /** Goal: the index file is written when it is of use, a failure harms nothing, and a stop waits for it only for a bounded time. */
 import { expect, it, vi } from 'vitest';
-import { silentLogger, sleep } from '@kv/base';
+import { silentLogger } from '@kv/base';
 import { taskMetrics } from '../testing/overdue-tasks.js';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { IndexKeeper, type IndexKeeperParts } from './index-keeper.js';
@@ -88,7 +88,10 @@ it.each(['slow', 'failing'])(
   async (cause) => {
     const { clock, store, metrics } = setUp();
     if (cause === 'failing') store.saveIndexFile.mockRejectedValue(new Error('permission denied'));
-    else store.saveIndexFile.mockImplementation(() => sleep(clock, 3_750_000).then(() => true));
+    else
+      store.saveIndexFile.mockImplementation(() =>
+        new Promise<void>((resolve) => clock.after(3_750_000, resolve)).then(() => true),
+      );
     await clock.advance(3_700_000);
     expect(metrics.overdue()).toEqual({ 'index-file': cause });
     store.saveIndexFile.mockResolvedValue(true);

@@ -1,5 +1,5 @@
 /** Goal: both hash checks recur under steady writes whatever the other does, and one that compares nothing is overdue. */
-import { silentLogger, sleep } from '@kv/base';
+import { silentLogger } from '@kv/base';
 import type { KeyValueHash } from '@kv/mvcc';
 import { toTerm } from '@kv/raft';
 import { expect, it, vi } from 'vitest';
@@ -28,7 +28,10 @@ function setUp(changed: Partial<CorruptionCheckerParts> = {}) {
     logger: { ...silentLogger, log },
     hasher: { hashAt: () => Promise.resolve(hash()) },
     compactionHashes: () => [hash() as unknown as KeyValueHash],
-    askOthers: () => sleep(clock, 5000).then(() => [{ type: 'hash', id: PEER, ...hash() }]),
+    askOthers: () =>
+      new Promise<void>((resolve) => clock.after(5000, resolve)).then(() => [
+        { type: 'hash', id: PEER, ...hash() },
+      ]),
     linearizableRead: () => Promise.resolve(),
     proposer: undefined as never,
     leaderTerm: () => toTerm(1),
