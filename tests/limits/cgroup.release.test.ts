@@ -36,6 +36,13 @@ async function metric({ clientUrl }: Member, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (.*)$`, 'm').exec(page)?.[1]);
 }
 
+/** Reads the whole store, which also finds damage. That can take longer than the harness's usual timeout. */
+async function hashOf({ client }: Member, revision: bigint): Promise<number> {
+  return (
+    await client.call<{ hash: number }>('Maintenance/HashKV', { revision }, PATIENCE.timeoutMs)
+  ).hash;
+}
+
 /** A write may time out while a member restarts, which is not the subject here. */
 async function outcomeOf(write: Promise<unknown>): Promise<'written' | 'refused' | 'unknown'> {
   try {
@@ -212,12 +219,18 @@ it(
         await accident.happen(cluster.member(n));
         cluster.member(n).launch();
         await eventually(async () => {
-          await cluster.member(n).client.hash();
+          await hashOf(cluster.member(n), 0n);
           expect(countLogged(cluster, 'autopilot finished a repair', since)).toBeGreaterThan(0);
         }, PATIENCE);
       });
     }
-    await step('comparing the members', () => cluster.expectAgreement(PATIENCE));
+    await step('comparing the members', async () => {
+      const revision = await eventually(() => cluster.member(0).client.revision());
+      const hashes = await eventually(() =>
+        Promise.all(cluster.members.map((member) => hashOf(member, revision))),
+      );
+      expect(new Set(hashes).size).toBe(1);
+    });
     expect(await cluster.member(0).client.alarms()).toEqual([]);
   },
 );

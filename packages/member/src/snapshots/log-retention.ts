@@ -138,7 +138,7 @@ export class LogRetention {
       from = toIndex(from + entries.length);
       this.#add({ lastIndex: toIndex(from - 1), entries: entries.length, bytes });
       // Until the first tick, it is unknown which member needs them.
-      this.#laggingFrom = EVERY_ENTRY;
+      if (this.#parts.others().length > 0) this.#laggingFrom = EVERY_ENTRY;
     }
   }
 
