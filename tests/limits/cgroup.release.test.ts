@@ -4,7 +4,7 @@
  * each kind of work. The test prints each member's peak of anonymous memory.
  */
 import { globSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setInterval } from 'node:timers/promises';
 import { Client, KvError, put } from '@kv/client';
 import {
   Cluster,
@@ -94,8 +94,11 @@ async function startLimited(
   const client = stack.use(await Client.open({ endpoints: cluster.clientUrls }));
   const watch: Limited['watch'] = async (name, work) => {
     let [peaks, refused, isOver] = [[0, 0, 0], 0, false];
-    const repeat = async (pauseMs: number, action: () => unknown): Promise<void> => {
-      for (; !isOver; await sleep(pauseMs)) await action();
+    const repeat = async (periodMs: number, action: () => unknown): Promise<void> => {
+      for await (const act of setInterval(periodMs, action)) {
+        if (isOver) return;
+        await act();
+      }
     };
     await Promise.all([
       work().finally(() => (isOver = true)),

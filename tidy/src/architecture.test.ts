@@ -86,7 +86,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/rpc/tls',
     '@kv/proto',
   ],
-  '@kv/cli': ['@kv/base/go', '@kv/base/lists'],
+  '@kv/cli': ['@kv/base/go', '@kv/base/lists', '@kv/base/process-one'],
   '@kv/kubernetes': [],
   '@kv/ctl': [
     '@kv/age',
@@ -101,6 +101,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/sizes',
     '@kv/base/terminal',
     '@kv/base/preflight',
+    '@kv/base/process-one',
     '@kv/base/recipe',
     '@kv/cli',
     '@kv/client',
@@ -146,6 +147,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/testing': ['@kv/member', '@kv/server', '@kv/client', '@kv/rpc', '@kv/wal', '@kv/mvcc'],
   '@kv/embedded': ['@kv/threads', '@kv/server', '@kv/client', '@kv/rpc/client'],
   '@kv/etcd': [
+    '@kv/base/build',
+    '@kv/base/ffi',
     '@kv/base/signals',
     '@kv/base/system',
     '@kv/cli/signals',
@@ -212,8 +215,9 @@ const cores: Readonly<Record<string, readonly string[]>> = {
  */
 const folderOrders: Readonly<Record<string, readonly string[]>> = {
   '@kv/raft': [
-    ...['types.ts', 'errors.ts', 'invariant.ts', 'message.ts', 'conf-change.ts', 'codec'],
+    ...['types.ts', 'errors.ts', 'invariant.ts', 'message.ts', 'conf-change.ts', 'arguments.ts'],
     ...[
+      'codec',
       'quorum',
       'confchange',
       'ready.ts',
@@ -278,6 +282,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'membership-failures.ts',
       'status.ts',
       'caller.ts',
+      'abandoned-call.ts',
       'request-bytes.ts',
       'guarded-stream.ts',
     ],

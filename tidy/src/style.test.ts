@@ -16,7 +16,10 @@ const impure: readonly { readonly call: RegExp; readonly allowed: RegExp }[] = [
   { call: /^Date\.now$/, allowed: /clock|logging\/|^apps\/|^packages\/(client|ctl)\// },
   { call: /^Math\.random$/, allowed: /random|^packages\/(client|ctl|rpc\/src\/client)\// },
   { call: /^console\.\w+$/, allowed: /\/platform-browser\.ts$/ },
-  { call: /^process\.exit$/, allowed: /^apps\/|\/main\.ts$|\/testing\// },
+  {
+    call: /^process\.exit$/,
+    allowed: /^apps\/|\/main\.ts$|\/testing\/|^packages\/base\/src\/(signals|process-one)\.ts$/,
+  },
 ];
 
 describe('tidy', () => {

@@ -149,7 +149,7 @@ test('the planning modules use nothing of Node', () => {
   for (const name of readdirSync(folder)) {
     const source = readFileSync(new URL(name, folder), 'utf8');
     expect(source, name).not.toMatch(
-      /from '(?!\.\/|@kv\/wire'|@kv\/proto\/quota-errors')|\bBuffer\b|\bprocess\./,
+      /from '(?!\.\/|@kv\/wire['/]|@kv\/proto\/quota-errors')|\bBuffer\b|\bprocess\./,
     );
   }
 });

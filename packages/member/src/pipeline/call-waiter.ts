@@ -8,6 +8,7 @@ import { offerSpecimen } from '@kv/wire';
 import type { TxnOp } from '../requests/command.js';
 import type { Outcome } from '../requests/outcome.js';
 import type { ProposalFailure, Waiter } from '../requests/proposal.js';
+import { isAbandoned } from './abandoned-call.js';
 import type { ProposalRenewal } from './access/renewed-proposal.js';
 import type { Reader, ReadFailure } from '../replication/read-index-rounds.js';
 import { QUEUED_BYTES } from './fairness/scheduled-call.js';
@@ -25,16 +26,6 @@ export type AnswerOutcome = (
 
 /** The most times that one request is proposed again because users or roles changed while it was in flight. */
 const RENEWALS_MAX = 5;
-
-/** Whether the client no longer waits for the call, because of a cancellation, its deadline or a closed connection. */
-export function isAbandoned(call: Pick<UnaryCall, 'cancelled' | 'isOrphaned'>): boolean {
-  return call.cancelled || call.isOrphaned === true;
-}
-
-/** Returns the fields that tie a proposal to a client's call. Every waiter of a call that is not a `CallWaiter` needs them. */
-export function onBehalfOf(call: UnaryCall): Pick<Waiter, 'remote' | 'isAbandoned'> {
-  return { remote: call.peer.address, isAbandoned: () => isAbandoned(call) };
-}
 
 /** Waits for the outcome of a call's proposal, then responds to the call or fails it. */
 export class CallWaiter implements Waiter {

@@ -10,7 +10,7 @@ import type { RpcError, UnaryCall } from '@kv/rpc';
 import type { Draft, Proposer } from '../../replication/proposer.js';
 import type { DeleteRangeCommand, TxnCommand, TxnOp } from '../../requests/command.js';
 import type { Waiter } from '../../requests/proposal.js';
-import { onBehalfOf } from '../call-waiter.js';
+import { onBehalfOf } from '../abandoned-call.js';
 import { tooManyComparedKeys } from '../status.js';
 import { QUEUED_BYTES } from './scheduled-call.js';
 

@@ -20,7 +20,7 @@ import type { Login, Outcome } from '../../requests/outcome.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { ResponseHeaders } from '../../context/header.js';
-import { isAbandoned } from '../../pipeline/call-waiter.js';
+import { isAbandoned } from '../../pipeline/abandoned-call.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import type { LoginAttempts } from './login-attempts.js';
 import { failedWith, rpcErrorOf } from '../../pipeline/status.js';

@@ -15,12 +15,8 @@ import type { CompactionDriver } from '../../tasks/compaction/driver.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { RequestMetrics } from '../../replication/request-metrics.js';
-import {
-  CallReader,
-  CallWaiter,
-  onBehalfOf,
-  type AnswerOutcome,
-} from '../../pipeline/call-waiter.js';
+import { onBehalfOf } from '../../pipeline/abandoned-call.js';
+import { CallReader, CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
 import type { KeyAccess } from '../../pipeline/access/key-access.js';
 import type { ProposalRenewal } from '../../pipeline/access/renewed-proposal.js';
 import type { CostlyWrites } from '../../pipeline/fairness/costly-writes.js';

@@ -16,7 +16,7 @@ import {
 } from '@kv/proto';
 import { RpcCode, RpcError, consume, openStreamAccount } from '@kv/rpc';
 import type { InProcessCalls, StreamCall, UnaryCall } from '@kv/rpc';
-import { isAbandoned } from '../../pipeline/call-waiter.js';
+import { isAbandoned } from '../../pipeline/abandoned-call.js';
 import { failedWith, rpcErrorOf } from '../../pipeline/status.js';
 
 /**

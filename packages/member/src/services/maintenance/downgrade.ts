@@ -16,7 +16,7 @@ import {
   shortVersion,
 } from '../../startup/version-text.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
-import { onBehalfOf } from '../../pipeline/call-waiter.js';
+import { onBehalfOf } from '../../pipeline/abandoned-call.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
