@@ -345,6 +345,9 @@ importers:
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
+      '@kv/raft':
+        specifier: workspace:*
+        version: link:../../packages/raft
       '@kv/simulator':
         specifier: workspace:*
         version: link:../../packages/simulator

@@ -17,3 +17,10 @@ jobs:
       - uses: ./.github/actions/system-tests
         with:
           command: npm run test:all
+  search:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+      - run: npm run sim -- --search --minutes 120

@@ -173,6 +173,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/member',
     '@kv/mvcc',
     '@kv/proto',
+    '@kv/raft',
     '@kv/simulator',
     '@kv/utl',
     '@kv/wal',

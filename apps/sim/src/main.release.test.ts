@@ -21,7 +21,7 @@ test('a seed gives the same trace in another process', { timeout: 600_000 }, asy
   // Members come and go, so that all of it is repeated.
   const { traceHash } = await simulate(8, { always: new Map([['churn', 500]]) });
   const { code, text } = await run('--', '--seed', '8', '--fault', 'churn=500');
-  expect(text).toContain(`seed 8\n  ${traceHash} `);
+  expect(text).toContain(`seed 8\n  ${traceHash}\n`);
   expect(text).toContain('1 seeds, ');
   expect(code).toBe(0);
 });
@@ -39,7 +39,7 @@ test('a lifecycle seed gives the same trace in another process', { timeout: 600_
   const { traceHash } = await simulateLifecycle(3);
   const { code, text } = await run('--lifecycle', '--seed', '3');
   expect(text).toContain(`seed 3\n  ${traceHash}\n`);
-  expect(text).toMatch(/^back up +[1-9]/m);
+  expect(text).toMatch(/back up \(succeeded\) [1-9]/);
   expect(text).toContain('1 seeds, no violation');
   expect(code).toBe(0);
 });

@@ -43,6 +43,11 @@ test.each([
   [['--defect', 'gap-ignored'], /the defect gap-ignored needs --lifecycle/],
   [['--lifecycle', '--defect', 'no-read-barrier'], /cannot be used with --lifecycle/],
   [['--lifecycle', '--engine', 'rocksdb'], /cannot be used with option '--engine/],
+  [['--search', '--quotas'], /'--search' cannot be used with option '--quotas'/],
+  [['--search', '--jobs', '0'], /not a whole number from 1/],
+  [['--jobs', '2'], /--jobs needs --search/],
+  [['--profile', 'gap-ignored'], /the defect gap-ignored needs --lifecycle/],
+  [['--raft', '--fault', 'kill=500'], /'--raft' cannot be used with option '--fault/],
   [['7'], /too many arguments/],
 ])('%j is refused with its reason', (words, reason) => {
   expect(() => parse(...words)).toThrow(reason);

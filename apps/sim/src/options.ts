@@ -18,11 +18,33 @@ import { outcomeDefects } from './outcome-defects.js';
 
 const FAULTS: readonly (FaultKind | DamageKind)[] = [...faultKinds, ...damageKinds];
 
+/** The flags that choose a simulator, or a mode of the cluster simulator. */
+export const MODES = [
+  'raft',
+  'lifecycle',
+  'retries',
+  'quotas',
+  'outcomes',
+  'following',
+  'autopilot',
+  'sickness',
+] as const;
+
+/** The command that runs one seed with these arguments. */
+export function commandFor(args: readonly string[], seed: number): string {
+  return ['npm run sim --', ...args, `--seed=${seed}`].join(' ');
+}
+
 export interface Options {
   /** The first seed; absent: a random one. */
   readonly seed?: number;
   readonly count?: number;
   readonly minutes?: number;
+  /** Runs all simulators, in `jobs` processes. */
+  readonly search?: true;
+  readonly jobs?: number;
+  /** Runs the simulator of `@kv/raft` instead of the cluster simulator. */
+  readonly raft?: true;
   /** Runs the lifecycle simulation instead of the cluster simulator. */
   readonly lifecycle?: true;
   /** Runs the retry simulation instead of the cluster simulator. */
@@ -39,6 +61,8 @@ export interface Options {
   readonly sickness?: true;
   /** A defect of the simulation that is run. */
   readonly defect?: Pick<Defect, 'name'>;
+  /** Runs healthy members under the faults or steps that catch this defect. */
+  readonly profile?: Pick<Defect, 'name'>;
   /** Mean milliseconds between two faults of a kind, in every seed. */
   readonly fault?: ReadonlyMap<FaultKind | DamageKind, number>;
   /** What members keep their stores on, one after the other; absent: the backend in memory. */
@@ -52,7 +76,7 @@ const namesOf = (all: readonly Pick<Defect, 'name'>[]): string =>
   all.map(({ name }) => name).join(', ');
 
 const EXIT_CODES_HELP = `
-Exit codes: 0 all is well, 1 correctness, 2 liveness, 3 crash, 64 usage.
+Exit codes: 0 all is well, 1 correctness, 2 liveness, 3 crash, 64 usage, 130 interrupted search.
 
 Faults:  ${FAULTS.join(', ')}
 Defects: ${namesOf(defects)}
@@ -79,7 +103,19 @@ export function simulatorCommand(): Command {
       countOf,
     )
     .option('--minutes <number>', 'begins no further seed after so long', minutesOf)
+    .addOption(
+      new Option(
+        '--search',
+        'runs all simulators on all cores, by default for 10 minutes, and goes on after a failure',
+      ).conflicts([...MODES, 'defect', 'profile', 'fault', 'engine', 'verbose']),
+    )
+    .option('--jobs <number>', 'how many processes search; default one for each core', jobsOf)
     .option('--defect <name>', 'puts a bug in on purpose', defectOf)
+    .addOption(
+      new Option('--profile <defect>', 'uses the faults that catch this defect, without the defect')
+        .argParser(defectOf)
+        .conflicts(['defect', ...MODES.filter((mode) => mode !== 'lifecycle')]),
+    )
     .option(
       '--fault <kind=ms>',
       'gives every seed this fault, so often on average; repeatable',
@@ -137,11 +173,21 @@ export function simulatorCommand(): Command {
         'stalls disks and breaks links, and checks that the cluster stays available',
       ).conflicts(['lifecycle', 'retries', 'outcomes', 'autopilot', 'following', 'quotas']),
     )
+    .addOption(
+      new Option('--raft', 'simulates Raft alone instead').conflicts([
+        ...MODES.filter((mode) => mode !== 'raft'),
+        'defect',
+        'fault',
+        'engine',
+      ]),
+    )
     .option('--all', 'goes on after a seed that fails')
     .option('--verbose', 'prints what happens, line by line')
     .addHelpText('after', EXIT_CODES_HELP)
     .action((options: Options, command: Command) => {
-      const { defect } = options;
+      if (options.jobs !== undefined && !options.search)
+        command.error('error: --jobs needs --search');
+      const defect = options.defect ?? options.profile;
       if (defect === undefined) return;
       for (const [mode, own] of [
         ['lifecycle', lifecycleDefects],
@@ -168,6 +214,12 @@ function countOf(text: string): number {
   const count = numberOf(text);
   if (count === Infinity || (Number.isSafeInteger(count) && count >= 0)) return count;
   throw new InvalidArgumentError('It is not a whole number from 0.');
+}
+
+function jobsOf(text: string): number {
+  const jobs = numberOf(text);
+  if (Number.isSafeInteger(jobs) && jobs >= 1) return jobs;
+  throw new InvalidArgumentError('It is not a whole number from 1.');
 }
 
 function minutesOf(text: string): number {

@@ -1,54 +1,49 @@
-/** The loop over seeds that the lifecycle, retry and outcome simulations share. It prints how each seed ended, and a summary. */
-import { stdout } from 'node:process';
+/** Runs seeds of one simulator in this process. It prints how each seed ended, and a summary. */
 import { exitCodes } from '@kv/simulator';
-import type { Options } from './options.js';
-
-export const print = (line: string): void => void stdout.write(`${line}\n`);
-
-interface SeedResult {
-  readonly violation?:
-    | { readonly kind: keyof typeof exitCodes; readonly message: string; readonly cause?: unknown }
-    | undefined;
-  /** The last lines of the trace. */
-  readonly lines: readonly string[];
-  readonly traceHash: string;
-}
-
-export interface Simulation {
-  /** The command-line flag that selects this simulation. */
-  readonly flag: string;
-  readonly run: (seed: number) => Promise<SeedResult>;
-  /** Describes how often each event has occurred in all seeds so far. */
-  readonly totals: () => string;
-}
+import { commandFor, MODES, type Options } from './options.js';
+import { print, runSeed, stackOf, sumOf, type Counts } from './simulators.js';
 
 /** Returns the exit code. */
-export async function runSeeds(
-  { flag, run, totals }: Simulation,
-  seeds: Iterable<number>,
-  options: Options,
-): Promise<number> {
+export async function runSeeds(seeds: Iterable<number>, options: Options): Promise<number> {
   const failed: number[] = [];
+  let total: Counts = {};
   let count = 0;
   let code = 0;
   for (const seed of seeds) {
-    const { violation, lines, traceHash } = await run(seed);
+    // The seed is printed before it runs, so that one that hangs is known.
+    print(`seed ${seed}`);
+    const result = await runSeed(seed, options);
+    const { violation, lines, traceHash, counts } = result;
     count += 1;
+    total = sumOf(total, counts);
     if (violation === undefined) {
-      print(`  ${traceHash}`);
+      if (traceHash !== undefined) print(`  ${traceHash}`);
       continue;
     }
     failed.push(seed);
     code ||= exitCodes[violation.kind];
     if (options.verbose !== true) lines.forEach(print);
-    print(`seed ${seed} fails after trace ${traceHash}: ${violation.message}`);
-    if (violation.cause instanceof Error) print(violation.cause.stack ?? '');
-    const planted = options.defect === undefined ? '' : ` --defect ${options.defect.name}`;
-    print(`again: npm run sim -- ${flag} --seed ${seed}${planted}`);
+    const after = traceHash === undefined ? '' : ` after trace ${traceHash}`;
+    print(`seed ${seed} fails${after}: ${violation.message}`);
+    stackOf(result).forEach(print);
+    print(`again: ${commandFor(argumentsOf(options), seed)}`);
     if (options.all !== true) break;
   }
-  print(totals());
+  const totals = Object.entries(total).map(([name, sum]) => `${name} ${sum}`);
+  print(totals.join(', '));
   const verdict = failed.length === 0 ? 'no violation' : `violations in ${failed.join(', ')}`;
   print(`${count} seeds, ${verdict}`);
   return code;
+}
+
+/** The arguments that decide, together with the seed, what happens in a run. */
+function argumentsOf(options: Options): readonly string[] {
+  const { defect, profile, fault = [], engine } = options;
+  return [
+    ...MODES.filter((mode) => options[mode]).map((mode) => `--${mode}`),
+    ...[...fault].map(([kind, everyMs]) => `--fault=${kind}=${everyMs}`),
+    ...(engine ? [`--engine=${engine.join(',')}`] : []),
+    ...(profile ? [`--profile=${profile.name}`] : []),
+    ...(defect ? [`--defect=${defect.name}`] : []),
+  ];
 }

@@ -89,6 +89,8 @@ export interface DiskDamageParts {
 
 export class DiskDamage implements NetworkObserver {
   readonly counts = { injected: 0, found: 0 };
+  /** How often each kind of damage was injected. */
+  readonly kinds: Map<DamageKind, number> = new Map<DamageKind, number>();
   /** How many members have stopped for the scrub's finding, which they may do only if the cluster can spare them. */
   stoppedAsSpare = 0;
   readonly #parts: DiskDamageParts;
@@ -129,6 +131,8 @@ export class DiskDamage implements NetworkObserver {
     const { memberId } = machine;
     this.#parts.note(`${machine.name} is damaged: ${kind}`);
     this.counts.injected += 1;
+    if (kind === 'logFlip' || kind === 'storeFlip') this.#count('bitFlip');
+    else if (kind === 'alteration') this.#count(kind);
     this.#hasAltered ||= kind === 'alteration';
     if (kind === 'alteration') this.#altered.add(memberId);
     this.#justified.add(`${memberId ?? 0n} ${FINDINGS[kind] ?? 'none'}`);
@@ -142,6 +146,7 @@ export class DiskDamage implements NetworkObserver {
     const { joins, isOlder } = machine;
     machine.kill('it is to be wiped');
     machine.wipe();
+    this.#count('wipe');
     Object.assign(machine, { joins, isOlder });
     this.begin(machine, 'rollback', { isGone: () => !witnesses.some(isServing) }, witnesses);
   }
@@ -330,9 +335,14 @@ export class DiskDamage implements NetworkObserver {
     if (witnesses.length === 0) return;
     machine.kill('it is to be rolled back');
     machine.putBack(image);
+    this.#count('rollback');
     // No peer can recognize the rollback once the witnesses are gone, unless they have saved what they saw.
     this.begin(machine, 'rollback', { isGone: () => !witnesses.some(isServing) }, witnesses);
     machine.start();
+  }
+
+  #count(kind: DamageKind): void {
+    this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + 1);
   }
 
   #judgeUnfound(machine: Machine): void {

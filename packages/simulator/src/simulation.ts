@@ -250,6 +250,7 @@ class Simulation {
     this.#statistics.changesRejected = this.#churn.refused;
     this.#statistics.disksLost = this.#churn.disksLost;
     this.#statistics.disksDamaged = this.#damage.counts.injected;
+    for (const [kind, count] of this.#damage.kinds) this.#statistics.damages.set(kind, count);
     this.#statistics.damageFound = this.#damage.counts.found;
     this.#statistics.storesRepaired = this.#repairs?.counts.stores ?? 0;
     this.#statistics.logsRepaired = this.#repairs?.counts.logs ?? 0;

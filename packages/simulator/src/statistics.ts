@@ -2,8 +2,8 @@
 import { LOST_LEADER } from '@kv/member/internals';
 import type { MembershipChangeKind, MembershipModel } from './checkers/membership-model.js';
 import type { History } from './history.js';
-import type { OperatorAction } from './operator/actions.js';
-import type { FaultKind } from './options.js';
+import { operatorActions, type OperatorAction } from './operator/actions.js';
+import { damageKinds, faultKinds, type DamageKind, type FaultKind } from './options.js';
 
 /** The parts of the log checker from which the statistics are taken. */
 export interface CountedLog {
@@ -19,6 +19,8 @@ type Counter = {
 
 export class Statistics {
   readonly faults: Map<FaultKind, number> = new Map<FaultKind, number>();
+  /** How often a disk was damaged in each way. */
+  readonly damages: Map<DamageKind, number> = new Map<DamageKind, number>();
   /** How often the careless operator has done each of its actions. */
   readonly actions: Map<OperatorAction, number> = new Map<OperatorAction, number>();
   operations = 0;
@@ -93,7 +95,7 @@ export class Statistics {
   logged(message: string): void {
     if (message === 'saved snapshot to disk') this.snapshots += 1;
     if (message === LOST_LEADER) this.leadersLost += 1;
-    if (message.startsWith('cut off a torn end')) this.tornWrites += 1;
+    if (message.startsWith('truncated a torn write')) this.tornWrites += 1;
   }
 
   finish(
@@ -130,17 +132,32 @@ export class Statistics {
     for (const [kind, count] of other.faults) {
       this.faults.set(kind, (this.faults.get(kind) ?? 0) + count);
     }
+    for (const [kind, count] of other.damages) {
+      this.damages.set(kind, (this.damages.get(kind) ?? 0) + count);
+    }
     for (const [action, count] of other.actions) this.acted(action, count);
     for (const [name, count] of Object.entries(other)) {
       if (typeof count === 'number') (this as Statistics)[name as Counter] += count;
     }
   }
 
+  /** Returns every counter, fault, damage and action by name, including those that never occurred. */
+  toCounts(): Record<string, number> {
+    const { faults, damages, actions, ...counts } = this;
+    return Object.fromEntries([
+      ...Object.entries(counts),
+      ...faultKinds.map((kind) => [kind, faults.get(kind) ?? 0]),
+      ...damageKinds.map((kind) => [kind, damages.get(kind) ?? 0]),
+      ...operatorActions.map((action) => [action, actions.get(action) ?? 0]),
+    ]) as Record<string, number>;
+  }
+
   toString(): string {
-    const { faults, actions, ...counts } = this;
+    const { faults, damages, actions, ...counts } = this;
     const parts = [
       ...Object.entries(counts),
       ...[...faults].sort(),
+      ...[...damages].sort(),
       ...[...actions].sort(),
     ] as (readonly [string, number])[];
     return parts.map(([name, count]) => `${name} ${count}`).join(', ');

@@ -3,11 +3,18 @@ import { existsSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { openStore } from '@kv/engine';
 import { MvccStore, type BucketName } from '@kv/mvcc';
+import type { StepName } from './simulate.js';
 import type { Defect, RunKvutl } from './world/defect.js';
 
+export interface LifecycleDefect extends Defect {
+  /** The steps that a seed needs to find the defect. */
+  readonly steps: readonly StepName[];
+}
+
 /** Members do not tell each other which state they were restored from. */
-const noFingerprints: Defect = {
+const noFingerprints: LifecycleDefect = {
   name: 'no-fingerprints',
+  steps: ['recover a cluster'],
   peers: (real) => ({
     ...real,
     start: (local, receiver) => {
@@ -17,8 +24,9 @@ const noFingerprints: Defect = {
 };
 
 /** Each new full backup expires the oldest one in the folder, whichever history that belongs to. */
-const retentionAcrossHistories: Defect = {
+const retentionAcrossHistories: LifecycleDefect = {
   name: 'retention-across-histories',
+  steps: ['wipe the disks'],
   target: (real) => ({
     ...real,
     write: async (name, chunks, signal) => {
@@ -33,8 +41,9 @@ const retentionAcrossHistories: Defect = {
 const CHECKED_BUCKETS: readonly BucketName[] = ['lease', 'auth', 'authUsers', 'members'];
 
 /** Readers do not notice a damaged row. To get that effect, the damage is written through the store, which updates its checksums. */
-const rowsUnchecked: Defect = {
+const rowsUnchecked: LifecycleDefect = {
   name: 'rows-unchecked',
+  steps: ['damage a store row'],
   damageRow: (real) => async (path, row, value) => {
     const bucket = CHECKED_BUCKETS.find((name) => name === row.bucket);
     if (bucket === undefined) return real(path, row, value);
@@ -58,20 +67,23 @@ function silentlyFollowing(advice: RegExp): (real: RunKvutl) => RunKvutl {
 }
 
 /** A restore stops at a missing log file, and reports success. */
-const gapIgnored: Defect = {
+const gapIgnored: LifecycleDefect = {
   name: 'gap-ignored',
+  steps: ['back up', 'harm a backup file', 'restore'],
   kvutl: silentlyFollowing(/add --at (entry:\d+)/),
 };
 
 /** A restore by time takes writes whose time was lost in a crash to be later than they were, and so omits them. */
-const writesDatedLate: Defect = {
+const writesDatedLate: LifecycleDefect = {
   name: 'writes-dated-late',
+  steps: ['crash', 'restore'],
   kvutl: silentlyFollowing(/It has revision (\d+) as of/),
 };
 
 /** The takeover has moved etcd's files aside by the time that it finds out that it cannot finish. */
-const renameBeforeCheck: Defect = {
+const renameBeforeCheck: LifecycleDefect = {
   name: 'rename-before-check',
+  steps: ['export and take over'],
   takeOver: (real) => async (config) => {
     const result = await real(config);
     const member = join(config.dataDir, 'member');
@@ -82,8 +94,9 @@ const renameBeforeCheck: Defect = {
 };
 
 /** A member loses its recipients, and does not notice that the backup is encrypted. */
-const recipientsDropped: Defect = {
+const recipientsDropped: LifecycleDefect = {
   name: 'recipients-dropped',
+  steps: ['write'],
   backup: (real) => ({
     ...real,
     recipients: undefined,
@@ -91,7 +104,7 @@ const recipientsDropped: Defect = {
   }),
 };
 
-export const lifecycleDefects: readonly Defect[] = [
+export const lifecycleDefects: readonly LifecycleDefect[] = [
   noFingerprints,
   retentionAcrossHistories,
   rowsUnchecked,

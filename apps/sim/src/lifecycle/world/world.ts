@@ -1,18 +1,15 @@
 /** Everything that the parts of one seed share: chance, time, the scratch directory, the backup folder and the trace. */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Chance } from '@kv/simulator';
 import { OperationCounts } from '../statistics.js';
 import { BackupFolder } from './backup-folder.js';
 import type { Defect } from './defect.js';
 import { Keys } from './keys.js';
+import { makeScratch } from './scratch.js';
 import { chooseSettings, type Settings } from './settings.js';
 import { SimulatedTime } from './time.js';
-
-/** Syncs are free there, and the offline commands sync a lot. */
-const MEMORY_DISK = '/dev/shm';
 
 export class World {
   readonly chance: Chance;
@@ -27,7 +24,7 @@ export class World {
   readonly lines: string[] = [];
   /** The processes that have to be stopped before the scratch directory is removed. */
   readonly processes: Set<{ close(): Promise<void> }> = new Set();
-  readonly #root = mkdtempSync(join(existsSync(MEMORY_DISK) ? MEMORY_DISK : tmpdir(), 'kv-sim-'));
+  readonly #root = makeScratch();
   readonly #hash = createHash('sha256');
   readonly #print: ((line: string) => void) | undefined;
   #serial = 0;
