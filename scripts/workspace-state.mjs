@@ -13,7 +13,8 @@ const SHARED_INPUTS = [
 ];
 const RESULT_FOLDERS = new Set(['node_modules', 'dist', 'test-results', '.turbo']);
 
-function* filesBelow(dir) {
+/** Yields the absolute paths of the files in a folder, without those that are installed or built. */
+export function* filesBelow(dir) {
   for (const entry of readdirSync(dir, { withFileTypes: true })) {
     if (RESULT_FOLDERS.has(entry.name)) continue;
     const path = join(dir, entry.name);

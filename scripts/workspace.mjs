@@ -1,7 +1,7 @@
 // The root commands, for a machine that has only git, npm and Node >= 20. Each one installs and builds first, if anything has changed.
 //   npm start [-- flags]       runs one member on 127.0.0.1:2379
 //   npm run build              only installs and builds
-//   npm test                   runs the quick tests; test:slow, test:part, test:all and verify run more (see test/main.mjs)
+//   npm test                   runs the quick tests; test:slow, test:all, check and verify run more (see test/main.mjs)
 //   npm run bench              compares our speed with etcd's
 //   npm run sim [-- flags]     simulates a cluster from a seed
 //   npm run operator [-- ...]  lets a careless operator loose on real members

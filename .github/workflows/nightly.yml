@@ -8,7 +8,11 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -16,7 +20,7 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/system-tests
         with:
-          command: npm run test:all
+          command: npm run test:all -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
   search:
     runs-on: ubuntu-latest
     timeout-minutes: 150

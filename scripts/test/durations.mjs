@@ -1,5 +1,5 @@
 // Orders and divides test files by their recorded durations. In a fresh clone, vitest knows only their sizes.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
@@ -10,13 +10,21 @@ const RECORDED_SECONDS_MIN = 10;
 
 const recorded = JSON.parse(readFileSync(FILE, 'utf8'));
 
-/** @type {(path: string) => number} */
-export const secondsOf = (path) =>
-  recorded[slashed(relative(root, path))] ?? RECORDED_SECONDS_MIN / 2;
+/** @type {(path: string, otherwise?: number) => number} */
+export const secondsOf = (path, otherwise = RECORDED_SECONDS_MIN / 2) =>
+  recorded[slashed(relative(root, path))] ?? otherwise;
 
-/** Replaces the record with the seconds of these files, whose paths are relative to the root. */
-export function recordDurations(seconds) {
-  const long = Object.entries(seconds).filter(([, each]) => each >= RECORDED_SECONDS_MIN);
+/**
+ * Records the durations of the files in which every test has passed. The other files keep their durations, so a run of any size can record.
+ * @param {readonly import('./summary.mjs').Outcome[]} outcomes
+ */
+export function recordDurations(outcomes) {
+  const measured = outcomes
+    .filter(({ path, skips, failures }) => path && skips.length + failures.length === 0)
+    .map(({ path, seconds }) => [path, seconds]);
+  const long = Object.entries({ ...recorded, ...Object.fromEntries(measured) }).filter(
+    ([path, seconds]) => seconds >= RECORDED_SECONDS_MIN && existsSync(join(root, path)),
+  );
   writeFileSync(FILE, `${JSON.stringify(Object.fromEntries(long.sort()), null, 2)}\n`);
 }
 

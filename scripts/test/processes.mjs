@@ -27,17 +27,19 @@ function lowerPriority(pid) {
  * Windows has no such groups. There, Node puts its children into a job object, which ends them when their parent exits.
  * @param {readonly string[]} command
  * @param {object} [options]
+ * @param {string} [options.cwd]
  * @param {NodeJS.ProcessEnv} [options.env]
  * @param {AbortSignal} [options.signal]
  * @param {boolean} [options.isQuiet] Whether the output is only returned, and not printed too.
  * @param {boolean} [options.isBackground] Whether the process gets only the CPU time that others leave.
  * @returns {Promise<{ problem: string | undefined, output: string }>} There is no problem after exit code 0.
  */
-export function runProcess(command, { env, signal, isQuiet = false, isBackground = false } = {}) {
+export function runProcess(command, options = {}) {
+  const { cwd = root, env, signal, isQuiet = false, isBackground = false } = options;
   const [program, ...args] =
     isBackground && !isWindows ? ['nice', '-n', NICE_INCREMENT, ...command] : command;
   const child = spawn(program, args, {
-    cwd: root,
+    cwd,
     env: { ...toolchainEnv(), ...env },
     detached: !isWindows,
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -1,21 +1,39 @@
-// Chooses test files: those that a command names, and the part of the release tier that a CI run takes.
-import { spawnSync } from 'node:child_process';
-import { globSync } from 'node:fs';
+// Chooses test files: those that a command names, or those of whole tiers, divided into the phases of a run.
 import { join } from 'node:path';
 import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
-import { packageDirs, readManifest } from '../workspace-state.mjs';
-import { shardOf } from './durations.mjs';
+import { filesBelow, packageDirs, readManifest } from '../workspace-state.mjs';
+import { secondsOf, shardOf } from './durations.mjs';
 
-const PARTS = 10;
+/** The projects of vitest that each command runs. An empty list means all of them. */
+export const PROJECTS = { quick: ['quick', 'isolated'], slow: ['slow'], all: [] };
 
-/** Returns the absolute paths of the files that match a glob in these packages. */
-export function testFiles(glob, dirs = packageDirs(root)) {
-  const patterns = dirs.map((dir) => `${dir}/${glob}`);
-  return globSync(patterns, { cwd: root, exclude: ['**/node_modules', '**/dist'] }).map((path) =>
-    slashed(join(root, path)),
-  );
-}
+/**
+ * The slow and release tests whose paths begin like this only compute: they start no member, and need no other program. They can therefore
+ * run beside compilers, and before the other programs are installed.
+ */
+const SIMULATIONS = [
+  'apps/sim/',
+  'packages/client/test/docs/reference.',
+  'packages/member/',
+  'packages/simulator/',
+  'packages/utl/src/interruptions.',
+];
+
+const filesByDir = new Map();
+
+/**
+ * Returns the absolute paths of the test files in these packages.
+ * @type {(dirs: readonly string[]) => string[]}
+ */
+const testFiles = (dirs) =>
+  dirs.flatMap((dir) => {
+    if (!filesByDir.has(dir)) {
+      const paths = [...filesBelow(join(root, dir))].filter((path) => path.endsWith('.test.ts'));
+      filesByDir.set(dir, paths.map(slashed));
+    }
+    return filesByDir.get(dir);
+  });
 
 /**
  * Turns `[PACKAGE [FILE...]] [VITEST_OPTION...]` into the arguments of vitest. `projects` apply unless files are named.
@@ -38,12 +56,11 @@ export function chosenByArguments(projects, args) {
       [each, `${each}/`].includes(target) ||
       [target, `@kv/${target}`].includes(readManifest(root, each).name),
   );
-  if (dir !== undefined && rest.length === 0)
-    return [...testFiles('**/*.test.ts', [dir]), ...ofTier, ...options];
+  if (dir !== undefined && rest.length === 0) return [...testFiles([dir]), ...ofTier, ...options];
   if (dir === undefined && !/[./]/.test(target))
     throw new Error(`${target} is not a package or a path. The packages: ${dirs.join(', ')}`);
 
-  const all = testFiles('**/*.test.ts', dir === undefined ? dirs : [dir]);
+  const all = testFiles(dir === undefined ? dirs : [dir]);
   const named = (dir === undefined ? words : rest).flatMap((part) => {
     const found = all.filter((path) => path === part || path.includes(part, root.length));
     if (found.length === 0) throw new Error(`No test file matches ${part}.`);
@@ -53,32 +70,56 @@ export function chosenByArguments(projects, args) {
 }
 
 /**
- * Returns the number of the part, from 1, and the reason for it. The same commit always gets the same part, so a failure can be repeated.
- * @param {string | undefined} chosen The value of `KV_PART`.
- * @param {string | undefined} commit
+ * Reads `--affected` and `--shard=N/M`. Returns undefined if there is any other argument.
+ * @param {readonly string[]} args
+ * @returns {{ isAffected: boolean, shard: [number, number] | undefined } | undefined}
  */
-export function choosePart(chosen, commit) {
-  if (chosen !== undefined && chosen !== '') {
-    const number = Number(chosen);
-    if (Number.isInteger(number) && number >= 1 && number <= PARTS) {
-      return { number, reason: 'KV_PART chose it' };
-    }
-    throw new Error(`KV_PART must be a number from 1 to ${PARTS}, but is ${chosen}.`);
+export function readScope(args) {
+  const isAffected = args.includes('--affected');
+  const option = args.find((argument) => argument.startsWith('--shard='));
+  if (args.some((argument) => argument !== '--affected' && argument !== option)) {
+    if (isAffected) throw new Error('--affected can only be combined with --shard.');
+    return undefined;
   }
-  if (commit === undefined) return { number: 1, reason: 'there is no commit to choose one' };
-  const short = commit.slice(0, 8);
-  return { number: (parseInt(short, 16) % PARTS) + 1, reason: `commit ${short} chose it` };
+  if (option === undefined) return { isAffected, shard: undefined };
+  const [, number, count] = /^--shard=(\d+)\/(\d+)$/.exec(option)?.map(Number) ?? [];
+  if (!(number >= 1 && number <= count))
+    throw new Error(`${option} names no part. The second of three parts is --shard=2/3.`);
+  return { isAffected, shard: [number, count] };
 }
 
-/** Returns the files of this run's part, and a note that says how to repeat it. The whole tier does not fit into one CI run. */
-export function partOfRun(chosen = process.env['KV_PART']) {
-  const { status, stdout } = spawnSync('git', ['rev-parse', 'HEAD'], {
-    cwd: root,
-    encoding: 'utf8',
-  });
-  const { number, reason } = choosePart(chosen, status === 0 ? stdout : undefined);
+/** @type {(dir: string) => string[]} */
+export const quickFilesOf = (dir) =>
+  testFiles([dir]).filter((path) => !/\.(slow|release)\.test\.ts$/.test(path));
+
+const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
+
+/** Most quick files are too short to be recorded, and take about this long. */
+const QUICK_FILE_SECONDS = 1;
+
+/**
+ * Returns the work of these tiers for each phase: the packages with quick tests, longest first, and the absolute paths of the other files.
+ * @param {readonly string[]} tiers
+ * @param {{ dirs?: string[], shard?: [number, number] }} [scope]
+ * @returns {{ packages: string[], simulations: string[], processes: string[] }}
+ */
+export function workOf(tiers, { dirs = packageDirs(root), shard = [1, 1] } = {}) {
+  const durations = new Map();
+  for (const dir of tiers.includes('quick') ? dirs : []) {
+    const seconds = quickFilesOf(dir).map((path) => secondsOf(path, QUICK_FILE_SECONDS));
+    if (seconds.length > 0) durations.set(dir, sum(seconds));
+  }
+  for (const tier of tiers.filter((name) => name !== 'quick')) {
+    for (const path of testFiles(dirs).filter((each) => each.endsWith(`.${tier}.test.ts`)))
+      durations.set(path, secondsOf(path));
+  }
+  const own = shardOf([...durations.keys()], ...shard, (job) => durations.get(job));
+  const files = own.filter((job) => !dirs.includes(job));
+  const isSimulation = (path) =>
+    SIMULATIONS.some((start) => path.startsWith(slashed(join(root, start))));
   return {
-    files: shardOf(testFiles('**/*.release.test.ts'), number, PARTS),
-    note: `This run has part ${number} of the release tier, because ${reason}. To repeat it: KV_PART=${number} npm run test:part`,
+    packages: own.filter((job) => dirs.includes(job)),
+    simulations: files.filter(isSimulation),
+    processes: files.filter((path) => !isSimulation(path)),
   };
 }

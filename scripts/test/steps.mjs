@@ -1,11 +1,21 @@
-// The steps of a test run. Each calls turbo or vitest once, and returns outcomes for the summary.
+// The steps of a test run. Each starts processes, and returns their outcomes for the summary.
+import { spawnSync } from 'node:child_process';
 import { mkdtempDisposableSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { toolCommand } from '../toolchain.mjs';
+import { slashed } from '../platforms.mjs';
+import { root, toolchainEnv, toolCommand } from '../toolchain.mjs';
+import { CHECKS } from './checks.mjs';
 import { runProcess } from './processes.mjs';
-import { outcomeOfCheck } from './summary.mjs';
+import { PROJECTS } from './selection.mjs';
+import { countOf, outcomeOfCheck } from './summary.mjs';
+
+const CORES = availableParallelism();
+/** Tests wait part of the time, so three workers share two cores. */
+const WORKERS = Math.min(12, Math.ceil(1.5 * CORES));
+/** The versions that .ci/prepare builds: the reference, and the oldest from which a cluster can migrate. */
+const ETCD_VERSIONS = ['3.7.1', '3.5.17'];
 
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -27,29 +37,104 @@ const hasFailed = ({ failures }) => failures.length > 0;
 const withCrashes = (outcomes, ofProcesses) =>
   outcomes.some(hasFailed) ? outcomes : [...outcomes, ...ofProcesses.filter(hasFailed)];
 
-/** Returns what the reporters of all vitest processes write while `run` lasts. */
-async function collectTests(run) {
+/**
+ * Runs a command that starts vitest, and returns what its reporter has written.
+ * @returns {Promise<import('./summary.mjs').Outcome[]>}
+ */
+export async function runTests(command, { name = 'the tests', env = {}, ...options }) {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-outcomes-'));
-  const ofProcesses = await run({ KV_OUTCOMES: folder.path });
+  const exit = await runProcess(command, { ...options, env: { ...env, KV_OUTCOMES: folder.path } });
   return withCrashes(
     readdirSync(folder.path).flatMap((file) => readJson(join(folder.path, file))),
-    ofProcesses,
+    [outcomeOfCheck(name, exit)],
   );
 }
 
-/**
- * Runs a command that starts vitest.
- * @returns {Promise<import('./summary.mjs').Outcome[]>}
- */
-export function runTests(command, options) {
-  return collectTests(async (env) => [
-    outcomeOfCheck('the tests', await runProcess(command, { ...options, env })),
-  ]);
+/** Runs `count` jobs at a time, in their order, and prints a line for each when it has finished. */
+async function runJobs(names, count, signal, run) {
+  const waiting = [...names];
+  const outcomes = [];
+  const work = async () => {
+    while (waiting.length > 0 && !signal.aborted) {
+      const name = waiting.shift();
+      const startMs = performance.now();
+      const own = await run(name);
+      const seconds = Math.round((performance.now() - startMs) / 1000);
+      process.stdout.write(`${name.padEnd(24)} ${countOf(own)} (${seconds} s)\n`);
+      outcomes.push(...own);
+    }
+  };
+  await Promise.all(Array.from({ length: count }, work));
+  return outcomes;
 }
 
-/** Each package gets its own vitest process. Workers that serve all packages grow beyond a gigabyte, and take longer. */
-export function runQuickTests(options) {
-  return collectTests((env) => runTasks(['test'], { ...options, env }));
+/**
+ * Each package gets its own vitest process, because workers that serve all packages grow beyond a gigabyte, and take longer. Every worker
+ * loads and compiles its package again, so a package gets several only on a machine with many cores.
+ */
+function runQuickTests(dirs, signal) {
+  const packages = Math.min(dirs.length, WORKERS, 4);
+  const command = [
+    ...VITEST,
+    ...PROJECTS.quick.map((name) => `--project=${name}`),
+    `--maxWorkers=${Math.floor(WORKERS / packages)}`,
+  ];
+  return runJobs(dirs, packages, signal, (dir) =>
+    runTests(command, { name: dir, cwd: join(root, dir), signal, isQuiet: true }),
+  );
+}
+
+function runChecks(names, isBackground, signal) {
+  const options = { signal, isBackground, isQuiet: true };
+  return runJobs(names, CORES, signal, async (name) => {
+    if (CHECKS[name] === 'turbo') return runTasks([name], options);
+    const exit = await runProcess(CHECKS[name], options);
+    // The summary has only the end of the output.
+    if (exit.problem !== undefined) process.stdout.write(exit.output);
+    return [outcomeOfCheck(name, exit)];
+  });
+}
+
+/** Without etcd, every comparison with it would be skipped, and the run would still pass. */
+async function findEtcd() {
+  const { need } = await import('../../harness/dist/index.js');
+  return ETCD_VERSIONS.map((version) => {
+    const output = `Build it with: .ci/build-etcd ${version}`;
+    return outcomeOfCheck('the comparisons with etcd', { problem: need.etcd(version), output });
+  });
+}
+
+/**
+ * Asks turbo which packages have tests that depend on a changed file. Turbo compares the working tree with the branch `main`, or with the
+ * commit in TURBO_SCM_BASE.
+ */
+function affectedPackages() {
+  const [program, ...args] = [...toolCommand('turbo'), 'run', 'test', '--affected', '--dry=json'];
+  const options = { cwd: root, env: toolchainEnv(), encoding: 'utf8', maxBuffer: Infinity };
+  const { status, stdout, stderr } = spawnSync(program, args, options);
+  if (status !== 0) throw new Error(`Turbo cannot list the affected packages: ${stderr}`);
+  return JSON.parse(stdout)
+    .tasks.filter(({ task }) => task === 'test')
+    .map(({ directory }) => slashed(directory));
+}
+
+/**
+ * Returns the steps that a plan consists of. Aborting the signal ends their processes.
+ * @param {AbortSignal} signal
+ * @returns {Omit<import('./plan.mjs').Steps, 'signal' | 'note'>}
+ */
+export function realSteps(signal) {
+  const vitest = (args) => runTests([...VITEST, ...args], { signal });
+  return {
+    quickTests: (dirs) => runQuickTests(dirs, signal),
+    // A simulation never waits, so more workers than cores would only make each one slower.
+    simulations: (files) => vitest([...files, `--maxWorkers=${Math.min(WORKERS, CORES)}`]),
+    vitest,
+    checks: (names, isBackground = false) => runChecks(names, isBackground, signal),
+    script: async (path) => [outcomeOfCheck(path, await runProcess([path], { signal }))],
+    findEtcd,
+    affectedPackages,
+  };
 }
 
 /** Runs tasks of turbo. Each task of each package counts as one check. */

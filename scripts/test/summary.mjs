@@ -3,6 +3,8 @@ import { stripVTControlCharacters } from 'node:util';
 
 /**
  * @typedef {object} Outcome
+ * @property {string} [path] The test file, relative to the root. A check has none.
+ * @property {number} [seconds] How long the tests of that file took.
  * @property {number} passed
  * @property {string[]} skips The reason of each skip.
  * @property {{ name: string, detail: string }[]} failures
@@ -41,12 +43,17 @@ export function detailsOf(failures) {
     .join('');
 }
 
+/** @param {readonly Outcome[]} outcomes */
+export function countOf(outcomes) {
+  const passed = outcomes.reduce((sum, outcome) => sum + outcome.passed, 0);
+  return `${passed} passed, ${outcomes.flatMap((outcome) => outcome.failures).length} failed`;
+}
+
 /**
  * Returns the end of a run's output: the skips by reason, the name of each failure, and the totals.
  * @param {readonly Outcome[]} outcomes
  */
 export function summaryOf(outcomes) {
-  const passed = outcomes.reduce((sum, outcome) => sum + outcome.passed, 0);
   const failures = outcomes.flatMap((outcome) => outcome.failures);
   const skips = Map.groupBy(
     outcomes.flatMap((outcome) => outcome.skips),
@@ -55,7 +62,7 @@ export function summaryOf(outcomes) {
   return [
     ...[...skips].map(([reason, { length }]) => `skipped ${length}: ${reason}`).sort(),
     ...failures.map(({ name }) => `FAIL ${name}`),
-    `${passed} passed, ${failures.length} failed`,
+    countOf(outcomes),
     '',
   ].join('\n');
 }

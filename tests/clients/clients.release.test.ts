@@ -1,14 +1,13 @@
 /**
  * Goal: third-party clients work with our daemon, with and without TLS, with 10 MB messages and 1,000 streams on one
  * connection. Method: build each program in this folder (etcd's Go client on grpc-go, python-etcd3 on grpcio, jetcd,
- * grpc-java, tonic) and run it against its own daemon. A client that this machine cannot build is skipped. Building is
- * slow, so the tests need `KV_CLIENTS=1`, which `npm run test:all` sets. `node-clients.slow.test.ts` covers grpc-js and
- * node:http2.
+ * grpc-java, tonic) and run it against its own daemon. A client that this machine cannot build is skipped.
+ * `node-clients.slow.test.ts` covers grpc-js and node:http2.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Member, need, needs, run, type SkipReason } from '@kv/harness';
+import { Member, run } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
 import { serveLargeMessages } from './large-message-daemon.js';
 
@@ -23,7 +22,6 @@ interface Command {
 
 interface ForeignClient {
   readonly language: string;
-  readonly skipReason?: SkipReason;
   /** The client's folder below `clients`. The default is the name of the language. */
   readonly folder?: string;
   /** The build commands, which run in order in the client's folder. If one fails, the test is skipped. */
@@ -64,8 +62,6 @@ const list: readonly ForeignClient[] = [
   },
   {
     language: 'rust',
-    // Compiling it takes both cores of the CI machine for two minutes.
-    skipReason: need.variable('KV_LONG'),
     prepare: [{ program: 'cargo', args: ['build', '--quiet', '--locked'] }],
     run: (args) => ({ program: join('target', 'debug', 'client'), args }),
   },
@@ -91,11 +87,11 @@ async function execute(
   return { ok: code === 0, output: stdout + stderr };
 }
 
-describe('clients in other languages', needs(need.variable('KV_CLIENTS')), () => {
+describe('clients in other languages', () => {
   for (const client of list) {
     test.for([client])(
       'calls, 10 MB and 1,000 streams without TLS and with in $language',
-      { ...needs(client.skipReason), timeout: PREPARE_MS_MAX + RUN_MS_MAX },
+      { timeout: PREPARE_MS_MAX + RUN_MS_MAX },
       async ({ language, folder = language, prepare }, { skip }) => {
         const path = join(clients, folder);
         for (const command of prepare) {

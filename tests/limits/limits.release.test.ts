@@ -1,13 +1,13 @@
 /**
  * Goal: the table of docs/reference/limits.md is true. Method: for each row, a client goes past the limit of a real member with a 256 MiB heap, which
- * must respond as the row says and then still serve. The rows that take minutes of waiting run only with `KV_LIMITS=all`.
+ * must respond as the row says and then still serve.
  * Promise: bounded
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
-import { freePorts, Member, need, needs, type DaemonProcess } from '@kv/harness';
+import { freePorts, Member, type DaemonProcess } from '@kv/harness';
 import {
   AuthUserAddRequest,
   AuthUserGrantRoleRequest,
@@ -471,10 +471,8 @@ it('has a test for each row of the table', () => {
   );
 });
 
-const onRequest = needs(need.that(process.env['KV_LIMITS'] === 'all', 'KV_LIMITS is not "all"'));
-
 for (const [name, goPast] of Object.entries({ ...rows, ...slowRows })) {
-  it(name, { ...(name in slowRows && onRequest), timeout: 420_000 }, async () => {
+  it(name, { timeout: 420_000 }, async () => {
     await goPast();
     await member.expectServing();
   });

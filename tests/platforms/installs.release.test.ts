@@ -6,7 +6,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { freePort, need, needs, packedFolder, ROOT, tarballsIn } from '@kv/harness';
+import { freePort, packedFolder, ROOT, tarballsIn } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MANAGERS, newProject, prepareMachine, type Machine, type Project } from './managers.ts';
 
@@ -125,7 +125,7 @@ describe.each(MANAGERS)('$name', { timeout: TEST_MS_MAX }, (manager) => {
 
   // Yarn 4 cannot build any repository that uses pnpm.
   if (manager.name !== 'yarn 4') {
-    test('installs the last commit from git', needs(need.variable('KV_PACKAGING')), async () => {
+    test('installs the last commit from git', async () => {
       const address = `git+${pathToFileURL(ROOT).href}`;
       const allow = manager.name === 'pnpm' ? [`--allow-build=kv@${address}`] : [];
       await checkWhole(await install([...allow, address]));

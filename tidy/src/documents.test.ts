@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { readPromises } from '../../scripts/test/promises.mjs';
 import { anchorsOf, files, linksOf, pages } from './documents.js';
 import { root } from './workspace.js';
 
@@ -87,20 +88,6 @@ describe('the pages', () => {
   });
 });
 
-/** A promise is an item of the list in `docs/guarantees.md`: its name in bold, its meaning, and its tests. */
-function readPromises(): ReadonlyMap<string, readonly string[]> {
-  const text = readFileSync(join(root, 'docs', 'guarantees.md'), 'utf8');
-  const items = text.matchAll(/^- \*\*([a-z]+)\*\*:(.*?)(?=^- |^$)/gms);
-  return new Map(
-    [...items].map(([, name = '', item = '']) => {
-      const tests = [...item.matchAll(/`([^`\s]+\.test\.ts)`/g)].map(([, path = '']) =>
-        /^(apps|tests)\//.test(path) ? path : `packages/${path}`,
-      );
-      return [name, tests];
-    }),
-  );
-}
-
 /** The promises that a test file names in the comment at its head: `Promise: durable` or `Promises: durable, atomic`. */
 function promisesNamedIn(path: string): readonly string[] {
   const text = readFileSync(join(root, path), 'utf8');
@@ -124,11 +111,10 @@ describe('the promises of docs/guarantees.md', () => {
     expect(silent, `these do not exist, or have no "Promise: ${name}" at their head`).toEqual([]);
   });
 
-  it('each have a test in every CI run', () => {
-    const isAlwaysRun = (path: string): boolean =>
-      !path.endsWith('.release.test.ts') &&
-      !readFileSync(join(root, path), 'utf8').includes('need.variable(');
-    expect([...promises].filter(([, tests]) => !tests.some(isAlwaysRun))).toEqual([]);
+  // CI itself fails unless one of those tests has passed. This finds the plainest cause of that without a run of CI.
+  it('each have a test in the tiers that CI runs', () => {
+    const isInCi = (path: string): boolean => !path.endsWith('.release.test.ts');
+    expect([...promises].filter(([, tests]) => !tests.some(isInCi))).toEqual([]);
   });
 
   it('are all that tests name', () => {

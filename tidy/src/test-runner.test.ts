@@ -4,10 +4,10 @@
  */
 import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { secondsOf, shardOf } from '../../scripts/test/durations.mjs';
-import { choosePart, chosenByArguments, partOfRun } from '../../scripts/test/selection.mjs';
+import { shardOf } from '../../scripts/test/durations.mjs';
+import { chosenByArguments } from '../../scripts/test/selection.mjs';
 import { root } from '../../scripts/toolchain.mjs';
 import { fingerprintOf, packageDirs, removeOrphans } from '../../scripts/workspace-state.mjs';
 import { files } from './documents.js';
@@ -69,32 +69,6 @@ it('shards have every job once, and about equal durations', () => {
     shardOf(['1', '50', '30', '20', '49'], number, 3, Number),
   );
   expect(shards).toEqual([['50'], ['49', '1'], ['30', '20']]);
-});
-
-describe('the rotation of the release tier', () => {
-  it('has every file in one part, and parts of about equal duration', () => {
-    const parts = Array.from({ length: 10 }, (_, at) => partOfRun(String(at + 1)).files);
-    expect(
-      parts
-        .flat()
-        .map((path) => relative(root, path))
-        .sort(),
-    ).toEqual([...files].filter((path) => path.endsWith('.release.test.ts')).sort());
-    const sums = parts.map((part) => part.reduce((sum, path) => sum + secondsOf(path), 0));
-    expect(Math.max(...sums) / Math.min(...sums)).toBeLessThan(1.2);
-  });
-
-  it('takes the part from the commit, unless one is chosen', () => {
-    const commits = ['fffffff0', 'fffffff1', 'fffffff2', 'fffffff3'].map((id) => id.repeat(5));
-    expect(commits.map((commit) => choosePart(undefined, commit).number)).toEqual([1, 2, 3, 4]);
-    expect(choosePart('', commits[1]).number).toBe(2);
-    expect(choosePart('3', commits[1]).number).toBe(3);
-    expect(choosePart(undefined, undefined).number).toBe(1);
-  });
-
-  it.each(['0', '11', '1.5', '2/4'])('refuses the part %s', (chosen) => {
-    expect(() => choosePart(chosen, undefined)).toThrow('KV_PART must be a number');
-  });
 });
 
 describe('the build before a test', () => {

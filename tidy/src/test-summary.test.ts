@@ -104,7 +104,7 @@ describe('the summary', () => {
   });
 
   it('counts each task of turbo, and fails if turbo has not run them all', async () => {
-    expect(linesOf(await runTasks(['check:licences'], { isQuiet: true }))).toEqual([
+    expect(linesOf(await runTasks(['types', '--filter=@kv/wire'], { isQuiet: true }))).toEqual([
       '1 passed, 0 failed',
     ]);
     const linesAfter = (exitCode: number): string[] => {

@@ -1,4 +1,4 @@
-/** Which scratch folders a command removes for others. `tests/backup/encrypted-backup.release.test.ts` kills real commands. */
+/** Which scratch folders a command removes for others. `tests/backup/encrypted-backup.slow.test.ts` kills real commands. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';

@@ -1,7 +1,6 @@
 /**
  * Goal: our locks, elections, service discovery and barriers interoperate with those of etcd's Go client. Method: drive
- * the program in `go/` line by line against each available server. It needs the Go toolchain and is slow to build, so
- * it runs only with KV_CLIENTS=1.
+ * the program in `go/` line by line against each available server.
  */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
@@ -53,133 +52,129 @@ class GoRecipes implements AsyncDisposable {
   }
 }
 
-describe(
-  'recipes of etcd’s Go client',
-  needs(need.variable('KV_CLIENTS'), need.programs('go')),
-  () => {
-    let folder = '';
-    let program = '';
-    beforeAll(async () => {
-      folder = mkdtempSync(join(tmpdir(), 'kv-go-recipes-'));
-      program = join(folder, 'recipes');
-      await succeed('go', ['build', '-o', program, '.'], { cwd: sources });
-    }, 300_000);
-    afterAll(async () => {
-      await rm(folder, { recursive: true, force: true });
-    });
+describe('recipes of etcd’s Go client', needs(need.programs('go')), () => {
+  let folder = '';
+  let program = '';
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'kv-go-recipes-'));
+    program = join(folder, 'recipes');
+    await succeed('go', ['build', '-o', program, '.'], { cwd: sources });
+  }, 300_000);
+  afterAll(async () => {
+    await rm(folder, { recursive: true, force: true });
+  });
 
-    for (const binary of SERVERS)
-      describe(`on ${binary.name}`, needs(binary.skipReason), () => {
-        let server: Member;
-        let client: Client;
-        let go: GoRecipes;
-        withServer(binary.program, (started) => {
-          ({ server, client } = started);
-        });
-        beforeEach(async () => {
-          go = await GoRecipes.start(program, server.endpoint);
-        });
-        afterEach(async () => {
-          await go[Symbol.asyncDispose]();
-        });
-
-        test('a lock is one line: each waits for the other', async () => {
-          const mine = await client.lock('job');
-          expect(await go.do('try job')).toContain('Locked by another session');
-          const theirs = go.do('lock job');
-          await expect.poll(() => client.kv.count({ prefix: 'job/' })).toBe(2);
-          await mine.release();
-          expect(await theirs).toMatch(/^job\/[0-9a-f]+$/);
-          expect(await client.tryLock('job')).toBeUndefined();
-          const again = client.lock('job');
-          await expect.poll(() => client.kv.count({ prefix: 'job/' })).toBe(2);
-          expect(await go.do('unlock')).toBe('');
-          const lock = await again;
-          expect(lock.token).toBeGreaterThan(mine.token);
-          await lock.release();
-        });
-
-        test('a read-write lock is shared by readers, and each side waits for a writer of the other', async () => {
-          const lock = client.readWriteLock('index');
-          const busy = { code: 'deadline' };
-          expect(await go.do('read index')).toBe('');
-          await expect(lock.write({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-          const reader = await lock.read();
-          await go.do('rwunlock');
-          const wasStillHeld = go.do('write index').then(() => reader.isHeld);
-          await expect.poll(() => client.kv.count({ prefix: 'index/write/' })).toBe(1);
-          await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-          await reader.release();
-          expect(await wasStillHeld).toBe(false);
-          await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-          await go.do('rwunlock');
-
-          const writer = await lock.write();
-          const wasStillWritten = go.do('read index').then(() => writer.isHeld);
-          await expect.poll(() => client.kv.count({ prefix: 'index/read/' })).toBe(1);
-          await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-          await writer.release();
-          expect(await wasStillWritten).toBe(false);
-        });
-
-        test('an election is one line: each sees the other lead', async () => {
-          const election = client.election('chief');
-          const mine = await election.campaign('node');
-          expect(await go.do('leader chief')).toBe('node');
-          const theirs = go.do('campaign chief go');
-          await expect.poll(() => client.kv.count({ prefix: 'chief/' })).toBe(2);
-          await mine.resign();
-          expect(await theirs).toBe('');
-          const leader = await election.leader();
-          expect(Buffer.from(leader?.value ?? []).toString()).toBe('go');
-          const next = election.campaign('node again');
-          expect(await go.do('resign')).toBe('');
-          await (await next).resign();
-        });
-
-        test('services are found from both sides', async () => {
-          const service = client.service('shop');
-          await using mine = await service.register({
-            address: '10.0.0.1:80',
-            id: 'node',
-            metadata: { zone: 'a' },
-          });
-          expect(await go.do('register shop go 10.0.0.2:80 b')).toBe('');
-          expect(await go.do('list shop')).toBe('go=10.0.0.2:80/b node=10.0.0.1:80/a');
-          expect(await service.resolve()).toEqual([
-            { id: 'go', address: '10.0.0.2:80', metadata: { zone: 'b' } },
-            { id: 'node', address: '10.0.0.1:80', metadata: { zone: 'a' } },
-          ]);
-          await mine.close();
-          expect(await go.do('list shop')).toBe('go=10.0.0.2:80/b');
-        });
-
-        test('a barrier holds and opens for both', async () => {
-          const barrier = client.barrier('gate');
-          expect(await go.do('hold gate')).toBe('');
-          await expect(barrier.wait({ timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadline' });
-          const mine = barrier.wait();
-          expect(await go.do('release gate')).toBe('');
-          await mine;
-          await barrier.hold();
-          const theirs = go.do('wait gate');
-          await barrier.release();
-          expect(await theirs).toBe('');
-        });
-
-        test('a meeting of both begins and ends together, whoever comes first', async () => {
-          await using lease = await client.lease.session(10);
-          const meeting = client.doubleBarrier('meeting', 2, lease);
-          const arrived = (): Promise<number> => client.kv.count({ prefix: 'meeting/waiters/' });
-          for (const isGoFirst of [true, false]) {
-            const first = isGoFirst ? go.do('enter meeting 2') : meeting.enter();
-            await expect.poll(arrived).toBe(1);
-            const second = isGoFirst ? meeting.enter() : go.do('enter meeting 2');
-            await Promise.all([first, second]);
-            await Promise.all([go.do('leave'), meeting.leave()]);
-            expect(await client.kv.count({ prefix: 'meeting/' })).toBe(0);
-          }
-        });
+  for (const binary of SERVERS)
+    describe(`on ${binary.name}`, needs(binary.skipReason), () => {
+      let server: Member;
+      let client: Client;
+      let go: GoRecipes;
+      withServer(binary.program, (started) => {
+        ({ server, client } = started);
       });
-  },
-);
+      beforeEach(async () => {
+        go = await GoRecipes.start(program, server.endpoint);
+      });
+      afterEach(async () => {
+        await go[Symbol.asyncDispose]();
+      });
+
+      test('a lock is one line: each waits for the other', async () => {
+        const mine = await client.lock('job');
+        expect(await go.do('try job')).toContain('Locked by another session');
+        const theirs = go.do('lock job');
+        await expect.poll(() => client.kv.count({ prefix: 'job/' })).toBe(2);
+        await mine.release();
+        expect(await theirs).toMatch(/^job\/[0-9a-f]+$/);
+        expect(await client.tryLock('job')).toBeUndefined();
+        const again = client.lock('job');
+        await expect.poll(() => client.kv.count({ prefix: 'job/' })).toBe(2);
+        expect(await go.do('unlock')).toBe('');
+        const lock = await again;
+        expect(lock.token).toBeGreaterThan(mine.token);
+        await lock.release();
+      });
+
+      test('a read-write lock is shared by readers, and each side waits for a writer of the other', async () => {
+        const lock = client.readWriteLock('index');
+        const busy = { code: 'deadline' };
+        expect(await go.do('read index')).toBe('');
+        await expect(lock.write({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+        const reader = await lock.read();
+        await go.do('rwunlock');
+        const wasStillHeld = go.do('write index').then(() => reader.isHeld);
+        await expect.poll(() => client.kv.count({ prefix: 'index/write/' })).toBe(1);
+        await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+        await reader.release();
+        expect(await wasStillHeld).toBe(false);
+        await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+        await go.do('rwunlock');
+
+        const writer = await lock.write();
+        const wasStillWritten = go.do('read index').then(() => writer.isHeld);
+        await expect.poll(() => client.kv.count({ prefix: 'index/read/' })).toBe(1);
+        await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+        await writer.release();
+        expect(await wasStillWritten).toBe(false);
+      });
+
+      test('an election is one line: each sees the other lead', async () => {
+        const election = client.election('chief');
+        const mine = await election.campaign('node');
+        expect(await go.do('leader chief')).toBe('node');
+        const theirs = go.do('campaign chief go');
+        await expect.poll(() => client.kv.count({ prefix: 'chief/' })).toBe(2);
+        await mine.resign();
+        expect(await theirs).toBe('');
+        const leader = await election.leader();
+        expect(Buffer.from(leader?.value ?? []).toString()).toBe('go');
+        const next = election.campaign('node again');
+        expect(await go.do('resign')).toBe('');
+        await (await next).resign();
+      });
+
+      test('services are found from both sides', async () => {
+        const service = client.service('shop');
+        await using mine = await service.register({
+          address: '10.0.0.1:80',
+          id: 'node',
+          metadata: { zone: 'a' },
+        });
+        expect(await go.do('register shop go 10.0.0.2:80 b')).toBe('');
+        expect(await go.do('list shop')).toBe('go=10.0.0.2:80/b node=10.0.0.1:80/a');
+        expect(await service.resolve()).toEqual([
+          { id: 'go', address: '10.0.0.2:80', metadata: { zone: 'b' } },
+          { id: 'node', address: '10.0.0.1:80', metadata: { zone: 'a' } },
+        ]);
+        await mine.close();
+        expect(await go.do('list shop')).toBe('go=10.0.0.2:80/b');
+      });
+
+      test('a barrier holds and opens for both', async () => {
+        const barrier = client.barrier('gate');
+        expect(await go.do('hold gate')).toBe('');
+        await expect(barrier.wait({ timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadline' });
+        const mine = barrier.wait();
+        expect(await go.do('release gate')).toBe('');
+        await mine;
+        await barrier.hold();
+        const theirs = go.do('wait gate');
+        await barrier.release();
+        expect(await theirs).toBe('');
+      });
+
+      test('a meeting of both begins and ends together, whoever comes first', async () => {
+        await using lease = await client.lease.session(10);
+        const meeting = client.doubleBarrier('meeting', 2, lease);
+        const arrived = (): Promise<number> => client.kv.count({ prefix: 'meeting/waiters/' });
+        for (const isGoFirst of [true, false]) {
+          const first = isGoFirst ? go.do('enter meeting 2') : meeting.enter();
+          await expect.poll(arrived).toBe(1);
+          const second = isGoFirst ? meeting.enter() : go.do('enter meeting 2');
+          await Promise.all([first, second]);
+          await Promise.all([go.do('leave'), meeting.leave()]);
+          expect(await client.kv.count({ prefix: 'meeting/' })).toBe(0);
+        }
+      });
+    });
+});

@@ -1,7 +1,7 @@
 /**
- * Goal: as in `interruptions.release.test.ts`, but for the real system calls, including those of SQLite, LevelDB and the log. Method: strace lists
+ * Goal: as in `interruptions.slow.test.ts`, but for the real system calls, including those of SQLite, LevelDB and the log. Method: strace lists
  * the calls that an operation makes on its files. It then fails each of them in turn, and kills the process at each one that changes
- * something; a kill at any other call leaves the same state as a kill at the next change. Runs only with `KV_OFFLINE_STRACE=1`.
+ * something; a kill at any other call leaves the same state as a kill at the next change.
  * Promise: interruptible
  */
 import { fork, spawn, type ChildProcess } from 'node:child_process';
@@ -118,7 +118,7 @@ async function listCalls(scenario: Scenario): Promise<readonly Call[]> {
   return [...calls.values()];
 }
 
-describe.each(scenarios)('$name', needs(need.variable('KV_OFFLINE_STRACE')), (scenario) => {
+describe.each(scenarios)('$name', needs(need.linux(), need.programs('strace')), (scenario) => {
   it(
     'survives a failure of each system call, and a kill at each',
     { timeout: 3_600_000 },

@@ -1,14 +1,14 @@
 /**
  * Goal: kube-apiserver can fill its cache from a resource of any size. Before 1.37 it lists in pages of 10,000 objects, so all of them come
  * in one response. Method: it stores 500 MB of ConfigMaps in a member with a 256 MiB heap, restarts, and then lists and watches them from
- * its cache. Runs only with KV_KUBERNETES=1.
+ * its cache.
  */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { Member, need, needs } from '@kv/harness';
+import { Member, needs } from '@kv/harness';
 import { KubeApiServer, needApiServer } from '@kv/harness/kubernetes';
 import { expect, it, vi } from 'vitest';
 
@@ -44,7 +44,7 @@ async function create(api: KubeApiServer, name: string): Promise<void> {
 
 it(
   'kube-apiserver restarts on 500 MB of ConfigMaps, then lists and watches them',
-  { ...needs(need.variable('KV_KUBERNETES'), needApiServer()), timeout: 20 * 60_000 },
+  { ...needs(needApiServer()), timeout: 20 * 60_000 },
   async () => {
     const env = { NODE_OPTIONS: '--max-old-space-size=256' };
     await using member = await Member.start({ env });

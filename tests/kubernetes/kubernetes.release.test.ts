@@ -2,13 +2,13 @@
  * Goal: Kubernetes can store its objects in our members, even while their leader is killed. Method: the real API server
  * runs on three members that require client certificates. kubectl creates, lists, watches, patches and deletes 2,000
  * objects, and the leader is killed and restarted during each change. A command that fails in the outage is repeated,
- * as a controller would. This takes minutes, so it needs `KV_KUBERNETES=1`.
+ * as a controller would.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { Cluster, need, needs } from '@kv/harness';
+import { Cluster, needs } from '@kv/harness';
 import {
   KubeApiServer,
   kubernetesProgram,
@@ -52,7 +52,7 @@ const objects = {
 describe('kube-apiserver on three members with TLS', () => {
   it(
     'creates, lists, watches, patches and deletes 2,000 objects while leaders are killed',
-    { ...needs(need.variable('KV_KUBERNETES'), needApiServer()), timeout: TEST_MS_MAX },
+    { ...needs(needApiServer()), timeout: TEST_MS_MAX },
     async () => {
       await using stack = new AsyncDisposableStack();
       const cluster = stack.use(await Cluster.create({ tls: 'mutual' }));

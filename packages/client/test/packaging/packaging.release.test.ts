@@ -3,13 +3,13 @@
  * 22.12, the oldest that is promised, and the documents' examples run there as modules and by `require`; their types
  * are checked by the last TypeScript releases.
  *
- * Needs the package registry and some 30 s: `KV_PACKAGING=1`.
+ * It needs the package registry.
  */
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DAEMON, etcdPath, Member, need, needs, succeed } from '@kv/harness';
+import { DAEMON, etcdPath, Member, need, succeed } from '@kv/harness';
 import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { allKeys, Client } from '../../src/index.js';
@@ -39,7 +39,7 @@ function javascript(code: string): string {
   return ts.transpileModule(code, { compilerOptions }).outputText;
 }
 
-describe('the packed client', { ...needs(need.variable('KV_PACKAGING')), timeout: 300_000 }, () => {
+describe('the packed client', { timeout: 300_000 }, () => {
   let [folder, app, tools, node, tarball] = ['', '', '', '', ''];
   const examples = readExamples();
   let server: Member;
