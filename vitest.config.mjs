@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { imitating } from './harness/src/imitation/environment.ts';
 import { LongestFirst } from './scripts/test/durations.mjs';
+import { COMPILE_CACHE } from './scripts/test/processes.mjs';
 
 // The user's settings for etcd would change the programs under test, and npm's settings for this script would change nested npm calls.
 for (const name of Object.keys(process.env)) {
@@ -39,9 +40,9 @@ export default defineConfig({
         isolate: false,
         // Otherwise every use of an imported library would pass through a proxy.
         deps: { interopDefault: false },
-        env: withoutPrograms,
+        env: { ...withoutPrograms, ...COMPILE_CACHE },
       }),
-      project('isolated', { env: withoutPrograms }),
+      project('isolated', { env: { ...withoutPrograms, ...COMPILE_CACHE } }),
       project('slow'),
       project('release'),
     ],

@@ -2,8 +2,15 @@
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
+import { join } from 'node:path';
 import { isWindows } from '../platforms.mjs';
 import { root, toolchainEnv } from '../toolchain.mjs';
+
+/**
+ * The variable that turns on Node's compile cache for tests. Vitest starts faster with it. A store's threads also find their TypeScript
+ * in it without types, so they need not load Node's type stripper, which would take two thirds of the time of their start.
+ */
+export const COMPILE_CACHE = { NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/tests') };
 
 const LOWEST_PRIORITY = '19';
 /** `nice` adds to the caller's value, which may be as low as -20. The system limits the sum. */

@@ -14,10 +14,18 @@ export const PROJECTS = { quick: ['quick', 'isolated'], slow: ['slow'], all: [] 
  */
 const SIMULATIONS = [
   'apps/sim/',
+  'bench/src/kubernetes/workload.',
+  'packages/backup/src/continuous-backup.',
   'packages/client/test/docs/reference.',
+  'packages/engine-',
   'packages/member/',
+  'packages/mvcc/src/',
   'packages/simulator/',
+  'packages/snapshot/src/early-copy.',
+  'packages/snapshot/src/large-store.',
   'packages/utl/src/interruptions.',
+  'packages/utl/src/places.',
+  'packages/utl/src/takeover.',
 ];
 
 const filesByDir = new Map();

@@ -4,10 +4,10 @@ import { mkdtempDisposableSync, readdirSync, readFileSync, rmSync } from 'node:f
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { slashed } from '../platforms.mjs';
 import { root, toolchainEnv, toolCommand } from '../toolchain.mjs';
+import { packageDirs, readManifest } from '../workspace-state.mjs';
 import { CHECKS } from './checks.mjs';
-import { runProcess } from './processes.mjs';
+import { COMPILE_CACHE, runProcess } from './processes.mjs';
 import { PROJECTS } from './selection.mjs';
 import { countOf, outcomeOfCheck } from './summary.mjs';
 
@@ -80,7 +80,13 @@ function runQuickTests(dirs, signal) {
     `--maxWorkers=${Math.floor(WORKERS / packages)}`,
   ];
   return runJobs(dirs, packages, signal, (dir) =>
-    runTests(command, { name: dir, cwd: join(root, dir), signal, isQuiet: true }),
+    runTests(command, {
+      name: dir,
+      cwd: join(root, dir),
+      env: COMPILE_CACHE,
+      signal,
+      isQuiet: true,
+    }),
   );
 }
 
@@ -109,13 +115,12 @@ async function findEtcd() {
  * commit in TURBO_SCM_BASE.
  */
 function affectedPackages() {
-  const [program, ...args] = [...toolCommand('turbo'), 'run', 'test', '--affected', '--dry=json'];
+  const [program, ...args] = [...toolCommand('turbo'), 'query', 'affected', '--tasks', 'test'];
   const options = { cwd: root, env: toolchainEnv(), encoding: 'utf8', maxBuffer: Infinity };
   const { status, stdout, stderr } = spawnSync(program, args, options);
-  if (status !== 0) throw new Error(`Turbo cannot list the affected packages: ${stderr}`);
-  return JSON.parse(stdout)
-    .tasks.filter(({ task }) => task === 'test')
-    .map(({ directory }) => slashed(directory));
+  if (status !== 0) throw new Error(`Turbo cannot list the affected packages: ${stdout}${stderr}`);
+  const tasks = JSON.parse(stdout).data.affectedTasks.items.map(({ fullName }) => fullName);
+  return packageDirs(root).filter((dir) => tasks.includes(`${readManifest(root, dir).name}#test`));
 }
 
 /**
@@ -124,11 +129,12 @@ function affectedPackages() {
  * @returns {Omit<import('./plan.mjs').Steps, 'signal' | 'note'>}
  */
 export function realSteps(signal) {
-  const vitest = (args) => runTests([...VITEST, ...args], { signal });
+  const vitest = (args, env = {}) => runTests([...VITEST, ...args], { env, signal });
   return {
     quickTests: (dirs) => runQuickTests(dirs, signal),
     // A simulation never waits, so more workers than cores would only make each one slower.
-    simulations: (files) => vitest([...files, `--maxWorkers=${Math.min(WORKERS, CORES)}`]),
+    simulations: (files) =>
+      vitest([...files, `--maxWorkers=${Math.min(WORKERS, CORES)}`], COMPILE_CACHE),
     vitest,
     checks: (names, isBackground = false) => runChecks(names, isBackground, signal),
     script: async (path) => [outcomeOfCheck(path, await runProcess([path], { signal }))],

@@ -96,3 +96,15 @@ it.each(['SIGKILL', 'SIGTERM', 'SIGKILL'] as const)(
     );
   },
 );
+
+it('kvctl writes through one member, and reads that through the others after the leader is killed', async () => {
+  const leader = await cluster.leader();
+  expect(await leader.kvctl('put', 'greeting', 'hello')).toBe('OK\n');
+  await leader.kill();
+  await cluster.leader();
+  for (const survivor of cluster.members.filter((member) => member !== leader))
+    expect(await survivor.kvctl('get', 'greeting')).toBe('greeting\nhello\n');
+  await leader.start();
+  expect((await leader.kvctl('member', 'list')).match(/, started, /g)).toHaveLength(3);
+  await cluster.expectAgreement();
+});

@@ -1,7 +1,7 @@
 /**
  * Goal: with `--autopilot`, real members stay writable without an operator, on every storage engine and beside etcd. Method: a small
  * quota, one second of protected history, and a writer that waits while the store is 80 % full, which only a compaction
- * can end. `member.space.test.ts` writes at a fixed pace on a simulated clock.
+ * can end. `member.space.slow.test.ts` writes at a fixed pace on a simulated clock.
  */
 import { randomBytes } from 'node:crypto';
 import { Client, prefix } from '@kv/client';

@@ -3,7 +3,7 @@
  * steps that record their calls and report invented results, and compare those calls with the repository.
  */
 import { readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { secondsOf } from '../../scripts/test/durations.mjs';
 import { planOf, type Steps } from '../../scripts/test/plan.mjs';

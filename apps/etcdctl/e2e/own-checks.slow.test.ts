@@ -1,4 +1,4 @@
-/** The case of `own-checks.test.ts` that needs etcd, which lacks the Features service that a downgrade asks. */
+/** The case of `safeguards.slow.test.ts` that needs etcd, which lacks the Features service that a downgrade asks. */
 import { etcdPath, Member, need, needs } from '@kv/harness';
 import { expect, test } from 'vitest';
 import { runHere } from '../conformance/run-here.js';
