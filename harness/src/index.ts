@@ -51,6 +51,7 @@ export {
   type EtcdProgram,
 } from './programs.js';
 export { packedFolder, tarballsIn, type TarballKind } from './tarballs.js';
+export { mountLoopDisk, type LoopDisk } from './loop-disk.js';
 export { createMemoryCgroup, type MemoryCgroup } from './memory-cgroup.js';
 export { mountSmallDisk, type SmallDisk } from './small-disk.js';
 export { enableAuthentication, type User } from './users.js';

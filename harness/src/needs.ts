@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { isInstalled } from './commands.js';
 import { canHoldSyncs } from './faulty-disk.js';
+import { mountLoopDisk } from './loop-disk.js';
 import { createMemoryCgroup } from './memory-cgroup.js';
 import { etcdPath, REFERENCE_VERSION, releasePath } from './programs.js';
 import { mountSmallDisk } from './small-disk.js';
@@ -89,6 +90,10 @@ export const need = {
   memoryCgroup(): SkipReason {
     using cgroup = createMemoryCgroup(1);
     return need.that(cgroup !== undefined, 'a cgroup with a memory limit cannot be created');
+  },
+  loopDisk(): SkipReason {
+    using disk = mountLoopDisk(16);
+    return need.that(disk !== undefined, 'a power cut needs root, mkfs.ext4 and a loop device');
   },
   smallDisk(): SkipReason {
     using disk = mountSmallDisk(1);
