@@ -364,6 +364,9 @@ importers:
         specifier: 'catalog:'
         version: 15.1.0
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -850,6 +853,9 @@ importers:
         specifier: 'catalog:'
         version: 3.0.0
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/mvcc':
         specifier: workspace:*
         version: link:../mvcc
@@ -872,6 +878,9 @@ importers:
         specifier: workspace:*
         version: link:../engine
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@kv/mvcc':
         specifier: workspace:*
         version: link:../mvcc
@@ -910,6 +919,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1247,6 +1259,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1448,6 +1463,9 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1463,6 +1481,9 @@ importers:
 
   packages/wire:
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6

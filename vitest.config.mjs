@@ -3,6 +3,7 @@ import { realpathSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { scaled } from './harness/src/campaign.ts';
 import { imitating } from './harness/src/imitation/environment.ts';
 import { LongestFirst } from './scripts/test/durations.mjs';
 import { COMPILE_CACHE } from './scripts/test/processes.mjs';
@@ -55,8 +56,6 @@ export default defineConfig({
     env: {
       // Most tests only need a daemon to send requests to. The tests of the warm-up turn it on themselves.
       KV_WARM_UP: 'off',
-      // The seed of randomized tests that have none of their own. It is fixed, so that a commit gives the same result twice.
-      KV_RUN_SEED: process.env['KV_RUN_SEED'] ?? '271828',
     },
     setupFiles: ['seed-properties.mjs', 'compare-bytes.mjs'].map((file) =>
       join(import.meta.dirname, 'scripts/test', file),
@@ -67,7 +66,7 @@ export default defineConfig({
     maxWorkers:
       'TURBO_HASH' in process.env ? 2 : Math.min(12, Math.ceil(1.5 * availableParallelism())),
     // These limits only stop tests that hang. They are generous because the machine may be slow or busy.
-    testTimeout: 120_000,
+    testTimeout: scaled(120_000),
     hookTimeout: 120_000,
     expect: { poll: { timeout: 60_000 } },
   },

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { isLong } from './campaign.js';
 import { isInstalled } from './commands.js';
 import { canHoldSyncs } from './faulty-disk.js';
 import { mountLoopDisk } from './loop-disk.js';
@@ -54,6 +55,10 @@ export const need = {
   /** For a test that runs only on request. */
   variable(name: string): SkipReason {
     return need.that(!['', '0'].includes(process.env[name] ?? ''), `${name} is not set`);
+  },
+  /** For a long comparison, which runs only with more effort than CI has. */
+  longRun(): SkipReason {
+    return need.that(isLong, 'KV_EFFORT is not above 1');
   },
   root(): SkipReason {
     return need.that(process.getuid?.() === 0, 'the tests do not run as root');

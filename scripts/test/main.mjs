@@ -4,10 +4,11 @@
 //   main.mjs check [WORD...]                                        the checks, or those with a WORD in their name
 //   main.mjs verify [SCRIPT]                                        the checks, quick and slow; SCRIPT installs other programs
 // A FILE is any part of a path. A file that is named runs whichever tier it belongs to.
-import { randomInt } from 'node:crypto';
 import { build } from '../build.mjs';
+import { root } from '../toolchain.mjs';
 import { recordDurations } from './durations.mjs';
 import { planOf } from './plan.mjs';
+import { chooseSeed } from './seed.mjs';
 import { realSteps } from './steps.mjs';
 import { detailsOf, outcomeOfCheck, summaryOf } from './summary.mjs';
 
@@ -27,10 +28,8 @@ function note(line) {
 const words = process.argv.slice(2).filter((argument) => argument !== '--');
 const recordsDurations = words.includes('--record-durations');
 const [command, ...args] = words.filter((word) => word !== '--record-durations');
-if (command === 'all') {
-  process.env['KV_LONG'] ??= '1';
-  note(`KV_RUN_SEED=${(process.env['KV_RUN_SEED'] ??= String(randomInt(1, 1e6)))}`);
-}
+const repeat = chooseSeed(command, args, process.env, root);
+if (repeat !== undefined) note(`To repeat this run: ${repeat}`);
 let run;
 try {
   run = planOf(command, args, { ...realSteps(signal), signal, note });

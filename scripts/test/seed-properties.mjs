@@ -1,4 +1,5 @@
-// Runs before each test file, and gives fast-check the seed that vitest.config.mjs has chosen. A property's own seed takes precedence.
+// Runs before each test file, and gives fast-check the seed of the run. A property's own seed takes precedence.
 import { configureGlobal } from 'fast-check';
+import { runSeed } from '../../harness/src/campaign.ts';
 
-configureGlobal({ seed: Number(process.env['KV_RUN_SEED']) });
+configureGlobal({ seed: runSeed });

@@ -1,9 +1,10 @@
 /**
  * Kills, pauses and partitions real processes under load, and then checks the recorded history against the guarantees.
- * For a longer run with another seed: `KV_CHAOS_SECONDS=600 KV_CHAOS_SEED=7 npm test -- tests/chaos`.
+ * For a longer run with another seed: `KV_EFFORT=50 KV_SEED=7 npm test -- tests/chaos`.
  * Promises: linearizable, consistent
  */
 import { Cluster } from '@kv/harness';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { expect, test } from 'vitest';
 import { violationsOf } from './check.js';
 import { settle } from './faults.js';
@@ -13,8 +14,7 @@ import { Random } from './random.js';
 import { Truth } from './truth.js';
 import { startWatcher } from './watchers.js';
 
-const seconds = Number(process.env['KV_CHAOS_SECONDS'] ?? '12');
-const seed = Number(process.env['KV_CHAOS_SEED'] ?? '1');
+const seconds = scaled(12);
 
 test.each([
   [3, ['sqlite', 'rocksdb', 'leveldb']],
@@ -23,8 +23,8 @@ test.each([
   '%i processes on %s keep every promise under kills, pauses, partitions and power cuts',
   { timeout: seconds * 1000 + 330_000 },
   async (size, engines) => {
-    console.log(`chaos: ${size} members, ${seconds} s, seed ${seed}`);
-    const random = new Random(seed * 1000 + size);
+    console.log(`chaos: ${size} members, ${seconds} s, seed ${runSeed}`);
+    const random = new Random(runSeed * 1000 + size);
     const history = new History();
     const members = Array.from({ length: size }, (_, n) => ({
       args: [`--storage-engine=${engines[n % engines.length] ?? ''}`],

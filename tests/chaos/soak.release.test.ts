@@ -1,8 +1,9 @@
 /**
  * A long run under faults and continuous compaction. Goal: memory, open files and latency do not grow, and every
- * guarantee holds. It runs only on request: `KV_SOAK_MINUTES=20 npm test -- tests/chaos/soak`.
+ * guarantee holds. From `KV_EFFORT=10` on, it runs for that many minutes: `KV_EFFORT=20 npm test -- tests/chaos/soak`.
  */
 import { Cluster, need, needs } from '@kv/harness';
+import { effort, runSeed } from '@kv/harness/campaign';
 import { expect, test } from 'vitest';
 import { violationsOf } from './check.js';
 import { settle } from './faults.js';
@@ -13,8 +14,7 @@ import { Sampler } from './resources.js';
 import { Truth } from './truth.js';
 import { startWatcher } from './watchers.js';
 
-const minutes = Number(process.env['KV_SOAK_MINUTES'] ?? '0');
-const seed = Number(process.env['KV_CHAOS_SEED'] ?? '1');
+const minutes = effort;
 const SAMPLE_MS = 5_000;
 /**
  * A measurement in the last third of the run may exceed that in the middle third by this factor, which allows for the
@@ -31,9 +31,9 @@ const compaction = ['--auto-compaction-mode=periodic', '--auto-compaction-retent
 
 test(
   'nothing grows, and nothing breaks',
-  { ...needs(need.variable('KV_SOAK_MINUTES')), timeout: (minutes + 5) * 60_000 },
+  { ...needs(need.that(effort >= 10, 'KV_EFFORT is below 10')), timeout: (minutes + 5) * 60_000 },
   async () => {
-    const random = new Random(seed);
+    const random = new Random(runSeed);
     const history = new History();
     await using cluster = await Cluster.start({
       args: ['--storage-engine=sqlite', ...compaction],
@@ -56,7 +56,13 @@ test(
     const figures = { resident, descriptors, latency, p99: sampler.trend('p99Ms') };
     const answers = sampler.trend('answers');
     console.log(
-      JSON.stringify({ seed, minutes, faults: Object.fromEntries(faults), ...figures, answers }),
+      JSON.stringify({
+        seed: runSeed,
+        minutes,
+        faults: Object.fromEntries(faults),
+        ...figures,
+        answers,
+      }),
     );
     const truth = new Truth(history.watchers.get('first') ?? []);
     // Leases may still be running at this point. The chaos test checks that they expire.

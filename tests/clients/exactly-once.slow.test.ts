@@ -1,14 +1,15 @@
 /**
  * Goal: with `--idempotency-keys`, clients do not notice a leader's crash, and no write is applied twice. Method: 100 clients increment
- * counters on three real members while the leader is killed again and again: 2 times here, and `KV_LEADER_KILLS` times on request. The same
+ * counters on three real members while the leader is killed again and again. The same
  * cluster then serves keys over HTTP. One of its members handles connections in a worker thread.
  * Promise: honest
  */
 import { Client, put, when } from '@kv/client';
 import { Cluster } from '@kv/harness';
+import { scaled } from '@kv/harness/campaign';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-const KILLS = Number(process.env['KV_LEADER_KILLS'] ?? 2);
+const KILLS = scaled(2);
 const TEST_MS = 300_000 + KILLS * 20_000;
 const CLIENTS = 100;
 const SHARED_COUNTERS = 10;

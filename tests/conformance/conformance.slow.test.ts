@@ -3,8 +3,7 @@
  * run against a fresh member of each. Every field of every response must be equal, except database sizes, Raft terms
  * and the differences that `expected-differences.ts` lists with their reasons.
  *
- * If etcd is not installed, the test cluster is compared with our daemon. `CONFORMANCE_SEEDS=100` runs more random
- * request sequences.
+ * If etcd is not installed, the test cluster is compared with our daemon.
  */
 import { DAEMON, etcdPath, need, needs } from '@kv/harness';
 import { describe, expect, test } from 'vitest';

@@ -1,12 +1,13 @@
 /**
- * Goal: acknowledged writes survive kill -9. `KV_CRASH_ROUNDS` sets the number of kills.
+ * Goal: acknowledged writes survive kill -9.
  * Promise: durable
  */
 import { join } from 'node:path';
 import { DaemonProcess, memberArgs, temporaryDirectory, TestClient } from '@kv/harness';
+import { scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 
-const rounds = Number(process.env['KV_CRASH_ROUNDS'] ?? 5);
+const rounds = scaled(2, 5);
 const WRITERS = 20;
 /** The values are large enough that the store soon hands its writes to a worker thread. */
 const VALUE_BYTES = 20_000;

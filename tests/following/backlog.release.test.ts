@@ -1,10 +1,11 @@
 /**
  * Goal: a follower catches up through one watch and in bounded memory, whatever the backlog and the link. Method: etcd takes writes while
- * the follower is down, and then sends them in one response. `KV_FOLLOW_BACKLOG=full` runs the sizes that the reference reports.
+ * the follower is down, and then sends them in one response. `KV_EFFORT=10` runs the sizes that the reference reports.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { etcdPath, freePort, Member, need, needs, REFERENCE_VERSION } from '@kv/harness';
+import { effort } from '@kv/harness/campaign';
 import { kvService, PutRequest, RangeRequest } from '@kv/proto';
 import { followService } from '@kv/proto/follow';
 import { expect, it, onTestFinished } from 'vitest';
@@ -15,7 +16,7 @@ const RELEASE = process.env['KV_FOLLOW_FROM']?.split(',')[0] ?? REFERENCE_VERSIO
 const CASES = [
   // At this rate, the responses to other requests queue behind the watch for longer than their timeout.
   { megabytes: 1.2, writes: 1, megabits: 1 },
-  ...(process.env['KV_FOLLOW_BACKLOG'] === 'full'
+  ...(effort >= 10
     ? [
         { megabytes: 100, writes: 1000, megabits: 8 },
         { megabytes: 300, writes: 1000, megabits: Infinity },

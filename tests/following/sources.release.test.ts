@@ -1,18 +1,19 @@
 /**
  * Goal: a follower is an exact copy of etcd 3.5 to 3.7 and of this store, and leaves no trace there. Method: three real members get traffic
  * like that of Kubernetes, with compactions and expiring leases, while their leader and the follower are killed. Then the hashes and the
- * responses to random ranges are compared. `KV_FOLLOW_RANGES` sets the number of ranges, and `KV_FOLLOW_ROUNDS` that of the kills.
+ * responses to random ranges are compared.
  * Promise: mirrored, gentle
  */
 import { Cluster, DAEMON, etcdPath, need, needs, READY } from '@kv/harness';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { clusterService, kvService, leaseService, RangeRequest, TxnRequest } from '@kv/proto';
 import type { RequestOp } from '@kv/proto';
 import { followService } from '@kv/proto/follow';
 import { expect, it, vi } from 'vitest';
 import { Connection, PATIENCE } from './connection.js';
 
-const RANGES = Number(process.env['KV_FOLLOW_RANGES'] ?? 500);
-const ROUNDS = Number(process.env['KV_FOLLOW_ROUNDS'] ?? 2);
+const RANGES = scaled(500);
+const ROUNDS = scaled(2);
 const RELEASES = ['3.5.17', ...(process.env['KV_FOLLOW_FROM']?.split(',') ?? []), '3.7.1'];
 const TEST_MS = 1_800_000;
 const RESOURCES = ['pods', 'leases', 'events'];
@@ -151,7 +152,7 @@ async function follow(program: string, isOlder = false): Promise<void> {
   expect(await newest(follower)).toBe(revision);
   const compared = await follower.eventually(followService.compare, {});
   expect(compared).toMatchObject({ revision, difference: undefined });
-  const below = seeded(2);
+  const below = seeded(runSeed + 1);
   for (let n = 0; n < RANGES; n++) {
     const request = randomRange(below, compacted, revision);
     const [theirs, ours] = await Promise.all(

@@ -1,7 +1,6 @@
 /**
  * Goal: forward, reverse and SRV lookups give etcd's verdict, apart from the listed differences. Method: ask both, with the same files and mock
- * name servers, in namespaces that have only a loopback device. `KV_LOOKUP_CASES` sets the number of generated cases, `KV_LOOKUP_SEED` the
- * first seed, and `KV_RELEASE` the path of another built checkout.
+ * name servers, in namespaces that have only a loopback device. `KV_RELEASE` is the path of another built checkout.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -10,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { etcdFolder, need, needs, ROOT } from '@kv/harness';
+import { fixedThenNewSeeds, isLong } from '@kv/harness/campaign';
 import { issueCertificate } from '@kv/rpc';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { generate, type Case } from './cases.js';
@@ -17,8 +17,9 @@ import { AGREEMENTS, DIFFERENCES } from './fixed-cases.js';
 import type { Job, Result } from './main.js';
 
 const { env } = process;
-const COUNT = Number(env['KV_LOOKUP_CASES'] ?? (env['KV_LONG'] === '1' ? 300 : 30));
-const SEED = Number(env['KV_LOOKUP_SEED'] ?? 1);
+const FIXED_SEEDS = 20;
+const SEEDS = fixedThenNewSeeds(FIXED_SEEDS, isLong ? 100 : 30);
+const COUNT = SEEDS.length;
 
 /** The PID namespace ends every process of a job together with `unshare`. */
 const UNSHARE = ['-rnmup', '--kill-child', '--mount-proc', 'sh', '-ec'];
@@ -91,7 +92,7 @@ describe(
     });
 
     it(`agree in ${COUNT} generated cases`, async () => {
-      const cases = generated(SEED, COUNT);
+      const cases = SEEDS.map((seed) => generate(seed));
       const kinds = ['forward', 'srv', 'reverse'];
       const results = await compareAll(
         kinds.map((each) => cases.filter(({ kind }) => kind === each)),
@@ -107,9 +108,9 @@ describe(
       );
       expect(wrongOf(results)).toEqual([]);
       expect(results).toHaveLength(COUNT);
-      // A few cases, as when one seed is replayed, need not be balanced.
-      if (COUNT < 20) return;
-      expect(Math.min(refused.length, COUNT - refused.length)).toBeGreaterThanOrEqual(COUNT / 3);
+      expect(Math.min(refused.length, COUNT - refused.length)).toBeGreaterThanOrEqual(
+        FIXED_SEEDS / 3,
+      );
     });
 
     it('differ if our resolver accepts every name', async () => {

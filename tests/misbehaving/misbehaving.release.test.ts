@@ -3,31 +3,37 @@
  * heap. A seed chooses clients that flood, send slowly, never read, or open many streams or connections, on every protocol; beside them
  * run polite clients, each with a watcher and a lease. Access control is off in the first half and on in the second.
  *
- * `KV_MISBEHAVE_SECONDS=1800` runs the long form and prints each round; `KV_MISBEHAVE_SEED` is the number of the first round.
+ * From `KV_EFFORT=10` on, it runs the long form for that many minutes, and prints each round. A round's number is its seed.
  * Promise: bounded
  */
 import { need, needs } from '@kv/harness';
+import { effort, runSeed, scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { Random } from '../chaos/random.js';
 import { Campaign } from './campaign.js';
 
 const RESIDENT_MIB_MAX = 512;
-const longSeconds = Number(process.env['KV_MISBEHAVE_SECONDS'] ?? 0);
-const seed = Number(process.env['KV_MISBEHAVE_SEED'] ?? 1000);
+const longSeconds = effort >= 10 ? 60 * effort : 0;
 
 // The short form shares the machine with other tests, so it gives elections more time.
 const { roundMs, rounds, ...options } =
   longSeconds > 0
     ? { roundMs: 6000, rounds: longSeconds / 6, keys: 100_000, largeValues: 40, args: [] }
-    : { roundMs: 2000, rounds: 8, keys: 5000, largeValues: 10, args: ['--election-timeout=5000'] };
+    : {
+        roundMs: 2000,
+        rounds: scaled(8),
+        keys: 5000,
+        largeValues: 10,
+        args: ['--election-timeout=5000'],
+      };
 
 it(
   'misbehaving clients harm neither the members nor other clients',
-  { ...needs(need.linux()), timeout: 300_000 + 3000 * longSeconds },
+  { ...needs(need.linux()), timeout: scaled(300_000) + 3000 * longSeconds },
   async () => {
     await using campaign = await Campaign.open(options);
     const problems: string[] = [];
-    let number = seed;
+    let number = runSeed;
     for (const hasAuth of [false, true]) {
       if (hasAuth) await campaign.enableAuth();
       await campaign.startPoliteClients();

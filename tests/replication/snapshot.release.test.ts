@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 const TEST_MS = 300_000;
 /** These flags take snapshots often and retain few entries, so a stopped member soon falls behind the log. */
 const SHORT_LOG = ['--snapshot-count=1000', '--snapshot-catchup-entries=500'];
-const PUTS = Number(process.env['KV_SNAPSHOT_PUTS'] ?? '20000');
+const PUTS = 20_000;
 const VALUE = 'v'.repeat(256);
 const WRITERS = 100;
 

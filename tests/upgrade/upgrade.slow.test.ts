@@ -1,12 +1,13 @@
 /**
  * Goal: a running cluster can be upgraded from each release and downgraded again, one member at a time, and clients
  * notice only reconnections. Method: run both versions on the same data directories under load, and check every
- * response and event afterwards. More rounds vary what happens to which member: `KV_UPGRADE_ROUNDS=10 npm test --
+ * response and event afterwards. More rounds vary what happens to which member: `KV_EFFORT=30 npm test --
  * tests/upgrade/upgrade`.
  * Promise: upgradable
  */
 import { Client, put, when } from '@kv/client';
 import { Cluster, DAEMON, need, needs, releasePath, RELEASES, type Member } from '@kv/harness';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { describe, expect, test, vi } from 'vitest';
 import { violationsOf } from '../chaos/check.js';
 import { pause } from '../chaos/clients.js';
@@ -18,7 +19,8 @@ import { startWatcher } from '../chaos/watchers.js';
 import { ResumingWatch } from '../support/resuming-watch.js';
 
 const releases = RELEASES.map((commit) => ({ commit, released: releasePath('etcd', commit) }));
-const rounds = Number(process.env['KV_UPGRADE_ROUNDS'] ?? '1');
+/** A round takes minutes for all releases together, so the rounds grow more slowly than the effort. */
+const rounds = Math.ceil(scaled(1) / 3);
 
 /**
  * The number of log entries that members retain. It exceeds the writes during one restart, so a member needs a snapshot
@@ -61,7 +63,7 @@ describe.concurrent.each(releases)(
         await using client = await Client.open({ endpoints });
         const lease = await leaseWithKey(client, history);
 
-        await runUnderLoad(endpoints, history, new Random(rounds), async () => {
+        await runUnderLoad(endpoints, history, new Random(runSeed), async () => {
           for (let round = 0; round < rounds; round += 1) {
             for (const program of [DAEMON, released]) {
               for (const [n, member] of cluster.members.entries()) {

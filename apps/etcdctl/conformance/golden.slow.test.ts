@@ -1,6 +1,6 @@
 /**
  * kvctl must answer like etcdctl 3.7.1, to the byte. What etcdctl answers is recorded in `golden/`, so that no etcd is needed. With
- * `KV_LONG=1`, the records are also checked against etcd itself. `pnpm record` writes them anew from the reference.
+ * `KV_EFFORT=2`, the records are also checked against etcd itself. `pnpm record` writes them anew from the reference.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -17,7 +17,7 @@ const shownMax = 5;
 /** kvctl adds this line to a downgrade only on our server, so the records lack it. */
 const STORE_WARNING = /\n! Warning: etcd cannot open the store .*"kvutl export".*/;
 
-const needsReference = needs(isRecording ? undefined : need.variable('KV_LONG'), need.etcd());
+const needsReference = needs(isRecording ? undefined : need.longRun(), need.etcd());
 
 const fileOf = ({ name }: Scene): string =>
   fileURLToPath(new URL(`golden/${name}.txt`, import.meta.url));

@@ -1,15 +1,16 @@
-/** `history`, `diff`, `undo`, `export`, `import` and `kvutl snapshot dump` against real servers. `KV_LONG=1` recovers 100,000 keys. */
+/** `history`, `diff`, `undo`, `export`, `import` and `kvutl snapshot dump` against real servers. `KV_EFFORT=2` recovers 100,000 keys. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DAEMON, etcdPath, KVUTL, needs } from '@kv/harness';
+import { isLong } from '@kv/harness/campaign';
 import { describe, expect, test } from 'vitest';
 import { SERVERS } from '../conformance/server.js';
 import { body, dir, fileWith, linesOf, newPath, useServer } from './history-bench.js';
 
-const MANY_KEYS = process.env['KV_LONG'] === '1' ? 100_000 : 1000;
+const MANY_KEYS = isLong ? 100_000 : 1000;
 
 async function dump(words: string): Promise<string> {
   const args = [KVUTL, 'snapshot', 'dump', ...words.split(' ')];

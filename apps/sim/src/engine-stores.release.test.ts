@@ -3,18 +3,17 @@
  * `@kv/engine` above an engine on the simulated disk; engines that break their contract must be found. More: `npm run sim -- --engine rocksdb`.
  */
 import type { StorageEngine } from '@kv/engine';
+import { fixedThenNewSeeds, scaled } from '@kv/harness/campaign';
 import { simulate, Statistics, type FaultKind } from '@kv/simulator';
 import { expect, test } from 'vitest';
 import { engineStores, SIMULATED_ENGINES, type ChangeEngine } from './engine-stores.js';
 
-const SEEDS = 10;
-
 test.each(SIMULATED_ENGINES)(
-  `clusters on %s keep every promise in ${SEEDS} seeds`,
-  { timeout: 600_000 },
+  'clusters on %s keep every promise',
+  { timeout: scaled(600_000) },
   async (engine) => {
     const total = new Statistics();
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of fixedThenNewSeeds(5, 10)) {
       const { violation, lines, statistics } = await simulate(seed, {
         openStore: engineStores([engine]),
         always: new Map<FaultKind, number>([['powerCut', 1500]]),

@@ -3,6 +3,7 @@
  * Promises: honest, exclusive
  */
 import { RawClient } from '@kv/client/raw';
+import { newSeeds } from '@kv/harness/campaign';
 import { simulateOutcomes, type OpenClient } from '@kv/simulator';
 import { expect, it } from 'vitest';
 import { outcomeDefects } from './outcome-defects.js';
@@ -10,7 +11,6 @@ import { outcomeDefects } from './outcome-defects.js';
 const TEST_MS = 300_000;
 /** The loops end as soon as they have what they look for, so a change that moves the course of the seeds does not fail them. */
 const SEEDS_MAX = 60;
-const SEEDS_MIN = 5;
 const CHECKS: Readonly<Record<string, string>> = {
   'lock-taken-by-late-cleanup': 'linearizability',
   'no-space-is-definite': 'definite-error',
@@ -23,13 +23,21 @@ it(
   'reports no outcome that contradicts the log, has no second holder, and meets every kind of case',
   async () => {
     let unseen: string[] | undefined;
-    for (let seed = 1; seed <= SEEDS_MIN || (seed <= SEEDS_MAX && unseen?.length !== 0); seed++) {
+    for (let seed = 1; seed <= SEEDS_MAX && unseen?.length !== 0; seed++) {
       const { violation, counts } = await simulateOutcomes(seed, { openClient });
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       const zeros = Object.entries(counts).flatMap(([name, count]) => (count === 0 ? [name] : []));
       unseen = (unseen ?? zeros).filter((name) => zeros.includes(name));
     }
     expect(unseen).toEqual([]);
+  },
+  TEST_MS,
+);
+
+it.each(newSeeds(4))(
+  'reports no outcome that contradicts the log in seed %i',
+  async (seed) => {
+    expect((await simulateOutcomes(seed, { openClient })).violation?.message).toBeUndefined();
   },
   TEST_MS,
 );

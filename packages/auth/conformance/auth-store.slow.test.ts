@@ -1,6 +1,7 @@
 // The same changes of users and roles in the real etcd and here are refused with the same words, leave the same users, roles, permissions
 // and revision, and then allow the same reads and deletions. Skipped where the real etcd is absent.
 import { etcdPath, Member, need, needs } from '@kv/harness';
+import { runSeed } from '@kv/harness/campaign';
 import { wireErrorOf } from '@kv/proto/errors';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MemoryRows } from '../test/memory-rows.js';
@@ -13,8 +14,7 @@ const CHANGES = 300;
 const SORTED_IN_ORDER_MAX = 11;
 const QUESTIONS = 400;
 
-const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-let drawn = seed;
+let drawn = runSeed;
 /** Good enough to draw lots, and the same for the same seed. */
 function pick<T>(from: readonly T[]): T {
   drawn = (Math.imul(drawn, 1_103_515_245) + 12_345) & 0x7fff_ffff;
@@ -77,7 +77,7 @@ const rangeOf = (key: Key, end: Key): KeyRange => {
   return end === '\0' ? { type: 'from', start: key } : { type: 'range', start: key, end };
 };
 
-describe(`etcd and this store of users (SEED=${seed})`, needs(need.etcd()), () => {
+describe(`etcd and this store of users (KV_SEED=${runSeed})`, needs(need.etcd()), () => {
   const state = new AuthState();
   const rows = new MemoryRows();
   let etcd: Member;

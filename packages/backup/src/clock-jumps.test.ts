@@ -1,7 +1,8 @@
 /**
  * Goal: a wrong wall clock expires no full backup, and a right one keeps the schedule. Method: a seed chooses clock jumps and restarts of
- * the writer, which to the backup are the same as leader changes. `BACKUP_SEED=7` runs other seeds.
+ * the writer, which to the backup are the same as leader changes.
  */
+import { newSeeds } from '@kv/harness/campaign';
 import { seededRandom } from '@kv/member/testing';
 import { afterAll, afterEach, expect, it } from 'vitest';
 import { HOUR_MS, removeFolders } from '../test/memory-backup.js';
@@ -11,7 +12,6 @@ import { MemoryTarget } from './testing/memory-target.js';
 afterEach(stopAll);
 afterAll(removeFolders);
 
-const firstSeed = Number(process.env['BACKUP_SEED'] ?? 1);
 const DAY_MS = 24 * HOUR_MS;
 const settings = { keep: 1, fullIntervalMs: DAY_MS };
 
@@ -74,20 +74,17 @@ it('a member that never runs for a whole interval keeps one more full backup', a
   expect(await fullBackupsOf(site)).toHaveLength(1);
 });
 
-it.each(Array.from({ length: 4 }, (_, n) => firstSeed + n))(
-  'seed %i: the first state stays restorable',
-  async (seed) => {
-    const random = seededRandom(seed);
-    const site = await open();
-    const setClock = async (skewMs: number): Promise<void> => {
-      if (random(2) === 0) await restart(site, skewMs);
-      else site.skewMs = skewMs;
-      await site.save('a', 'b');
-    };
-    for (let step = 0; step < 6; step++) {
-      await setClock((random(2) === 0 ? 1 : -1) * (1 + random(60)) * DAY_MS);
-      await setClock(0);
-      expect((await restore(site.target, { at: { revision: 2 } })).state).toBe('k0=first');
-    }
-  },
-);
+it.each(newSeeds(2, 4))('seed %i: the first state stays restorable', async (seed) => {
+  const random = seededRandom(seed);
+  const site = await open();
+  const setClock = async (skewMs: number): Promise<void> => {
+    if (random(2) === 0) await restart(site, skewMs);
+    else site.skewMs = skewMs;
+    await site.save('a', 'b');
+  };
+  for (let step = 0; step < 6; step++) {
+    await setClock((random(2) === 0 ? 1 : -1) * (1 + random(60)) * DAY_MS);
+    await setClock(0);
+    expect((await restore(site.target, { at: { revision: 2 } })).state).toBe('k0=first');
+  }
+});

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
+import { newSeeds } from '@kv/harness/campaign';
 import { toIndex, toTerm, type Entry } from '@kv/raft';
 import {
   lengthField,
@@ -19,7 +20,7 @@ import { historyFolder, logName, parseName, type BackupFile } from './file-name.
 import { encodeEntries, encodeTrailer, readLogFile } from './log-file.js';
 import type { BackupTarget } from './target/target.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '200');
+const SEEDS = newSeeds(50, 200);
 const MOMENT = { index: 3, term: 1, checksum: 7, revision: 2, timeMs: 1000 };
 const NAME = logName(historyFolder(0, 1), MOMENT, 0, 1);
 const FILE = parseName(NAME, 0) as BackupFile;
@@ -55,7 +56,7 @@ async function check(bytes: Uint8Array, what: string, cut = 0): Promise<boolean>
 }
 
 it('random and damaged log files', async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     const what = `seed ${seed}`;
     expect(await check(signed(VALID), what, random(VALID.length + 32))).toBe(true);
@@ -91,7 +92,7 @@ it('a damaged name is ignored, or gives exact numbers', () => {
     NAME.replace('-1-', `-${'9'.repeat(400)}-`),
     NAME.replace('0000000000000003', '9'.repeat(16)),
   ];
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     names.push(Buffer.from(mutated(randomFrom(seed), Buffer.from(NAME))).toString());
   }
   for (const name of names) {

@@ -1,8 +1,9 @@
 /**
  * Goal: every restore point of a backup restores exactly what the store held at that point. Method: a member on a fake
  * clock runs a seeded workload with transactions, leases and compactions, and a model remembers the keys at each
- * revision. `BACKUP_SEED=7` selects another seed.
+ * revision.
  */
+import { runSeed } from '@kv/harness/campaign';
 import { MemoryMember, seededRandom } from '@kv/member/testing';
 import { CompactionRequest, kvService } from '@kv/proto';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -18,8 +19,7 @@ import {
 import type { ContinuousBackup } from './continuous-backup.js';
 import { MemoryTarget } from './testing/memory-target.js';
 
-const seed = Number(process.env['BACKUP_SEED'] ?? 1);
-const random = seededRandom(seed);
+const random = seededRandom(runSeed);
 const REVISION_COUNT = 100;
 
 const target = new MemoryTarget();
@@ -30,7 +30,7 @@ let backup: ContinuousBackup;
 const times: (readonly [timeMs: number, revision: number])[] = [];
 
 beforeAll(async () => {
-  console.log(`BACKUP_SEED=${seed}`);
+  console.log(`KV_SEED=${runSeed}`);
   memory = await MemoryMember.open();
   history = new History(
     historyWriter(() => memory),

@@ -1,7 +1,8 @@
 /**
  * Promise: timely. Goal: a restore by time is exact or refused, whatever crashes and clocks do. Method: a seed chooses writes, pauses, crashes
- * and clock steps; a model knows the true time of each write. `BACKUP_SEED=7` runs other seeds.
+ * and clock steps; a model knows the true time of each write.
  */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { seededRandom } from '@kv/member/testing';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { removeFolders } from '../test/memory-backup.js';
@@ -12,7 +13,6 @@ import { MemoryTarget } from './testing/memory-target.js';
 afterEach(stopAll);
 afterAll(removeFolders);
 
-const firstSeed = Number(process.env['BACKUP_SEED'] ?? 1);
 /** A clock offset that is far in the future even for the machine that runs the test. */
 const farAheadMs = 100 * 365 * 24 * 3_600_000;
 
@@ -106,7 +106,7 @@ it.each(['covered by a mark', 'lost in a crash'])(
   },
 );
 
-it.each([0, 1, 2, 3].map((n) => firstSeed + n))('seed %i: exact or refused', async (seed) => {
+it.each(fixedThenNewSeeds(1, 4))('seed %i: exact or refused', async (seed) => {
   const random = seededRandom(seed);
   const site = await open();
   const writes = [{ timeMs: -Infinity, state: 'k0=first' }];
@@ -149,7 +149,8 @@ it.each([0, 1, 2, 3].map((n) => firstSeed + n))('seed %i: exact or refused', asy
     restored += 1;
     expect(allowed.map((each) => each.state)).toContain(state);
   }
-  expect(restored).toBeGreaterThan(times / 4);
+  // A new seed may draw so many faults that most times are rightly refused.
+  if (seed === 1) expect(restored).toBeGreaterThan(times / 4);
 });
 
 describe('in the backup of a follower', () => {

@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { etcdPath } from '@kv/harness';
+import { newSeeds } from '@kv/harness/campaign';
 import { afterAll, expect, test } from 'vitest';
 import type { BoltBucket } from './bucket-reader.js';
 import { checkDatabase } from './check.js';
@@ -97,7 +98,7 @@ const pageSizes = [1024, 4096, 16_384];
 
 test('what was written is read back, and bbolt finds nothing wrong with it', (context) => {
   const path = join(folder, 'db');
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of newSeeds(40)) {
     const contents = bucketFrom(randomFrom(seed), 0);
     const bytes = databaseOf(contents, pageSizes[seed % 3] ?? 0);
     const database = new BoltReader(new MemoryFile(bytes));
@@ -113,7 +114,7 @@ test('what was written is read back, and bbolt finds nothing wrong with it', (co
 });
 
 test('damage leads to an error that names the file, never to any other', () => {
-  for (let seed = 1; seed <= 120; seed++) {
+  for (const seed of newSeeds(120)) {
     const random = randomFrom(seed);
     const pageBytes = pageSizes[seed % 3] ?? 0;
     const bytes = databaseOf(bucketFrom(random, 0), pageBytes);

@@ -2,6 +2,7 @@
  * Goal: any file is read, or refused with a `BoltError`, and the bytes that are read and returned are linear in its size. Method: files
  * from a seed whose pages are well-formed but point anywhere, damaged copies of a valid file, and files that are shaped to be expensive.
  */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { mutated, randomFrom } from '@kv/wire/testing';
 import { expect, it } from 'vitest';
 import { checkDatabase } from './check.js';
@@ -12,7 +13,7 @@ import { encodeMeta } from './meta.js';
 import { BoltReader } from './reader.js';
 import { BoltWriter } from './writer.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '200');
+const SEEDS = fixedThenNewSeeds(100, 200);
 const PAGE_BYTES = 1024;
 const ROOT = 2;
 /** Pages are read ahead, and a damaged page may be read from several parents. */
@@ -120,7 +121,7 @@ function check(bytes: Uint8Array, what: string): boolean {
 
 it('pages that point anywhere', () => {
   const outcomes = new Set<boolean>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     const pageCount = 16 + random(30);
     const file = new Crafted(pageCount);
@@ -148,8 +149,7 @@ it('damaged copies of a valid file', () => {
   }
   writer.finish();
   expect(check(file.contents, 'valid')).toBe(true);
-  for (let seed = 1; seed <= SEEDS; seed++)
-    check(mutated(randomFrom(seed), file.contents), `seed ${seed}`);
+  for (const seed of SEEDS) check(mutated(randomFrom(seed), file.contents), `seed ${seed}`);
 });
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);

@@ -2,12 +2,12 @@
  * Goal: whatever the network does, a watch loses and repeats nothing, no write is sent twice, and no error escapes. Method: a
  * proxy that cuts, stalls and corrupts connections from a printed seed, between the client and each server that is there.
  *
- * `pnpm run cuts` does the same over 10,000 cuts. `KV_SEED` repeats a run; `KV_CUT_BYTES` is the most that most connections carry before they are cut: fewer
- * bytes, fewer events between two cuts.
+ * `pnpm run cuts` does the same over 10,000 cuts.
  * Promise: honest
  */
 import { setImmediate } from 'node:timers/promises';
 import { needs, type Member } from '@kv/harness';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Client } from '../src/client.js';
 import { KvError } from '../src/calls/errors.js';
@@ -18,10 +18,9 @@ import { wireTransport } from '@kv/rpc/client';
 import { FaultyProxy, seeded } from './faulty-proxy.js';
 import { SERVERS, withServer } from './with-server.js';
 
-const cutCount = Number(process.env['KV_CUTS'] ?? 100);
-const cutAfterBytesMax = Number(process.env['KV_CUT_BYTES'] ?? 8_000);
-const seed = Number(process.env['KV_SEED'] ?? process.env['KV_RUN_SEED']);
-console.info(`faults: KV_SEED=${seed} KV_CUTS=${cutCount}`);
+const cutCount = scaled(100);
+const cutAfterBytesMax = 8_000;
+console.info(`faults: KV_SEED=${runSeed}`);
 
 const transports = [
   { transport: wireTransport, name: 'wire' },
@@ -52,7 +51,7 @@ async function writeUntil(
   isOver: () => boolean,
   seenCount: () => number,
 ): Promise<string[]> {
-  const random = seeded(seed + 1);
+  const random = seeded(runSeed + 1);
   const events: string[] = [];
   for (let n = 0; !isOver(); n++) {
     if (events.length - seenCount() > aheadMax) {
@@ -85,7 +84,7 @@ for (const binary of SERVERS)
       `$name: a watch over ${cutCount} cuts (grpc-js: a quarter) yields each event once, in order`,
       { timeout: 60_000 + cutCount * 400 },
       async ({ transport, name }) => {
-        await using proxy = await FaultyProxy.open(endpoint(), seed);
+        await using proxy = await FaultyProxy.open(endpoint(), runSeed);
         proxy.faults = { cutAfterBytesMax, stallPart: 0.02, stallMs: 30 };
         await using writer = await Client.open({
           endpoints: [endpoint()],
@@ -137,7 +136,7 @@ for (const binary of SERVERS)
       '$name: a write is done at most once, and its outcome is as told',
       { timeout: 120_000 },
       async ({ transport, name }) => {
-        await using proxy = await FaultyProxy.open(endpoint(), seed);
+        await using proxy = await FaultyProxy.open(endpoint(), runSeed);
         proxy.faults = { cutAfterBytesMax: 3_000, stallPart: 0.1, stallMs: 50 };
         await using client = await Client.open({
           endpoints: [proxy.endpoint],
@@ -183,7 +182,7 @@ for (const binary of SERVERS)
       '$name: turned bits break calls, never the program; afterwards all is well',
       { timeout: 120_000 },
       async ({ transport }) => {
-        await using proxy = await FaultyProxy.open(endpoint(), seed);
+        await using proxy = await FaultyProxy.open(endpoint(), runSeed);
         await using client = await Client.open({
           endpoints: [proxy.endpoint],
           transport,
@@ -220,7 +219,7 @@ for (const binary of SERVERS)
       '$name: an endpoint that swallows everything is passed over',
       { timeout: 120_000 },
       async ({ transport }) => {
-        await using hole = await FaultyProxy.open(endpoint(), seed);
+        await using hole = await FaultyProxy.open(endpoint(), runSeed);
         const endpoints = [hole.endpoint, endpoint()];
         let retries = 0;
         const hooks = { onRetry: () => (retries += 1) };

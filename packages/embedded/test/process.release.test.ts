@@ -2,6 +2,7 @@
  * Goal: the store leaves the application's process alone, reports its failures, and loses no acknowledged write. Method: small applications
  * in processes of their own, with faults injected into the store's thread.
  */
+import { newSeeds } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { allKeys } from '@kv/client';
 import { openEmbedded } from '../src/index.js';
@@ -127,7 +128,7 @@ function operation(
   };
 }
 
-it.each(Array.from({ length: Number(process.env['KV_EMBEDDED_SEEDS'] ?? 1) }, (_, n) => n + 1))(
+it.each(newSeeds(1))(
   'holds a prefix of the history with every acknowledged write after kills and exits (seed %i)',
   async (seed) => {
     const dataDir = folder();

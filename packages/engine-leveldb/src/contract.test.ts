@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openEngineBackend } from '@kv/engine';
 import { compareStores, engineContract, fileHarness, storeHarness } from '@kv/engine/testing';
+import { newSeeds, runSeed } from '@kv/harness/campaign';
 import { backendContract, formatContract, shrinkThroughCrashes } from '@kv/mvcc/testing';
 import { afterAll, describe, expect, it } from 'vitest';
 import * as engine from './index.js';
@@ -23,14 +24,10 @@ describe('a store on it', () => {
   for (const example of [...backendContract, ...formatContract]) {
     it(example.name, () => example.run(store));
   }
-  it(
-    'shrinks through crashes',
-    () => shrinkThroughCrashes(store, Number(process.env['KV_RUN_SEED'])),
-    60_000,
-  );
-  const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, n) => n + 1);
-  it.each(seeds)('holds what the plain backend holds, through crashes, with seed %i', (seed) =>
-    compareStores(store, seed),
+  it('shrinks through crashes', () => shrinkThroughCrashes(store, runSeed), 60_000);
+  it.each(newSeeds(1))(
+    'holds what the plain backend holds, through crashes, with seed %i',
+    (seed) => compareStores(store, seed),
   );
 });
 

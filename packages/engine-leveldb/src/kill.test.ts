@@ -3,20 +3,20 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openEngineBackend, type EngineBackend } from '@kv/engine';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { surviveKills } from '@kv/mvcc/testing';
 import { afterAll, it } from 'vitest';
 import * as engine from './index.js';
 
-const rounds = Number(process.env['KILLS'] ?? 4);
+const rounds = scaled(2, 4);
 const folder = mkdtempSync(join(tmpdir(), 'kv-leveldb-kill-'));
 afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
 it(`survives ${rounds} kills on the same files`, async () => {
-  const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-  console.log(`kill -9: SEED=${seed}`);
+  console.log(`kill -9: KV_SEED=${runSeed}`);
   const program = join(import.meta.dirname, '../test/kill-child.mjs');
   const open = (path: string): Promise<EngineBackend> => openEngineBackend(path, 'leveldb', engine);
-  await surviveKills({ program, path: join(folder, 'db'), open, rounds, seed });
+  await surviveKills({ program, path: join(folder, 'db'), open, rounds, seed: runSeed });
 }, 900_000);

@@ -3,6 +3,7 @@
  * lost, and a clock that jumps forward. The clients keep a ledger of what they were promised; nobody may break it.
  * Promises: lasting, expiring
  */
+import { fixedThenNewRuns } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { leaseId } from './lease.js';
@@ -284,18 +285,16 @@ function act(cluster: Cluster, action: Action): void {
 
 test('(a, b, c, e): promised time is kept and everything ends, in any order of events', () => {
   let expired = 0;
-  fc.assert(
-    fc.property(
-      fc.boolean(),
-      fc.array(actionArb, { maxLength: 250, size: 'max' }),
-      (checkpoints, actions) => {
-        const cluster = new Cluster(checkpoints);
-        for (const action of actions) act(cluster, action);
-        cluster.drain();
-        expired += cluster.expired;
-      },
-    ),
-    { numRuns: Number(process.env['RUNS'] ?? 400) },
+  const property = fc.property(
+    fc.boolean(),
+    fc.array(actionArb, { maxLength: 250, size: 'max' }),
+    (checkpoints, actions) => {
+      const cluster = new Cluster(checkpoints);
+      for (const action of actions) act(cluster, action);
+      cluster.drain();
+      expired += cluster.expired;
+    },
   );
+  for (const runs of fixedThenNewRuns(150, 400)) fc.assert(property, runs);
   expect(expired, 'leases that ended by expiry').toBeGreaterThan(100);
 });

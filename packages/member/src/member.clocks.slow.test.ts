@@ -1,8 +1,9 @@
 /**
  * Tests revision times under wrong wall clocks. Goal: once the clocks are right again, a lookup is right or refused, and
  * no recorded time is lost. Method: in-memory members, each with a wall clock of its own. In the model test, a seed chooses writes,
- * clock jumps, restarts and leader changes, and the model knows the true time of each write. `KV_CLOCK_SEEDS=200` runs more seeds.
+ * clock jumps, restarts and leader changes, and the model knows the true time of each write.
  */
+import { newSeeds } from '@kv/harness/campaign';
 import { kvService } from '@kv/proto';
 import { historyService } from '@kv/proto/history';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -167,9 +168,7 @@ it('a follower whose clock was corrected after its start records no time in the 
   expect(await scene.lookUp(timeMs)).toBe(revision);
 });
 
-const seeds = Array.from({ length: Number(process.env['KV_CLOCK_SEEDS'] ?? 2) }, (_, n) => n + 1);
-
-it.each(seeds)('seed %i: every lookup is right or refused', async (seed) => {
+it.each(newSeeds(1, 2))('seed %i: every lookup is right or refused', async (seed) => {
   const random = seededRandom(seed);
   const pick = <T>(all: readonly T[]): T => all[random(all.length)] as T;
   const scene = await Scene.open(pick([1, 3]), seed);

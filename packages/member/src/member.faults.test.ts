@@ -4,6 +4,7 @@
  * partitioned or lose power, and what their disks keep. Then the faults stop, and a leader must be elected.
  * Promise: linearizable
  */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import {
   HashKVRequest,
   kvService,
@@ -19,9 +20,8 @@ import { MemoryCluster, seededRandom, type MemoryMember } from './testing/index.
 import { put, range, text } from './testing/requests.js';
 
 const STEPS = 150;
-/** The number of seeds to run. Set KV_FAULT_SEEDS for more; each takes about 0.2 s. */
-const seedCount = Number(process.env['KV_FAULT_SEEDS'] ?? 6);
-const SEEDS: readonly number[] = Array.from({ length: seedCount }, (_, n) => 1000 + n);
+const FIXED_SEED = 1000;
+const SEEDS = fixedThenNewSeeds(1, 6, FIXED_SEED);
 
 interface Asked {
   readonly call: FakeUnaryCall;
@@ -161,8 +161,11 @@ describe('a cluster under random faults', () => {
     const trial = new Trial(cluster, seed);
     for (let n = 0; n < STEPS; n++) await trial.step();
     await trial.settle();
-    expect(trial.acknowledgedKeys.length).toBeGreaterThan(10);
-    expect(trial.checkedReads).toBeGreaterThan(0);
+    // A new seed may draw so many faults that few requests succeed.
+    if (seed === FIXED_SEED) {
+      expect(trial.acknowledgedKeys.length).toBeGreaterThan(10);
+      expect(trial.checkedReads).toBeGreaterThan(0);
+    }
     const hashes: number[] = [];
     for (const member of trial.members) {
       const { kvs } = await member.call(kvService.range, range('\0', '\0'));

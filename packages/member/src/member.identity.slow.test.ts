@@ -5,6 +5,7 @@
  * Promise: unforked
  */
 import type { LogFields, Logger } from '@kv/base';
+import { newSeeds } from '@kv/harness/campaign';
 import { findIdentityRow, MvccStore } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { clusterService, kvService, MemberAddRequest } from '@kv/proto';
@@ -22,7 +23,6 @@ import { pairs, put, range } from './testing/requests.js';
 const REFUSAL = 'refused a peer of another founding of this cluster';
 const IDENTITY = /^[0-9a-f]{32}$/;
 const OLDER = 1;
-const SEEDS = Number(process.env['KV_IDENTITY_SEEDS'] ?? 8);
 
 let cluster: MemoryCluster;
 let strangers: MemoryMember[];
@@ -302,7 +302,7 @@ describe('--force-new-cluster', () => {
 });
 
 describe('one cluster with crashes, partitions, new members and mixed releases', () => {
-  it.each(Array.from({ length: SEEDS }, (_, n) => n + 1))('never splits: seed %i', async (seed) => {
+  it.each(newSeeds(2, 8))('never splits: seed %i', async (seed) => {
     const random = seededRandom(seed);
     // With a short log, members catch up by snapshots. With a long one, a new member replays every entry.
     const log = seed % 2 === 0 ? { snapshotCatchupEntries: 4, snapshotCount: 8 } : {};

@@ -1,4 +1,5 @@
 /** Entries that compare or delete very many keys are applied over several event-loop iterations, and still appear all at once. */
+import { runSeed } from '@kv/harness/campaign';
 import { MemoryBudget } from '@kv/load';
 import {
   CompactionRequest,
@@ -20,7 +21,6 @@ import { bytes, compare, deleteOp, deletion, put, putOp, range, text } from './t
 import { eventsOf } from './testing/time/fake-clock.js';
 
 const KEYS = 6000;
-const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 const keyOf = (n: number): string => `k${String(n).padStart(5, '0')}`;
 const deleteAll = kvService.deleteRange.request.encode(deletion('k', 'l'));
 
@@ -109,8 +109,8 @@ it('a cluster keeps its leader while one entry takes longer than any election ti
   await cluster.stop();
 });
 
-it(`a crash or a stop in the middle of a deletion leaves no half of it (SEED=${seed})`, async () => {
-  const random = seededRandom(seed);
+it(`a crash or a stop in the middle of a deletion leaves no half of it (KV_SEED=${runSeed})`, async () => {
+  const random = seededRandom(runSeed);
   for (const how of ['crash', 'stop']) {
     const m = await MemoryMember.open({ config });
     await fill(m);

@@ -3,6 +3,7 @@
  * NOSPACE clears itself, while an operator's alarm and the protected history stay.
  */
 import { noMetrics, type LogFields, type Logger } from '@kv/base';
+import { newSeeds } from '@kv/harness/campaign';
 import { AlarmRequest_AlarmAction, AlarmType, kvService, maintenanceService } from '@kv/proto';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -131,7 +132,7 @@ describe('a NOSPACE that a member raised', () => {
   });
 });
 
-it.each([1, 2, 3, 4])(
+it.each(newSeeds(1, 4))(
   'exactly the alarms of operators outlast crashes, new leaders and snapshots: seed %i',
   async (seed) => {
     const config = { ...AUTOPILOT, snapshotCount: 20, snapshotCatchupEntries: 5 };

@@ -4,6 +4,7 @@
  * Promise: migratable
  */
 import { hexOf, utf8 } from '@kv/base';
+import { newSeeds } from '@kv/harness/campaign';
 import { MvccStore } from '@kv/mvcc';
 import { clusterService, kvService, MemberListRequest } from '@kv/proto';
 import { toIndex, toTerm, type ConfChange, type Entry } from '@kv/raft';
@@ -194,7 +195,7 @@ function randomStep(cluster: OldCluster, random: (bound: number) => number): voi
 }
 
 it('finds the true members after any history, and again after a power failure', async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of newSeeds(10, 40)) {
     const random = seededRandom(seed);
     const cluster = new OldCluster();
     for (let steps = random(30); steps > 0; steps--) {

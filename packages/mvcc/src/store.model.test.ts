@@ -1,5 +1,6 @@
 // Any sequence of requests, compactions, reads and restarts gives what a naive model gives, on every backend.
 // Promises: monotonic, atomic, repeatable
+import { scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -299,7 +300,7 @@ describe('the store equals the naive model', () => {
           steps,
         ),
       ),
-      { numRuns: 300 },
+      { numRuns: scaled(100, 300) },
     );
   });
 
@@ -314,9 +315,9 @@ describe('the store equals the naive model', () => {
         fc.asyncProperty(fc.array(arbitraryStep, { maxLength: 25 }), async (steps) =>
           runBoth(await open(path()), (from) => open(from.name), steps),
         ),
-        { numRuns: 25 },
+        { numRuns: scaled(4, 25) },
       );
     },
-    120_000,
+    scaled(120_000),
   );
 });

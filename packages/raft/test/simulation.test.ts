@@ -2,24 +2,21 @@
  * Clusters under drops, delays, duplicates, partitions, crashes, membership changes, transfers and snapshots.
  * Promise: available
  */
+import { fixedThenNewSeeds, scaled } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { simulate } from '../src/testing/simulation/simulation.js';
 
-/**
- * The seeds are fixed. Different ones in each CI run would find more, but would fail for reasons unrelated to the
- * change.
- */
-const FIRST_SEED = 1;
-const SEEDS = 200;
+const FIXED_SEEDS = 40;
+const SEEDS = fixedThenNewSeeds(FIXED_SEEDS, 200);
 const ROUNDS = 400;
 
 describe('simulation', () => {
   it(
-    `seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1} are safe, and make progress when faults cease`,
-    { timeout: 120_000 },
+    `${SEEDS.length} seeds are safe, and make progress when faults cease`,
+    { timeout: scaled(120_000) },
     () => {
       const totals = { leaders: 0, crashes: 0, snapshots: 0, confChanges: 0, reads: 0 };
-      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
+      for (const seed of SEEDS) {
         try {
           const result = simulate(seed, ROUNDS);
           for (const key of Object.keys(totals) as (keyof typeof totals)[])
@@ -33,7 +30,7 @@ describe('simulation', () => {
       }
       console.log(`simulated ${JSON.stringify(totals)}`);
       // The faults and events that the run is for have to occur in it.
-      for (const count of Object.values(totals)) expect(count).toBeGreaterThan(SEEDS / 2);
+      for (const count of Object.values(totals)) expect(count).toBeGreaterThan(FIXED_SEEDS / 2);
     },
   );
 

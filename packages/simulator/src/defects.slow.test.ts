@@ -3,8 +3,9 @@
  * of seeds, by one of the checks listed for it, and the same seed must pass without the defect. The seed that caught it
  * last is tried first, so the others run only after the simulation has changed.
  */
+import { newSeeds } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
-import { defects, simulate } from './index.js';
+import { defects, profileDefects, simulate } from './index.js';
 
 it.each(defects)(
   '$name is caught within $seedsMax seeds',
@@ -19,6 +20,15 @@ it.each(defects)(
       return;
     }
     expect.fail(`${defect.name} was not found in ${defect.seedsMax} seeds`);
+  },
+  600_000,
+);
+
+it.each(profileDefects.flatMap((defect) => newSeeds(1).map((seed) => ({ ...defect, seed }))))(
+  'healthy members pass seed $seed under the profile of $name',
+  async ({ name, overrides, seed }) => {
+    const { violation } = await simulate(seed, { overrides });
+    expect(violation, `npm run sim -- --profile=${name} --seed=${seed}`).toBeUndefined();
   },
   600_000,
 );

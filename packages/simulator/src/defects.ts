@@ -2,6 +2,7 @@
  * Deliberate bugs that show that the simulator detects them. For one simulation, each defect either wraps a port of the
  * members or replaces a method. The members' own code knows nothing about them.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Backend } from '@kv/mvcc';
 import {
   kvService,
@@ -614,6 +615,12 @@ export const defects: readonly Defect[] = [
     install: () => ({ remove: unconfirmedReadsInHandover() }),
   },
 ];
+
+/** One defect for each distinct profile of faults (its `overrides`). Healthy members must pass under each of them. */
+export const profileDefects: readonly Defect[] = defects.filter(
+  ({ overrides }, at) =>
+    defects.findIndex((other) => isDeepStrictEqual(other.overrides, overrides)) === at,
+);
 
 export function findDefect(name: string): Defect | undefined {
   return defects.find((defect) => defect.name === name);

@@ -1,6 +1,6 @@
 /** `@kv/simulator` runs a whole cluster in one thread. A seed determines everything that happens. */
 export { Chance } from './chance.js';
-export { defects, findDefect } from './defects.js';
+export { defects, findDefect, profileDefects } from './defects.js';
 export type { Defect } from './defects.js';
 export { findingIn } from './findings.js';
 export { sumOfFollowingCounts } from './following/counts.js';

@@ -4,24 +4,29 @@
  * `npm run sim -- --autopilot --count 1000` runs more.
  * Promise: repaired
  */
+import { fixedThenNewSeeds, scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { simulate, Statistics } from './index.js';
 import { operatorActions, type Mistake, type OperatorAction } from './operator/actions.js';
 
 const SEEDS = 20;
 
-it(`keeps every promise in ${SEEDS} seeds, and repairs both stores and logs beside the operator`, async () => {
-  const total = new Statistics();
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    const { violation, lines, statistics } = await simulate(seed, { autopilot: true });
-    expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
-    total.add(statistics);
-  }
-  expect(total.storesRepaired).toBeGreaterThan(0);
-  expect(total.logsRepaired).toBeGreaterThan(0);
-  expect(total.majoritiesDamaged).toBeGreaterThan(0);
-  expect(total.actions.size).toBeGreaterThan(operatorActions.length / 2);
-}, 600_000);
+it(
+  'keeps every promise, and repairs both stores and logs beside the operator',
+  async () => {
+    const total = new Statistics();
+    for (const seed of fixedThenNewSeeds(12, SEEDS)) {
+      const { violation, lines, statistics } = await simulate(seed, { autopilot: true });
+      expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    expect(total.storesRepaired).toBeGreaterThan(0);
+    expect(total.logsRepaired).toBeGreaterThan(0);
+    expect(total.majoritiesDamaged).toBeGreaterThan(0);
+    expect(total.actions.size).toBeGreaterThan(operatorActions.length / 2);
+  },
+  scaled(600_000),
+);
 
 it.each<[OperatorAction, readonly Mistake[]]>([
   ['wipeLoneFounder', ['wipe']],
@@ -64,31 +69,35 @@ it.each<[OperatorAction, readonly Mistake[]]>([
   600_000,
 );
 
-it('completes a founding with an initial state, although the founders lose power', async () => {
-  const overrides = {
-    machines: 3,
-    clients: 1,
-    thinkMs: 500,
-    safetyMs: 3000,
-    faultEveryMs: new Map(),
-    damagesMajority: false,
-    hasInitialState: true,
-    config: { autopilot: true, strictFounding: true },
-    operator: {
-      mistakes: ['recreateAll'] as const,
-      everyMs: 700,
-      foundsAlone: false,
-      hasBackup: true,
-    },
-  };
-  const total = new Statistics();
-  for (let seed = 1; seed <= Number(process.env['KV_FOUNDING_SEEDS'] ?? 5); seed++) {
-    const { violation, lines, statistics } = await simulate(seed, { overrides });
-    expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
-    total.add(statistics);
-  }
-  expect(total.actions.has('crashStrictFounding')).toBe(true);
-}, 600_000);
+it(
+  'completes a founding with an initial state, although the founders lose power',
+  async () => {
+    const overrides = {
+      machines: 3,
+      clients: 1,
+      thinkMs: 500,
+      safetyMs: 3000,
+      faultEveryMs: new Map(),
+      damagesMajority: false,
+      hasInitialState: true,
+      config: { autopilot: true, strictFounding: true },
+      operator: {
+        mistakes: ['recreateAll'] as const,
+        everyMs: 700,
+        foundsAlone: false,
+        hasBackup: true,
+      },
+    };
+    const total = new Statistics();
+    for (const seed of fixedThenNewSeeds(3, 5)) {
+      const { violation, lines, statistics } = await simulate(seed, { overrides });
+      expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    expect(total.actions.has('crashStrictFounding')).toBe(true);
+  },
+  scaled(600_000),
+);
 
 it.each([
   [

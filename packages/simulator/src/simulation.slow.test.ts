@@ -1,35 +1,31 @@
 /**
  * Goal: whole clusters keep every promise under faults. Method: many seeds, each a cluster of its own;
- * a seed that fails is shown with its number, and `npm run sim -- --seed N` repeats it; `--count 1000` tries more.
+ * a seed that fails is shown with its number, and `KV_SEED` repeats the run. `npm run sim -- --search` tries more.
  * Promises: linearizable, committed, atomic, consistent, ordered, unique, reliable, bookmarkable, exclusive, identical, available, authorized, checked
  */
+import { fixedThenNewSeeds, newSeeds, scaled } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { damageKinds, simulate, Statistics, type FaultKind } from './index.js';
 
-const IS_LONG = process.env['KV_LONG'] === '1';
-const SEEDS = IS_LONG ? 100 : 20;
-const CHUNK = 20;
-const CHURN_SEEDS = IS_LONG ? 20 : 10;
-const REFUSAL_SEEDS = IS_LONG ? 20 : 10;
-const UPGRADE_SEEDS = IS_LONG ? 20 : 10;
-const USERS_SEEDS = 10;
-
-const chunks = Array.from({ length: SEEDS / CHUNK }, (_, n) => 1 + n * CHUNK);
+/** In each campaign, this many seeds are fixed, and reach what the test asserts about its statistics. The others are new in each CI run. */
+const FIXED_SEEDS = 5;
+const TEST_MS = scaled(600_000);
 
 describe('clusters under all faults together', () => {
-  it.each(chunks)(
-    'seeds %i and the next 19 keep every promise',
-    async (first) => {
+  it(
+    'keep every promise',
+    async () => {
       const total = new Statistics();
-      for (let seed = first; seed < first + CHUNK; seed++) {
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 20)) {
         const { violation, lines, statistics } = await simulate(seed);
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
         total.add(statistics);
       }
       expect(total.quotaRefusals).toBeGreaterThan(0);
       expect(total.quotaRecounts).toBeGreaterThan(0);
+      expect(total.tornWrites).toBeGreaterThan(0);
     },
-    600_000,
+    TEST_MS,
   );
 });
 
@@ -38,29 +34,33 @@ describe('clusters under all faults together', () => {
  * counts each kind of change, so that it fails if the simulated operator stops making one.
  */
 describe('members come, move, leave and are replaced', () => {
-  it(`keeps every promise in ${CHURN_SEEDS} seeds`, async () => {
-    const total = new Statistics();
-    for (let seed = 1; seed <= CHURN_SEEDS; seed++) {
-      const { violation, lines, statistics } = await simulate(seed + 10_000, {
-        always: new Map<FaultKind, number>([['churn', 500]]),
-      });
-      expect(violation, `seed ${seed + 10_000}\n${lines.join('\n')}`).toBeUndefined();
-      total.add(statistics);
-    }
-    const { membersAdded, membersPromoted, membersMoved, membersRemoved } = total;
-    const { endedAsRemoved, disksLost, changesRejected } = total;
-    for (const [name, count] of Object.entries({
-      membersAdded,
-      membersPromoted,
-      membersMoved,
-      membersRemoved,
-      endedAsRemoved,
-      disksLost,
-      changesRejected,
-    })) {
-      expect(count, name).toBeGreaterThan(0);
-    }
-  }, 600_000);
+  it(
+    'keeps every promise',
+    async () => {
+      const total = new Statistics();
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 10_001)) {
+        const { violation, lines, statistics } = await simulate(seed, {
+          always: new Map<FaultKind, number>([['churn', 500]]),
+        });
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+        total.add(statistics);
+      }
+      const { membersAdded, membersPromoted, membersMoved, membersRemoved } = total;
+      const { endedAsRemoved, disksLost, changesRejected } = total;
+      for (const [name, count] of Object.entries({
+        membersAdded,
+        membersPromoted,
+        membersMoved,
+        membersRemoved,
+        endedAsRemoved,
+        disksLost,
+        changesRejected,
+      })) {
+        expect(count, name).toBeGreaterThan(0);
+      }
+    },
+    TEST_MS,
+  );
 });
 
 /**
@@ -69,22 +69,26 @@ describe('members come, move, leave and are replaced', () => {
  * gone.
  */
 describe('leaders are gone, or refuse some', () => {
-  it(`keeps every promise in ${REFUSAL_SEEDS} seeds`, async () => {
-    const total = new Statistics();
-    for (let seed = 1; seed <= REFUSAL_SEEDS; seed++) {
-      const { violation, lines, statistics } = await simulate(seed + 20_000, {
-        overrides: { lockers: 2 },
-        always: new Map<FaultKind, number>([
-          ['kill', 700],
-          ['reject', 700],
-        ]),
-      });
-      expect(violation, `seed ${seed + 20_000}\n${lines.join('\n')}`).toBeUndefined();
-      total.add(statistics);
-    }
-    expect(total.leadersLost).toBeGreaterThan(REFUSAL_SEEDS);
-    expect(total.locks).toBeGreaterThan(REFUSAL_SEEDS);
-  }, 600_000);
+  it(
+    'keeps every promise',
+    async () => {
+      const total = new Statistics();
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 20_001)) {
+        const { violation, lines, statistics } = await simulate(seed, {
+          overrides: { lockers: 2 },
+          always: new Map<FaultKind, number>([
+            ['kill', 700],
+            ['reject', 700],
+          ]),
+        });
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+        total.add(statistics);
+      }
+      expect(total.leadersLost).toBeGreaterThan(FIXED_SEEDS);
+      expect(total.locks).toBeGreaterThan(FIXED_SEEDS);
+    },
+    TEST_MS,
+  );
 });
 
 /**
@@ -93,21 +97,25 @@ describe('leaders are gone, or refuse some', () => {
  * of the log.
  */
 describe('members of the release before are replaced', () => {
-  it(`keeps every promise in ${UPGRADE_SEEDS} seeds`, async () => {
-    const total = new Statistics();
-    for (let seed = 1; seed <= UPGRADE_SEEDS; seed++) {
-      const { violation, lines, statistics } = await simulate(seed + 30_000, {
-        overrides: {
-          machines: 3,
-          upgrades: { olderMachines: 2, everyMs: 3000 },
-          config: { revisionTimesIntervalMs: 200 },
-        },
-      });
-      expect(violation, `seed ${seed + 30_000}\n${lines.join('\n')}`).toBeUndefined();
-      total.add(statistics);
-    }
-    expect(total.formatsRaised).toBeGreaterThan(UPGRADE_SEEDS / 2);
-  }, 600_000);
+  it(
+    'keeps every promise',
+    async () => {
+      const total = new Statistics();
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 30_001)) {
+        const { violation, lines, statistics } = await simulate(seed, {
+          overrides: {
+            machines: 3,
+            upgrades: { olderMachines: 2, everyMs: 3000 },
+            config: { revisionTimesIntervalMs: 200 },
+          },
+        });
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+        total.add(statistics);
+      }
+      expect(total.formatsRaised).toBeGreaterThan(FIXED_SEEDS / 2);
+    },
+    TEST_MS,
+  );
 });
 
 /**
@@ -116,19 +124,23 @@ describe('members of the release before are replaced', () => {
  * with a model of the log.
  */
 describe('a feature is turned off and on', () => {
-  const seeds = Number(process.env['KV_FEATURE_SEEDS'] ?? 6);
+  const fixedSeeds = 3;
 
-  it(`keeps every promise in ${seeds} seeds`, async () => {
-    const total = new Statistics();
-    for (let seed = 70_001; seed <= 70_000 + seeds; seed++) {
-      const overrides = { featureSwitchEveryMs: seed % 2 === 0 ? 400 : 1500 };
-      const { violation, lines, statistics } = await simulate(seed, { overrides });
-      expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
-      total.add(statistics);
-    }
-    expect(total.featureSwitches).toBeGreaterThan(seeds);
-    expect(total.logPurges).toBeGreaterThan(seeds / 2);
-  }, 3_600_000);
+  it(
+    'keeps every promise',
+    async () => {
+      const total = new Statistics();
+      for (const seed of fixedThenNewSeeds(fixedSeeds, 6, 70_001)) {
+        const overrides = { featureSwitchEveryMs: seed % 2 === 0 ? 400 : 1500 };
+        const { violation, lines, statistics } = await simulate(seed, { overrides });
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+        total.add(statistics);
+      }
+      expect(total.featureSwitches).toBeGreaterThan(fixedSeeds);
+      expect(total.logPurges).toBeGreaterThan(fixedSeeds / 2);
+    },
+    TEST_MS,
+  );
 });
 
 /**
@@ -137,21 +149,25 @@ describe('a feature is turned off and on', () => {
  * is compared with a naive model.
  */
 describe('permissions come and go', () => {
-  it(`keeps every promise in ${USERS_SEEDS} seeds`, async () => {
-    const total = new Statistics();
-    for (let seed = 1; seed <= USERS_SEEDS; seed++) {
-      const { violation, lines, statistics } = await simulate(seed + 40_000, {
-        overrides: { users: { everyMs: 100 } },
-        always: new Map<FaultKind, number>([['churn', 2000]]),
-      });
-      expect(violation, `seed ${seed + 40_000}\n${lines.join('\n')}`).toBeUndefined();
-      total.add(statistics);
-    }
-    expect(total.usersChanged).toBeGreaterThan(10 * USERS_SEEDS);
-    expect(total.entriesForbidden).toBeGreaterThan(USERS_SEEDS);
-    expect(total.transfers).toBeGreaterThan(0);
-    expect(total.membersAdded).toBeGreaterThan(0);
-  }, 120_000);
+  it(
+    'keeps every promise',
+    async () => {
+      const total = new Statistics();
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 40_001)) {
+        const { violation, lines, statistics } = await simulate(seed, {
+          overrides: { users: { everyMs: 100 } },
+          always: new Map<FaultKind, number>([['churn', 2000]]),
+        });
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+        total.add(statistics);
+      }
+      expect(total.usersChanged).toBeGreaterThan(10 * FIXED_SEEDS);
+      expect(total.entriesForbidden).toBeGreaterThan(FIXED_SEEDS);
+      expect(total.transfers).toBeGreaterThan(0);
+      expect(total.membersAdded).toBeGreaterThan(0);
+    },
+    TEST_MS,
+  );
 });
 
 /**
@@ -159,13 +175,11 @@ describe('permissions come and go', () => {
  * faults that the seeds draw. All other seeds in this file check that nothing is reported without damage.
  */
 describe('disks are damaged', () => {
-  const seeds = Number(process.env['KV_DAMAGE_SEEDS'] ?? 4);
-
   it.each(damageKinds)(
-    `finds each %s, and keeps every promise in ${seeds} seeds`,
+    'finds each %s, and keeps every promise',
     async (kind) => {
       const total = new Statistics();
-      for (let seed = 80_001; seed <= 80_000 + seeds; seed++) {
+      for (const seed of fixedThenNewSeeds(2, 4, 80_001)) {
         const { violation, lines, statistics } = await simulate(seed, {
           // With busy clients, a read or a compaction usually comes upon the damage before the background checks do.
           overrides: {
@@ -180,7 +194,7 @@ describe('disks are damaged', () => {
       }
       expect(total.damageFound).toBeGreaterThan(0);
     },
-    3_600_000,
+    TEST_MS,
   );
 });
 
@@ -197,12 +211,12 @@ describe('members find damage at the same moment', () => {
         clockRates: Array<number>(machines).fill(1),
         damagesSimultaneously: true,
       };
-      for (let seed = 1; seed <= 3; seed++) {
+      for (const seed of newSeeds(3)) {
         const { violation, lines } = await simulate(seed, { overrides });
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
       }
     },
-    600_000,
+    TEST_MS,
   );
 });
 
@@ -212,17 +226,21 @@ describe('violations that were found, and must not come back', () => {
    * member must not then apply the command of a new proposal in place of an old entry with the same id. About two seeds
    * in a thousand hit this by chance.
    */
-  it('request ids that come again do not let one command take the place of another', async () => {
-    const faultEveryMs = new Map<FaultKind, number>([
-      ['wallClock', 300],
-      ['powerCut', 500],
-      ['isolation', 2000],
-    ]);
-    for (let seed = 1; seed <= 20; seed++) {
-      const { violation } = await simulate(seed, { overrides: { machines: 3, faultEveryMs } });
-      expect(violation, `seed ${seed}`).toBeUndefined();
-    }
-  }, 600_000);
+  it(
+    'request ids that come again do not let one command take the place of another',
+    async () => {
+      const faultEveryMs = new Map<FaultKind, number>([
+        ['wallClock', 300],
+        ['powerCut', 500],
+        ['isolation', 2000],
+      ]);
+      for (const seed of fixedThenNewSeeds(20, 20)) {
+        const { violation } = await simulate(seed, { overrides: { machines: 3, faultEveryMs } });
+        expect(violation, `seed ${seed}`).toBeUndefined();
+      }
+    },
+    TEST_MS,
+  );
 });
 
 describe('a seed decides everything', () => {

@@ -5,13 +5,14 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { newSeeds } from '@kv/harness/campaign';
 import { COMPRESSION_FEATURE, encodeFeatureSet, featureSetFormat, featureSetKey } from '@kv/mvcc';
 import { keyFromBytes, MvccStore, SqliteBackend, type LeaseId, type StoreImage } from '@kv/mvcc';
 import { damageStore } from '@kv/mvcc/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { databaseImage } from './to-etcd/database-image.js';
 
-const SEEDS = Array.from({ length: Number(process.env['KV_SEEDS'] ?? 2) }, (_, n) => n + 1);
+const SEEDS = newSeeds(2);
 const early = { ...databaseImage, earlyBytesMin: 0 };
 
 async function read(image: StoreImage, onPart?: () => void) {

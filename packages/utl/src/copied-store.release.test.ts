@@ -1,7 +1,7 @@
 /**
  * Copies of a store on every storage engine. Goal: damage reaches no snapshot, restore, export or conversion, and a store that was copied by
  * hand is restored exactly or refused with advice. Method: a seed damages the store of a real data directory through its backend, or flips a
- * bit in its files. `KV_DAMAGE_SEEDS=N` runs N seeds, each with every kind of damage on every engine.
+ * bit in its files.
  * Promise: verified
  */
 import * as fs from 'node:fs';
@@ -11,6 +11,7 @@ import type { Io } from '@kv/ctl';
 import { fromText } from '@kv/ctl/grammar';
 import { engineNames, openStore, type EngineName } from '@kv/engine';
 import { need, needs } from '@kv/harness';
+import { isLong, newSeeds } from '@kv/harness/campaign';
 import { seededRandom } from '@kv/member/testing';
 import { MvccStore, SqliteBackend, type Backend, type BackendImage } from '@kv/mvcc';
 import { damageKinds, damageStore, fillStore, MemoryBackend } from '@kv/mvcc/testing';
@@ -18,8 +19,6 @@ import { databaseImage } from '@kv/snapshot';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { run } from './run.js';
 
-const longSeeds = Number(process.env['KV_DAMAGE_SEEDS'] ?? 0);
-const seeds = Array.from({ length: Math.max(1, longSeeds) }, (_, at) => at + 1);
 const root = fs.mkdtempSync(join(tmpdir(), 'kvutl-copies-'));
 afterAll(() => {
   fs.rmSync(root, { recursive: true });
@@ -133,12 +132,12 @@ describe.each(engineNames)('a store on %s', { timeout: 3_600_000 }, (engine) => 
     expect(await contentsOf(storeIn(dataDir))).toEqual(intact);
   });
 
-  // Without the variable, the engines share the kinds of damage between them.
+  // Except in a long run, the engines share the kinds of damage between them.
   const kinds = damageKinds.filter(
-    (_, at) => longSeeds > 0 || engineNames[at % engineNames.length] === engine,
+    (_, at) => isLong || engineNames[at % engineNames.length] === engine,
   );
   it.each(kinds)('is refused by every kind of copy after this damage: %s', async (kind) => {
-    for (const seed of seeds) {
+    for (const seed of newSeeds(1)) {
       const dataDir = copyOf(intactDir);
       const backend = await openStore(storeIn(dataDir));
       {
@@ -170,7 +169,7 @@ describe.each(engineNames)('a store on %s', { timeout: 3_600_000 }, (engine) => 
   });
 
   it('is restored exactly or refused when one of its files has a flipped bit, is cut short or is missing', async () => {
-    for (let seed = 1; seed <= Math.max(6, 30 * longSeeds); seed++) {
+    for (const seed of newSeeds(6)) {
       const random = seededRandom(seed);
       const copy = copyOf(storeIn(intactDir));
       const files = (

@@ -1,9 +1,10 @@
 /**
  * Goal: whatever interrupts an offline operation, either its source is as it was or its result is committed, and the same command then
  * finishes. Method: the operation is interrupted before one of its steps by an I/O error, a kill, or a power loss that drops what was not
- * synced. `KV_OFFLINE_STEPS=all` tries every kind at every step; otherwise `KV_OFFLINE_SEED` picks a part of them.
+ * synced. The seed picks a part of the steps and kinds, and `KV_EFFORT=23` tries them all.
  * Promise: interruptible
  */
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { SimulatedKill, withStepHook, type Step } from '@kv/mvcc/offline';
 import { VolatileTree } from '@kv/mvcc/offline/testing';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -19,8 +20,6 @@ import {
   type Scenario,
 } from './testing/scenarios.js';
 
-const isExhaustive = process.env['KV_OFFLINE_STEPS'] === 'all';
-const seed = Number(process.env['KV_OFFLINE_SEED'] ?? 1);
 const faults = ['error', 'kill', 'power loss', 'power loss that keeps names'] as const;
 type Fault = (typeof faults)[number];
 
@@ -44,7 +43,7 @@ async function interrupt(scenario: Scenario, at: number, fault: Fault): Promise<
 }
 
 describe.each(scenarios)('$name', (scenario) => {
-  it('survives an interruption before its steps', { timeout: 900_000 }, async () => {
+  it('survives an interruption before its steps', { timeout: scaled(900_000) }, async () => {
     await prepare(scenario);
     const handlers = process.listenerCount('SIGTERM');
     const steps: Step[] = [];
@@ -57,10 +56,10 @@ describe.each(scenarios)('$name', (scenario) => {
 
     const commit = steps.findIndex(({ to }) => to?.endsWith('plan.json') === true);
     for (let at = 0; at <= steps.length; at += 1) {
-      // The short form covers the steps around the commit more densely than those that only build.
+      // The steps around the commit are covered more densely than those that only build.
       const stride = at < commit ? 23 : 7;
       for (const [kind, fault] of faults.entries()) {
-        if (!isExhaustive && (at * faults.length + kind + seed) % stride !== 0) continue;
+        if ((at * faults.length + kind + runSeed) % stride >= scaled(1)) continue;
         reset();
         const first = await interrupt(scenario, at, fault);
         await expectRecovery(scenario, first, fault === 'error').catch((cause: unknown) => {

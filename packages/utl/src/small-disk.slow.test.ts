@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { need, needs } from '@kv/harness';
+import { scaled } from '@kv/harness/campaign';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   adopt,
@@ -26,7 +27,7 @@ const root = newFolder();
 const disk = join(root, 'disk');
 const [small, roomy] = [join(disk, 'data'), join(root, 'data')];
 const PAGE_BYTES = 4096;
-const stepBytes = process.env['KV_OFFLINE_STEPS'] === 'all' ? PAGE_BYTES : 12 * PAGE_BYTES;
+const stepBytes = Math.ceil(12 / scaled(1)) * PAGE_BYTES;
 
 const mount = (options: string): boolean =>
   spawnSync('mount', ['-t', 'tmpfs', '-o', options, 'kv-small-disk', disk]).status === 0;

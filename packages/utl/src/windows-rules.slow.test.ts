@@ -5,6 +5,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { need, needs, temporaryDirectory } from '@kv/harness';
+import { runSeed } from '@kv/harness/campaign';
 import { SqliteBackend } from '@kv/mvcc';
 import { SimulatedKill, withStepHook, type Step } from '@kv/mvcc/offline';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
@@ -90,11 +91,10 @@ describe(
       expect(namesBelow(root).filter((name) => /staging|converting/.test(name))).toEqual([]);
       await scenario.expectResult();
 
-      const seed = Number(process.env['KV_RUN_SEED']);
       for (const isError of [true, false]) {
         reset();
         // The kill comes in the last third, which has the renames and the clean-up.
-        let left = isError ? seed % steps : steps - (seed % Math.ceil(steps / 3));
+        let left = isError ? runSeed % steps : steps - (runSeed % Math.ceil(steps / 3));
         const hook = (step: Step): void => {
           if (left-- !== 0) return;
           if (isError) throw Object.assign(new Error('EIO'), { code: 'EIO', syscall: step.call });

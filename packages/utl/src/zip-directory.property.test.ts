@@ -2,11 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { MemoryFile } from '@kv/bolt';
 import { ExitError } from '@kv/ctl';
+import { newSeeds } from '@kv/harness/campaign';
 import { mutated, randomFrom } from '@kv/wire/testing';
 import { expect, it } from 'vitest';
 import { readZipDirectory } from './zip-directory.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '300');
+const SEEDS = newSeeds(100, 300);
 const archive = (name: string): Buffer =>
   readFileSync(new URL(`../testdata/${name}`, import.meta.url));
 
@@ -28,7 +29,7 @@ it.each(['backup.zip', 'backup-zip64.zip'])('damaged copies of %s', (name) => {
   const valid = archive(name);
   expect(check(valid, name)).toBe(true);
   const directoryAt = valid.indexOf('PK\x01\x02');
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const directory = mutated(randomFrom(seed), valid.subarray(directoryAt));
     check(Buffer.concat([valid.subarray(0, directoryAt), directory]), `seed ${seed}`);
   }

@@ -2,6 +2,7 @@
 // and never to anything else. Method: random histories on a simulated disk, power loss at every operation in turn,
 // each way of losing un-synced writes, compared with a naive model.
 // Promise: durable
+import { newSeeds } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { describeRecovered, Driver, History } from '../test/model.js';
 import { create, DIRECTORY, entry, makeDisk, METADATA, open, state } from '../test/support.js';
@@ -14,8 +15,7 @@ import { readLog } from './read-log.js';
 
 const POLICIES: readonly CrashPolicy[] = ['none', 'all', 'sectors', 'prefix'];
 const STEPS = 14;
-/** Longer runs: WAL_CRASH_SEEDS=500 pnpm test src/crash.test.ts */
-const SEEDS = Number(process.env['WAL_CRASH_SEEDS'] ?? 6);
+const SEEDS = newSeeds(2, 6);
 
 /** Runs one history until its end or the crash. `created` tells whether the log was ever promised. */
 async function run(
@@ -99,7 +99,7 @@ async function verify(
 }
 
 describe('power loss at every operation', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     it(`seed ${seed}`, async () => {
       const whole = makeDisk(seed);
       await run(whole, seed);

@@ -1,5 +1,6 @@
 // Goal: no bytes on disk crash the reader, exhaust memory, or come back as other data.
 // Method: real logs with random edits, and random bytes; either a WalError, or entries that were once appended.
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import {
   create,
@@ -13,14 +14,12 @@ import {
 import { readLog, WalError } from './index.js';
 import { seededRandom } from './testing/random.js';
 
-/** Longer runs: WAL_FUZZ_ROUNDS=1000000 pnpm test src/fuzz.test.ts */
-const ROUNDS = Number(process.env['WAL_FUZZ_ROUNDS'] ?? 4000);
-const SEED = Number(process.env['WAL_FUZZ_SEED'] ?? 1);
+const ROUNDS = scaled(1000, 4000);
 
-describe(`seed ${SEED}, ${ROUNDS} rounds`, () => {
+describe(`seed ${runSeed}, ${ROUNDS} rounds`, () => {
   it('random edits of a log', async () => {
-    const random = seededRandom(SEED);
-    const disk = makeDisk(SEED);
+    const random = seededRandom(runSeed);
+    const disk = makeDisk(runSeed);
     const wal = await create(disk, { segmentBytes: 2048 });
     const known = new Map<number, string>();
     for (let i = 1; i <= 12; i++) {
@@ -57,7 +56,7 @@ describe(`seed ${SEED}, ${ROUNDS} rounds`, () => {
   });
 
   it('random bytes', () => {
-    const random = seededRandom(SEED + 1);
+    const random = seededRandom(runSeed + 1);
     for (let round = 0; round < ROUNDS / 4; round++) {
       const disk = makeDisk();
       disk.makeDirectory(DIRECTORY);

@@ -1,4 +1,5 @@
 // Goal: packed entries come back as they were put in, whatever is truncated or released. Method: a naive array beside them.
+import { runSeed, scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toIndex, type Entry, type EntryType } from '@kv/raft';
@@ -16,8 +17,7 @@ const command = fc.record({
 
 describe('packed entries', () => {
   it('equal a naive array under pushes, truncations and releases', () => {
-    const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-    console.log(`packed entries: SEED=${seed}`);
+    console.log(`packed entries: KV_SEED=${runSeed}`);
     fc.assert(
       fc.property(fc.array(command, { maxLength: 30 }), (commands) => {
         const packed = new PackedEntries(toIndex(7));
@@ -49,7 +49,7 @@ describe('packed entries', () => {
           expect(packed.get(toIndex(next))).toBeUndefined();
         }
       }),
-      { seed, numRuns: 60 },
+      { seed: runSeed, numRuns: scaled(15, 60) },
     );
   });
 

@@ -3,6 +3,7 @@
  * reconnections, every option. The checks are in `test/client.ts`. Bounds are tiny, so that every one of them is hit.
  * Promises: ordered, unique, reliable, resumable, bookmarkable
  */
+import { fixedThenNewRuns, scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import type { KeyRange, StoreEvent } from '@kv/mvcc/model';
 import { expect, test } from 'vitest';
@@ -210,7 +211,7 @@ test('every promise of a watch, in any order of events', () => {
         world.checkComplete();
       },
     ),
-    { numRuns: Number(process.env['RUNS'] ?? 300) },
+    { numRuns: scaled(60, 300) },
   );
 });
 
@@ -219,28 +220,25 @@ test('with long histories and many watchers; the model reaches every kind of ans
   const count = (what: string, times: number): void => {
     seen.set(what, (seen.get(what) ?? 0) + times);
   };
-  fc.assert(
-    fc.property(
-      limitsArb,
-      fc.array(actionArb, { minLength: 300, maxLength: 600, size: 'max' }),
-      (limits, actions) => {
-        const world = new World(limits);
-        for (const action of actions) world.act(action);
-        world.settle();
-        world.checkComplete();
-        for (const { responses } of world.clients)
-          for (const response of responses) {
-            const isStream = response.type === 'progress' && response.watchId === -1n;
-            count(isStream ? 'stream progress' : response.type, 1);
-            if (response.type === 'events' && response.fragment) count('fragment', 1);
-          }
-        count('fall back', world.hub.stats().fallBacks);
-      },
-    ),
-    { numRuns: Number(process.env['RUNS'] ?? 60) },
+  const property = fc.property(
+    limitsArb,
+    fc.array(actionArb, { minLength: 300, maxLength: 600, size: 'max' }),
+    (limits, actions) => {
+      const world = new World(limits);
+      for (const action of actions) world.act(action);
+      world.settle();
+      world.checkComplete();
+      for (const { responses } of world.clients)
+        for (const response of responses) {
+          const isStream = response.type === 'progress' && response.watchId === -1n;
+          count(isStream ? 'stream progress' : response.type, 1);
+          if (response.type === 'events' && response.fragment) count('fragment', 1);
+        }
+      count('fall back', world.hub.stats().fallBacks);
+    },
   );
+  for (const runs of fixedThenNewRuns(40, 60)) fc.assert(property, runs);
   const kinds = ['created', 'canceled', 'compacted', 'events', 'fragment', 'fall back'];
   for (const kind of [...kinds, 'progress', 'stream progress'])
     expect(seen.get(kind) ?? 0, kind).toBeGreaterThan(20);
-  if (process.env['RUNS'] !== undefined) console.log(seen);
 });

@@ -1,4 +1,5 @@
 /** Goal: any bytes are read or refused with a `WireError`, and no byte is looked at more than three times. */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { WireReader } from './reader.js';
 import {
@@ -11,7 +12,7 @@ import {
 } from './testing.js';
 import { WireError } from './wire-error.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '300');
+const SEEDS = fixedThenNewSeeds(100, 300);
 
 /** Reads as generated decoders do. The number of a field decides its type. */
 function decode(reader: WireReader): void {
@@ -48,7 +49,7 @@ function check(bytes: Uint8Array, what: string): boolean {
 
 it('random and damaged messages', () => {
   const outcomes = new Set<boolean>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     const valid = randomMessage(random);
     for (const bytes of [valid, mutated(random, valid), randomBytes(random, random(40))]) {

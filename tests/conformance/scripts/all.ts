@@ -1,6 +1,5 @@
 /**
- * The list of conformance scripts that run against both our daemon and the test cluster. `CONFORMANCE_SEEDS=100` adds
- * more random request sequences.
+ * The list of conformance scripts that run against both our daemon and the test cluster.
  */
 import type { Script } from '../script.js';
 import { kvScripts } from './kv.js';
@@ -11,9 +10,6 @@ import { randomScript } from './random.js';
 import { txnScripts } from './txn.js';
 import { watchScripts } from './watch.js';
 
-const seeds = Number(process.env['CONFORMANCE_SEEDS'] ?? (process.env['KV_LONG'] === '1' ? 5 : 3));
-const FIRST_SEED = 20_261_121;
-
 export const scripts: readonly Script[] = [
   ...kvScripts,
   ...txnScripts,
@@ -21,5 +17,5 @@ export const scripts: readonly Script[] = [
   ...watchScripts,
   ...lockScripts,
   ...otherScripts,
-  ...Array.from({ length: seeds }, (_, n) => randomScript(FIRST_SEED + n, 300)),
+  ...newSeeds(3).map((seed) => randomScript(seed, 300)),
 ];

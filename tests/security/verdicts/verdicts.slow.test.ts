@@ -1,19 +1,20 @@
 /**
  * Goal: our programs accept the certificates that etcd's accept, and no others except for those in docs/differences.md. Method: present
- * generated chains to both. `KV_CERTIFICATE_CASES` sets the number of cases, and `KV_CERTIFICATE_SEED` the seed of the first.
+ * generated chains to both.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DAEMON, etcdPath, KVCTL, need, needs, ROOT } from '@kv/harness';
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { ask, type Programs } from './ask.js';
 import { caseOf, type Case } from './cases.js';
 import { ROLES } from './recipes.js';
 import { DIFFERENCES } from './variations.js';
 
-const COUNT = Number(process.env['KV_CERTIFICATE_CASES'] ?? 200);
-/** The short form covers seeds at which the long form has found differences. */
-const FIRST_SEED = Number(process.env['KV_CERTIFICATE_SEED'] ?? (COUNT > 200 ? 1 : 1201));
+/** The fixed seeds include those at which longer runs have found differences. */
+const FIXED_SEEDS = 200;
+const SEEDS = fixedThenNewSeeds(FIXED_SEEDS, 220, 1201);
 const BATCH = 200;
 
 const etcd: Programs = { daemon: etcdPath(), ctl: etcdPath('etcdctl') };
@@ -30,12 +31,10 @@ const ACCEPT_EVERYTHING = `process.getBuiltinModule('node:module').registerHooks
 
 type Result = Case & { readonly byEtcd: boolean; readonly byUs: boolean };
 
-async function compare(programs: Programs, firstSeed: number, count: number): Promise<Result[]> {
+async function compare(programs: Programs, seeds: readonly number[]): Promise<Result[]> {
   const results: Result[] = [];
-  for (let done = 0; done < count; done += BATCH) {
-    const cases = Array.from({ length: Math.min(BATCH, count - done) }, (_, at) =>
-      caseOf(firstSeed + done + at),
-    );
+  for (let done = 0; done < seeds.length; done += BATCH) {
+    const cases = seeds.slice(done, done + BATCH).map((seed) => caseOf(seed));
     const [theirs, own] = [await ask(etcd, cases), await ask(programs, cases)];
     expect([theirs.size, own.size]).toEqual([cases.length, cases.length]);
     results.push(
@@ -63,8 +62,8 @@ function countsOf(results: readonly Result[]) {
 }
 
 describe('beside etcd', needs(need.etcd()), () => {
-  it('our verdicts are the same', { timeout: 180_000 + COUNT * 500 }, async () => {
-    const results = await compare(ours(), FIRST_SEED, COUNT);
+  it('our verdicts are the same', { timeout: 180_000 + SEEDS.length * 500 }, async () => {
+    const results = await compare(ours(), SEEDS);
     const counts = countsOf(results);
     const byRole = ROLES.map((role) => ({
       role,
@@ -74,9 +73,7 @@ describe('beside etcd', needs(need.etcd()), () => {
     expect(
       results.filter(isWrong).map(({ label, byUs }) => `we ${byUs ? 'accept' : 'refuse'} ${label}`),
     ).toEqual([]);
-    // A run of a few seeds, to reproduce a failure, need not have a balanced mix.
-    if (COUNT < BATCH) return;
-    expect(Math.min(counts.accepted, counts.refused)).toBeGreaterThan(COUNT / 3);
+    expect(Math.min(counts.accepted, counts.refused)).toBeGreaterThan(FIXED_SEEDS / 3);
     for (const each of byRole)
       expect(Math.min(each.accepted, each.refusedWithOddity), each.role).toBeGreaterThan(0);
   });
@@ -88,7 +85,12 @@ describe('beside etcd', needs(need.etcd()), () => {
       const planted = ours(
         `--import=data:text/javascript,${encodeURIComponent(ACCEPT_EVERYTHING)}`,
       );
-      const found = (await compare(planted, 1, 40)).filter((each) => isWrong(each) && each.byUs);
+      const found = (
+        await compare(
+          planted,
+          Array.from({ length: 40 }, (_, n) => n + 1),
+        )
+      ).filter((each) => isWrong(each) && each.byUs);
       expect(new Set(found.map(({ role }) => role))).toEqual(new Set(ROLES));
     },
   );

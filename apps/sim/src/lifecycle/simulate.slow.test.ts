@@ -2,6 +2,7 @@
  * The short form of the lifecycle simulation. It shows that the product passes, that the seeds reach every outcome of every operation, and
  * that the model notices each planted defect.
  */
+import { newSeeds } from '@kv/harness/campaign';
 import { expect, test } from 'vitest';
 import { lifecycleDefects } from './defects.js';
 import { OPERATIONS } from './operations.js';
@@ -10,7 +11,7 @@ import { OperationCounts, type Outcome } from './statistics.js';
 import type { Check } from './violation.js';
 
 const LIMIT = { timeout: 900_000 };
-const SEEDS_MIN = 20;
+const FIXED_SEEDS = 10;
 /** A search that needs more seeds has lost its way to what it looks for. */
 const SEEDS_MAX = 100;
 
@@ -26,12 +27,16 @@ async function passing(seed: number, settings?: LifecycleSettings): Promise<Oper
 test('no seed finds a violation, and every operation ends in every way', LIMIT, async () => {
   const total = new OperationCounts();
   let seed = 1;
-  while (seed <= SEEDS_MIN) total.add(await passing(seed++));
+  while (seed <= FIXED_SEEDS) total.add(await passing(seed++));
   for (const [operation, outcomes, steps] of OPERATIONS) {
     const missing = (): readonly Outcome[] => outcomes.filter((o) => total.of(operation, o) === 0);
     while (missing().length > 0 && seed <= SEEDS_MAX) total.add(await passing(seed++, { steps }));
     expect(missing(), `${operation}\n${total.toString()}`).toEqual([]);
   }
+});
+
+test.each(newSeeds(10))('seed %i finds no violation', LIMIT, async (seed) => {
+  await passing(seed);
 });
 
 test.each([1, 2])('seed %i gives the same trace every time', LIMIT, async (seed) => {

@@ -1,6 +1,5 @@
 /** What a search runs. Each variant is a list of arguments of `npm run sim`, so the line that repeats a failure runs exactly what failed. */
-import { isDeepStrictEqual } from 'node:util';
-import { damageKinds, defects } from '@kv/simulator';
+import { damageKinds, profileDefects } from '@kv/simulator';
 import { SIMULATED_ENGINES } from '../engine-stores.js';
 import { lifecycleDefects } from '../lifecycle/defects.js';
 
@@ -14,13 +13,7 @@ export interface Campaign {
   readonly variants: readonly (readonly string[])[];
 }
 
-/** Several defects share a profile, which is then named after the first. */
-const profiles = defects
-  .filter(
-    ({ overrides }, at) =>
-      defects.findIndex((other) => isDeepStrictEqual(other.overrides, overrides)) === at,
-  )
-  .map(({ name }) => [`--profile=${name}`]);
+const profiles = profileDefects.map(({ name }) => [`--profile=${name}`]);
 
 const frequentFaults = [
   ['--fault=churn=500'],

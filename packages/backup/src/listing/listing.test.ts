@@ -1,10 +1,11 @@
 /**
  * Goal: a member decides from its outline what it would decide from all names, at a cost that does not depend on their number. Method: a seed
- * writes, loses and expires made-up files and restarts the member, and the full catalogue is the model. `BACKUP_SEED=7` runs other seeds.
+ * writes, loses and expires made-up files and restarts the member, and the full catalogue is the model.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { silentLogger } from '@kv/base';
+import { newSeeds } from '@kv/harness/campaign';
 import { seededRandom } from '@kv/member/testing';
 import { afterAll, expect, it } from 'vitest';
 import { MadeUpHistory, PagedTarget } from '../../test/made-up-history.js';
@@ -22,8 +23,6 @@ import { emptyOutline, tallyOf, type Outline } from './outline.js';
 import { outlineFile, type OutlineStore } from './saved-outlines.js';
 
 afterAll(removeFolders);
-
-const firstSeed = Number(process.env['BACKUP_SEED'] ?? 1);
 
 const open = (target: PagedTarget, more: Partial<ListingParts> = {}): Listing =>
   new Listing({ target, logger: silentLogger, signal: new AbortController().signal, ...more });
@@ -68,52 +67,49 @@ const recordsOf = (history: BackupHistory): unknown[] => [
   lastVerificationOf(history),
 ];
 
-it.each(Array.from({ length: 3 }, (_, n) => firstSeed + n))(
-  'seed %i: the outline agrees with the catalogue',
-  async (seed) => {
-    const random = seededRandom(seed);
-    const target = new PagedTarget();
-    const made = new MadeUpHistory(target).days(14, 30);
-    const parts = { outlines: memoryOutlines(), recentFiles: 10 };
-    const model = async (): Promise<BackupHistory> => first((await catalogueOf(target)).histories);
-    const remove = target.remove.bind(target);
-    let listing = open(target, parts);
-    for (let step = 0; step < 60; step++) {
-      made.event(random);
-      for (let n = random(20); n >= 0; n--) made.log();
-      const action = random(8);
-      if (action === 0) listing = open(target, parts);
-      else if (action === 1) listing.changed(made.fullBackup(random(60)).replace(/\.age$/, ''));
-      else if (action === 2) {
-        target.files.delete([...target.files.keys()].at(-1 - random(80)) ?? '');
-        listing.review(listing.histories[0]);
-      } else if (action < 5) {
-        const expiry = {
-          keep: 12 + random(4),
-          isDueByDate: random(4) === 0,
-          written: made.fullBackup(),
-        };
-        const expired = new Set(
-          expiredFiles(await model(), expiry, expiry.written).flatMap(storedNamesOf),
-        );
-        const staying = [...target.files.keys()].filter((name) => !expired.has(name));
-        let left = random(3) === 0 ? random(30) : Infinity;
-        target.remove = (name) => (left-- > 0 ? remove(name) : Promise.reject(new Error('killed')));
-        await listing.expire(made.folder, expiry, () => Promise.resolve(0)).catch(() => undefined);
-        expect(staying.filter((name) => !target.files.has(name))).toEqual([]);
-        if (left < 0) listing = open(target, parts);
-        else {
-          const whole = await model();
-          expect(target.files.size).toBe(staying.length);
-          expect(recordsOf(first(await listing.refresh()))).toEqual(recordsOf(whole));
-          expect(listing.total()).toEqual(tallyOf([...whole.files, ...allNotesOf(whole)]));
-        }
+it.each(newSeeds(1, 3))('seed %i: the outline agrees with the catalogue', async (seed) => {
+  const random = seededRandom(seed);
+  const target = new PagedTarget();
+  const made = new MadeUpHistory(target).days(14, 30);
+  const parts = { outlines: memoryOutlines(), recentFiles: 10 };
+  const model = async (): Promise<BackupHistory> => first((await catalogueOf(target)).histories);
+  const remove = target.remove.bind(target);
+  let listing = open(target, parts);
+  for (let step = 0; step < 60; step++) {
+    made.event(random);
+    for (let n = random(20); n >= 0; n--) made.log();
+    const action = random(8);
+    if (action === 0) listing = open(target, parts);
+    else if (action === 1) listing.changed(made.fullBackup(random(60)).replace(/\.age$/, ''));
+    else if (action === 2) {
+      target.files.delete([...target.files.keys()].at(-1 - random(80)) ?? '');
+      listing.review(listing.histories[0]);
+    } else if (action < 5) {
+      const expiry = {
+        keep: 12 + random(4),
+        isDueByDate: random(4) === 0,
+        written: made.fullBackup(),
+      };
+      const expired = new Set(
+        expiredFiles(await model(), expiry, expiry.written).flatMap(storedNamesOf),
+      );
+      const staying = [...target.files.keys()].filter((name) => !expired.has(name));
+      let left = random(3) === 0 ? random(30) : Infinity;
+      target.remove = (name) => (left-- > 0 ? remove(name) : Promise.reject(new Error('killed')));
+      await listing.expire(made.folder, expiry, () => Promise.resolve(0)).catch(() => undefined);
+      expect(staying.filter((name) => !target.files.has(name))).toEqual([]);
+      if (left < 0) listing = open(target, parts);
+      else {
+        const whole = await model();
+        expect(target.files.size).toBe(staying.length);
+        expect(recordsOf(first(await listing.refresh()))).toEqual(recordsOf(whole));
+        expect(listing.total()).toEqual(tallyOf([...whole.files, ...allNotesOf(whole)]));
       }
-      const own = first(await listing.refresh(listing.histories[0]));
-      expect(newestOf(own), `step ${step}`).toEqual(newestOf(await model()));
     }
-  },
-);
+    const own = first(await listing.refresh(listing.histories[0]));
+    expect(newestOf(own), `step ${step}`).toEqual(newestOf(await model()));
+  }
+});
 
 it('rounds, a change of leader and a restart cost the same at any age, and only a thread lists everything', async () => {
   const costOf = async (days: number): Promise<object> => {

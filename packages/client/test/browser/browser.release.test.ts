@@ -1,6 +1,6 @@
 /**
  * Goal: the browser entry point behaves like the client for Node. Method: the client's own suites are bundled with the built browser client and run in
- * Chromium, under a strict content security policy and from another origin than the member's. With `KV_LONG=1` they also run against etcd.
+ * Chromium, under a strict content security policy and from another origin than the member's. With `KV_EFFORT=2` they also run against etcd.
  */
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -41,10 +41,7 @@ describe('in Chromium', async () => {
   }
   const script = await bundle(join(pageDir, 'main.ts'), { minify: false, plugins: [standIns] });
   for (const binary of SERVERS) {
-    const options = needs(
-      binary.name === 'etcd' ? need.variable('KV_LONG') : undefined,
-      binary.skipReason,
-    );
+    const options = needs(binary.name === 'etcd' ? need.longRun() : undefined, binary.skipReason);
     if (options.skip) {
       test(`the suites pass with ${binary.name}`, options, () => undefined);
       continue;

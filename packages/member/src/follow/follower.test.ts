@@ -2,6 +2,7 @@
  * Goal: each rule of a follower holds in isolation. Method: a source and a follower in memory, on a simulated clock.
  * Promise: mirrored, unguessed, gentle
  */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import {
   AuthUserAddRequest,
   authService,
@@ -425,7 +426,7 @@ describe('the protection of a copy', () => {
 
   it('survives crashes, replaced stores and the promotion', async () => {
     const seen = { replaced: 0, promoted: 0, interrupted: 0 };
-    for (let seed = 1; seed <= 12; seed++) {
+    for (const seed of fixedThenNewSeeds(8, 12)) {
       const random = seededRandom(seed);
       const bench = await following();
       const restart = async (): Promise<void> => {

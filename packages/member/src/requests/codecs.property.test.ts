@@ -2,6 +2,7 @@
  * Goal: for any bytes in a log entry or a request, our decoders either return a command or throw a `WireError`. The
  * number of fields that they read and of bytes that they copy is linear in the size of the input.
  */
+import { newSeeds } from '@kv/harness/campaign';
 import { WireError, WireReader } from '@kv/wire';
 import {
   lengthField,
@@ -16,7 +17,7 @@ import { AuthField } from './auth-codec.js';
 import { callerOf, decodeCommand, RequestField } from './entry-codec.js';
 import { decodeRange } from './kv-codec.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '100');
+const SEEDS = newSeeds(20, 100);
 const FIELDS: readonly number[] = [
   1,
   2,
@@ -66,7 +67,7 @@ function check(input: Uint8Array, what: string): void {
 }
 
 it('random and damaged entries of every kind', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     for (const field of FIELDS) {
       const request = randomMessage(random, 3);

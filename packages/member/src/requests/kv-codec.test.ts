@@ -1,9 +1,9 @@
 /**
  * Goal: our decoder reads a Txn exactly as Go's decoder does. Method: random Txns are written with the generated
  * encoder, with repeated oneof fields and unknown fields mixed in, and are read by our decoder and the generated one.
- * Set SEED to repeat a run.
  */
 import { bufferOver, counterFromInt64 } from '@kv/base';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import type { Key, LeaseId } from '@kv/mvcc';
 import { Compare, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
 import type { RequestOp } from '@kv/proto';
@@ -12,9 +12,8 @@ import { describe, expect, it } from 'vitest';
 import type { Compare as CompareCommand, CompareOperand, TxnCommand, TxnOp } from './command.js';
 import { decodeTxn, keyRangeOf } from './kv-codec.js';
 
-const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-console.log(`transactions: SEED=${seed}`);
-const runs = { seed, numRuns: 500 };
+console.log(`transactions: KV_SEED=${runSeed}`);
+const runs = { seed: runSeed, numRuns: scaled(100, 500) };
 
 const int64 = fc.oneof(
   fc.constantFrom(0n, 1n, -1n, 2n ** 31n, 2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)),

@@ -1,9 +1,10 @@
 /**
- * Goal: every hand-written codec of the hot path says what the generated one says. Method: random messages (SEED repeats a
+ * Goal: every hand-written codec of the hot path says what the generated one says. Method: random messages (KV_SEED repeats a
  * run); responses are read by the generated decoder, written again by the generated encoder, and must be the same bytes;
  * requests are read by both, also with unknown fields between theirs and with fields that come twice.
  */
 import { bufferOver, counterFromInt64 } from '@kv/base';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { runOfPairs } from '@kv/mvcc';
 import type { Key, LeaseId, Revision, StoredKeyValue, StoreEvent } from '@kv/mvcc';
 import {
@@ -34,9 +35,8 @@ import {
 } from './kv/kv-encode.js';
 import { encodeWatchResponse } from '../tasks/watches/watch-codec.js';
 
-const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-console.log(`hot codecs: SEED=${seed}`);
-const runs = { seed, numRuns: 300 };
+console.log(`hot codecs: KV_SEED=${runSeed}`);
+const runs = { seed: runSeed, numRuns: scaled(100, 300) };
 
 const CLUSTER = 0xcdf818194e3a8c32n as ClusterId;
 const MEMBER = 0x8e9e05c52164694dn as MemberId;

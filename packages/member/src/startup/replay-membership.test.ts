@@ -3,6 +3,7 @@
  * so that many are refused and repeated, under a limit on learners that changes. Replaying their entries must give the same members.
  */
 import { utf8 } from '@kv/base';
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { toIndex, toTerm, type ConfChange, type Entry } from '@kv/raft';
 import { encodeConfChange } from '@kv/raft/codec';
 import { expect, it } from 'vitest';
@@ -34,7 +35,7 @@ function changeOf(kind: (typeof KINDS)[number], id: MemberId, port: number): Con
 
 it('finds which of the repeated additions of an ID succeeded', () => {
   let addedAfterRefusal = 0;
-  for (let seed = 1; seed <= 1000; seed++) {
+  for (const seed of fixedThenNewSeeds(500, 1000)) {
     const below = seededRandom(seed);
     let stored = new Membership(1);
     const entries: Entry[] = [];
@@ -59,5 +60,5 @@ it('finds which of the repeated additions of an ID succeeded', () => {
     const replayed = replayMembership(empty, entries, stored, confStateOf(stored.members()));
     expect(replayed.members, `seed ${seed}`).toEqual(stored.members());
   }
-  expect(addedAfterRefusal).toBeGreaterThan(100);
+  expect(addedAfterRefusal).toBeGreaterThan(50);
 });

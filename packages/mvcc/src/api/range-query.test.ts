@@ -1,5 +1,6 @@
 // Tests the filters, sorting and limit of a RangeRequest, and etcd's two quirks, against a direct implementation of
 // etcd's rules.
+import { scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bytes, EVERYTHING, finish, key, NO_LEASE, rev, textOf } from '../../test/scratch.js';
@@ -119,7 +120,7 @@ describe('a range query', () => {
         const found = runRangeQuery(store.readNewest(), query);
         expect({ ...found, kvs: found.kvs.map(describePair) }).toEqual(byTheBook(all, query));
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(400, 2000) },
     );
   });
 

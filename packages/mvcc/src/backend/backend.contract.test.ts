@@ -1,5 +1,6 @@
 // Every backend keeps the contract of backend.ts: the same cases on SQLite files and in memory.
 import { writeFileSync } from 'node:fs';
+import { runSeed } from '@kv/harness/campaign';
 import { describe, it } from 'vitest';
 import { backendContract } from '../testing/backend-contract.js';
 import { formatContract } from '../testing/format-contract.js';
@@ -66,7 +67,6 @@ describe.each([
 
 it.each([Infinity, 0])(
   'SQLite shrinks through crashes, with a writer thread from %d bytes on',
-  (threadBytesMin) =>
-    shrinkThroughCrashes(sqlite({ threadBytesMin }), Number(process.env['KV_RUN_SEED'])),
+  (threadBytesMin) => shrinkThroughCrashes(sqlite({ threadBytesMin }), runSeed),
   60_000,
 );

@@ -7,6 +7,7 @@
  */
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { digestOf, digestOfFile } from '../../test/copied-contents.js';
 import { bytes, scratch } from '../../test/scratch.js';
@@ -17,7 +18,6 @@ import { MvccStore } from '../store.js';
 import { fillStore, type RandomBelow } from '../testing/damage.js';
 import { applyEntries } from '../testing/workload.js';
 
-const seeds = Number(process.env['KV_DAMAGE_SEEDS'] ?? 1);
 const pageBytes = 4096;
 const { path } = scratch();
 
@@ -120,7 +120,7 @@ describe('a torn copy', () => {
     'is refused or is a state that once existed, when %s',
     async (_, tear) => {
       let refused = 0;
-      for (let seed = 1; seed <= 40 * seeds; seed++) {
+      for (const seed of fixedThenNewSeeds(10, 40)) {
         const random = seededRandom(seed);
         const copy = path();
         writeFileSync(copy, tear(random(files.length - 1), random));

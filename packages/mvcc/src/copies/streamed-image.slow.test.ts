@@ -4,6 +4,7 @@
  */
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { expect, it, vi } from 'vitest';
 import { applyMixed, describeStore, switchCompression } from '../../test/mixed-workload.js';
 import { scratch } from '../../test/scratch.js';
@@ -16,7 +17,7 @@ import { MemoryBackend } from '../testing/memory-backend.js';
 import { runToCompletion, verifyStore } from '../state/verification.js';
 
 const folder = scratch();
-const SEEDS = Number(process.env['KV_SEEDS'] ?? 4);
+const SEEDS = fixedThenNewSeeds(4, 5);
 const limits = { streamedImageBytesMin: 0, compactionRecordsMax: 30 };
 
 const open = async (path: string, expectsCompression = false): Promise<MvccStore> =>
@@ -47,7 +48,7 @@ function compactAll(store: MvccStore): void {
 it(
   'is the store as of its start, while writes and compactions go on',
   async () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const path = folder.path();
       await using store = await open(path, seed % 4 === 0);
       if (seed % 2 === 0) await switchCompression(store, seed % 4 === 0 ? 'dictionary' : 'plain');
@@ -81,7 +82,7 @@ it(
       expect(copy.verify()).toEqual([]);
     }
   },
-  60_000 * SEEDS,
+  60_000 * SEEDS.length,
 );
 
 it.each(damageKinds)('is not completed with %s, and reports the damage', async (kind) => {

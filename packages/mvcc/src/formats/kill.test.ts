@@ -2,6 +2,7 @@
 // the next process continues from there.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { contentsOf } from '../../test/database-contents.js';
 import { applyUpTo, lastEntry, raisingEntry } from '../../test/raising-workload.mjs';
@@ -37,16 +38,15 @@ async function undisturbed(last: number): Promise<string> {
 }
 
 it('kill -9 at any call of the transaction that raises the data format', async () => {
-  const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-  const rounds = Number(process.env['ROUNDS'] ?? 3);
-  console.log(`kill -9: SEED=${seed} ROUNDS=${rounds}`);
+  const rounds = scaled(1, 3);
+  console.log(`kill -9: KV_SEED=${runSeed}`);
   const [old, risen, last] = await Promise.all(
     [raisingEntry - 1, raisingEntry, lastEntry].map(undisturbed),
   );
   const behind = path();
   const calls = Number(kill(behind, 0));
   expect(calls).toBeGreaterThan(4);
-  const moments = Array.from({ length: rounds }, (_, i) => 1 + ((seed + 3 * i) % calls));
+  const moments = Array.from({ length: rounds }, (_, i) => 1 + ((runSeed + 3 * i) % calls));
   const killed = moments.map((call) => {
     const database = path();
     expect(kill(database, call)).toBe('');

@@ -13,6 +13,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { effort, runSeed } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { contentsOf } from '../../test/database-contents.js';
 import {
@@ -155,6 +156,9 @@ async function judge(rise: Rise, to: number, left: Left, shared: Buffer): Promis
   for (const suffix of ['', '-wal', '-shm', '.lock']) rmSync(database + suffix, { force: true });
 }
 
+/** The short form opens every ninth state. The stride is odd, so that it still meets each of the four kinds of shared memory. */
+const STRIDE = effort === 0 ? 9 : 1;
+
 const steps = DATA_FORMATS.slice(1).map(({ number }) => [number - 1, number] as const);
 
 describe.each(steps)('power fails while the data format rises from %i to %i', (from, to) => {
@@ -166,8 +170,7 @@ describe.each(steps)('power fails while the data format rises from %i to %i', (f
   ])(
     'and the log %s: the old store or the new one, complete',
     async (_, startsOver, inThread) => {
-      const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-      console.log(`power loss: SEED=${seed}`);
+      console.log(`power loss: KV_SEED=${runSeed}`);
       const risen = await rise(from, to, startsOver, inThread);
       expect(risen.old).not.toBe(risen.risen);
       const garbage = Buffer.alloc(32_768, 'garbage');
@@ -175,11 +178,16 @@ describe.each(steps)('power fails while the data format rises from %i to %i', (f
       const seen = new Set<string>();
       let count = 0;
       const counts = { old: 0, risen: 0 };
-      for (const left of [...leftByTransaction(risen, seed), ...leftByCheckpoint(risen, seed)]) {
+      for (const left of [
+        ...leftByTransaction(risen, runSeed),
+        ...leftByCheckpoint(risen, runSeed),
+      ]) {
         const name = `${left.database.toString('latin1')}|${left.log.toString('latin1')}`;
         if (seen.has(name)) continue;
         seen.add(name);
-        await judge(risen, to, left, shared[count++ % shared.length] ?? garbage);
+        if (count % STRIDE === 0)
+          await judge(risen, to, left, shared[count % shared.length] ?? garbage);
+        count++;
         counts[left.isRisen ? 'risen' : 'old']++;
       }
       console.log(`states: ${JSON.stringify(counts)}`);

@@ -2,6 +2,7 @@
  * Goal: packing frees the buffers that a few surviving keys hold, and changes nothing that can be read. Method: two indexes get the same
  * seeded changes, and one is packed between them.
  */
+import { runSeed } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { key } from '../../test/scratch.js';
 import { seededRandom } from '../../test/seeded-random.js';
@@ -24,7 +25,7 @@ function contentsOf(index: KeyIndex): string {
 it.each([1, 50])(
   'follows the live keys when %i in 100 survive',
   (percent) => {
-    const random = seededRandom(Number(process.env['KV_RUN_SEED']) + percent);
+    const random = seededRandom(runSeed + percent);
     const [packed, plain] = [new KeyIndex(), new KeyIndex()];
     const name = (n: number): Key =>
       key(

@@ -1,5 +1,6 @@
 // Goal: the cache of recent records returns them unchanged, and its memory is bounded. Method: compare it with a list
 // of all records.
+import { runSeed } from '@kv/harness/campaign';
 import { markLogBlock } from '@kv/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -17,8 +18,7 @@ function recordOf(i: number, size: number) {
 
 describe('recent records', () => {
   it('are all found until the bound, then the newest', () => {
-    const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-    console.log(`recent records: SEED=${seed}`);
+    console.log(`recent records: KV_SEED=${runSeed}`);
     fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }),
@@ -44,7 +44,7 @@ describe('recent records', () => {
           expect([recent.count, read(recent, firstSeq)]).toEqual([0, undefined]);
         },
       ),
-      { seed },
+      { seed: runSeed },
     );
   });
 
@@ -88,7 +88,6 @@ describe('recent records', () => {
   });
 
   it('are whole with shared values, and count the blocks of the log that they keep alive', () => {
-    const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
     const [logBlockBytes, bytesMax] = [8000, 100_000];
     const sizes = fc.array(fc.integer({ min: 0, max: 4000 }), {
       minLength: 1,
@@ -115,7 +114,7 @@ describe('recent records', () => {
       const kept = new Set(added.slice(dropped).flatMap(({ logBlock }) => logBlock ?? []));
       expect(kept.size * logBlockBytes).toBeLessThan(bytesMax);
     });
-    fc.assert(property, { seed, numRuns: 40 });
+    fc.assert(property, { seed: runSeed, numRuns: 40 });
   });
 
   it('must be added in order', () => {

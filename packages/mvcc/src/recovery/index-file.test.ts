@@ -5,6 +5,7 @@
  */
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { fixedThenNewSeeds, runSeed } from '@kv/harness/campaign';
 import { expect, it, vi } from 'vitest';
 import { applyMixed, describeStore } from '../../test/mixed-workload.js';
 import { copyDatabase, key, NO_LEASE, request, scratch } from '../../test/scratch.js';
@@ -15,7 +16,7 @@ import { MvccStore } from '../store.js';
 const folder = scratch();
 const { signal } = new AbortController();
 const limits = { indexFileRecordsMin: 1, compactionRecordsMax: 20, commitBatchesMax: 3 };
-const SEEDS = Number(process.env['KV_SEEDS'] ?? 4);
+const SEEDS = fixedThenNewSeeds(4, 5);
 
 async function open(path: string, hasFile = true): Promise<MvccStore> {
   const indexFile = hasFile ? { indexFile: `${path}.index` } : {};
@@ -40,7 +41,7 @@ it(
   'opens the same store with the file as without it, after a kill at any point',
   async () => {
     const outcomes = new Set<string | undefined>();
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const random = seededRandom(seed);
       const path = folder.path();
       await using store = await open(path);
@@ -65,7 +66,7 @@ it(
     expect(outcomes).toContain(undefined);
     expect(outcomes).toContain('a compaction has run since it was written');
   },
-  60_000 * SEEDS,
+  60_000 * SEEDS.length,
 );
 
 it('uses a file that was saved in the middle of a compaction', async () => {
@@ -91,11 +92,11 @@ it(
       await store.saveIndexFile(signal);
     }
     const good = readFileSync(`${path}.index`);
-    const random = seededRandom(1);
+    const random = seededRandom(runSeed);
     expect(await compareOpenings(path, `${path}.index`, 1)).toBeUndefined();
     expect(await compareOpenings(path, bad, 1)).toBe('there is none');
     expect(await compareOpenings(path, `${other}.index`, 1)).toBe('it does not match the store');
-    for (let n = 0; n < 3 * SEEDS; n++) {
+    for (let n = 0; n < 3 * SEEDS.length; n++) {
       const bytes = Buffer.from(good);
       const at = random(bytes.length);
       bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << random(8)), at);
@@ -103,7 +104,7 @@ it(
       expect(await compareOpenings(path, bad, 1), `byte ${at}`).toBeDefined();
     }
   },
-  60_000 * SEEDS,
+  60_000 * SEEDS.length,
 );
 
 it('reads only newer records, and leaves a lost older record to the scrub', async () => {

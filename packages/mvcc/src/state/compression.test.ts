@@ -3,6 +3,7 @@
  * the same entries to a store in memory and to one in SQLite, whose compression is switched on and off and which is killed in between.
  */
 import zlib from 'node:zlib';
+import { newSeeds } from '@kv/harness/campaign';
 import Database from 'better-sqlite3';
 import { expect, it, vi } from 'vitest';
 import {
@@ -24,7 +25,7 @@ import { MemoryBackend } from '../testing/memory-backend.js';
 import { runToCompletion, verifyStore } from './verification.js';
 
 const folder = scratch();
-const SEEDS = Number(process.env['KV_SEEDS'] ?? 4);
+const SEEDS = newSeeds(2, 4);
 const SWITCHES = ['plain', 'dictionary', 'off', 'dictionary'] as const;
 // Without a cache, every read expands its value.
 const limits = { recordCacheBytesMax: 4, commitBatchesMax: 3, compactionRecordsMax: 30 };
@@ -39,14 +40,14 @@ function putAll(store: MvccStore, values: readonly Uint8Array[]): void {
 it(
   'holds the same as a store without compression, through switches and kills',
   async () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const random = seededRandom(seed);
       const model = await MvccStore.open(new MemoryBackend());
       let path = folder.path();
       for (let life = 0; life < 3; life++) {
         const backend = await SqliteBackend.open(path, {
           threadBytesMin: random(2) * 2 ** 40,
-          expectsCompression: seed > 2,
+          expectsCompression: seed % 4 > 1,
         });
         await using store = await MvccStore.open(backend, { limits });
         applyMixed(store, seed, model.consistentIndex.index - store.consistentIndex.index);
@@ -66,7 +67,7 @@ it(
       }
     }
   },
-  60_000 * SEEDS,
+  60_000 * SEEDS.length,
 );
 
 it.each([0, Infinity])(

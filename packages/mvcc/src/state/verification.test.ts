@@ -5,6 +5,7 @@
  * Promise: verified
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { fixedThenNewSeeds, newSeeds } from '@kv/harness/campaign';
 import Database from 'better-sqlite3';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { digestOf, digestOfFile } from '../../test/copied-contents.js';
@@ -19,7 +20,6 @@ import { MemoryBackend } from '../testing/memory-backend.js';
 import { applyEntries } from '../testing/workload.js';
 import { runToCompletion, verifyStore } from './verification.js';
 
-const seeds = Number(process.env['KV_DAMAGE_SEEDS'] ?? 1);
 const { path } = scratch();
 const corrupt = expect.objectContaining({ code: 'corrupt' }) as Error;
 
@@ -33,7 +33,7 @@ async function filled(): Promise<{ backend: MemoryBackend; store: MvccStore }> {
 
 describe('a store that is damaged while it is open', () => {
   it.each(damageKinds)('is refused by every reader, and tells its owner: %s', async (kind) => {
-    for (let seed = 1; seed <= 5 * seeds; seed++) {
+    for (const seed of newSeeds(2, 5)) {
       const { backend, store } = await filled();
       const told = vi.fn();
       store.onDamage(told);
@@ -98,7 +98,7 @@ describe('a damaged file of SQLite', () => {
 
   it('is refused or exact, whichever bit is flipped', async () => {
     const outcomes = new Set<string>();
-    for (let seed = 1; seed <= 100 * seeds; seed++) {
+    for (const seed of fixedThenNewSeeds(20, 100)) {
       const random = seededRandom(seed);
       const damaged = Buffer.from(intact);
       // Every second bit flip hits the start of a page, where SQLite describes the page's structure.
@@ -133,7 +133,7 @@ describe('a damaged file of SQLite', () => {
       );
     };
     expect(await receive(intact, 1)).toBe('accepted');
-    for (let seed = 1; seed <= 4 * seeds; seed++) {
+    for (const seed of newSeeds(2, 4)) {
       const file = path();
       writeFileSync(file, intact);
       const database = new Database(file);

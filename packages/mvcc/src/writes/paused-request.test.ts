@@ -1,9 +1,10 @@
 /**
  * A large request that pauses to let other code run is invisible until it ends, and a crash keeps all of it or nothing.
  * A seed chooses what happens in each pause: reads, compaction, checkpoints, and copies of the files as a killed
- * process would leave them. Set the environment variable `SEED` to repeat a test run.
+ * process would leave them.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
@@ -24,7 +25,6 @@ import { MemoryBackend } from '../testing/index.js';
 import { WorkMeter } from '../api/work-meter.js';
 
 const { path } = scratch();
-const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 const KEYS = 1500;
 
 function fill(store: MvccStore): void {
@@ -43,7 +43,7 @@ const actions = fc.array(fc.constantFrom('read', 'maintain', 'checkpoint', 'copy
   maxLength: 5,
 });
 
-it(`a paused deletion is all or nothing for readers, copies and crashes (SEED=${seed})`, async () => {
+it(`a paused deletion is all or nothing for readers, copies and crashes (KV_SEED=${runSeed})`, async () => {
   const property = fc.asyncProperty(actions, fc.boolean(), async (chosen, isAborted) => {
     const file = path();
     await using store = await MvccStore.open(await SqliteBackend.open(file));
@@ -98,7 +98,7 @@ it(`a paused deletion is all or nothing for readers, copies and crashes (SEED=${
     await using reopened = await MvccStore.open(await SqliteBackend.open(file));
     expect([reopened.revision, reopened.counts.liveKeys]).toEqual(isAborted ? [3, KEYS] : [4, 1]);
   });
-  await fc.assert(property, { seed, numRuns: 4, endOnFailure: true });
+  await fc.assert(property, { seed: runSeed, numRuns: scaled(2, 4), endOnFailure: true });
 });
 
 it('nothing can be written while a request is paused', async () => {

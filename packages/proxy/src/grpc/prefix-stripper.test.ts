@@ -1,4 +1,5 @@
 /** Goal: a response that is rewritten in parts keeps its length, and decodes as the one that is rewritten whole, wherever it is cut. */
+import { newSeeds } from '@kv/harness/campaign';
 import {
   DeleteRangeResponse,
   KeyValue,
@@ -13,7 +14,7 @@ import { randomFrom, type Random } from '@kv/wire/testing';
 import { expect, it } from 'vitest';
 import { namespaceTranslations } from './namespace.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '100');
+const SEEDS = newSeeds(25, 100);
 
 function responsesOf(random: Random, prefix: string) {
   const pair = (): KeyValue => {
@@ -41,7 +42,7 @@ function responsesOf(random: Random, prefix: string) {
 }
 
 it('any response, cut anywhere, decodes without the namespace', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     const prefix = 'n'.repeat([1, 2, 3, 127, 128, 129, 130, 131, 400][random(9)] ?? 1);
     const responses = responsesOf(random, prefix);

@@ -3,6 +3,7 @@
  * HPACK, and the bytes that are allocated and sent are linear in the input. `server/connection.fuzz.test.ts` covers the server's side,
  * which shares the readers of frames and header blocks.
  */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { mutated, randomBytes, randomFrom, type Random } from '@kv/wire/testing';
 import { afterEach, expect, it, vi } from 'vitest';
 import { HpackError } from '../hpack/decoder.js';
@@ -13,7 +14,7 @@ import { Http2Connection } from './connection.js';
 import { frameMessage } from './message.js';
 import type { LargeResponseListener } from './port.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '300');
+const SEEDS = fixedThenNewSeeds(100, 300);
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -108,7 +109,7 @@ function check(
 
 it('random and damaged frames', () => {
   const outcomes = new Set<string>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     const data = dataFrames(frameMessage(randomBytes(random, random(60))), 1 + random(30));
     const valid = Buffer.concat([HEAD, ...data, TRAILERS]);

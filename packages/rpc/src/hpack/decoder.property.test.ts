@@ -1,10 +1,11 @@
 /** Goal: any header block is decoded or refused with an `HpackError`, no byte is read more than three times, and the result is bounded. */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { countingReads, mutated, randomBytes, randomFrom } from '@kv/wire/testing';
 import { expect, it } from 'vitest';
 import { HpackDecoder, HpackError } from './decoder.js';
 import { fieldBytes } from './tables.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '300');
+const SEEDS = fixedThenNewSeeds(100, 300);
 const LIMITS = { tableBytesMax: 4096, listBytesMax: 16 * 1024 };
 /** The requests of RFC 7541 C.4, which use Huffman codes and the dynamic table. */
 const VALID = [
@@ -38,7 +39,7 @@ function check(
 
 it('random and damaged blocks, one after the other', () => {
   const outcomes = new Set<string>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     const decoder = new HpackDecoder(LIMITS);
     for (const valid of VALID) {

@@ -2,7 +2,7 @@
  * Goal: wherever a start ends, the next one serves the same member with the same data, or refuses and loses nothing, even with other flags.
  * Method: real daemons start in this process, on real directories. The steps that write are wrapped from outside, so their order is that of
  * `start.ts`. A crash is an exception after a step: no later step runs, and the files are closed. Crashes within a step, and the loss of
- * unsynced writes, are left to the tests of that step. A seed chooses the flags of the next start. `KV_LONG=1` crashes every kind of start
+ * unsynced writes, are left to the tests of that step. A seed chooses the flags of the next start. `KV_EFFORT=2` crashes every kind of start
  * after every step.
  */
 import {
@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLogger, utf8 } from '@kv/base';
 import { addressArgs, freePorts, initialClusterArgs } from '@kv/harness';
+import { isLong, runSeed } from '@kv/harness/campaign';
 import { initialStateFolder, type Member } from '@kv/member';
 import { seededRandom } from '@kv/member/testing';
 import { kvService, maintenanceService, PutRequest, RangeRequest } from '@kv/proto';
@@ -32,7 +33,6 @@ import * as open from './stages/open.js';
 import * as prepare from './stages/prepare.js';
 import * as serve from './stages/serve.js';
 
-const SEED = Number(process.env['KV_RUN_SEED'] ?? 1);
 const MODES = ['plain', 'root', 'join', 'follow', 'embedded'] as const;
 type Mode = (typeof MODES)[number];
 /** The first start has the flags of a mode on an empty directory, or plain flags on etcd's. */
@@ -290,9 +290,9 @@ class History {
   }
 }
 
-const random = seededRandom(SEED);
+const random = seededRandom(runSeed);
 const CASES = WRITING.flatMap(([step, kinds]) => {
-  const takesAll = process.env['KV_LONG'] === '1' && step !== 'ensureFollowerStore';
+  const takesAll = isLong && step !== 'ensureFollowerStore';
   return (takesAll ? ([...MODES, 'takeover'] as const) : kinds).map((kind) => {
     const first: Mode = kind === 'takeover' ? 'plain' : kind;
     const others = MODES.filter((mode) => mode !== first);

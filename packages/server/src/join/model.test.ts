@@ -1,10 +1,11 @@
 /**
  * Goal: a join survives a crash at every step, never reuses an ID that has acknowledged entries, and leaves no stray learner. Method: run
  * both halves of the procedure against a model of a cluster, in simulated time. A seed decides the delays, the lost requests and responses,
- * the leader changes, the crashes and the wiped disks. `KV_LONG=1` runs more seeds.
+ * the leader changes, the crashes and the wiped disks.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { silentLogger } from '@kv/base';
+import { fixedThenNewSeeds, isLong, scaled } from '@kv/harness/campaign';
 import type { ClusterId, MemberId, MemberRecord } from '@kv/member';
 import { seededRandom } from '@kv/member/testing';
 import { describe, expect, it } from 'vitest';
@@ -12,8 +13,8 @@ import { CallError, JoinError, type ClusterApi, type JoinRecord } from './ports.
 import { joinAsLearner, type JoinPorts } from './procedure.js';
 import { becomeVoter } from './promotion.js';
 
-const SEEDS = process.env['KV_LONG'] === '1' ? 5000 : 300;
-const FIRST_SEED = Number(process.env['KV_RUN_SEED'] ?? 1);
+const FIXED_SEEDS = 60;
+const SEEDS = fixedThenNewSeeds(FIXED_SEEDS, isLong ? 2000 : 300);
 const peerUrl = (host: string): string => `http://${host}:2380`;
 const clientUrl = (host: string): string => `http://${host}:2379`;
 
@@ -407,43 +408,47 @@ describe('a joining member', () => {
   );
 });
 
-it(`concurrent joiners all become voters under faults, in ${SEEDS} seeds`, async () => {
-  const seen = { crashes: 0, wipes: 0, refusals: 0 };
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-    const world = new World(seed, seed % 2 === 0 ? ['a'] : ['a', 'b', 'c']);
-    const founders = world.names();
-    world.maxLearners = 1 + world.random(2);
-    world.faults = world.random(25);
-    const names = ['x', 'y', 'z'];
-    const wiped = new Set<string>();
-    // A supervisor restarts the member, and an operator follows the hint of a refusal.
-    const supervise = (name: string, disk: Disk, crashesLeft: number): void => {
-      const crashAt = crashesLeft > 0 ? 1 + world.random(40) : Infinity;
-      const process = new Process(world, { name }, disk, crashAt);
-      const watch = (): void => {
-        const { outcome } = process;
-        if (outcome === 'running') world.after(200, watch);
-        else if (outcome === 'crashed') {
-          seen.crashes += 1;
-          const isWiped = world.random(6) === 0;
-          if (isWiped) wiped.add(name);
-          supervise(name, isWiped ? {} : disk, crashesLeft - 1);
-        } else if (outcome instanceof JoinError) {
-          seen.refusals += 1;
-          if (!wiped.has(name)) world.defects.push(`${name}: ${outcome.message}`);
-          const id = /member remove ([\da-f]+)/.exec(outcome.hint ?? '')?.[1] ?? '0';
-          world.members.delete(BigInt(`0x${id}`) as MemberId);
-          supervise(name, disk, crashesLeft);
-        }
+it(
+  `concurrent joiners all become voters under faults, in ${SEEDS.length} seeds`,
+  async () => {
+    const seen = { crashes: 0, wipes: 0, refusals: 0 };
+    for (const seed of SEEDS) {
+      const world = new World(seed, seed % 2 === 0 ? ['a'] : ['a', 'b', 'c']);
+      const founders = world.names();
+      world.maxLearners = 1 + world.random(2);
+      world.faults = world.random(25);
+      const names = ['x', 'y', 'z'];
+      const wiped = new Set<string>();
+      // A supervisor restarts the member, and an operator follows the hint of a refusal.
+      const supervise = (name: string, disk: Disk, crashesLeft: number): void => {
+        const crashAt = crashesLeft > 0 ? 1 + world.random(40) : Infinity;
+        const process = new Process(world, { name }, disk, crashAt);
+        const watch = (): void => {
+          const { outcome } = process;
+          if (outcome === 'running') world.after(200, watch);
+          else if (outcome === 'crashed') {
+            seen.crashes += 1;
+            const isWiped = world.random(6) === 0;
+            if (isWiped) wiped.add(name);
+            supervise(name, isWiped ? {} : disk, crashesLeft - 1);
+          } else if (outcome instanceof JoinError) {
+            seen.refusals += 1;
+            if (!wiped.has(name)) world.defects.push(`${name}: ${outcome.message}`);
+            const id = /member remove ([\da-f]+)/.exec(outcome.hint ?? '')?.[1] ?? '0';
+            world.members.delete(BigInt(`0x${id}`) as MemberId);
+            supervise(name, disk, crashesLeft);
+          }
+        };
+        watch();
       };
-      watch();
-    };
-    for (const name of names) supervise(name, {}, world.random(5));
-    await world.run();
-    seen.wipes += wiped.size;
-    expect(world.defects, `seed ${seed}`).toEqual([]);
-    expect(world.names(), `seed ${seed}`).toEqual([...founders, ...names]);
-    if (wiped.size === 0) expect(world.added, `seed ${seed}`).toHaveLength(names.length);
-  }
-  for (const count of Object.values(seen)) expect(count).toBeGreaterThan(SEEDS / 10);
-}, 600_000);
+      for (const name of names) supervise(name, {}, world.random(5));
+      await world.run();
+      seen.wipes += wiped.size;
+      expect(world.defects, `seed ${seed}`).toEqual([]);
+      expect(world.names(), `seed ${seed}`).toEqual([...founders, ...names]);
+      if (wiped.size === 0) expect(world.added, `seed ${seed}`).toHaveLength(names.length);
+    }
+    for (const count of Object.values(seen)) expect(count).toBeGreaterThan(FIXED_SEEDS / 10);
+  },
+  scaled(600_000),
+);

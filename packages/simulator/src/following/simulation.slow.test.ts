@@ -2,6 +2,7 @@
  * Runs a few seeds of the following simulation, and checks that it finds its planted defects. `npm run sim -- --following` runs more.
  * Promise: mirrored
  */
+import { newSeeds } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { sumOfFollowingCounts } from './counts.js';
 import { followingDefects } from './defects.js';
@@ -14,12 +15,20 @@ it(
   async () => {
     let total = sumOfFollowingCounts();
     const isComplete = (): boolean => Object.values(total).every((count) => count > 0);
-    for (let seed = 1; seed <= 5 || (seed <= 60 && !isComplete()); seed++) {
+    for (let seed = 1; seed <= 60 && !isComplete(); seed++) {
       const { violation, counts } = await simulateFollowing(seed);
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       total = sumOfFollowingCounts(total, counts);
     }
     expect(Object.entries(total).filter(([, count]) => count === 0)).toEqual([]);
+  },
+  TEST_MS,
+);
+
+it.each(newSeeds(3))(
+  'follows exactly one history in seed %i',
+  async (seed) => {
+    expect((await simulateFollowing(seed)).violation?.message).toBeUndefined();
   },
   TEST_MS,
 );

@@ -2,18 +2,19 @@
  * Runs a few seeds of the quota simulation, and checks that it finds its planted defects. `npm run sim -- --quotas` runs more.
  * Promise: limited
  */
+import { fixedThenNewSeeds, scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { sumOfQuotaCounts } from './counts.js';
 import { quotaDefects } from './defects.js';
 import { simulateQuotas } from './simulation.js';
 
-const TEST_MS = 300_000;
+const TEST_MS = scaled(300_000);
 
 it(
   'counts what a recount finds and applies exactly the writes that fit, and every kind of fault and of refusal occurs',
   async () => {
     let total = sumOfQuotaCounts();
-    for (let seed = 1; seed <= 8; seed++) {
+    for (const seed of fixedThenNewSeeds(5, 8)) {
       const { violation, counts } = await simulateQuotas(seed);
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       total = sumOfQuotaCounts(total, counts);

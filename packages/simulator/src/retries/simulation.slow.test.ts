@@ -2,18 +2,19 @@
  * Runs a few seeds of the retry simulation, and checks that it finds its planted defects. `npm run sim -- --retries` runs more.
  * Promise: honest
  */
+import { fixedThenNewSeeds, scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { sumOfCounts } from './counts.js';
 import { retryDefects } from './defects.js';
 import { simulateRetries } from './simulation.js';
 
-const TEST_MS = 300_000;
+const TEST_MS = scaled(300_000);
 
 it(
   'applies no write twice, and every kind of fault and of refusal occurs',
   async () => {
     let total = sumOfCounts();
-    for (let seed = 1; seed <= 15; seed++) {
+    for (const seed of fixedThenNewSeeds(10, 15)) {
       const { violation, counts } = await simulateRetries(seed);
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       total = sumOfCounts(total, counts);

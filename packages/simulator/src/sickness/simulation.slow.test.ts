@@ -3,17 +3,22 @@
  * then adds ailments to its other faults. `npm run sim -- --sickness --count 1000` tries more seeds.
  * Promise: available
  */
+import { fixedThenNewSeeds, scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { simulate, Statistics } from '../index.js';
 
-const SEEDS = 12;
+const FIXED_SEEDS = 4;
 
-it(`clusters with sick members keep every promise in ${SEEDS} seeds`, async () => {
-  const total = new Statistics();
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    const { violation, lines, statistics } = await simulate(seed, { sickness: true });
-    expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
-    total.add(statistics);
-  }
-  expect(total.outbreaks).toBeGreaterThan(SEEDS);
-}, 600_000);
+it(
+  'clusters with sick members keep every promise',
+  async () => {
+    const total = new Statistics();
+    for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 12)) {
+      const { violation, lines, statistics } = await simulate(seed, { sickness: true });
+      expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    expect(total.outbreaks).toBeGreaterThan(FIXED_SEEDS);
+  },
+  scaled(600_000),
+);

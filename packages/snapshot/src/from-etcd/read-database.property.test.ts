@@ -1,5 +1,6 @@
 /** Goal: a full backup with any damage gives a store or a typed error, and the store is no larger than the backup allows. */
 import { BoltError, BoltWriter, MemoryFile } from '@kv/bolt';
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { MvccError } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { mutated, randomFrom, randomMessage, type Random } from '@kv/wire/testing';
@@ -15,7 +16,7 @@ import {
   ROW_BUCKETS,
 } from '../etcd-schema.js';
 
-const SEEDS = Number(process.env['KV_PARSER_SEEDS'] ?? '150');
+const SEEDS = fixedThenNewSeeds(40, 150);
 
 /** A sound file of bbolt. `change` may replace any value in it. */
 function database(change: (value: Uint8Array) => Uint8Array): Uint8Array {
@@ -59,7 +60,7 @@ it('damaged pages, and sound pages with damaged values', async () => {
   const valid = database((value) => value);
   expect(await check(valid, 'valid')).toBe(true);
   const outcomes = new Set<boolean>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const random = randomFrom(seed);
     outcomes.add(await check(mutated(random, valid), `pages of seed ${seed}`));
     outcomes.add(await check(database(sometimes(random)), `values of seed ${seed}`));

@@ -1,11 +1,12 @@
 /** Goal: every recipe keeps its promises through faults. Method: each runs in the world of `world.ts`, beside a model of what it promises. */
 import { KvError, type Cache, type Held, type Registration } from '@kv/client';
+import { scaled } from '@kv/harness/campaign';
 import { describe, expect, test } from 'vitest';
 import { counter } from './counter.js';
 import { delayedJobs } from './delayed-jobs.js';
 import { getMany } from './get-many.js';
 import { readWriteLock } from './read-write-lock.js';
-import { seeds, TTL_SECONDS, World, type AppProcess, type Model } from './world.js';
+import { TTL_SECONDS, World, type AppProcess, type Model } from './world.js';
 
 type Acquire = (process: AppProcess, name: string) => Promise<Held | undefined>;
 
@@ -326,5 +327,8 @@ const models: Readonly<Record<string, (world: World) => Model | Promise<Model>>>
 };
 
 describe.each(Object.entries(models))('%s follows its model', (_name, modelOf) => {
-  test.each(seeds)('seed %d', (seed) => World.run(seed, modelOf));
+  // Each model also asserts how much its seed has reached, so the seeds are fixed.
+  test.each(Array.from({ length: scaled(1) }, (_, n) => n + 1))('seed %d', (seed) =>
+    World.run(seed, modelOf),
+  );
 });

@@ -1,8 +1,6 @@
 /**
  * The world in which the models of the recipes run: application processes on a cluster of three members, and a seeded schedule of faults. Members and
  * processes crash, requests and responses get lost, history is compacted, and once the cluster is restored from an earlier snapshot.
- *
- * `KV_RECIPE_SEEDS=200 pnpm --filter @kv/testing test test/models` runs more seeds.
  */
 import { Client, KvError, type LeaseSession } from '@kv/client';
 import { StatusError, type Transport } from '@kv/client/transport';
@@ -11,10 +9,6 @@ import { createTestCluster, type ClusterSnapshot, type TestCluster } from '../..
 import { seeded } from '../outages.js';
 import { intercepted, restoreUnnoticed } from '../client-faults.js';
 
-export const seeds: readonly number[] = Array.from(
-  { length: Number(process.env['KV_RECIPE_SEEDS'] ?? 1) },
-  (_, n) => n + 1,
-);
 export const TTL_SECONDS = 5;
 
 const UNAVAILABLE = 14;

@@ -4,6 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { EngineName } from '@kv/engine';
+import { runSeed } from '@kv/harness/campaign';
 import { newFolder } from './directories.js';
 
 const run = promisify(execFile);
@@ -18,10 +19,9 @@ export async function misjudgedReads(
     const [preload, plan] = [join(folder, 'fail-reads.so'), join(folder, 'plan')];
     await run('cc', ['-shared', '-fPIC', '-o', preload, join(import.meta.dirname, 'fail-reads.c')]);
     writeFileSync(plan, new Int32Array(3));
-    const seed = Number(process.env['KV_RUN_SEED'] ?? 1);
     const args = [
       join(import.meta.dirname, 'failing-reads.mjs'),
-      JSON.stringify({ engine, seed, rounds }),
+      JSON.stringify({ engine, seed: runSeed, rounds }),
     ];
     const env = {
       ...process.env,
@@ -30,7 +30,7 @@ export async function misjudgedReads(
       FAILING_FOLDER: join(folder, 'stores'),
     };
     const { stdout } = await run(process.execPath, args, { env });
-    process.stdout.write(`${engine}, seed ${seed}: ${stdout}`);
+    process.stdout.write(`${engine}, seed ${runSeed}: ${stdout}`);
     const outcomes = Object.keys(JSON.parse(stdout) as object);
     if (!outcomes.some((outcome) => outcome.endsWith(': io')))
       throw new Error('no read has failed');

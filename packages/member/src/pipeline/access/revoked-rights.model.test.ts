@@ -2,10 +2,10 @@
  * Goal: a token whose rights were revoked is refused by every method and ends every open stream, on every member, whether that member
  * learns of the change from the log, from a snapshot or after a restart. Method: a seed chooses logins, streams and changes on three
  * members, one of which misses each change in some way; a model predicts which tokens and streams are still valid.
- * More seeds: `KV_REVOKE_SEEDS=100 pnpm --filter @kv/member test src/pipeline/access/revoked-rights`.
  * Promise: private
  */
 import { silentLogger, type Logger } from '@kv/base';
+import { newSeeds } from '@kv/harness/campaign';
 import {
   authService,
   kvService,
@@ -23,7 +23,6 @@ import { seededRandom } from '../../testing/memory-member.js';
 import { bytes, put, range } from '../../testing/requests.js';
 import { DECLARED_RPCS } from '../../member-services.js';
 
-const SEEDS = Number(process.env['KV_REVOKE_SEEDS'] ?? '1');
 const USERS = ['ann', 'bob'] as const;
 const WAYS = ['log', 'snapshot', 'restart', 'crash'] as const;
 const CHANGES = ['password', 'recreate', 'demote', 'unrelated'] as const;
@@ -154,7 +153,7 @@ async function openSession(
 const hasEvents = (watch: FakeStreamCall): boolean =>
   watch.take().some((response) => watchService.watch.response.decode(response).events.length > 0);
 
-const runs = Array.from({ length: SEEDS }, (_, n) => n + 1).flatMap((seed) => [
+const runs = newSeeds(1).flatMap((seed) => [
   { seed, tokens: 'simple' },
   { seed, tokens: 'signed' },
 ]);

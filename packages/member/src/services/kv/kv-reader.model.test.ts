@@ -1,8 +1,8 @@
 /**
  * Responses that are measured and sent in steps are byte for byte those of the simple encoding in memory. A second store executes each
  * request at once and gives the expected bytes. Writes, compactions and other reads come between the steps, and clients stall or leave.
- * SEED repeats a run, and RUNS sets the number of runs.
  */
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { MvccStore, runRangeQuery, valueOf } from '@kv/mvcc';
 import type { Key, KeyRange, LeaseId, RangeQuery, ReadView, Revision, WriteTxn } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
@@ -17,8 +17,8 @@ import { PartedCall } from '../../testing/parted-call.js';
 import { ReaderBench } from '../../testing/reader-bench.js';
 import { encodeResponse, responseSize, type FullOpOutcome } from './kv-encode.js';
 
-const firstSeed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-const runs = Number(process.env['RUNS'] ?? 3);
+/** The first seed has a budget that is small enough to force responses in parts. */
+const SEEDS = fixedThenNewSeeds(1, 3);
 const KEYS = 700;
 
 class Requests {
@@ -269,20 +269,19 @@ async function run(seed: number): Promise<{ whole: number; parted: number }> {
 }
 
 it(
-  `responses in steps equal those built in memory (SEED=${firstSeed})`,
+  'responses in steps equal those built in memory',
   async () => {
     let whole = 0;
     let parted = 0;
-    for (let seed = firstSeed; seed < firstSeed + runs; seed++) {
+    for (const seed of SEEDS) {
       const seen = await run(seed).catch((cause: unknown) => {
-        throw new Error(`failed with SEED=${seed} RUNS=1`, { cause });
+        throw new Error(`seed ${seed} fails`, { cause });
       });
       whole += seen.whole;
       parted += seen.parted;
     }
     expect(whole).toBeGreaterThan(0);
-    // Of any three seeds in a row, two have a budget that is small enough to force responses in parts.
-    if (runs >= 3) expect(parted).toBeGreaterThan(0);
+    expect(parted).toBeGreaterThan(0);
   },
-  Math.max(120_000, runs * 20_000),
+  Math.max(120_000, SEEDS.length * 20_000),
 );

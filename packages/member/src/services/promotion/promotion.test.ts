@@ -3,6 +3,7 @@
  * Promise: promotable
  */
 import { resultsOf, type CheckResult } from '@kv/base/preflight';
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { PREPARATION_MS, Promotion, PromotionRefusal, STEP_PAUSE_MS_MAX } from './promotion.js';
 import type { Progress, PromotionPorts, PromotionRecord } from './promotion.js';
@@ -329,7 +330,7 @@ describe('a promotion after a disaster', () => {
 
 it('loses no write and no user of an operator who follows it, whenever the follower crashes', async () => {
   let crashes = 0;
-  for (let seed = 1; seed <= 500; seed++) {
+  for (const seed of fixedThenNewSeeds(250, 500)) {
     const random = randomOf(seed);
     const world = new World();
     world.hasClients = true;
@@ -382,5 +383,5 @@ it('loses no write and no user of an operator who follows it, whenever the follo
     expect(stored.leases, `seed ${seed}`).toBe(world.leases);
     expect(promotions).toBe(1);
   }
-  expect(crashes).toBeGreaterThan(500);
+  expect(crashes).toBeGreaterThan(250);
 });

@@ -3,6 +3,7 @@
  * runs it. Method: record the requests to storage workers, and compare copies of the files with a store in memory.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { runSeed } from '@kv/harness/campaign';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { applyMixed, describeStore, switchCompression } from '../../../test/mixed-workload.js';
 import { bytes, copyDatabase, scratch } from '../../../test/scratch.js';
@@ -64,10 +65,8 @@ it('keeps a large checkpoint off the writer thread even while it is calm', async
   expect(await requestsFor(100)).toEqual(['close']);
 });
 
-const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-
-it(`loses nothing when the load changes during checkpoints (SEED=${seed})`, async () => {
-  const random = seededRandom(seed);
+it(`loses nothing when the load changes during checkpoints (KV_SEED=${runSeed})`, async () => {
+  const random = seededRandom(runSeed);
   // The short WAL makes some checkpoints pause the writes.
   const { backend, setBusy } = await openWithWriter({ logBytesMax: 100_000 });
   await using model = await MvccStore.open(new MemoryBackend());

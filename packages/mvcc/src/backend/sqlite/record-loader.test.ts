@@ -2,6 +2,7 @@
  * A bulk load produces a valid SQLite database. SQLite's integrity check verifies every page and pointer, the records
  * equal those written by INSERT, and deletions, vacuum and further inserts work afterwards.
  */
+import { scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { scratch } from '../../../test/scratch.js';
@@ -99,7 +100,7 @@ it('sizes around what fits into a leaf, and into the pages behind it, are all so
         ),
       ([pageBytes, sizes]) => expectSound(pageBytes, sizes),
     ),
-    { numRuns: 40, seed: 7 },
+    { numRuns: scaled(10, 40) },
   );
 });
 

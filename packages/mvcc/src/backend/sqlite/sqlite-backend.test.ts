@@ -12,6 +12,7 @@ import {
   copyFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import Database from 'better-sqlite3';
 import { describe, expect, it, vi } from 'vitest';
 import {
@@ -264,8 +265,7 @@ async function readAll(database: string): Promise<string> {
 
 describe('a flipped bit in the database', () => {
   it('gives an error or the right answer, never a wrong one', async () => {
-    const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-    console.log(`flipped bits: SEED=${seed}`);
+    console.log(`flipped bits: KV_SEED=${runSeed}`);
     const database = path();
     const store = await openStore(database);
     write(store, 1, 300);
@@ -274,10 +274,10 @@ describe('a flipped bit in the database', () => {
     const intact = readFileSync(database);
     const expected = await readAll(database);
     let refused = 0;
-    const flips = 250;
+    const flips = scaled(50, 250);
     for (let i = 0; i < flips; i++) {
       // Every second bit flip hits the first bytes of a page, where SQLite describes the page's structure.
-      const random = (seed + Math.imul(i + 1, 0x9e37_79b1)) >>> 0;
+      const random = (runSeed + Math.imul(i + 1, 0x9e37_79b1)) >>> 0;
       const page = random % (intact.length / 4096);
       const offset =
         i % 2 === 0 ? page * 4096 + ((random >>> 8) % 64) : (random >>> 3) % intact.length;

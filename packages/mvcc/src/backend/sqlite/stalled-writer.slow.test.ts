@@ -4,6 +4,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { runSeed } from '@kv/harness/campaign';
 import { RequestThread } from '@kv/threads';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { bytes, copyDatabase, scratch } from '../../../test/scratch.js';
@@ -66,10 +67,8 @@ function readAll(backend: SqliteBackend, at = 0, count = 1000): unknown {
   ];
 }
 
-const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
-
-it(`reads see every change, and a crash leaves a committed state (SEED=${seed})`, async () => {
-  let state = seed >>> 0;
+it(`reads see every change, and a crash leaves a committed state (KV_SEED=${runSeed})`, async () => {
+  let state = runSeed >>> 0;
   const random = (bound: number): number => {
     state = (Math.imul(state, 0x0019_660d) + 0x3c6e_f35f) >>> 0;
     return Math.floor((state / 2 ** 32) * bound);

@@ -2,6 +2,7 @@
  * Goal: JSON and messages map to each other as in etcd's gateway. Method: examples with the texts that etcd 3.7.1 answered; random
  * requests, whose bytes the generated codecs must read; random texts, which must be JSON exactly when `JSON.parse` says so.
  */
+import { scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { methodsByPath } from '@kv/proto';
@@ -232,8 +233,7 @@ describe('every message of the API', () => {
         expect(text + parts.end()).toBe(jsonOfMessage(table, bytes));
       }),
       {
-        seed: Number(process.env['KV_JSON_SEED'] ?? 1),
-        numRuns: Number(process.env['KV_JSON_RUNS'] ?? 300),
+        numRuns: scaled(60, 300),
       },
     );
   });

@@ -2,6 +2,7 @@
  * Goal: any input gives a message or a typed error, in work that is linear in its length and divided into steps. Method: seeded random
  * texts and the worst shapes that we know; work is counted as the characters that the cursor and the scanner look at.
  */
+import { scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { RpcError } from '@kv/rpc';
@@ -14,8 +15,7 @@ import { JsonScanner, JsonSyntaxError } from './scanner.js';
 import { JsonValueError, TextCursor } from './text-cursor.js';
 
 const RUNS = {
-  seed: Number(process.env['KV_JSON_SEED'] ?? 1),
-  numRuns: Number(process.env['KV_JSON_RUNS'] ?? 300),
+  numRuns: scaled(60, 300),
 };
 const TXN = messageTable('etcdserverpb.TxnRequest');
 
