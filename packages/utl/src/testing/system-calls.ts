@@ -2,7 +2,6 @@
  * Goal: as in `interruptions.slow.test.ts`, but for the real system calls, including those of SQLite, LevelDB and the log. Method: strace lists
  * the calls that an operation makes on its files. It then fails each of them in turn, and kills the process at each one that changes
  * something; a kill at any other call leaves the same state as a kill at the next change.
- * Promise: interruptible
  */
 import { fork, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +9,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { need, needs } from '@kv/harness';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { Answer } from './testing/directories.js';
+import type { Answer } from './directories.js';
 import {
   expectRecovery,
   prepare,
@@ -19,7 +18,7 @@ import {
   root,
   scenarios,
   type Scenario,
-} from './testing/scenarios.js';
+} from './scenarios.js';
 
 const trace = `${root}.trace`;
 const CHANGES = /^(mkdir|rename|unlink|rmdir|p?write|f?truncate|fallocate|f?chmod|l?chown|symlink)/;
@@ -33,14 +32,10 @@ interface Call {
 }
 
 let child: ChildProcess | undefined;
-afterAll(() => {
-  child?.kill('SIGKILL');
-  removeScenarios();
-});
 
 async function readyChild(): Promise<ChildProcess> {
   if (child !== undefined) return child;
-  child = fork(new URL('testing/run-on-request.mjs', import.meta.url), {
+  child = fork(new URL('run-on-request.mjs', import.meta.url), {
     execArgv: [],
     env: {
       ...process.env,
@@ -118,36 +113,53 @@ async function listCalls(scenario: Scenario): Promise<readonly Call[]> {
   return [...calls.values()];
 }
 
-describe.each(scenarios)('$name', needs(need.linux(), need.programs('strace')), (scenario) => {
-  it(
-    'survives a failure of each system call, and a kill at each',
-    { timeout: 3_600_000 },
-    async () => {
-      await prepare(scenario);
-      // The commit comes first, so that a run that is cut short has covered what matters most.
-      const calls = (await listCalls(scenario)).toReversed();
-      const tally = { calls: calls.length, errors: 0, kills: 0, missed: 0 };
-      const problems: string[] = [];
-      for (const [index, { name, path, count, isChange }] of calls.entries()) {
-        if (index % 50 === 0)
-          process.stdout.write(`${scenario.name}: ${index} of ${calls.length}\n`);
-        const error = isChange && /write|mkdir|open/.test(name) ? 'error=ENOSPC' : 'error=EIO';
-        for (const fault of isChange ? [error, 'signal=KILL'] : [error]) {
-          const inject = `inject=${name}:${fault}:when=${count}`;
-          const answer = await traced(scenario, ['-P', path, '-e', `trace=${name}`, '-e', inject]);
-          if (answer !== undefined && !readFileSync(trace, 'utf8').includes('INJECTED'))
-            tally.missed += 1;
-          else tally[fault === error ? 'errors' : 'kills'] += 1;
-          const first = answer ?? { code: 137, stdout: '', stderr: '' };
-          await expectRecovery(scenario, first, answer !== undefined).catch((problem: unknown) => {
-            problems.push(`${inject} on ${path}: ${String(problem)}`);
-            process.stdout.write(`${problems.at(-1) ?? ''}\n`);
-          });
+/** Defines the tests of the scenarios with these commands. Each scenario takes many minutes, so several files share them out. */
+export function describeSystemCalls(...commands: readonly string[]): void {
+  afterAll(() => {
+    child?.kill('SIGKILL');
+    removeScenarios();
+  });
+  const chosen = scenarios.filter(({ name }) => commands.some((word) => name.startsWith(word)));
+  describe.each(chosen)('$name', needs(need.linux(), need.programs('strace')), (scenario) => {
+    it(
+      'survives a failure of each system call, and a kill at each',
+      { timeout: 3_600_000 },
+      async () => {
+        await prepare(scenario);
+        // The commit comes first, so that a run that is cut short has covered what matters most.
+        const calls = (await listCalls(scenario)).toReversed();
+        const tally = { calls: calls.length, errors: 0, kills: 0, missed: 0 };
+        const problems: string[] = [];
+        for (const [index, { name, path, count, isChange }] of calls.entries()) {
+          if (index % 50 === 0)
+            process.stdout.write(`${scenario.name}: ${index} of ${calls.length}\n`);
+          const error = isChange && /write|mkdir|open/.test(name) ? 'error=ENOSPC' : 'error=EIO';
+          for (const fault of isChange ? [error, 'signal=KILL'] : [error]) {
+            const inject = `inject=${name}:${fault}:when=${count}`;
+            const answer = await traced(scenario, [
+              '-P',
+              path,
+              '-e',
+              `trace=${name}`,
+              '-e',
+              inject,
+            ]);
+            if (answer !== undefined && !readFileSync(trace, 'utf8').includes('INJECTED'))
+              tally.missed += 1;
+            else tally[fault === error ? 'errors' : 'kills'] += 1;
+            const first = answer ?? { code: 137, stdout: '', stderr: '' };
+            await expectRecovery(scenario, first, answer !== undefined).catch(
+              (problem: unknown) => {
+                problems.push(`${inject} on ${path}: ${String(problem)}`);
+                process.stdout.write(`${problems.at(-1) ?? ''}\n`);
+              },
+            );
+          }
         }
-      }
-      process.stdout.write(`${scenario.name}: ${JSON.stringify(tally)}\n`);
-      expect(problems).toEqual([]);
-      expect(tally.missed).toBeLessThan(calls.length / 10);
-    },
-  );
-});
+        process.stdout.write(`${scenario.name}: ${JSON.stringify(tally)}\n`);
+        expect(problems).toEqual([]);
+        expect(tally.missed).toBeLessThan(calls.length / 10);
+      },
+    );
+  });
+}
