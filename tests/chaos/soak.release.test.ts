@@ -1,8 +1,8 @@
 /**
  * A long run under faults and continuous compaction. Goal: memory, open files and latency do not grow, and every
- * guarantee holds. From `KV_EFFORT=10` on, it runs for that many minutes: `KV_EFFORT=20 npm test -- tests/chaos/soak`.
+ * guarantee holds. It runs for ten minutes, or for as many as `KV_EFFORT` says if that is more.
  */
-import { Cluster, need, needs } from '@kv/harness';
+import { Cluster } from '@kv/harness';
 import { effort, runSeed } from '@kv/harness/campaign';
 import { expect, test } from 'vitest';
 import { violationsOf } from './check.js';
@@ -14,7 +14,7 @@ import { Sampler } from './resources.js';
 import { Truth } from './truth.js';
 import { startWatcher } from './watchers.js';
 
-const minutes = effort;
+const minutes = Math.max(10, effort);
 const SAMPLE_MS = 5_000;
 /**
  * A measurement in the last third of the run may exceed that in the middle third by this factor, which allows for the
@@ -29,48 +29,44 @@ const LATENCY_NOISE_MS = 5;
  */
 const compaction = ['--auto-compaction-mode=periodic', '--auto-compaction-retention=1m'];
 
-test(
-  'nothing grows, and nothing breaks',
-  { ...needs(need.that(effort >= 10, 'KV_EFFORT is below 10')), timeout: (minutes + 5) * 60_000 },
-  async () => {
-    const random = new Random(runSeed);
-    const history = new History();
-    await using cluster = await Cluster.start({
-      args: ['--storage-engine=sqlite', ...compaction],
-      hasNetworkFaults: true,
-      warmsUp: true,
-    });
-    const endpoints = cluster.members.map(({ endpoint }) => endpoint);
-    await using watcher = await startWatcher('first', endpoints, history);
-    const sampler = new Sampler(cluster, history);
-    const sampling = setInterval(() => {
-      sampler.take();
-    }, SAMPLE_MS);
-    const faults = await runUnderFaults(cluster, history, random, minutes * 60_000);
-    clearInterval(sampling);
-    await watcher.sees(await settle(cluster));
+test('nothing grows, and nothing breaks', { timeout: (minutes + 5) * 60_000 }, async () => {
+  const random = new Random(runSeed);
+  const history = new History();
+  await using cluster = await Cluster.start({
+    args: ['--storage-engine=sqlite', ...compaction],
+    hasNetworkFaults: true,
+    warmsUp: true,
+  });
+  const endpoints = cluster.members.map(({ endpoint }) => endpoint);
+  await using watcher = await startWatcher('first', endpoints, history);
+  const sampler = new Sampler(cluster, history);
+  const sampling = setInterval(() => {
+    sampler.take();
+  }, SAMPLE_MS);
+  const faults = await runUnderFaults(cluster, history, random, minutes * 60_000);
+  clearInterval(sampling);
+  await watcher.sees(await settle(cluster));
 
-    const resident = sampler.trend('residentMib');
-    const descriptors = sampler.trend('descriptors');
-    const latency = sampler.trend('medianMs');
-    const figures = { resident, descriptors, latency, p99: sampler.trend('p99Ms') };
-    const answers = sampler.trend('answers');
-    console.log(
-      JSON.stringify({
-        seed: runSeed,
-        minutes,
-        faults: Object.fromEntries(faults),
-        ...figures,
-        answers,
-      }),
-    );
-    const truth = new Truth(history.watchers.get('first') ?? []);
-    // Leases may still be running at this point. The chaos test checks that they expire.
-    expect(violationsOf(history, truth).filter((text) => !text.includes('never expired'))).toEqual(
-      [],
-    );
-    expect(resident.end).toBeLessThan(resident.middle * GROWTH_MAX);
-    expect(descriptors.end).toBeLessThan(descriptors.middle * GROWTH_MAX + DESCRIPTORS_NOISE);
-    expect(latency.end).toBeLessThan(latency.middle * GROWTH_MAX + LATENCY_NOISE_MS);
-  },
-);
+  const resident = sampler.trend('residentMib');
+  const descriptors = sampler.trend('descriptors');
+  const latency = sampler.trend('medianMs');
+  const figures = { resident, descriptors, latency, p99: sampler.trend('p99Ms') };
+  const answers = sampler.trend('answers');
+  console.log(
+    JSON.stringify({
+      seed: runSeed,
+      minutes,
+      faults: Object.fromEntries(faults),
+      ...figures,
+      answers,
+    }),
+  );
+  const truth = new Truth(history.watchers.get('first') ?? []);
+  // Leases may still be running at this point. The chaos test checks that they expire.
+  expect(violationsOf(history, truth).filter((text) => !text.includes('never expired'))).toEqual(
+    [],
+  );
+  expect(resident.end).toBeLessThan(resident.middle * GROWTH_MAX);
+  expect(descriptors.end).toBeLessThan(descriptors.middle * GROWTH_MAX + DESCRIPTORS_NOISE);
+  expect(latency.end).toBeLessThan(latency.middle * GROWTH_MAX + LATENCY_NOISE_MS);
+});
