@@ -25,6 +25,25 @@ it('every package has the tasks of turbo, and the shared configuration of vitest
   }
 });
 
+it.each([
+  ['DAEMON|DaemonProcess', '@kv/etcd'],
+  ['KVCTL', '@kv/etcdctl'],
+  ['KVUTL', '@kv/etcdutl'],
+])('a package whose tests start %s tells turbo that they depend on %s', (names, program) => {
+  const starts = new RegExp(`import \\{[^}]*\\b(${names})\\b[^}]*\\} from '@kv/harness'`);
+  const read = (path: string): string =>
+    files.has(path) ? readFileSync(join(root, path), 'utf8') : '';
+  const silent = packageDirs(root).filter(
+    (dir) =>
+      !read(`${dir}/package.json`).includes(`"${program}"`) &&
+      !read(`${dir}/turbo.json`).includes(`"${program}#build"`) &&
+      [...files].some(
+        (path) => path.startsWith(`${dir}/`) && path.endsWith('.ts') && starts.test(read(path)),
+      ),
+  );
+  expect(silent).toEqual([]);
+});
+
 it('the commands that may run in a fresh clone import no dependency', () => {
   const entries = [
     'workspace',
