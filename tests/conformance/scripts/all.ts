@@ -1,6 +1,7 @@
 /**
  * The list of conformance scripts that run against both our daemon and the test cluster.
  */
+import { newSeeds } from '@kv/harness/campaign';
 import type { Script } from '../script.js';
 import { kvScripts } from './kv.js';
 import { leaseScripts } from './lease.js';
