@@ -1,7 +1,7 @@
 /**
  * Goal: when the leader's process exits, the survivors replace it without waiting for an election timeout. Method: send a put to a survivor
  * every few milliseconds, and stop the leader. The logs must show that the leader handed over or that a survivor noticed the closed port.
- * The pause between two acknowledgements is only printed; `member.failover.test.ts` bounds it on a simulated clock.
+ * The pause between two acknowledgements is only printed; `member.failover.slow.test.ts` bounds it on a simulated clock.
  * Promise: available
  */
 import { Cluster, type Member } from '@kv/harness';
