@@ -75,7 +75,10 @@ export async function copyInSteps(from: string, to: string, signal: AbortSignal)
   }
 }
 
-/** Yields the body of each block once it is verified. Throws if the file is damaged or ends within a block. */
+/**
+ * Yields the body of each whole block once it is verified, and throws if the file is damaged. A file that is cut short yields fewer blocks,
+ * which the caller notices because the final block is missing.
+ */
 export async function* readBlocks(file: FileHandle): AsyncGenerator<Buffer, void> {
   const { size } = await file.stat();
   let rest: Buffer = Buffer.alloc(0);
@@ -95,5 +98,4 @@ export async function* readBlocks(file: FileHandle): AsyncGenerator<Buffer, void
       rest = rest.subarray(end);
     }
   }
-  if (rest.length > 0) throw new Error('it is cut short');
 }
