@@ -210,6 +210,15 @@ describe('rows', () => {
   });
 });
 
+it('forgets the users and roles that a loaded snapshot lacks', () => {
+  const [state] = open(...some, grant('r', 2, 'a', ''), giveRole('u', 'r'));
+  const mayWrite = (): boolean => state.may('u', 'write', { type: 'single', key: 'a' as Key });
+  expect(mayWrite()).toBe(true);
+  const [, snapshot] = open(...root);
+  state.load(snapshot.bucket);
+  expect([state.userNames(), state.roleNames(), mayWrite()]).toEqual([['root'], [], false]);
+});
+
 it('answers at once with 10,000 users and 1,000 roles, and names come in the order of their bytes', () => {
   const [state, rows] = open();
   const run = (operation: AuthOperation): void => {

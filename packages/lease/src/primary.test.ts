@@ -299,6 +299,36 @@ describe('time to live and list', () => {
   });
 });
 
+describe('remaining times', () => {
+  test('the leader reports the milliseconds left of each lease, and 0 for an expired one', () => {
+    const member = leader();
+    grantAt(member, 1, 2, 0);
+    grantAt(member, 2, 10, 0);
+    expect([...member.primary.remainingMs(2_500)]).toEqual([
+      [1n, 0],
+      [2n, 7_500],
+    ]);
+    member.primary.demote();
+    expect(member.primary.remainingMs(2_500).size).toBe(0);
+  });
+
+  test('shorten brings an expiry forward, never delays one, and ignores an unknown lease', () => {
+    const member = leader();
+    grantAt(member, 1, 10, 0);
+    grantAt(member, 2, 10, 0);
+    const remainingMs = new Map([
+      [id(3), 0],
+      [id(1), 3_000],
+      [id(2), 60_000],
+    ]);
+    member.primary.shorten(remainingMs, 1_000);
+    expect(member.primary.due(3_999)).toEqual([]);
+    expect(member.primary.due(4_000)).toEqual([1n]);
+    expect(member.primary.renew(id(1), 4_000)).toEqual({ type: 'expired' });
+    expect(member.primary.due(10_000)).toEqual([2n]);
+  });
+});
+
 describe('checkpoints', () => {
   const options = { checkpoints: true, checkpointIntervalMs: 300_000 };
 

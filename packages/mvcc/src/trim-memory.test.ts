@@ -2,7 +2,7 @@
  * Goal: the caches and the writer thread go when the load is over, and trimming at any moment changes no content. Method: the threads that a
  * backend starts and stops are recorded, and a seeded workload is compared with a store in memory.
  */
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { applyMixed, describeStore, switchCompression } from '../test/mixed-workload.js';
 import { key, NO_LEASE, request, scratch } from '../test/scratch.js';
 import { seededRandom } from '../test/seeded-random.js';
@@ -72,6 +72,28 @@ it('stops the writer thread of a calm store, starts another under load, and lose
   await store.close();
   await using reopened = await MvccStore.open(await SqliteBackend.open(path), { verify: true });
   expect(describeStore(reopened)).toEqual(describeStore(model));
+});
+
+it('keeps the writer thread if the load returns before the thread could stop', async () => {
+  vi.spyOn(WriteLoad.prototype, 'committed').mockReturnValue(true);
+  vi.spyOn(WriteLoad.prototype, 'isCalm').mockReturnValue(true);
+  const begins = vi.spyOn(WriterHost.prototype, 'begin');
+  const closes = vi.spyOn(WriterHost.prototype, 'close');
+  const backend = await SqliteBackend.open(folder.path(), { threadBytesMin: 0 });
+  onTestFinished(() => backend.close());
+  backend.begin();
+  backend.rollback();
+  await (begins.mock.contexts.at(-1) as WriterHost).started;
+
+  // The store is found calm, but the open transaction keeps the thread from stopping. Its commit then finds the store busy.
+  backend.begin();
+  backend.appendRecord(1, Uint8Array.of(1), Uint8Array.of(2));
+  backend.trimMemory();
+  backend.commit();
+  await backend.checkpoint();
+  backend.begin();
+  backend.rollback();
+  expect(closes).not.toHaveBeenCalled();
 });
 
 it('reuses the shared memory of a transaction that never reaches the writer thread', async () => {

@@ -297,6 +297,19 @@ describe('records that cannot be', () => {
 });
 
 describe('readLog', () => {
+  it('reports how many bytes of data the abridged entries lack', async () => {
+    const stored = [10, 20, 40, 80].map((size, i) => entry(i + 1, 1, new Uint8Array(size)));
+    const disk = await written((wal) => {
+      wal.append({ entries: stored, hardState: state(1, 4) });
+    });
+    const recovered = readLog(DIRECTORY, {
+      fileSystem: disk,
+      abridge: { appliedIndex: 3, bytesMax: 0, isNeeded: ({ index }) => index === 2 },
+    });
+    expect(recovered.entries.map(({ data }) => data.length)).toEqual([0, 20, 0, 80]);
+    expect(recovered.abridged).toEqual({ index: 3, bytes: 50 });
+  });
+
   it('reads what open would recover, and changes nothing', async () => {
     const disk = await written((wal) => {
       wal.append({ entries: entries(1, 3), hardState: state(1, 2) });

@@ -56,6 +56,13 @@ it("accepts a lower term after a leader's snapshot has replaced the log", async 
   expect(recovered.entries).toEqual([entry(5, 2)]);
 });
 
+it('names a file system that lacks its methods', async () => {
+  const fileSystem = {} as never;
+  const message = /options\.fileSystem.* must /;
+  await expect(Wal.create(DIRECTORY, METADATA, { fileSystem })).rejects.toThrow(message);
+  await expect(Wal.open(DIRECTORY, { fileSystem })).rejects.toThrow(message);
+});
+
 it('lets the application reuse the buffer of the metadata', async () => {
   const fileSystem = makeDisk();
   const metadata = Buffer.from(METADATA);

@@ -68,6 +68,14 @@ describe('on this machine', () => {
     expect(statSync(directory).mode & 0o777).toBe(0o700);
   });
 
+  it('opening a log removes the segment that a crash left unfinished', async () => {
+    const directory = join(root, 'wal');
+    await (await Wal.create(directory, METADATA)).close();
+    writeFileSync(join(directory, '0.tmp'), 'x');
+    await (await Wal.open(directory)).wal.close();
+    expect(readdirSync(directory)).toEqual(['0000000000000000-0000000000000000.wal']);
+  });
+
   it('a directory that cannot be made, or is a file, is a WalError that names it', async () => {
     writeFileSync(join(root, 'file'), 'x');
     for (const directory of [join(root, 'file'), join(root, 'file', 'wal')]) {

@@ -96,6 +96,13 @@ describe('fragments', () => {
     );
   });
 
+  test('begin only when the whole response reaches the bound', () => {
+    const batch = new EventBatch([event('put', bytes(9)), event('put', bytes(9))], undefined);
+    const responseBytes = 10 + batch.encodedBytes;
+    expect(batch.fragments(responseBytes + 1, 10)).toHaveLength(1);
+    expect(batch.fragments(responseBytes, 10)).toHaveLength(2);
+  });
+
   test('previous pairs stay with their events', () => {
     const events = [1, 2, 3].map((n) => event('put', bytes(n)));
     const previous = [kv(bytes(4)), undefined, kv(bytes(6))];

@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { TestStore, key, rev } from '../test/store.js';
 import { AUTO_WATCH_ID, WatchError, WatchHub, watchId } from './index.js';
 import type { EventBatch, WatchHubOptions, WatchResponse, WatchStream } from './index.js';
+import { EVENT_BYTES, RESPONSE_BYTES, type StreamMemory } from './stream-memory.js';
 
 function world(
   options: Partial<WatchHubOptions> = {},
@@ -159,6 +160,24 @@ describe('memory', () => {
     takeAll(stream);
     while (hub.runCatchUp());
     expect(batches(stream)).toHaveLength(1);
+  });
+
+  test('the owner is charged for each waiting response and event until it is taken', () => {
+    const { store, hub } = world();
+    let heldBytes = 0;
+    const memory: StreamMemory = {
+      reserve: () => true,
+      release: () => undefined,
+      hold: (bytes) => (heldBytes = bytes),
+      admits: () => true,
+    };
+    const stream = hub.openStream({ onReady: () => undefined, memory });
+    stream.create({ ...now, range: { type: 'all' } });
+    takeAll(stream);
+    put(store, hub, 'a', 'b', 'c');
+    expect(heldBytes).toBe(stream.pendingBytes + RESPONSE_BYTES + 3 * EVENT_BYTES);
+    takeAll(stream);
+    expect(heldBytes).toBe(0);
   });
 
   test('100,000 watches come and go, and nothing is left', () => {

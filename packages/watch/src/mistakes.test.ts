@@ -37,6 +37,15 @@ it('signals the streams when onCatchUpNeeded throws, and asks for the catch-up a
   expect(onCatchUpNeeded).toHaveBeenCalledTimes(2);
 });
 
+it('refuses an event whose pair is not encoded, and accepts the corrected revision', () => {
+  const hub = new WatchHub(optionsOf());
+  const events = store.write({ type: 'put', key: 'a' });
+  const wrong = events.map((event) => ({ ...event, kv: { ...event.kv, encoded: 'a' as never } }));
+  expect(() => hub.notify(store.revision, wrong)).toThrow('event.kv.encoded must be a Uint8Array');
+  hub.notify(store.revision, events);
+  expect(hub.revision).toBe(store.revision);
+});
+
 it.each([
   [2 ** 63, 'created'],
   [-(2 ** 63), 'refused'],

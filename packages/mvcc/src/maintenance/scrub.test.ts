@@ -33,6 +33,20 @@ it.each(damageKinds.filter((kind) => !UNSEEN.includes(kind)))('finds %s', async 
   }
 });
 
+// SQLite stores a type with each value, so one flipped bit can turn a blob into NULL or a number.
+it.each(['key', 'value'])('finds a row whose %s is no longer a blob', async (column) => {
+  const backend = new MemoryBackend();
+  const store = await MvccStore.open(backend);
+  fillStore(store);
+  const scanRows = backend.scanRows.bind(backend);
+  vi.spyOn(backend, 'scanRows').mockImplementation((...query) =>
+    scanRows(...query).map((row) => ({ ...row, [column]: null })),
+  );
+  expect(() => {
+    finish(store.scrub());
+  }).toThrow(expect.objectContaining({ code: 'corrupt' }));
+});
+
 it('finds nothing in a store that is written and compacted between its slices', async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const random = seededRandom(seed);

@@ -5,6 +5,7 @@
 import { expect, it } from 'vitest';
 import { key, NO_LEASE, request, rev } from '../../test/scratch.js';
 import { seededRandom } from '../../test/seeded-random.js';
+import { PAIR_OVERHEAD_BYTES } from './pair-run.js';
 import { RangeReader } from './range-reader.js';
 import { MvccStore } from '../store.js';
 import { MemoryBackend } from '../testing/memory-backend.js';
@@ -69,6 +70,27 @@ it.each([10, 3000, 20_000])('reads ranges of values of up to %i bytes', async (v
     while (!reader.done) pairs.push(...reader.next(new WorkMeter(stepUs), 100_000));
     expect(pairs.map((kv) => [Number(kv.key), kv.modRevision])).toEqual(expected);
   }
+});
+
+it.each([
+  ['a plain range', {}, undefined],
+  ['a range whose filter leaves one pair', { minModRevision: 101 }, 1],
+  ['a count', { countOnly: true }, 0],
+])('decides by the size of the result whether to keep %s', async (_, options, keptCount) => {
+  const store = await MvccStore.open(new MemoryBackend());
+  for (let n = 0; n < 100; n++) store.write((changes) => changes.put(name(n), Uint8Array.of(n)));
+  const reader = new RangeReader(
+    store.fixView(),
+    { ...PLAIN, range: { type: 'all' }, limit: 0, ...options },
+    {
+      reserve: () => true,
+      keep: () => true,
+      drop: () => undefined,
+      keptBytesMax: 10 * PAIR_OVERHEAD_BYTES,
+    },
+  );
+  expect(reader.measure(new WorkMeter(Infinity)).next()).toEqual({ done: true, value: true });
+  expect(reader.keptPairs?.length).toBe(keptCount);
 });
 
 it.each(['mod', 'value'] as const)(
