@@ -39,9 +39,13 @@ it.each([
   ['reach hardState.commit', { entries: [entry(1, 2)] }],
 ])('refuses a whole batch with "%s"', async (message, batch) => {
   const stored = { entries: entries(1, 3, 2), hardState: state(2, 2) };
-  const disk = await written((wal) => wal.append(stored));
+  const disk = await written((wal) => {
+    wal.append(stored);
+  });
   const { wal } = await open(disk);
-  expect(() => wal.append(batch)).toThrow(message);
+  expect(() => {
+    wal.append(batch);
+  }).toThrow(message);
   await wal.close();
   expect((await open(disk)).recovered).toMatchObject(stored);
 });
@@ -108,7 +112,9 @@ it.each([1, 2, 3, 4])('opens whole after the mistakes of seed %i', async (seed) 
       }),
     saveSnapshot: (maybe) =>
       wal.saveSnapshot({ ...snapshot(0, 0), confState: maybe('confState', snapshot(0).confState) }),
-    release: (maybe) => wal.release(maybe('before', wal.lastIndex)),
+    release: (maybe) => {
+      wal.release(maybe('before', wal.lastIndex));
+    },
     purge: (maybe) => wal.purge(maybe('segmentsMax', 1)),
     readLog: (maybe) =>
       readLog(maybe('directory', DIRECTORY), {
@@ -123,8 +129,12 @@ it.each([1, 2, 3, 4])('opens whole after the mistakes of seed %i', async (seed) 
         disk,
       ),
     purgeSnapshots: (maybe) => purgeSnapshots('/data/member', maybe('keep', 2), disk),
-    appendInMemory: (maybe) => log.append(maybe('entr', [entry(log.lastIndex() + 1)])),
-    compact: (maybe) => log.compact(maybe('index', toIndex(1))),
+    appendInMemory: (maybe) => {
+      log.append(maybe('entr', [entry(log.lastIndex() + 1)]));
+    },
+    compact: (maybe) => {
+      log.compact(maybe('index', toIndex(1)));
+    },
   });
   expect(neverWorked).toEqual(['createAgain']);
   await reopen();

@@ -80,10 +80,16 @@ it.each([1, 2, 3, 4])('delivers every event once after the mistakes of seed %i',
       ),
     cancel: (maybe) => stream.cancel(maybe('id', anyId())),
     revoke: (maybe) => stream.revoke(maybe('id', anyId()), maybe('reason', 'denied')),
-    revokeWhere: (maybe) => stream.revokeWhere(maybe('reasonFor', () => undefined)),
-    requestProgress: () => stream.requestProgress(),
+    revokeWhere: (maybe) => {
+      stream.revokeWhere(maybe('reasonFor', () => undefined));
+    },
+    requestProgress: () => {
+      stream.requestProgress();
+    },
     take: () => stream.take(),
-    close: () => stream.close(),
+    close: () => {
+      stream.close();
+    },
     runCatchUp: () => hub.runCatchUp(),
   });
   expect(neverWorked).toEqual(['notifyAgain', 'notifyAhead']);

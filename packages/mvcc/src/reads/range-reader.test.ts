@@ -78,7 +78,10 @@ it.each([
   ['a count', { countOnly: true }, 0],
 ])('decides by the size of the result whether to keep %s', async (_, options, keptCount) => {
   const store = await MvccStore.open(new MemoryBackend());
-  for (let n = 0; n < 100; n++) store.write((changes) => changes.put(name(n), Uint8Array.of(n)));
+  for (let n = 0; n < 100; n++)
+    store.write((changes) => {
+      changes.put(name(n), Uint8Array.of(n));
+    });
   const reader = new RangeReader(
     store.fixView(),
     { ...PLAIN, range: { type: 'all' }, limit: 0, ...options },
