@@ -32,11 +32,8 @@ export function linkLoader(root, arch) {
   }
 }
 
-/**
- * Unpacks them into `root`, an empty folder, and returns the packages' names and versions; `work` is a folder for what is only needed
- * meanwhile.
- */
-export function unpackLibraries(root, work, arch) {
+/** Returns a function that runs apt-get with fresh lists in the folder `work`, and the folder to which it downloads. */
+export function privateApt(work, arch) {
   const debs = join(work, 'debs');
   for (const folder of ['lists/partial', 'cache/archives/partial', 'debs']) {
     mkdirSync(join(work, folder), { recursive: true });
@@ -53,6 +50,15 @@ export function unpackLibraries(root, work, arch) {
   const options = Object.entries(settings).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
   const apt = (...args) => run('apt-get', ['-qq', ...options, ...args], { cwd: debs });
   apt('update');
+  return { apt, debs };
+}
+
+/**
+ * Unpacks them into `root`, an empty folder, and returns the packages' names and versions; `work` is a folder for what is only needed
+ * meanwhile.
+ */
+export function unpackLibraries(root, work, arch) {
+  const { apt, debs } = privateApt(work, arch);
   apt('download', ...libraries, flock.name);
   // The licence of the compiler's libraries is in a package of its own, whose name has a version.
   const [gcc] = readdirSync(debs).filter((name) => name.startsWith('libgcc-s1_'));

@@ -116,7 +116,7 @@ export class Cluster {
   /** Stops the writer and the pods. The volumes stay, to be looked at after a failure. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const pod of (await this.uids('pods')).keys()) {
-      await this.rig.kubelet.hold(this.namespace, pod);
+      await this.rig.hold(this.namespace, pod);
     }
     await this.writer.stop();
     await this.kubectl('delete', 'statefulsets,jobs', '--all', '--wait=false');

@@ -1,12 +1,13 @@
 /** Runs the chart's scenarios on the rig. It prints one line for each, and exits with 1 if one has failed. */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
-import { releaseFolder, ROOT, succeed } from '@kv/harness';
+import { releaseFolder, ROOT } from '@kv/harness';
 import { applyOverRelease } from './manifest.js';
 import { Release, TAGS, type Setting } from './release.js';
 import { restoreFromBucket, restoreFromClaim } from './restores.js';
+import { packChart } from './rig/helm.js';
 import { packImage, unpackImage, withDaemonOf, type Image } from './rig/images.js';
 import { Rig } from './rig/rig.js';
 import { enterSandbox, isInSandbox } from './rig/sandbox.js';
@@ -72,9 +73,7 @@ async function pack(options: Options): Promise<readonly string[]> {
   process.on('exit', () => {
     rmSync(folder, { recursive: true, force: true });
   });
-  const flags = ['--only=chart', `--out=${folder}`];
-  await succeed(join(ROOT, 'scripts/package/main.mjs'), flags, { timeoutMs: 3_600_000 });
-  const args = [`--chart=${join(folder, readdirSync(folder)[0] ?? '')}`];
+  const args = [`--chart=${await packChart(folder)}`];
   if (options.image === undefined) args.push(`--image=${await packImage(ROOT, newFolder(folder))}`);
   if (!options.scenarios.includes('manifest')) return args;
   return [...args, `--released=${releaseFolder()}`];

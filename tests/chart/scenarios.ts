@@ -60,7 +60,7 @@ async function deleteAllPods(release: Release): Promise<void> {
 async function loseFirstVolume(release: Release): Promise<void> {
   const { rig, namespace, writer } = release;
   await release.untilRepairable();
-  const resumes = await Promise.all([1, 2].map((n) => rig.kubelet.hold(namespace, release.pod(n))));
+  const resumes = await Promise.all([1, 2].map((n) => rig.hold(namespace, release.pod(n))));
   await release.loseVolume(0);
   const isWaiting = async (): Promise<boolean> => {
     const address = rig.kubelet.addresses(namespace).get(release.pod(0));
@@ -132,7 +132,7 @@ async function loseQuorum(release: Release): Promise<void> {
   // The survivor need not have the very last writes, so only a pause lets it hold every acknowledged one.
   await writer.stop();
   await writer.verify();
-  const resumes = await Promise.all([0, 2].map((n) => rig.kubelet.hold(namespace, release.pod(n))));
+  const resumes = await Promise.all([0, 2].map((n) => rig.hold(namespace, release.pod(n))));
   await Promise.all([0, 2].map((number) => release.replaceVolume(number)));
   for (const resume of resumes) resume();
   await rig.until('no pod is ready', async () => {

@@ -13,4 +13,5 @@ export {
   type MemberSetup,
   storeAccessOf,
 } from './production-cluster.js';
-export { kubernetesProgram, needApiServer, needControlPlane } from './programs.js';
+export { kubernetesProgram, needApiServer, needControlPlane, needKubelet } from './programs.js';
+export { Service } from './services.js';

@@ -10,7 +10,7 @@ const PROGRAMS = [
   'kube-scheduler',
   'kubectl',
 ] as const;
-type KubernetesProgram = (typeof PROGRAMS)[number];
+type KubernetesProgram = (typeof PROGRAMS)[number] | 'kubelet';
 
 function find(name: KubernetesProgram): string | undefined {
   const path = process.env['PATH'] ?? '';
@@ -28,6 +28,8 @@ export const needControlPlane = (): SkipReason => needAll(PROGRAMS);
 
 /** The need of a test that starts only a `KubeApiServer`. */
 export const needApiServer = (): SkipReason => needAll(['kube-apiserver', 'kubectl']);
+
+export const needKubelet = (): SkipReason => needAll(['kubelet']);
 
 export function kubernetesProgram(name: KubernetesProgram): string {
   const file = find(name);

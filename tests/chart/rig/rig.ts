@@ -1,4 +1,5 @@
 /** A Kubernetes cluster in which pods really run: the real API server, controllers and scheduler, and a stand-in for the kubelets. */
+import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,10 +8,11 @@ import { Member, need, type SkipReason } from '@kv/harness';
 import { ControlPlane, needControlPlane, type KubeApiServer } from '@kv/harness/kubernetes';
 import { helm, needHelm, textOf } from './helm.js';
 import type { Image } from './images.js';
-import { Kubelet } from './kubelet.js';
+import type { Kubelet, KubeletOptions } from './kubelet.js';
 import { Network } from './network.js';
 import type { Metadata } from './objects.js';
 import { canSandbox, isInSandbox } from './sandbox.js';
+import { StandInKubelet } from './stand-in-kubelet.js';
 
 /** Only a failure takes this long, even on a very busy machine. */
 const PATIENCE_MS = 600_000;
@@ -28,6 +30,8 @@ const CONTROLLERS = [
 export interface RigOptions {
   /** Gets a line whenever a container starts, exits or changes its readiness. */
   readonly log: (line: string) => void;
+  /** Creates a kubelet that registers a node of its own. By default, the stand-in serves several fake nodes. */
+  readonly kubelet?: (options: KubeletOptions) => Kubelet;
 }
 
 interface StatefulSet {
@@ -57,14 +61,14 @@ export class Rig {
   private constructor(
     plane: ControlPlane,
     network: Network,
-    { log }: RigOptions,
+    { log, kubelet = (options) => new StandInKubelet(options) }: RigOptions,
     cleanUp: AsyncDisposableStack,
   ) {
     const { folder, images } = this;
     this.#plane = plane;
     this.#cleanUp = cleanUp;
     this.api = plane.api;
-    this.kubelet = new Kubelet({ api: plane.api, folder, network, images, log });
+    this.kubelet = kubelet({ api: plane.api, folder, network, images, log });
     cleanUp.defer(() => this.kubelet.end());
   }
 
@@ -76,7 +80,7 @@ export class Rig {
     const plane = stack.use(
       await ControlPlane.start({
         store: { endpoints: [store.clientUrl] },
-        nodes: NODES,
+        nodes: options.kubelet === undefined ? NODES : 0,
         ignoresPods: true,
         managerFlags: [`--controllers=${CONTROLLERS.join()}`, '--pvclaimbinder-sync-period=2s'],
       }),
@@ -124,6 +128,12 @@ export class Rig {
 
   folderOfClaim(namespace: string, claim: string): Promise<string> {
     return this.kubelet.volumes.folderOfClaim(namespace, claim);
+  }
+
+  /** Kills the containers of a pod, and starts none until the returned function is called. */
+  hold(namespace: string, pod: string): Promise<() => void> {
+    assert.ok(this.kubelet instanceof StandInKubelet, 'a real kubelet cannot hold a pod');
+    return this.kubelet.hold(namespace, pod);
   }
 
   /** Polls until `holds` returns true. An error of `holds` means "not yet". */

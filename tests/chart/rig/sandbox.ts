@@ -25,16 +25,24 @@ export const isInSandbox = (): boolean => process.env[MARKER] === '1' && process
 /**
  * Returns at once inside the sandbox. Outside, it runs this program again inside one, and exits with its code. The sandbox has no route to
  * other machines, so download and pack everything before. Its temporary folder is deleted at the end, unless `KV_RIG_KEEP` is set.
+ * `wrapper` is a command that runs the sandbox.
  */
-export async function enterSandbox(args: readonly string[] = process.argv.slice(2)): Promise<void> {
+export async function enterSandbox(
+  args: readonly string[] = process.argv.slice(2),
+  wrapper: readonly string[] = [],
+): Promise<void> {
   if (isInSandbox()) return;
   if (!canSandbox()) throw new Error('The rig needs root, unshare, ip, bridges and overlayfs.');
   const folder = mkdtempSync(join(tmpdir(), 'kv-rig-'));
   const program = [process.execPath, ...process.execArgv, process.argv[1] ?? '', ...args];
-  const child = spawn('setpriv', ['--pdeathsig=KILL', 'unshare', ...UNSHARE, ...program], {
-    stdio: 'inherit',
-    env: { ...process.env, [MARKER]: '1', TMPDIR: folder },
-  });
+  const child = spawn(
+    'setpriv',
+    ['--pdeathsig=KILL', ...wrapper, 'unshare', ...UNSHARE, ...program],
+    {
+      stdio: 'inherit',
+      env: { ...process.env, [MARKER]: '1', TMPDIR: folder },
+    },
+  );
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill('SIGKILL'));
   const [code] = (await once(child, 'exit')) as [number | null];
   if (process.env['KV_RIG_KEEP'] === undefined) {

@@ -21,6 +21,7 @@ export interface Claim {
   };
 }
 
+const ANY_NODE = { key: 'kubernetes.io/hostname', operator: 'Exists' };
 const GROUP_WRITES = 0o660;
 /** The group may also enter a folder, and new files in it inherit the group. */
 const GROUP_OWNS_FOLDER = 0o2770;
@@ -75,7 +76,9 @@ export class Volumes {
         capacity: spec.resources.requests,
         accessModes: spec.accessModes,
         storageClassName: spec.storageClassName,
-        hostPath: { path },
+        // A real kubelet applies `fsGroup` to a local volume, as it does to a disk, but not to a hostPath.
+        local: { path },
+        nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [ANY_NODE] }] } },
         claimRef: { name, namespace, uid },
       },
     };

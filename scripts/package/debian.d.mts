@@ -1,0 +1,4 @@
+export function privateApt(
+  work: string,
+  arch: string,
+): { readonly apt: (...args: readonly string[]) => string; readonly debs: string };
