@@ -29,6 +29,16 @@ function read(folder: string): Contents {
   }
 }
 
+/** The caller has passed no option `tls`, so a message must name the folder's files instead. */
+function withFileNames(message: string, tls: ClientTlsOptions): string {
+  return message
+    .replace(/: give the text of the file, not its path/, '')
+    .replace(
+      /`tls\.(ca|cert|key)(?:File)?`/g,
+      (option, name: 'ca' | 'cert' | 'key') => tls[`${name}File`] ?? option,
+    );
+}
+
 /** See `Client.openFolder`. The client follows the certificates because it gets them as files. */
 export async function openFolder<Opened extends { readonly raw: RawClient }>(
   path: string,
@@ -46,7 +56,8 @@ export async function openFolder<Opened extends { readonly raw: RawClient }>(
   const contents = read(folder);
   const client = await open({ ...options, ...contents }).catch((error: unknown) => {
     if (!(error instanceof KvError)) throw error;
-    throw configError(`cannot connect with the folder ${folder}: ${error.message}`, error);
+    const problem = withFileNames(error.message, contents.tls);
+    throw configError(`cannot connect with the folder ${folder}: ${problem}`, error);
   });
   followEndpoints(client.raw, folder, contents.endpoints);
   return client;

@@ -1,11 +1,14 @@
 /** Goal: `Client.openFolder` explains a wrong folder, and never uses half of a new one. Method: files on disk, and servers in this process. */
+import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { createServer } from 'node:tls';
 import { ServerCredentials } from '@grpc/grpc-js';
 import { temporaryDirectory } from '@kv/harness';
 import { kvService, RangeResponse } from '@kv/proto/kv';
 import { selfSigned } from '@kv/rpc/testing';
-import { afterAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { withTlsFiles } from '../src/calls/tls-files.js';
 import { Client } from '../src/client.js';
 import { fakeServer, type FakeServer } from './fake-server.js';
@@ -34,6 +37,7 @@ test.each([
   ['does not set ETCDCTL_ENDPOINTS', envFile, ''],
   ['kvutl cluster issue', envFile, undefined],
   ['client.key', files.keyFile, undefined],
+  [/ca\.crt has no certificate in PEM$/, files.caFile, ''],
   ['belongs to another certificate', files.keyFile, after.key],
 ])('an incomplete folder is refused: %s', async (reason, file, text) => {
   if (text === undefined) rmSync(file);
@@ -106,4 +110,15 @@ test('the client follows new endpoints, but none from half a file or without TLS
   }
   writeFileSync(envFile, envOf(moved));
   expect(await waiting).toBe(2);
+});
+
+test('the remedy names the certificate if the member keeps closing the connection', async () => {
+  const server = createServer(before, (socket) => socket.end().resume()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close());
+  writeFileSync(envFile, envOf(`https://localhost:${(server.address() as AddressInfo).port}`));
+  await using client = await Client.openFolder(folder);
+  await expect
+    .poll(() => client.kv.get('key', { timeoutMs: 200 }).catch((error: unknown) => error))
+    .toMatchObject({ remedy: expect.stringContaining("the client's certificate") as string });
 });

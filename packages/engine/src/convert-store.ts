@@ -50,7 +50,7 @@ export async function convertStore(
     stage: stagingFolderOf(path),
     ownerLike: real,
     lock: () => {
-      const lock = LockFile.acquire(`${path}.lock`);
+      const lock = LockFile.acquireStore(path);
       return {
         [Symbol.dispose]: () => {
           lock.release();

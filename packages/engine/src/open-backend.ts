@@ -32,7 +32,7 @@ export async function openEngineBackend(
   module: EngineModule,
   options: EngineBackendOptions = {},
 ): Promise<EngineBackend> {
-  const lock = options.locked === false ? undefined : LockFile.acquire(`${path}.lock`);
+  const lock = options.locked === false ? undefined : LockFile.acquireStore(path);
   let engine: StorageEngine | undefined;
   try {
     if (lock !== undefined) await removeLeftoverCopies(path);

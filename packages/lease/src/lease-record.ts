@@ -2,7 +2,7 @@
  * Bytes of a stored lease: `leasepb.Lease { int64 ID = 1; int64 TTL = 2; int64 RemainingTTL = 3 }`, under its identifier as
  * 8 bytes big endian (etcd server/storage/schema/lease.go). Fields that are 0 are left out, as proto3 has it.
  */
-import { checkBigint, checkBytes, WireReader, WireWriter } from '@kv/wire';
+import { checkBytes, checkInt64, WireReader, WireWriter } from '@kv/wire';
 import { LeaseError } from './errors.js';
 import { checkRecord, leaseId } from './lease.js';
 import type { LeaseId, LeaseRecord } from './lease.js';
@@ -16,7 +16,7 @@ const TAG_REMAINING_TTL = 0x18;
 
 /** The key of a lease in its bucket. Negative identifiers come after positive ones, as in etcd. */
 export function leaseRecordKey(id: LeaseId): Uint8Array {
-  checkBigint(id, 'id');
+  checkInt64(id, 'id');
   const key = new Uint8Array(KEY_BYTES);
   new DataView(key.buffer).setBigInt64(0, id);
   return key;

@@ -1,5 +1,5 @@
 /** One lease as every member knows it: the names and shapes that the rest of this package is about. */
-import { checkBigint, checkObject, checkWhole, type Brand } from '@kv/wire';
+import { checkBigint, checkInt64, checkObject, checkWhole, type Brand } from '@kv/wire';
 
 /** Identifies a lease; a signed 64-bit number on the wire, negative ones included. `0n` means "no lease". */
 export type LeaseId = Brand<bigint, 'LeaseId'>;
@@ -40,7 +40,7 @@ export interface LeaseCheckpoint {
 /** Throws a TypeError for a field of the wrong type. Any number of whole seconds passes, because a stored record may have it. */
 export function checkRecord(record: LeaseRecord): void {
   checkObject(record, 'record');
-  checkBigint(record.id, 'record.id');
+  checkInt64(record.id, 'record.id');
   checkWhole(record.ttlSeconds, 'record.ttlSeconds');
   checkWhole(record.remainingTtlSeconds, 'record.remainingTtlSeconds');
 }

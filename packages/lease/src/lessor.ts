@@ -4,6 +4,7 @@
  */
 import {
   checkBigint,
+  checkInt64,
   checkKey,
   checkMethods,
   checkObject,
@@ -81,7 +82,7 @@ export class Lessor {
    * `exists`, or a TypeError unless the TTL is whole seconds.
    */
   grant(id: LeaseId, ttlSeconds: number): Lease {
-    checkBigint(id, 'id');
+    checkInt64(id, 'id');
     checkWhole(ttlSeconds, 'ttlSeconds');
     if (id === NO_LEASE) throw notFound(id);
     if (ttlSeconds > TTL_SECONDS_MAX) {

@@ -99,3 +99,14 @@ it.each([1, 2, 3, 4])('survives the mistakes of seed %i', async (seed) => {
   expect(primary.due(now)).toEqual([]);
   expect(primary.due(now + 60_000)).toHaveLength(lessor.size);
 });
+
+it.each([2n ** 63n, 2n ** 64n + 7n, -(2n ** 63n) - 1n])(
+  'refuses the ID %s, which would be stored as another',
+  (wide) => {
+    const record = { id: wide as never, ttlSeconds: 5, remainingTtlSeconds: 0 };
+    expect(() => lessor.grant(record.id, 5)).toThrow('id must be a signed 64-bit number');
+    expect(() => leaseRecordKey(record.id)).toThrow('id must be a signed 64-bit number');
+    expect(() => encodeLeaseRecord(record)).toThrow('record.id must be a signed 64-bit number');
+    expect(lessor.grant(leaseId(wide), 5).id).toBe(BigInt.asIntN(64, wide));
+  },
+);

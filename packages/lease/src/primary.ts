@@ -286,6 +286,7 @@ export class Primary {
   }
 
   #advance(nowMs: number): number {
+    if (typeof nowMs !== 'number') checkNumber(nowMs, 'nowMs');
     invariant(Number.isFinite(nowMs), 'the clock gives a number', { nowMs });
     this.#nowMs = Math.max(this.#nowMs, nowMs);
     return this.#nowMs;

@@ -1,7 +1,8 @@
 /** Goal: an application's mistake gets an error, and leaves a store that opens whole. Method: examples, and seeded wrong calls on SQLite. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { need, needs } from '@kv/harness';
 import { makeMistakes, randomFrom } from '@kv/wire/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
@@ -191,4 +192,34 @@ it.each([1, 2, 3, 4])('opens whole after the mistakes of seed %i', async (seed) 
   await reopen();
   expect([state(), contents()]).toEqual(before);
   expect(store.verify()).toEqual([]);
+});
+
+it('refuses a lease that would be stored as another', () => {
+  const put = (lease: bigint) => store.write((changes) => changes.put(key, blue, lease as LeaseId));
+  expect(() => put(2n ** 63n)).toThrow('lease must be a signed 64-bit number');
+  expect(pairs()).toMatchObject([{ lease: 0n }]);
+  for (const lease of [2n ** 63n - 1n, -(2n ** 63n)]) {
+    put(lease);
+    expect(pairs()).toMatchObject([{ lease }]);
+  }
+});
+
+it(
+  'refuses a second opening through a symbolic link, in either order',
+  needs(need.linux()),
+  async () => {
+    const link = join(folder, 'link');
+    symlinkSync('db', link);
+    await expect(SqliteBackend.open(link)).rejects.toThrow(
+      'this process already has this store open',
+    );
+    await store.close();
+    store = await MvccStore.open(await SqliteBackend.open(link));
+    await expect(SqliteBackend.open(join(folder, 'db'))).rejects.toMatchObject({ code: 'in-use' });
+    await reopen();
+  },
+);
+
+it.each(['', ':memory:', undefined])('refuses the path %j', async (path) => {
+  await expect(SqliteBackend.open(path as string)).rejects.toThrow('path must');
 });

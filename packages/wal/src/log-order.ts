@@ -1,6 +1,6 @@
 /** Refuses a batch after which the log could not be opened again. These are the rules of `replay.ts`, applied before anything is written. */
 import type { EntryId, HardState, LogIndex } from '@kv/raft';
-import { unreachable } from '@kv/wire';
+import { unreachable, wrongArgument } from '@kv/wire';
 import type { WalBatch } from './options.js';
 
 /** Raft's state before its first term. It is not written, so it replaces no earlier one. */
@@ -46,6 +46,19 @@ export class LogOrder {
     while ((starts.at(-1)?.index ?? -1) >= first) starts.pop();
     for (const { index, term } of entries)
       if (term !== starts.at(-1)?.term) starts.push({ index, term });
+  }
+
+  /** Throws if the snapshot contradicts a committed entry. It would count as a leader's snapshot, and replace the whole log. */
+  checkSnapshot({ index, term }: EntryId, lastIndex: LogIndex): void {
+    const committed = Math.min(this.#hardState?.commit ?? 0, lastIndex);
+    if (index > committed || index < (this.#termStarts[0]?.index ?? 0)) return;
+    const expected = this.#termAt(index);
+    if (term !== expected)
+      throw wrongArgument(
+        'meta.term',
+        `${expected}, the term of the committed entry ${index}`,
+        term,
+      );
   }
 
   /** The entries after a snapshot stay only if the log has the snapshot's last entry. */

@@ -323,6 +323,7 @@ export class Wal implements AsyncDisposable {
     checkSnapshotMeta(meta);
     if (meta.index === 0 && meta.term !== 0)
       throw wrongArgument('meta.index', 'above 0', meta.index);
+    this.#order.checkSnapshot(meta, this.#lastIndex);
     this.#order.recordSnapshot(meta);
     this.#beginRecords();
     this.#filling.record(RecordType.snapshot, encodeSnapshotRecord(meta));

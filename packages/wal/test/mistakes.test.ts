@@ -67,6 +67,24 @@ it('names a file system that lacks its methods', async () => {
   await expect(Wal.open(DIRECTORY, { fileSystem })).rejects.toThrow(message);
 });
 
+it.each([
+  [2, 2],
+  [3, 1],
+])('refuses a snapshot at the committed entry %i with the wrong term %i', async (index, term) => {
+  const stored = {
+    entries: [...entries(1, 2, 1), entry(3, 2), entry(4, 2)],
+    hardState: state(2, 4),
+  };
+  const disk = await written(async (wal) => {
+    wal.append(stored);
+    await expect(wal.saveSnapshot(snapshot(index, term))).rejects.toThrow('meta.term must be');
+  });
+  // The application has saved the snapshot's file before.
+  expect((await open(disk, { snapshots: [snapshot(index, term)] })).recovered).toMatchObject(
+    stored,
+  );
+});
+
 it('lets the application reuse the buffer of the metadata', async () => {
   const fileSystem = makeDisk();
   const metadata = Buffer.from(METADATA);

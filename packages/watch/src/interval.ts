@@ -50,7 +50,7 @@ export function rangeOf(interval: Interval): KeyRange {
 
 /** Returns the same range, as `single` if it can contain only one key. */
 export function normalized(range: KeyRange): KeyRange {
-  return range.type === 'range' ? rangeOf(range) : range;
+  return range.type === 'range' ? rangeOf(range) : { ...range };
 }
 
 /** The cast is safe, because the bounds of an interval come from keys. */

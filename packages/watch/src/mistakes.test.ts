@@ -100,3 +100,15 @@ it.each([1, 2, 3, 4])('delivers every event once after the mistakes of seed %i',
   }
   expect(revisions).toEqual(Array.from({ length: hub.revision - 1 }, (_, i) => i + 2));
 });
+
+it('lets the application reuse the range of a request', () => {
+  store.write({ type: 'put', key: 'a' });
+  const hub = new WatchHub(optionsOf());
+  const stream = hub.openStream({ onReady: nothing });
+  const range = { type: 'single' as const, key: key('a') };
+  stream.create({ ...everything, range });
+  range.key = key('b');
+  while (hub.runCatchUp());
+  expect([stream.take()?.type, stream.take()?.type]).toEqual(['created', 'events']);
+  stream.close();
+});

@@ -6,6 +6,8 @@
  */
 
 const BEYOND_A_BYTE = /[\u0100-\uffff]/;
+const INT64_MIN = -(2n ** 63n);
+const INT64_MAX = 2n ** 63n - 1n;
 
 /** Never shows a string or bytes, which may be secret. */
 function describe(value: unknown): string {
@@ -44,6 +46,13 @@ export function checkString(value: unknown, name: string): void {
 
 export function checkBigint(value: unknown, name: string): void {
   if (typeof value !== 'bigint') throw wrongArgument(name, 'a bigint, such as 1n', value);
+}
+
+/** A wider number would be stored as another one. */
+export function checkInt64(value: unknown, name: string): void {
+  checkBigint(value, name);
+  if ((value as bigint) > INT64_MAX || (value as bigint) < INT64_MIN)
+    throw wrongArgument(name, 'a signed 64-bit number, such as BigInt.asIntN(64, id)', value);
 }
 
 export function checkNumber(value: unknown, name: string): void {
@@ -100,8 +109,12 @@ export function checkLimits(limits: object | undefined, name: string): void {
 
 /** A key has one character for each byte. A wider character would lose its upper bits on the disk. */
 export function checkKey(value: unknown, name: string): void {
-  if (typeof value !== 'string' || BEYOND_A_BYTE.test(value))
+  if (typeof value !== 'string')
     throw wrongArgument(name, 'a key from keyFromText or keyFromBytes', value);
+  if (BEYOND_A_BYTE.test(value))
+    throw new TypeError(
+      `${name} must be a key from keyFromText or keyFromBytes, but is text that is not ASCII`,
+    );
 }
 
 /** Checks a `KeyRange`. Its end is never stored, so it may be any string, such as a prefix followed by U+FFFF. */

@@ -6,6 +6,7 @@ export {
   checkChoice,
   checkCounter,
   checkFunction,
+  checkInt64,
   checkKey,
   checkKeyRange,
   checkLimits,

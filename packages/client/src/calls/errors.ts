@@ -153,7 +153,7 @@ export class KvError extends CodedError<KvErrorCode> {
     this.remedy =
       options.remedy ??
       remedyFor(options.reason) ??
-      remedyFor(code, options.methodPath) ??
+      remedyFor(code, options.methodPath, message) ??
       remedyForText(message);
     this.denied = options.denied;
     this.reason = options.reason;

@@ -10,6 +10,9 @@ const MAY_TAKE_EFFECT =
 const SLOW_LOGIN =
   'Check that the endpoints are reachable, or open the client with a longer `dialTimeoutMs`, which limits a login.';
 
+const CLOSED_BY_MEMBER =
+  "Check that the member serves. With TLS, check that it trusts the client's certificate and has not revoked it.";
+
 const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
   busy: 'Wait longer with `timeoutMs`. If you wait for a lock, a permit or a leadership, find out which client holds it.',
   closed: 'Open a new client. A closed client cannot be opened again.',
@@ -41,7 +44,13 @@ const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
   ...SOCKET_REMEDIES,
 };
 
-export function remedyFor(code: ErrorReason | undefined, methodPath?: string): string | undefined {
+export function remedyFor(
+  code: ErrorReason | undefined,
+  methodPath?: string,
+  message = '',
+): string | undefined {
+  // A member that verifies the client's certificate after the handshake sends no TLS alert.
+  if (code === 'deadline' && message.includes('closed by the server')) return CLOSED_BY_MEMBER;
   if (code === 'deadline' && methodPath === '/etcdserverpb.Auth/Authenticate') return SLOW_LOGIN;
   return code === undefined ? undefined : REMEDIES[code];
 }

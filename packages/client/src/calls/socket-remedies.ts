@@ -6,7 +6,7 @@ export const SOCKET_REMEDIES: Readonly<Partial<Record<ConnectionErrorCode, strin
   tlsRequired: 'Use an `https://` endpoint, or set the option `tls`.',
   tlsNotSupported: 'Use an `http://` endpoint without `tls`, or give the member a certificate.',
   certificateUntrusted:
-    "Set `tls.ca` to the certificate of the CA that signed the member's certificate.",
+    "Set `tls.ca` to the certificate of the CA that signed the member's certificate, or use a folder that this cluster has issued.",
   certificateExpired: "Renew the member's certificate, and check the clocks of both machines.",
   certificateNameMismatch:
     'Use a host name that the certificate is valid for, or set `tls.serverName` to such a name.',

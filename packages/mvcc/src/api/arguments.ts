@@ -1,5 +1,5 @@
 /** The checks of arguments that several entry points of the store share. Each throws a TypeError that names the argument. */
-import { checkBytes, checkKey, wrongArgument } from '@kv/wire';
+import { checkBytes, checkInt64, checkKey, wrongArgument } from '@kv/wire';
 import type { Key, LeaseId } from '../model.js';
 
 const PRINTABLE_ASCII = /^[ -~]+$/;
@@ -14,4 +14,5 @@ export function checkPut(key: Key, value: Uint8Array, lease: LeaseId): void {
   checkKey(key, 'key');
   checkBytes(value, 'value');
   if (typeof lease !== 'bigint') throw wrongArgument('lease', 'a bigint, or 0n for none', lease);
+  if (lease !== 0n) checkInt64(lease, 'lease');
 }

@@ -169,7 +169,7 @@ export class StoreCore {
    */
   assertReadable(at: number): void {
     if (at >= this.state.scheduledCompactRevision || this.lowestPin() <= at) return;
-    invariant(false, 'I6 a compacted revision is read under a pin only', {
+    invariant(false, 'a view is not read after a compaction has passed its revision', {
       at,
       compactRevision: this.state.scheduledCompactRevision,
     });

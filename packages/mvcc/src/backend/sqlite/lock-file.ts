@@ -2,7 +2,8 @@
  * Keeps a second process from opening a store, with a lock on a separate, empty file. The kernel releases the lock however the process
  * exits, so an operator never has to remove a stale one.
  */
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { MvccError } from '../../errors.js';
 import { checkNodeVersion } from './engine-version.js';
 import { tryLockFile, type Unlock } from './kernel-lock.js';
@@ -28,10 +29,17 @@ function lock(path: string): Unlock {
     throw engineError(error, path, 'locking');
   }
   if (unlock !== undefined) return unlock;
-  throw new MvccError(
-    'in-use',
-    `${path} is locked: another process has this store open. Stop it, or use another data directory`,
-  );
+  const holder = LockFile.isHeldHere(path)
+    ? 'this process already has this store open. Close it first, and check for a missing await'
+    : 'another process has this store open. Stop it, or use another data directory';
+  throw new MvccError('in-use', `${path} is locked: ${holder}`);
+}
+
+/** Returns the path that a symbolic link leads to, which need not exist yet. Returns undefined for anything else. */
+export function linkTargetOf(path: string): string | undefined {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return undefined;
+  if (existsSync(path)) return realpathSync(path);
+  return resolve(realpathSync(dirname(path)), readlinkSync(path));
 }
 
 export class LockFile {
@@ -55,6 +63,25 @@ export class LockFile {
       heldHere.delete(file);
       unlock();
     });
+  }
+
+  /** Locks the store at `path`. If that is a symbolic link, it also excludes a program that opens the store by its real name. */
+  static acquireStore(path: string): LockFile {
+    const own = LockFile.acquire(`${path}.lock`);
+    try {
+      const target = linkTargetOf(path);
+      if (target === undefined) return own;
+      const ofTarget = LockFile.acquire(`${target}.lock`);
+      return new LockFile(() => {
+        ofTarget.release();
+        own.release();
+      });
+    } catch (error) {
+      // The second file may belong to root, who has run a tool on the store. That must not keep its member from starting.
+      if (!(error instanceof MvccError && error.code === 'in-use')) return own;
+      own.release();
+      throw error;
+    }
   }
 
   /**

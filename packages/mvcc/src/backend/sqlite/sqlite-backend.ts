@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncDirectory } from '@kv/base/files';
+import { checkString } from '@kv/wire';
 import Database from 'better-sqlite3';
 import { MvccError } from '../../errors.js';
 import { engineError } from './sqlite-errors.js';
@@ -23,7 +24,7 @@ import { headsAhead } from './heads-ahead.js';
 import { checkIdentity } from './identity.js';
 import type { ImageCheck, ImageForm } from '../image-form.js';
 import { KUBERNETES_DICTIONARY } from './kubernetes-dictionary.js';
-import { LockFile } from './lock-file.js';
+import { linkTargetOf, LockFile } from './lock-file.js';
 import { verifyCopy } from './sqlite-image.js';
 import { SqliteRecordLoader } from './record-loader.js';
 import { prepareSchema } from './schema.js';
@@ -130,14 +131,21 @@ export class SqliteBackend extends SqliteContents implements Backend {
    * data format, neither the file nor its folder is changed.
    */
   static async open(path: string, options: SqliteBackendOptions = {}): Promise<SqliteBackend> {
+    checkString(path, 'path');
+    if (path === '' || path === ':memory:')
+      throw new TypeError(
+        'path must name a file: for a store in memory, call SqliteBackend.inMemory()',
+      );
     let lock: LockFile | undefined;
     let backend: SqliteBackend | undefined;
     try {
       // Check the file before taking the lock, so that refusing it does not even create a lock file. If this process
       // already has the database open, reading the file would drop SQLite's locks on it; the lock file refuses that
       // case.
-      if (!LockFile.isHeldHere(`${path}.lock`)) checkIdentity(effectiveFile(path));
-      if (options.locked !== false) lock = LockFile.acquire(`${path}.lock`);
+      const names = [path, linkTargetOf(path) ?? path];
+      if (!names.some((name) => LockFile.isHeldHere(`${name}.lock`)))
+        checkIdentity(effectiveFile(path));
+      if (options.locked !== false) lock = LockFile.acquireStore(path);
       // Only the holder of the lock may delete snapshot files. Otherwise they could belong to a store that is open.
       if (lock !== undefined) await removeLeftoverCopies(path);
       completeReplacement(path);

@@ -32,7 +32,7 @@ export async function forceNewCluster(
   // A repair starts the member again within its process, with the same flags. So the process that has this flag must not stay.
   markForRestart(places);
   await service.forceNewCluster();
-  const patience = { waitMs, ignoresPeers: () => true };
+  const patience = { waitMs, isExpected: () => true };
   await awaitMember(machine, { ...patience, isQuiet: true }, print);
   print(`${name} is now the only member of its cluster.`);
   await ensureStarted(machine);

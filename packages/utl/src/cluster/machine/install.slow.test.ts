@@ -366,9 +366,15 @@ describe('an install that is killed at each of its steps', () => {
 });
 
 /** The member goes through `conditions`, one each second, while `running` of the two other members respond. */
-function wait(rig: Rig, conditions: readonly Condition[], running: number): Promise<boolean> {
+function wait(
+  rig: Rig,
+  conditions: readonly Condition[],
+  running: number,
+  expected: readonly string[] = [],
+): Promise<boolean> {
   let second = 0;
-  return awaitMember(rig.machine, { waitMs: 60_000 }, rig.print, {
+  const isExpected = (name: string): boolean => expected.includes(name);
+  return awaitMember(rig.machine, { waitMs: 60_000, isExpected }, rig.print, {
     conditionOf: () =>
       Promise.resolve(conditions[second] ?? { state: 'silent', reason: 'no response' }),
     peersOf: () =>
@@ -387,6 +393,14 @@ function wait(rig: Rig, conditions: readonly Condition[], running: number): Prom
 }
 
 describe('the wait for a member', () => {
+  it('goes on while the members that miss their probes are starting too', async () => {
+    using rig = await installed();
+    const founding: Condition = { state: 'waiting', reason: 'it waits', phase: 'founding' };
+    const conditions: Condition[] = [...Array<Condition>(12).fill(founding), { state: 'ready' }];
+    expect(await wait(rig, conditions, 0, ['m2', 'm3'])).toBe(true);
+    expect(await wait(rig, conditions, 0, ['m2'])).toBe(false);
+  });
+
   it.each([
     ['founding', 2],
     ['repairing', 2],

@@ -12,8 +12,8 @@ import { Progress } from './progress.js';
 export interface Patience {
   /** With 0, there is no limit. */
   readonly waitMs: number;
-  /** Whether to keep waiting although other members do not respond, for example because they are starting too. */
-  readonly ignoresPeers?: () => boolean | Promise<boolean>;
+  /** Whether to wait for this member although it does not respond, for example because it is starting too. */
+  readonly isExpected?: (name: string) => boolean;
   /** Whether the caller reports the success itself. */
   readonly isQuiet?: boolean;
 }
@@ -48,7 +48,7 @@ function canBecomeReady(phase: string | undefined, others: readonly Peer[]): boo
 /** Prints the member's progress, and returns whether it is ready. Throws if the member exits, or if it could be ready but is not in time. */
 export async function awaitMember(
   machine: Machine,
-  { waitMs, ignoresPeers, isQuiet = false }: Patience,
+  { waitMs, isExpected = () => false, isQuiet = false }: Patience,
   print: Print,
   world: World = REAL_WORLD,
 ): Promise<boolean> {
@@ -81,8 +81,9 @@ export async function awaitMember(
     }
     progress.report(condition, world.nowMs());
     if (condition.state === 'silent' || world.nowMs() < peersDueMs) continue;
-    if ((await ignoresPeers?.()) === true) continue;
-    const peers = await world.peersOf(settings, places);
+    const peers = (await world.peersOf(settings, places)).map((peer) =>
+      isExpected(peer.name) ? { ...peer, problem: undefined } : peer,
+    );
     const isStuck = !canBecomeReady(condition.phase, peers);
     if (isStuck && wasStuck) {
       progress.report(condition, world.nowMs(), true);

@@ -4,8 +4,7 @@ import { requireQuorumWithout } from '../guards.js';
 import { ensureStarted, isRestartDue } from '../install.js';
 import type { Print } from '../machine.js';
 import type { Plan } from '../plan.js';
-import { conditionOf } from '../probes.js';
-import { awaitMember, requireInstalled } from '../readiness.js';
+import { awaitMember } from '../readiness.js';
 
 /** Returns an explanation for each member that has not become ready. */
 export async function startAll(
@@ -14,27 +13,20 @@ export async function startAll(
   print: Print,
 ): Promise<string[]> {
   const stopped = plans.filter(({ machine }) => machine.service.currentRun() === undefined);
-  const unheard = new Set(stopped.map(({ machine }) => machine));
-  // A member is not missing while its process is still loading.
-  const ignoresPeers = async (): Promise<boolean> => {
-    for (const machine of unheard) {
-      if ((await conditionOf(requireInstalled(machine).settings)).state === 'silent') return true;
-      unheard.delete(machine);
-    }
-    return false;
-  };
+  // On a busy machine, a member that runs may miss a probe. One that is started here is missing only once its own start has failed.
+  const expected = new Set(stopped.map(({ copy }) => copy.manifest.name));
+  const patience = { waitMs, isExpected: (name: string) => expected.has(name), isQuiet: true };
   const problems: string[] = [];
   const start = async ({ machine, copy }: Plan): Promise<void> => {
     try {
       if (isRestartDue(machine.places)) await requireQuorumWithout(machine, copy.folder);
       await ensureStarted(machine);
-      if (await awaitMember(machine, { waitMs, ignoresPeers, isQuiet: true }, print)) return;
+      if (await awaitMember(machine, patience, print)) return;
       problems.push(`${copy.manifest.name} is not ready, because it waits for the other members`);
     } catch (error) {
       problems.push(errorOf(error).message);
-    } finally {
-      unheard.delete(machine);
     }
+    expected.delete(copy.manifest.name);
   };
   await Promise.all(stopped.map(start));
   // Members that serve take new settings one at a time.
