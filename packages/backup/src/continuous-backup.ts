@@ -34,6 +34,7 @@ import { OwnLog } from './own-log.js';
 import type { BackupSettings } from './settings.js';
 import {
   BackupReports,
+  causeOf,
   PlaintextRefused,
   restorePointStatus,
   type BackupStatus,
@@ -412,7 +413,7 @@ export class ContinuousBackup {
       this.#deadline.clear();
     } catch (error) {
       if (this.#stopping.signal.aborted) return;
-      this.#deadline.failed();
+      this.#deadline.failed(causeOf(errorOf(error)));
       this.#reports.failed('backup', errorOf(error));
     }
   }

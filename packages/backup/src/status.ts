@@ -1,5 +1,5 @@
 /** Reports the state of the continuous backup in three forms: a status object, Prometheus metrics and log messages. */
-import type { Logger, Metrics } from '@kv/base';
+import type { Logger, Metrics, OverdueCause } from '@kv/base';
 import type { Moment } from './file-name.js';
 import type { BackupHistory } from './history.js';
 
@@ -61,6 +61,15 @@ const OUTDATED = 'the backup is older than --backup-interval';
 /** `trial` is a restore verification, and `check` is the comparison of encrypted files with their digests. */
 export type Work = 'backup' | 'trial' | 'check' | 'expiry';
 
+/** A full backup counts as the work `backup`, but its error is kept apart, so that the next log file does not clear it. */
+type Step = Work | 'full backup';
+
+const workOf = (step: Step): Work => (step === 'full backup' ? 'backup' : step);
+
+/** The message is searched, because an error that wraps the system's has another code. */
+export const causeOf = ({ message }: Error): OverdueCause =>
+  message.includes('ENOSPC') ? 'no-space' : 'failing';
+
 /** The failure of a leader that has no recipients, and must not write plain text. */
 export class PlaintextRefused extends Error {}
 
@@ -89,7 +98,7 @@ const withoutPaths = (message: string): string => message.replace(/\S*[/\\]\S*/g
 export class BackupReports {
   readonly #logger: Logger;
   readonly #target: string;
-  readonly #errors = new Map<Work, Error>();
+  readonly #errors = new Map<Step, Error>();
   readonly #failures: ReturnType<Metrics['counter']>;
   readonly #succeeded: ReturnType<Metrics['gauge']>;
   readonly #otherCount: ReturnType<Metrics['gauge']>;
@@ -146,7 +155,10 @@ export class BackupReports {
 
   get error(): string {
     // A failure to write has no prefix, so a reader can tell it from the others only if it comes first.
+    const isHidden = (step: Step): boolean => step === 'full backup' && this.#errors.has('backup');
     const texts = [...this.#errors]
+      .filter(([step]) => !isHidden(step))
+      .map(([step, error]) => [workOf(step), error] as const)
       .sort(([a], [b]) => Number(b === 'backup') - Number(a === 'backup'))
       .map(([work, { message }]) => (work === 'expiry' ? '' : FAILURES[work] + message));
     return [...texts, this.#outdated]
@@ -157,11 +169,12 @@ export class BackupReports {
 
   get problems(): readonly BackupProblem[] {
     const errors = [...this.#errors.values()];
-    const problems = Array.from(this.#errors.keys(), (work) => PROBLEMS[work]);
+    const problems = [
+      ...new Set(Array.from(this.#errors.keys(), (step) => PROBLEMS[workOf(step)])),
+    ];
     if (this.#outdated !== '') problems.push('outdated');
     if (errors.some((error) => error instanceof PlaintextRefused)) problems.push('no-recipient');
-    // The message is searched, because an error that wraps the system's has another code.
-    if (errors.some(({ message }) => message.includes('ENOSPC'))) problems.push('no-space');
+    if (errors.some((error) => causeOf(error) === 'no-space')) problems.push('no-space');
     return problems;
   }
 
@@ -179,7 +192,7 @@ export class BackupReports {
   /** Reports a backup that has stopped advancing, unless a failure of this member already explains it. */
   outdated(isOutdated: boolean, isLeader: boolean): void {
     const wasOutdated = this.#outdated !== '';
-    if (!isOutdated || this.#errors.has('backup')) {
+    if (!isOutdated || this.problems.includes('write-failed')) {
       this.#outdated = '';
       if (wasOutdated && !isOutdated) this.#logger.log('info', 'the backup is up to date again');
       return;
@@ -214,19 +227,26 @@ export class BackupReports {
 
   succeeded(work: Work, timeMs: number): void {
     this.#succeeded.set(timeMs / 1000, work);
-    if (this.#errors.delete(work)) this.#logger.log('info', `the ${work} works again`);
+    this.recovered(work);
+  }
+
+  recovered(step: Step): void {
+    const work = workOf(step);
+    if (this.#errors.delete(step) && !this.problems.includes(PROBLEMS[work]))
+      this.#logger.log('info', `the ${work} works again`);
   }
 
   /** Drops the failure of work that is no longer this member's duty. */
-  forget(work: Work): void {
-    this.#errors.delete(work);
+  forget(step: Step): void {
+    this.#errors.delete(step);
   }
 
   /** Counts a failure and logs it. A failure that differs from the previous one only in its paths is not logged again. */
-  failed(work: Work, error: Error): void {
+  failed(step: Step, error: Error): void {
+    const work = workOf(step);
     this.#failures.inc(1, work);
-    const previous = this.#errors.get(work)?.message;
-    this.#errors.set(work, error);
+    const previous = this.#errors.get(step)?.message;
+    this.#errors.set(step, error);
     if (previous !== undefined && withoutPaths(previous) === withoutPaths(error.message)) return;
     this.#logger.log(
       work === 'backup' || work === 'expiry' ? 'warn' : 'error',

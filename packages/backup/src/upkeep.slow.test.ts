@@ -150,6 +150,26 @@ describe('under writes that never stop', () => {
     expect(metrics.overdue()).toEqual({});
   });
 
+  it('the status keeps the error of a full backup while log files succeed', async () => {
+    await using scene = await open();
+    const { metrics, site } = scene;
+    const fill = (): never => {
+      throw new Error('ENOSPC: no space left on device');
+    };
+    scene.obey((step) => (step === 'full' ? fill() : 0));
+    await scene.writeUntil(() => 'backup-full' in metrics.overdue());
+    await scene.recur(['log']);
+    expect(metrics.overdue()).toEqual({ 'backup-full': 'no-space' });
+    expect(site.backup.status()).toMatchObject({
+      error: 'ENOSPC: no space left on device',
+      problems: ['write-failed', 'no-space'],
+    });
+    expect(site.lines.filter((line) => /backup (failed|works again)/.test(line))).toHaveLength(1);
+    scene.obey(() => 0);
+    await scene.recur(['full']);
+    expect(site.backup.status()).toMatchObject({ error: '', problems: [] });
+  });
+
   it('a target that refuses early deletions loses its old files, and no others', async () => {
     await using scene = await open();
     const { site } = scene;

@@ -10,6 +10,7 @@ import { FullBackupSchedule, type Due } from './full-backup-schedule.js';
 import type { BackupHistory } from './history.js';
 import type { HistoryWriter } from './history-writer.js';
 import type { BackupSettings } from './settings.js';
+import { causeOf } from './status.js';
 import { VerificationScheduler, type VerificationParts } from './verification/scheduler.js';
 
 /**
@@ -103,6 +104,7 @@ export class Upkeep {
   resign(): void {
     this.#busySinceMs = undefined;
     this.#deadline.clear();
+    this.#parts.reports.forget('full backup');
     this.#expiry.resign();
     this.#verifications.resign();
   }
@@ -125,7 +127,7 @@ export class Upkeep {
       // The listing may lack the full backup that has just ended. The next round follows at once.
       if (wasUploading) return;
       const due = this.#fullBackupIsDue(history);
-      if (due === 'no') this.#deadline.clear();
+      if (due === 'no') this.#hasFullBackup();
       else this.#startFullBackup(history, false, due === 'byDate');
     }
     if (!this.#isFinishing) this.#verifyIfDue(history);
@@ -154,6 +156,11 @@ export class Upkeep {
     return this.#schedule.due(history);
   }
 
+  #hasFullBackup(): void {
+    this.#deadline.clear();
+    this.#parts.reports.recovered('full backup');
+  }
+
   #startFullBackup(
     history: BackupHistory | undefined,
     isOpening: boolean,
@@ -167,13 +174,13 @@ export class Upkeep {
       try {
         const written = await writer.writeFullBackup(history, isOpening);
         this.#needsFullBackup = false;
-        this.#deadline.clear();
+        this.#hasFullBackup();
         this.#expiry.request({ ...written, keep: settings.keep, isDueByDate });
       } catch (error) {
         this.#fullBackups.postponeBy(RETRY_INTERVALS * settings.intervalMs);
         if (signal.aborted) return;
-        this.#deadline.failed();
-        reports.failed('backup', errorOf(error));
+        this.#deadline.failed(causeOf(errorOf(error)));
+        reports.failed('full backup', errorOf(error));
       } finally {
         afterFullBackup();
       }

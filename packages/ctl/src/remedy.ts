@@ -54,6 +54,8 @@ const OWN_LIMIT =
   'Split the request, or raise the limit of kvctl with --max-request-bytes; members have a separate flag of the same name.';
 const NO_CONNECTION =
   'No connection was made: check --endpoints. Use the client port of a member, usually 2379, and not its peer port. A member that has just started accepts clients only once its cluster has a leader.';
+const CERTIFICATE_REFUSED =
+  "The member may have refused --cert, because it is revoked or from another CA: the member's log has the reason. Also check that this is its client port.";
 const MEMBER_CHANGE_UNKNOWN =
   'The change may have been made, or lost to another one at the same time: see `kvctl member list` before you repeat it. `kvctl endpoint status` shows whether the cluster has a leader.';
 const MEMBER_CHANGE_PATH = /^\/etcdserverpb\.Cluster\/Member(Add|Remove|Update|Promote)$/;
@@ -90,6 +92,7 @@ function noConnectionSentence(message: string): string {
     return `${problems}. Check the name servers of this machine.`;
   if (/^unixs?:.* connect EACCES /.test(problems))
     return `${problems}. This user may not open that socket: run the command as the user who runs the member.`;
+  if (/^https:.*closed by the server/.test(problems)) return `${problems}. ${CERTIFICATE_REFUSED}`;
   return NO_CONNECTION;
 }
 

@@ -273,7 +273,7 @@ class WireChannel implements Channel {
   #doubt(link: Link): void {
     if (link !== this.#current) return;
     link.isDoubtful = true;
-    this.#disconnected(new Error('nothing was heard within the time limit of a call'));
+    this.#disconnected(new Error('the server sent nothing before a request timed out'));
     this.#replace(link);
     link.ask(() => {
       link.isDoubtful = false;

@@ -17,6 +17,9 @@ export interface RevocationList {
 /** A serial number with this many hex digits is random, so no two CAs have issued it. */
 const RANDOM_SERIAL_DIGITS = 14;
 
+/** A list that is indented or joined to other text. Only a comment sign shows that the operator wants it skipped. */
+const MISPLACED_BEGIN = /^[^#\n\uFEFF]+-----BEGIN X509 CRL/m;
+
 /** Normalizes a serial number in hex, which may have a minus sign, to whole bytes in lower case. */
 function serialText(serial: string): string {
   const digits = serial.toLowerCase().replace(/^-?0*(?=.)/, '');
@@ -60,12 +63,13 @@ function listOf(bytes: Uint8Array): RevocationList | undefined {
 }
 
 /**
- * Reads one list in DER, or one or more in PEM. Returns undefined if the file has none, or if any block is damaged, because skipping that
- * block would lift its revocations.
+ * Reads one list in DER, or one or more in PEM. Returns undefined if the file has none, or if any block is damaged or indented, because
+ * skipping that block would lift its revocations.
  */
 export function readRevocationLists(file: Uint8Array): readonly RevocationList[] | undefined {
   const single = listOf(file);
   if (single !== undefined) return [single];
+  if (MISPLACED_BEGIN.test(new TextDecoder().decode(file))) return undefined;
   const lists = scanPem(file)
     .filter(({ type, bytes }) => type === 'X509 CRL' || bytes === undefined)
     .map(({ bytes }) => bytes && listOf(bytes));

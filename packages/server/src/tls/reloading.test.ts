@@ -132,6 +132,21 @@ describe('a file that keeps failing', () => {
     expect(material.isStale).toBe(false);
   });
 
+  it('lifts no revocation if a list is indented', () => {
+    const { ca, files, material, admits } = setUp();
+    const [alice, bob] = [ca.issue('alice'), ca.issue('bob')];
+    const [first, second] = [alice, bob].map((user) => asPem(ca.revocationList(user)));
+    for (const [indent, isStale] of [
+      ['', false],
+      ['  ', true],
+      ['# ', false],
+    ] as const) {
+      writeFileSync(files.crlFile, `${first}${second?.replace(/^(?=.)/gm, indent)}`);
+      material.refresh();
+      expect([material.isStale, admits(bob)]).toEqual([isStale, indent === '# ']);
+    }
+  });
+
   it('lifts no revocation, even on a listener that had no connection meanwhile', async () => {
     const { ca, files, guard, clock, admits } = setUp();
     const user = ca.issue('a');

@@ -15,7 +15,10 @@ import { failure, type UtilityCommand } from '../utility.js';
 export const recheck: UtilityCommand = async (utility) => {
   const memberDir = join(toText(utility.flags.string('data-dir')), 'member');
   const path = join(memberDir, 'snap', 'db');
-  if (!exists(path)) throw failure(`stat ${path}: no such file or directory`);
+  if (!exists(path))
+    throw failure(
+      `there is no store at ${path}. Check --data-dir. If the member has lost its store, replace the member`,
+    );
   if (!isStore(path))
     throw failure(`${path} is not a store of this program, or its header is damaged`);
   // The store's lock keeps a member from recording another finding meanwhile.
