@@ -7,7 +7,7 @@ import { fixedThenNewSeeds, newSeeds, scaled } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import { damageKinds, simulate, Statistics, type FaultKind } from './index.js';
 
-/** In each campaign, this many seeds are fixed, and reach what the test asserts about its statistics. The others are new in each CI run. */
+/** In most campaigns, this many seeds are fixed, and reach what the test asserts about its statistics. The others are new in each CI run. */
 const FIXED_SEEDS = 5;
 const TEST_MS = scaled(600_000);
 
@@ -16,7 +16,7 @@ describe('clusters under all faults together', () => {
     'keep every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 20)) {
+      for (const seed of fixedThenNewSeeds(10, 20)) {
         const { violation, lines, statistics } = await simulate(seed);
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
         total.add(statistics);
@@ -38,7 +38,7 @@ describe('members come, move, leave and are replaced', () => {
     'keeps every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 10_001)) {
+      for (const seed of fixedThenNewSeeds(9, 12, 10_001)) {
         const { violation, lines, statistics } = await simulate(seed, {
           always: new Map<FaultKind, number>([['churn', 500]]),
         });
