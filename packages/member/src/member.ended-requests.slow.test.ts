@@ -222,10 +222,13 @@ it('takes back a promotion that a follower has forwarded to the leader', async (
 
 it('drops a change of the autopilot that has timed out', async () => {
   const replica = replicaOf(leader);
-  const propose = replica.proposeConfChange.bind(replica);
   const log = new RepairLog(
     leader.member.context(),
-    new Reconfiguration({ ids: replica.ids, propose }),
+    new Reconfiguration({
+      ids: replica.ids,
+      propose: ({ change, dropped, onlyInTerm, isAbandoned }) =>
+        replica.proposeConfChange(change, dropped, onlyInTerm, isAbandoned),
+    }),
   );
   const release = hold(leader);
   const change = { type: 'removeNode', nodeId: id(other), context: new Uint8Array(0) } as const;

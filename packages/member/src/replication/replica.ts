@@ -5,7 +5,7 @@
 import { utf8, type Clock, type Logger, type Metrics, type Random } from '@kv/base';
 import type { Backend } from '@kv/mvcc';
 import { RawNode, toIndex, toTerm, type Message } from '@kv/raft';
-import type { ConfState, LogIndex, Snapshot, SoftState, Status, Term } from '@kv/raft';
+import type { ConfChange, ConfState, LogIndex, Snapshot, SoftState, Status, Term } from '@kv/raft';
 import { importDatabase } from '@kv/snapshot';
 import type { FileSystem } from '@kv/wal';
 import { AppliedIndex } from './applied-index.js';
@@ -31,7 +31,6 @@ import { RequestField } from '../requests/request-field.js';
 import { Pending } from '../requests/pending.js';
 import { PlannedChange } from './planned-change.js';
 import { PeerContact } from './peer-contact.js';
-import type { ConfChangeProposal } from '../requests/proposal.js';
 import { Proposer } from './proposer.js';
 import type { RequestMetrics } from './request-metrics.js';
 import { RequestIds } from '../requests/request-id.js';
@@ -657,8 +656,13 @@ export class Replica {
   }
 
   /** Proposes a configuration change as soon as a leader is known. Returns a function that takes it back unless Raft has it. */
-  proposeConfChange(proposal: ConfChangeProposal): () => void {
-    return this.#loop.proposeConfChange(proposal);
+  proposeConfChange(
+    change: ConfChange,
+    dropped: () => void,
+    onlyInTerm?: Term,
+    isAbandoned: () => boolean = () => false,
+  ): () => void {
+    return this.#loop.proposeConfChange({ change, dropped, onlyInTerm, isAbandoned });
   }
 
   /** Returns Raft's status. On the leader it includes the replication progress of each member. */

@@ -53,7 +53,8 @@ export function assembleCluster(context: MemberContext, published: () => void): 
   );
   const reconfiguration = new Reconfiguration({
     ids: replica.ids,
-    propose: (proposal) => replica.proposeConfChange(proposal),
+    propose: ({ change, dropped, onlyInTerm, isAbandoned }) =>
+      replica.proposeConfChange(change, dropped, onlyInTerm, isAbandoned),
   });
   const promotion = new Promotion({
     reconfiguration,
