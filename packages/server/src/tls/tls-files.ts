@@ -124,7 +124,7 @@ export function loadRevocations(path: string): readonly RevocationList[] {
   if (path === '') return [];
   const lists = readRevocationLists(read(path, 'the list of revoked certificates'));
   if (lists !== undefined) return lists;
-  const hint = `check ${path}: a complete revocation list in PEM or DER format is expected`;
+  const hint = `check ${path}: a complete revocation list in PEM or DER format is expected, without indentation`;
   throw new TlsError('malformed', `x509: malformed crl in ${path}`, hint);
 }
 

@@ -38,8 +38,10 @@ function lock(path: string): Unlock {
 /** Returns the path that a symbolic link leads to, which need not exist yet. Returns undefined for anything else. */
 export function linkTargetOf(path: string): string | undefined {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return undefined;
-  if (existsSync(path)) return realpathSync(path);
-  return resolve(realpathSync(dirname(path)), readlinkSync(path));
+  // This throws for a loop of links, so the recursion ends.
+  if (statSync(path, { throwIfNoEntry: false }) !== undefined) return realpathSync(path);
+  const next = resolve(realpathSync(dirname(path)), readlinkSync(path));
+  return linkTargetOf(next) ?? next;
 }
 
 export class LockFile {
