@@ -42,13 +42,17 @@ it('finishes its work when a callback throws, and reports that afterwards', () =
   const primary = new Primary(lessor, { beforeExtension: fail });
   primary.promote(0, 0);
   for (const one of [1n, 2n]) lessor.grant(leaseId(one), 5);
-  expect(() => primary.settle(0)).toThrow('my mistake');
+  expect(() => {
+    primary.settle(0);
+  }).toThrow('my mistake');
   expect(primary.due(5000)).toHaveLength(2);
 
   lessor.attach(id, key);
   primary.onceGone(id, fail);
   expect(lessor.revoke(id)).toEqual([key]);
-  expect(() => primary.settle(5000)).toThrow('my mistake');
+  expect(() => {
+    primary.settle(5000);
+  }).toThrow('my mistake');
 });
 
 it.each([1, 2, 3, 4])('survives the mistakes of seed %i', async (seed) => {
@@ -68,11 +72,17 @@ it.each([1, 2, 3, 4])('survives the mistakes of seed %i', async (seed) => {
     secondPrimary: () => new Primary(lessor),
     grant: (maybe) => lessor.grant(maybe('id', anyId()), maybe('ttlSeconds', 5)),
     revoke: (maybe) => lessor.revoke(maybe('id', anyId())),
-    attach: (maybe) => lessor.attach(maybe('id', anyId()), maybe('key', key)),
-    detach: (maybe) => lessor.detach(maybe('key', key)),
+    attach: (maybe) => {
+      lessor.attach(maybe('id', anyId()), maybe('key', key));
+    },
+    detach: (maybe) => {
+      lessor.detach(maybe('key', key));
+    },
     checkpoint: (maybe) =>
       lessor.checkpoint(maybe('checkpoint', { id: anyId(), remainingTtlSeconds: 3 })),
-    restore: (maybe) => lessor.restore(maybe('record', stored())),
+    restore: (maybe) => {
+      lessor.restore(maybe('record', stored()));
+    },
     recordKey: (maybe) => leaseRecordKey(maybe('id', leaseId(maybe('ID', 1n)))),
     codec: (maybe) =>
       decodeLeaseRecord(
@@ -81,8 +91,12 @@ it.each([1, 2, 3, 4])('survives the mistakes of seed %i', async (seed) => {
           encodeLeaseRecord(maybe('record', { id, ttlSeconds: 5, remainingTtlSeconds: 0 })),
         ),
       ),
-    promote: (maybe) => primary.promote(maybe('nowMs', now), maybe('extendMs', 1000)),
-    demote: () => primary.demote(),
+    promote: (maybe) => {
+      primary.promote(maybe('nowMs', now), maybe('extendMs', 1000));
+    },
+    demote: () => {
+      primary.demote();
+    },
     due: (maybe) => primary.due(maybe('nowMs', (now += 500)), maybe('max', 9)),
     renew: (maybe) => primary.renew(maybe('id', anyId()), maybe('nowMs', now)),
     timeToLive: (maybe) => primary.timeToLive(maybe('id', anyId()), maybe('nowMs', now)),

@@ -47,7 +47,9 @@ function beginPut(): PausableTxn {
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'kv-mvcc-'));
   await open();
-  store.write((changes) => changes.put(key, blue));
+  store.write((changes) => {
+    changes.put(key, blue);
+  });
 });
 afterEach(async () => {
   await store.close();
@@ -68,7 +70,9 @@ it('refuses text as a key or a value, and lets the batch go on', () => {
   const txn = beginPut();
   expect(() => txn.put('Łódź' as never, blue, NO_LEASE)).toThrow(/^key must be .*keyFromText/);
   expect(() => txn.put(key, 'red' as never, NO_LEASE)).toThrow(/^value must be a Uint8Array/);
-  expect(() => txn.end()).toThrow('call endRequest() first');
+  expect(() => {
+    txn.end();
+  }).toThrow('call endRequest() first');
   txn.endRequest();
   txn.end();
   expect(contents()).toEqual(['Łódź=green']);
@@ -81,7 +85,13 @@ it.each<[string, (changes: Changes) => unknown]>([
       throw new Error('my mistake');
     },
   ],
-  ['must not be async', (changes) => Promise.resolve().then(() => changes.put(key, blue))],
+  [
+    'must not be async',
+    (changes) =>
+      Promise.resolve().then(() => {
+        changes.put(key, blue);
+      }),
+  ],
   ['writes do not nest', () => store.write(() => undefined)],
 ])('aborts a write with "%s", and stays usable', (message, mistake) => {
   const callback = (changes: Changes): unknown => {
@@ -90,7 +100,11 @@ it.each<[string, (changes: Changes) => unknown]>([
   };
   expect(() => store.write(callback)).toThrow(message);
   expect(contents()).toEqual(['Łódź=blue']);
-  expect(store.write((changes) => changes.put(key, blue)).revision).toBe(3);
+  expect(
+    store.write((changes) => {
+      changes.put(key, blue);
+    }).revision,
+  ).toBe(3);
 });
 
 it('closes inside a batch, and keeps the writes before it', async () => {
@@ -145,31 +159,41 @@ it.each([1, 2, 3, 4])('opens whole after the mistakes of seed %i', async (seed) 
         maybe('options', { limits: { commitBatchesMax: 9 } }),
       ),
     write: (maybe) =>
-      store.write((changes) =>
-        changes.put(maybe('key', anyKey()), maybe('value', blue), maybe('lease', NO_LEASE)),
-      ),
+      store.write((changes) => {
+        changes.put(maybe('key', anyKey()), maybe('value', blue), maybe('lease', NO_LEASE));
+      }),
     writeDeletion: (maybe) =>
       store.write(
-        maybe('callback', (changes: Changes) => changes.deleteRange(maybe('range', anyRange()))),
+        maybe('callback', (changes: Changes) => {
+          changes.deleteRange(maybe('range', anyRange()));
+        }),
       ),
     writeRow: (maybe) =>
-      store.write((changes) =>
-        changes.bucket(maybe('name', 'lease')).put(maybe('key', blue), maybe('value', blue)),
-      ),
+      store.write((changes) => {
+        changes.bucket(maybe('name', 'lease')).put(maybe('key', blue), maybe('value', blue));
+      }),
     begin: () => (txn = store.begin()),
-    beginRequest: () => txn.beginRequest(),
+    beginRequest: () => {
+      txn.beginRequest();
+    },
     put: (maybe) => txn.put(maybe('key', anyKey()), maybe('value', blue), maybe('lease', NO_LEASE)),
     deleteRange: (maybe) => txn.deleteRange(maybe('range', anyRange())),
-    putRow: (maybe) =>
-      txn.bucket(maybe('name', 'lease')).put(maybe('key', blue), maybe('value', blue)),
-    deleteRow: (maybe) => txn.bucket('lease').delete(maybe('key', blue)),
-    setConsistentIndex: (maybe) =>
+    putRow: (maybe) => {
+      txn.bucket(maybe('name', 'lease')).put(maybe('key', blue), maybe('value', blue));
+    },
+    deleteRow: (maybe) => {
+      txn.bucket('lease').delete(maybe('key', blue));
+    },
+    setConsistentIndex: (maybe) => {
       txn.setConsistentIndex(
         maybe('at', { index: store.revision + 7, term: 7 }),
         maybe('confState', blue),
-      ),
+      );
+    },
     endRequest: () => txn.endRequest(),
-    end: () => txn.end(),
+    end: () => {
+      txn.end();
+    },
     compact: (maybe) => (random(2) === 0 ? store : txn).compact(maybe('revision', store.revision)),
     compactSlice: () => store.compactSlice(),
     read: (maybe) => store.read(maybe('at', store.revision)),
@@ -186,7 +210,11 @@ it.each([1, 2, 3, 4])('opens whole after the mistakes of seed %i', async (seed) 
   expect(neverWorked).toEqual(['openAgain']);
   // These two calls end the last batch, whatever its phase is.
   await makeMistakes(random, 1, state, { endRequest: () => txn.endRequest() });
-  await makeMistakes(random, 1, state, { end: () => txn.end() });
+  await makeMistakes(random, 1, state, {
+    end: () => {
+      txn.end();
+    },
+  });
   while (store.compactSlice() === 'more');
   const before = [state(), contents()];
   await reopen();
@@ -195,7 +223,10 @@ it.each([1, 2, 3, 4])('opens whole after the mistakes of seed %i', async (seed) 
 });
 
 it('refuses a lease that would be stored as another', () => {
-  const put = (lease: bigint) => store.write((changes) => changes.put(key, blue, lease as LeaseId));
+  const put = (lease: bigint) =>
+    store.write((changes) => {
+      changes.put(key, blue, lease as LeaseId);
+    });
   expect(() => put(2n ** 63n)).toThrow('lease must be a signed 64-bit number');
   expect(pairs()).toMatchObject([{ lease: 0n }]);
   for (const lease of [2n ** 63n - 1n, -(2n ** 63n)]) {
@@ -219,6 +250,14 @@ it(
     await reopen();
   },
 );
+
+it('locks the store that a chain of links creates', needs(need.linux()), async () => {
+  symlinkSync('new', join(folder, 'inner'));
+  symlinkSync('inner', join(folder, 'outer'));
+  const first = await SqliteBackend.open(join(folder, 'outer'));
+  await expect(SqliteBackend.open(join(folder, 'new'))).rejects.toMatchObject({ code: 'in-use' });
+  await first.close();
+});
 
 it.each(['', ':memory:', undefined])('refuses the path %j', async (path) => {
   await expect(SqliteBackend.open(path as string)).rejects.toThrow('path must');

@@ -92,23 +92,47 @@ it.each([1, 2, 3, 4])('survives the mistakes of seed %i', async (seed) => {
         maybe('storage', new MemoryStorage()),
         maybe('random', () => 0),
       ),
-    bootstrap: (maybe) => newNode().bootstrap(maybe('peer', peersOf(1, 2))),
-    lateBootstrap: () => node.bootstrap(peersOf(1)),
-    earlyAdvance: () => node.advance(),
+    bootstrap: (maybe) => {
+      newNode().bootstrap(maybe('peer', peersOf(1, 2)));
+    },
+    lateBootstrap: () => {
+      node.bootstrap(peersOf(1));
+    },
+    earlyAdvance: () => {
+      node.advance();
+    },
     propose: (maybe) => node.propose(maybe('batch', [Uint8Array.of(1), Uint8Array.of(2)])),
     proposeConfChange: (maybe) => node.proposeConfChange(maybe('change', change)),
     applyConfChange: (maybe) => node.applyConfChange(maybe('change', change)),
     step: (maybe) => node.step(maybe('message|entry', append)),
-    readIndex: (maybe) => node.readIndex(maybe('context', Uint8Array.of(1))),
-    transferLeader: (maybe) => node.transferLeader(maybe('to', id(1))),
-    reportUnreachable: (maybe) => node.reportUnreachable(maybe('id', id(2))),
-    reportSnapshot: (maybe) => node.reportSnapshot(maybe('id', id(2)), maybe('outcome', 'failed')),
+    readIndex: (maybe) => {
+      node.readIndex(maybe('context', Uint8Array.of(1)));
+    },
+    transferLeader: (maybe) => {
+      node.transferLeader(maybe('to', id(1)));
+    },
+    reportUnreachable: (maybe) => {
+      node.reportUnreachable(maybe('id', id(2)));
+    },
+    reportSnapshot: (maybe) => {
+      node.reportSnapshot(maybe('id', id(2)), maybe('outcome', 'failed'));
+    },
     codec: (maybe) => decodeMessage(maybe('bytes', encodeMessage(maybe('message|entry', append)))),
-    append: (maybe) => spare.append(maybe('entr', [entryOf(1, spare.lastIndex() + 1)])),
-    setHardState: (maybe) => spare.setHardState(maybe('hardState', spare.initialState().hardState)),
-    campaign: () => node.campaign(),
-    tick: () => node.tick(),
-    settle: () => cluster.settle(),
+    append: (maybe) => {
+      spare.append(maybe('entr', [entryOf(1, spare.lastIndex() + 1)]));
+    },
+    setHardState: (maybe) => {
+      spare.setHardState(maybe('hardState', spare.initialState().hardState));
+    },
+    campaign: () => {
+      node.campaign();
+    },
+    tick: () => {
+      node.tick();
+    },
+    settle: () => {
+      cluster.settle();
+    },
   });
   expect(neverWorked).toEqual(['lateBootstrap', 'earlyAdvance']);
   leader.tick(1);
