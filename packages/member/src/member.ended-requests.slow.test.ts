@@ -226,8 +226,7 @@ it('drops a change of the autopilot that has timed out', async () => {
     leader.member.context(),
     new Reconfiguration({
       ids: replica.ids,
-      propose: ({ change, dropped, onlyInTerm, isAbandoned }) =>
-        replica.proposeConfChange(change, dropped, onlyInTerm, isAbandoned),
+      propose: replica.proposeConfChange.bind(replica),
     }),
   );
   const release = hold(leader);

@@ -259,15 +259,18 @@ export class ReplicaLoop implements DiskWaits {
   }
 
   /**
-   * Queues a configuration change to be proposed, and returns a function that takes it back unless Raft has it by then. A change that Raft
-   * accepts can still be lost, for example when the leader changes.
+   * Queues a configuration change to be proposed, unless it is abandoned first. A change that Raft accepts can still be lost, for example when
+   * the leader changes.
    */
-  proposeConfChange(proposal: ConfChangeProposal): () => void {
+  proposeConfChange(proposal: ConfChangeProposal): void {
+    // Without a leader, nothing else would remove the changes of ended requests.
+    for (const queued of this.#confChanges) {
+      if (!queued.isAbandoned()) continue;
+      this.#confChanges.delete(queued);
+      queued.dropped();
+    }
     this.#confChanges.add(proposal);
     this.wake();
-    return () => {
-      this.#confChanges.delete(proposal);
-    };
   }
 
   /**

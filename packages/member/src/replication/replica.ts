@@ -655,14 +655,14 @@ export class Replica {
     return this.#loop.isDue;
   }
 
-  /** Proposes a configuration change as soon as a leader is known. Returns a function that takes it back unless Raft has it. */
+  /** Proposes a configuration change as soon as a leader is known. `dropped` is called if it is abandoned first, or if Raft refuses it. */
   proposeConfChange(
     change: ConfChange,
     dropped: () => void,
     onlyInTerm?: Term,
     isAbandoned: () => boolean = () => false,
-  ): () => void {
-    return this.#loop.proposeConfChange({ change, dropped, onlyInTerm, isAbandoned });
+  ): void {
+    this.#loop.proposeConfChange({ change, dropped, onlyInTerm, isAbandoned });
   }
 
   /** Returns Raft's status. On the leader it includes the replication progress of each member. */

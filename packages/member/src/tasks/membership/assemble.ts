@@ -53,8 +53,7 @@ export function assembleCluster(context: MemberContext, published: () => void): 
   );
   const reconfiguration = new Reconfiguration({
     ids: replica.ids,
-    propose: ({ change, dropped, onlyInTerm, isAbandoned }) =>
-      replica.proposeConfChange(change, dropped, onlyInTerm, isAbandoned),
+    propose: replica.proposeConfChange.bind(replica),
   });
   const promotion = new Promotion({
     reconfiguration,

@@ -4,7 +4,7 @@
  * progress.
  */
 import type { ConfChange, Term } from '@kv/raft';
-import type { ConfChangeProposal, Waiter } from '../../requests/proposal.js';
+import type { Waiter } from '../../requests/proposal.js';
 import type { RequestIds } from '../../requests/request-id.js';
 import { CHANGES_WAITING_MAX } from './limits.js';
 import type { ReconfigurationFailure } from '../../pipeline/membership-failures.js';
@@ -22,8 +22,13 @@ export interface ChangeWaiter extends Pick<Waiter, 'isAbandoned'> {
 
 export interface ReconfigurationParts {
   readonly ids: Pick<RequestIds, 'next' | 'full'>;
-  /** Hands a change to Raft, at once or as soon as there is a leader. Returns a function that takes it back until then. */
-  readonly propose: (proposal: ConfChangeProposal) => () => void;
+  /** Hands a change to Raft, at once or as soon as there is a leader. Calls `dropped` if it is abandoned first, or if Raft refuses it. */
+  readonly propose: (
+    change: ConfChange,
+    dropped: () => void,
+    onlyInTerm: Term | undefined,
+    isAbandoned: () => boolean,
+  ) => void;
 }
 
 export class Reconfiguration {
@@ -50,10 +55,9 @@ export class Reconfiguration {
     const dropped = (): void => {
       this.#take(id)?.failed('dropped');
     };
-    const isAbandoned = (): boolean => waiter.isAbandoned?.() === true;
-    const takeBack = propose({ change: { ...change, id }, onlyInTerm, isAbandoned, dropped });
+    const isAbandoned = (): boolean => !this.#waiting.has(id) || waiter.isAbandoned?.() === true;
+    propose({ ...change, id }, dropped, onlyInTerm, isAbandoned);
     return () => {
-      takeBack();
       this.#waiting.delete(id);
     };
   }
