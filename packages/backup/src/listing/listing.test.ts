@@ -61,7 +61,9 @@ function newestOf({ files, reachesEnd, runs: [run] }: BackupHistory): object {
 
 const recordsOf = (history: BackupHistory): unknown[] => [
   history.origin,
-  history.files[0],
+  // A log file and a full backup may share the first index. An outline keeps either, because a member needs only these two fields.
+  history.files[0]?.index,
+  history.files[0]?.cluster,
   history.lagNotes?.at(-1),
   lastCheckOf(history),
   lastVerificationOf(history),

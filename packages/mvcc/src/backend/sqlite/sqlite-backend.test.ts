@@ -150,19 +150,19 @@ describe('refusals', () => {
     const first = await SqliteBackend.open(database);
     const refused = {
       code: 'in-use',
-      message: expect.stringContaining('another process') as string,
+      message: expect.stringContaining('this process already has') as string,
     };
     await expect(SqliteBackend.open(database)).rejects.toMatchObject(refused);
     const program = `
       const { SqliteBackend } = await import(process.argv[1]);
-      await SqliteBackend.open(process.argv[2]).catch((error) => console.log(error.code));`;
+      await SqliteBackend.open(process.argv[2]).catch((error) => console.log(error.code, error.message));`;
     const built = join(import.meta.dirname, '../../../dist/index.js');
     const said = execFileSync(
       process.execPath,
       ['--input-type=module', '-e', program, built, database],
       { encoding: 'utf8' },
     );
-    expect(said).toBe('in-use\n');
+    expect(said).toMatch(/^in-use .* another process has this store open/);
     await first.close();
     await (await SqliteBackend.open(database)).close();
   });
