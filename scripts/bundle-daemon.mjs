@@ -49,6 +49,15 @@ const REQUIRED = /createRequire\(import\.meta\.url\)\(\s*('[^']+'),?\s*\)/g;
 const SQLITE_OF_THREAD = /createRequire\(import\.meta\.url\)\((?:input\.)?engine\)/g;
 const SIBLING = /`\.\/([\w-]+)\.\$\{extension\}`|\baddressOf\('([\w-]+)'\)/g;
 
+/**
+ * Node runs a module that has thrown again, but the bundle returns its unfinished exports to the second caller. Both the store and the WAL
+ * ask for the optional lock addon, so each must get the error where it is missing, as on Alpine.
+ */
+const requireOf = (name) =>
+  name === "'fs-native-extensions'"
+    ? `(${HELD}.addon(${name}), require(${name}))`
+    : `require(${name})`;
+
 /** Makes modules find each other in the archive. `onEntry` gets the path of each module that a thread or helper process is told to load. */
 function holdModules(onEntry) {
   return {
@@ -91,7 +100,7 @@ function holdModules(onEntry) {
             onEntry(entry, this);
             return `process.getBuiltinModule("node:url").fileURLToPath(${heldUrl(entry)})`;
           })
-          .replace(REQUIRED, 'require($1)')
+          .replace(REQUIRED, (_, name) => requireOf(name))
           .replace(SQLITE_OF_THREAD, 'require("better-sqlite3")');
         // What is still required from the installation is needed only at the start: YAML, grpc-js and the storage engines.
         const isInstalled = code.includes('createRequire(') || nameOf(path).startsWith('etcd/');
