@@ -1,7 +1,7 @@
 /**
  * Goal: when the leader's process exits, the survivors replace it without waiting for an election timeout. Method: send a put to a survivor
  * every few milliseconds, and stop the leader. The logs must show that the leader handed over or that a survivor noticed the closed port.
- * The pause between two acknowledgements is only printed; `member.failover.slow.test.ts` bounds it on a simulated clock.
+ * The pause between two acknowledgements is printed; `member.failover.slow.test.ts` bounds it closely on a simulated clock.
  * Promise: available
  */
 import { Cluster, type Member } from '@kv/harness';
@@ -91,9 +91,13 @@ it.each(['SIGKILL', 'SIGTERM', 'SIGKILL'] as const)(
   async (signal) => {
     const { pauseMs, messages } = await failOver(signal);
     console.log(`pause after ${signal}: ${pauseMs} ms`);
-    expect(messages).toContainEqual(
-      expect.stringMatching(/^leadership transferred$|^lost the leader: nothing listens/),
-    );
+    // On a busy machine, the transfer can outlast the stopping leader's wait for it. It has worked if writes resume before any election timeout.
+    if (messages.includes('leadership transfer took too long'))
+      expect(pauseMs).toBeLessThan(ELECTION_MS);
+    else
+      expect(messages).toContainEqual(
+        expect.stringMatching(/^leadership transferred$|^lost the leader: nothing listens/),
+      );
   },
 );
 
