@@ -3,7 +3,7 @@
  * clock runs a seeded workload with transactions, leases and compactions, and a model remembers the keys at each
  * revision.
  */
-import { runSeed } from '@kv/harness/campaign';
+import { runSeed, scaled } from '@kv/harness/campaign';
 import { MemoryMember, seededRandom } from '@kv/member/testing';
 import { CompactionRequest, kvService } from '@kv/proto';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -20,7 +20,7 @@ import type { ContinuousBackup } from './continuous-backup.js';
 import { MemoryTarget } from './testing/memory-target.js';
 
 const random = seededRandom(runSeed);
-const REVISION_COUNT = 100;
+const REVISION_COUNT = scaled(20, 100);
 
 const target = new MemoryTarget();
 let memory: MemoryMember;
@@ -89,8 +89,9 @@ it(`restores ${REVISION_COUNT} revisions as a model has them`, async () => {
 });
 
 it('restores the newest revision that was there a second before a time', async () => {
-  for (let n = 0; n < 20; n++) {
-    const [timeMs, revision] = times[random(times.length)] ?? [0, 0];
+  for (let n = 0; n < scaled(8, 20); n++) {
+    // No write follows the last of these times, so the backup ends before it.
+    const [timeMs, revision] = times[random(times.length - 1)] ?? [0, 0];
     expect(await withRestored(target, { timeMs }, ({ store }) => store.revision, inMemory)).toBe(
       revision,
     );
