@@ -20,6 +20,8 @@ const SIMULATIONS = [
   'packages/engine-',
   'packages/member/',
   'packages/mvcc/src/',
+  'packages/proxy/src/grpc/memory.',
+  'packages/server/src/threads/large-responses.',
   'packages/simulator/',
   'packages/snapshot/src/early-copy.',
   'packages/snapshot/src/large-store.',

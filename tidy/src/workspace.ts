@@ -62,6 +62,12 @@ export function readPackages(more: readonly string[] = []): WorkspacePackage[] {
     }));
 }
 
+/** No test looks into doc comments or at the parent of a node, and leaving both out saves much of the time. */
+const PARSING: ts.CreateSourceFileOptions = {
+  languageVersion: ts.ScriptTarget.ES2022,
+  jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+};
+
 const sourcesOf = new Map<string, readonly SourceFile[]>();
 
 /** Every TypeScript file below a package, generated code excepted. Parsed once, as that takes seconds. */
@@ -86,7 +92,7 @@ function parseSources(dir: string): readonly SourceFile[] {
           /\.test\.ts$|[\\/](test|e2e|conformance|bench|testing)[\\/]/.test(
             path.slice(join(root, dir).length),
           ),
-        syntax: ts.createSourceFile(path, text, ts.ScriptTarget.ES2022, true),
+        syntax: ts.createSourceFile(path, text, PARSING),
       };
     });
 }
@@ -102,7 +108,7 @@ export function importsOf(file: SourceFile): readonly string[] {
 
 function findImports(file: SourceFile): readonly string[] {
   const specifiers: string[] = [];
-  const visit = (node: ts.Node): void => {
+  walk(file, (node) => {
     if (
       (ts.isImportDeclaration(node) || ts.isExportDeclaration(node)) &&
       node.moduleSpecifier !== undefined &&
@@ -113,9 +119,7 @@ function findImports(file: SourceFile): readonly string[] {
       const [argument] = node.arguments;
       if (argument !== undefined && ts.isStringLiteral(argument)) specifiers.push(argument.text);
     }
-    ts.forEachChild(node, visit);
-  };
-  visit(file.syntax);
+  });
   return specifiers;
 }
 
@@ -125,11 +129,21 @@ export function placeOf(file: SourceFile, node: ts.Node): string {
   return `${file.path}:${String(line + 1)}`;
 }
 
-/** Walks all nodes of a file. */
+const nodesKnown = new WeakMap<SourceFile, readonly ts.Node[]>();
+
+/** Visits all nodes of a file. Several tests do that, so the tree is traversed once, and its nodes are kept in a list. */
 export function walk(file: SourceFile, visit: (node: ts.Node) => void): void {
-  const go = (node: ts.Node): void => {
-    visit(node);
-    ts.forEachChild(node, go);
+  const known = nodesKnown.get(file) ?? nodesOf(file);
+  nodesKnown.set(file, known);
+  for (const node of known) visit(node);
+}
+
+function nodesOf(file: SourceFile): readonly ts.Node[] {
+  const nodes: ts.Node[] = [];
+  const add = (node: ts.Node): void => {
+    nodes.push(node);
+    ts.forEachChild(node, add);
   };
-  go(file.syntax);
+  add(file.syntax);
+  return nodes;
 }

@@ -3,6 +3,7 @@
  * original revision, and no change that no client requested.
  * Promise: durable
  */
+import { effort } from '@kv/harness/campaign';
 import { CompactionRequest, HashKVRequest, kvService, maintenanceService } from '@kv/proto';
 import type { CrashPolicy } from '@kv/wal/testing';
 import { describe, expect, it } from 'vitest';
@@ -50,6 +51,8 @@ async function checkPromises(m: MemoryMember, ledger: Ledger): Promise<void> {
 }
 
 const policies: readonly CrashPolicy[] = ['none', 'all', 'sectors', 'prefix'];
+/** In the short form, the policies take turns, so that each write is cut under one of them. */
+const STRIDE = effort === 0 ? policies.length : 1;
 
 /**
  * Cuts the power at the given disk write, restarts the member and checks it, then writes more and checks again. Returns
@@ -82,16 +85,18 @@ async function crashOnce(
 describe.each(policies)(
   'power fails at every change of the disk, keeping %s of what was not synced',
   (policy) => {
+    const first = policies.indexOf(policy) % STRIDE;
+
     it('with a log that is only written', async () => {
-      let at = 0;
-      while (await crashOnce(at, policy, 11, {})) at += 1;
+      let at = first;
+      while (await crashOnce(at, policy, 11, {})) at += STRIDE;
       expect(at).toBeGreaterThan(20);
     });
 
     it('with snapshots, and segments that are let go', async () => {
-      let at = 0;
+      let at = 2 * first;
       const config = { snapshotCount: 5, snapshotCatchupEntries: 3, maxWals: 1, maxSnapshots: 1 };
-      while (await crashOnce(at, policy, 12, config)) at += 2;
+      while (await crashOnce(at, policy, 12, config)) at += 2 * STRIDE;
       expect(at).toBeGreaterThan(30);
     });
   },

@@ -1,6 +1,7 @@
 // Goal: damage is told from a torn tail; acknowledged data is never cut and never returned wrong.
 // Method: cut, overwrite and flip at every place of small logs on a simulated disk.
 // Promise: detected
+import { effort } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 import {
   create,
@@ -60,7 +61,7 @@ describe('the tail', () => {
     const content = await killed(threeBatches);
     const whole = ids((await open(diskWith(content))).recovered.entries);
     const shortest = usedBytes(content);
-    for (let size = 96; size < shortest; size++) {
+    for (let size = 96; size < shortest; size += effort === 0 ? 3 : 1) {
       const disk = diskWith(content.subarray(0, size));
       const { recovered } = await open(disk);
       const found = ids(recovered.entries);
@@ -301,8 +302,10 @@ describe('acknowledged data', () => {
     const content = disk.content(FIRST);
     const good = (await open(diskWith(content))).recovered;
     const outcomes = new Map<string, number>();
+    // The short form flips two bits of each byte.
+    const stride = effort === 0 ? 4 : 1;
     for (let byte = 0; byte < usedBytes(content); byte++) {
-      for (let bit = 0; bit < 8; bit++) {
+      for (let bit = byte % stride; bit < 8; bit += stride) {
         const flipped = diskWith(content);
         flipped.flipBit(FIRST, byte, bit);
         const outcome = await outcomeOf(flipped, good);
@@ -317,7 +320,7 @@ describe('acknowledged data', () => {
       'same',
       'unknown-record',
     ]);
-    expect(outcomes.get('same') ?? 0).toBeLessThan(usedBytes(content) * 3);
+    expect(outcomes.get('same') ?? 0).toBeLessThan((usedBytes(content) * 3) / stride);
   });
 
   it('one flipped bit in an old segment is found', async () => {

@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { effort } from '@kv/harness/campaign';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nodeFileSystem, Wal } from '../src/index.js';
 import { entries, failure, METADATA, state } from './support.js';
@@ -43,7 +44,7 @@ describe('on this machine', () => {
   it('kill -9 in the middle of writing loses nothing that was promised', async () => {
     const directory = join(root, 'member', 'wal');
     await (await Wal.create(directory, METADATA, { segmentBytes: 200_000 })).close();
-    for (let round = 1; round <= 6; round++) {
+    for (let round = 1; round <= (effort === 0 ? 2 : 6); round++) {
       const promised = await writeUntilKilled(directory, round * 40);
       const { wal, recovered } = await Wal.open(directory, { segmentBytes: 200_000 });
       expect(recovered.entries.length).toBeGreaterThanOrEqual(promised);

@@ -12,6 +12,7 @@
  * The `-shm` file is missing, unchanged, or garbage. A restarted WAL overwrites the frames of the previous one.
  */
 import { Buffer } from 'node:buffer';
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { effort, runSeed } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
@@ -156,8 +157,8 @@ async function judge(rise: Rise, to: number, left: Left, shared: Buffer): Promis
   for (const suffix of ['', '-wal', '-shm', '.lock']) rmSync(database + suffix, { force: true });
 }
 
-/** The short form opens every ninth state. The stride is odd, so that it still meets each of the four kinds of shared memory. */
-const STRIDE = effort === 0 ? 9 : 1;
+/** The short form opens every 21st state. The stride is odd, so that it still meets each of the four kinds of shared memory. */
+const STRIDE = effort === 0 ? 21 : 1;
 
 const steps = DATA_FORMATS.slice(1).map(({ number }) => [number - 1, number] as const);
 
@@ -182,7 +183,8 @@ describe.each(steps)('power fails while the data format rises from %i to %i', (f
         ...leftByTransaction(risen, runSeed),
         ...leftByCheckpoint(risen, runSeed),
       ]) {
-        const name = `${left.database.toString('latin1')}|${left.log.toString('latin1')}`;
+        // V8 hashes a long string by its length alone, so a set of the contents would compare each state with all others.
+        const name = `${hash('sha1', left.database)}|${hash('sha1', left.log)}`;
         if (seen.has(name)) continue;
         seen.add(name);
         if (count % STRIDE === 0)

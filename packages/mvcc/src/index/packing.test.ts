@@ -2,7 +2,7 @@
  * Goal: packing frees the buffers that a few surviving keys hold, and changes nothing that can be read. Method: two indexes get the same
  * seeded changes, and one is packed between them.
  */
-import { runSeed } from '@kv/harness/campaign';
+import { effort, runSeed } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { key } from '../../test/scratch.js';
 import { seededRandom } from '../../test/seeded-random.js';
@@ -22,7 +22,7 @@ function contentsOf(index: KeyIndex): string {
   return parts.join();
 }
 
-it.each([1, 50])(
+it.each(effort === 0 ? [50] : [1, 50])(
   'follows the live keys when %i in 100 survive',
   (percent) => {
     const random = seededRandom(runSeed + percent);

@@ -2,6 +2,7 @@
  * Goal: a range of many groups gives the pairs, the count and `more` of a plain model, wherever its groups and steps end.
  * Method: a seed chooses deletions, revisions, limits around the size of a group, the length of a step, and whether pairs may be kept.
  */
+import { scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { key, NO_LEASE, request, rev } from '../../test/scratch.js';
 import { seededRandom } from '../../test/seeded-random.js';
@@ -29,7 +30,7 @@ it.each([10, 3000, 20_000])('reads ranges of values of up to %i bytes', async (v
   const store = await MvccStore.open(new MemoryBackend());
   const live = new Map<number, number>();
   const states: { revision: number; live: Map<number, number> }[] = [];
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < scaled(20, 60); round++) {
     const [first, isDeletion] = [round === 0 ? 0 : random(KEYS), round % 3 === 2];
     const last = round === 0 ? KEYS : first + random(200);
     const txn = store.begin();

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BoltWriter, FileSink, FileSource } from '@kv/bolt';
+import { scaled } from '@kv/harness/campaign';
 import { KvHashBuilder, MvccStore, SqliteBackend } from '@kv/mvcc';
 import { afterAll, expect, it } from 'vitest';
 import { liveKeys } from './live-keys.js';
@@ -47,7 +48,7 @@ function writeHistory(seed: number): readonly string[] {
 }
 
 it('agrees with the store, with and without a compaction or a bumped revision', async () => {
-  for (let seed = 1; seed <= 100; seed += 1) {
+  for (let seed = 1; seed <= scaled(20, 100); seed += 1) {
     writeHistory(seed);
     const bumpRevision = seed % 5 === 0 ? 100 : 0;
     const source = new FileSource(path);
@@ -69,7 +70,7 @@ it('agrees with the store, with and without a compaction or a bumped revision', 
 });
 
 it.each([1000, 100])('finds the live keys with %i bytes of memory for a pass', (passBytes) => {
-  for (let seed = 1; seed <= 50; seed += 1) {
+  for (let seed = 1; seed <= scaled(15, 50); seed += 1) {
     const expected = writeHistory(seed).filter((key) => key !== 'b');
     using source = new FileSource(path);
     const found = [...liveKeys(source, (key) => key !== 'b', passBytes)];
