@@ -1,16 +1,23 @@
 // The test commands. Vitest and the checks do the work. This script builds first, runs them in phases, and adds up the results.
-//   main.mjs quick|slow|all [--affected] [--shard=N/M]              one tier or all three
-//   main.mjs quick|slow|all [PACKAGE [FILE...]] [VITEST_OPTION...]   the same in one vitest process, with its full output
-//   main.mjs check [WORD...]                                        the checks, or those with a WORD in their name
-//   main.mjs verify [SCRIPT]                                        the checks, quick and slow; SCRIPT installs other programs
-// A FILE is any part of a path. A file that is named runs whichever tier it belongs to.
+// Its first argument is quick, slow, all, check or verify. That of verify is a script that installs the other programs.
 import { build } from '../build.mjs';
 import { root } from '../toolchain.mjs';
 import { recordDurations } from './durations.mjs';
 import { planOf } from './plan.mjs';
 import { chooseSeed } from './seed.mjs';
+import { refuseOptionsOfNpm } from './selection.mjs';
 import { realSteps } from './steps.mjs';
 import { detailsOf, outcomeOfCheck, summaryOf } from './summary.mjs';
+
+const USAGE = `npm test [-- [--affected] [--shard=N/M]]              the quick tests, package by package
+npm test -- [PACKAGE] [FILE...] [VITEST_OPTION...]    some tests in one vitest process, with its full output
+npm run test:slow, npm run test:all                   the slow tier or all tiers, with the same arguments
+npm run check [-- WORD...]                            the checks, or those with a WORD in their name
+npm run verify                                        the checks, and the quick and the slow tests
+
+A FILE is any part of a path, and runs whichever tier it belongs to. KV_SEED and KV_EFFORT choose the seeds and the effort.
+docs/testing.md has the details.
+`;
 
 /** Vitest cannot interrupt a test that blocks its event loop, and CI should still get a summary. */
 const VERIFY_MINUTES_MAX = 80;
@@ -28,15 +35,24 @@ function note(line) {
 const words = process.argv.slice(2).filter((argument) => argument !== '--');
 const recordsDurations = words.includes('--record-durations');
 const [command, ...args] = words.filter((word) => word !== '--record-durations');
+if (args.includes('--help') || args.includes('-h')) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
 const repeat = chooseSeed(command, args, process.env, root);
-if (repeat !== undefined) note(`To repeat this run: ${repeat}`);
 let run;
 try {
+  refuseOptionsOfNpm(process.env);
+  // This module refuses a bad KV_SEED or KV_EFFORT. Otherwise each package would fail with a stack trace.
+  await import('../../harness/src/campaign.ts');
+  if (![undefined, '', 'darwin', 'win32'].includes(process.env['KV_TEST_SYSTEM']))
+    throw new Error('KV_TEST_SYSTEM must be darwin or win32.');
   run = planOf(command, args, { ...realSteps(signal), signal, note });
 } catch (error) {
   process.stderr.write(`${error.message}\n`);
   process.exit(2);
 }
+if (repeat !== undefined) note(`To repeat this run: ${repeat}`);
 
 if (command === 'verify')
   setTimeout(() => stop.abort(new Error('timed out')), VERIFY_MINUTES_MAX * 60_000).unref();

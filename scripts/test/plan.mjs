@@ -2,6 +2,7 @@
 import { ARTIFACT_CHECKS, namedChecks, STATIC_CHECKS } from './checks.mjs';
 import { checkPromises } from './promises.mjs';
 import { chosenByArguments, PROJECTS, readScope, workOf } from './selection.mjs';
+import { outcomeOfCheck } from './summary.mjs';
 
 /**
  * @typedef {import('./summary.mjs').Outcome} Outcome
@@ -92,8 +93,14 @@ export function planOf(command, args, steps) {
     return () => steps.vitest(chosen);
   }
   const tiers = command === 'all' ? ['quick', 'slow', 'release'] : [command];
-  return () => {
-    const dirs = scope.isAffected ? steps.affectedPackages() : undefined;
+  return async () => {
+    let dirs;
+    try {
+      if (scope.isAffected) dirs = steps.affectedPackages();
+    } catch (error) {
+      const problem = 'cannot list the affected packages';
+      return [outcomeOfCheck('turbo', { problem, output: error.message })];
+    }
     if (dirs !== undefined) steps.note(`Affected packages: ${dirs.join(', ') || 'none'}`);
     return inOrder(...testPhases(workOf(tiers, { dirs, shard: scope.shard }), steps))();
   };

@@ -73,7 +73,8 @@ export function chosenByArguments(projects, args) {
   const all = testFiles(dir === undefined ? dirs : [dir]);
   const named = (dir === undefined ? words : rest).flatMap((part) => {
     const found = all.filter((path) => path === part || path.includes(part, root.length));
-    if (found.length === 0) throw new Error(`No test file matches ${part}.`);
+    if (found.length === 0)
+      throw new Error(`No test file ${dir === undefined ? '' : `in ${dir} `}matches ${part}.`);
     return found;
   });
   return [...named, ...options];
@@ -86,16 +87,28 @@ export function chosenByArguments(projects, args) {
  */
 export function readScope(args) {
   const isAffected = args.includes('--affected');
-  const option = args.find((argument) => argument.startsWith('--shard='));
+  // Vitest would accept `--shard 1/8` too, but would divide the files differently and run them in one phase.
+  const option = args.find((argument) => /^--shard(=|$)/.test(argument));
+  const [, number, count] = /^--shard=(\d+)\/(\d{1,3})$/.exec(option ?? '')?.map(Number) ?? [];
+  if (option !== undefined && !(number >= 1 && number <= count))
+    throw new Error(`${option} names no part. The second of three parts is --shard=2/3.`);
   if (args.some((argument) => argument !== '--affected' && argument !== option)) {
     if (isAffected) throw new Error('--affected can only be combined with --shard.');
     return undefined;
   }
-  if (option === undefined) return { isAffected, shard: undefined };
-  const [, number, count] = /^--shard=(\d+)\/(\d+)$/.exec(option)?.map(Number) ?? [];
-  if (!(number >= 1 && number <= count))
-    throw new Error(`${option} names no part. The second of three parts is --shard=2/3.`);
-  return { isAffected, shard: [number, count] };
+  return { isAffected, shard: option === undefined ? undefined : [number, count] };
+}
+
+/**
+ * Without `--`, npm takes an option for its own, and only puts it into the environment. All tests of the tier would then run.
+ * @param {NodeJS.ProcessEnv} env
+ */
+export function refuseOptionsOfNpm(env) {
+  const name = ['affected', 'shard', 'record-durations'].find(
+    (each) => `npm_config_${each.replace('-', '_')}` in env,
+  );
+  if (name !== undefined)
+    throw new Error(`npm has kept --${name} for itself. Put -- and a space before it.`);
 }
 
 /** @type {(dir: string) => string[]} */

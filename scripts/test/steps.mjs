@@ -44,6 +44,10 @@ const withCrashes = (outcomes, ofProcesses) =>
 export async function runTests(command, { name = 'the tests', env = {}, ...options }) {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-outcomes-'));
   const exit = await runProcess(command, { ...options, env: { ...env, KV_OUTCOMES: folder.path } });
+  // Vitest reports an unknown option as a crash, whose stack trace hides the message.
+  const mistake = /(?<=^CACError: ).+/m.exec(exit.output)?.[0];
+  if (exit.problem !== undefined && mistake !== undefined)
+    return [outcomeOfCheck('vitest', { problem: mistake })];
   return withCrashes(
     readdirSync(folder.path).flatMap((file) => readJson(join(folder.path, file))),
     [outcomeOfCheck(name, exit)],
@@ -118,7 +122,7 @@ function affectedPackages() {
   const [program, ...args] = [...toolCommand('turbo'), 'query', 'affected', '--tasks', 'test'];
   const options = { cwd: root, env: toolchainEnv(), encoding: 'utf8', maxBuffer: Infinity };
   const { status, stdout, stderr } = spawnSync(program, args, options);
-  if (status !== 0) throw new Error(`Turbo cannot list the affected packages: ${stdout}${stderr}`);
+  if (status !== 0) throw new Error(`${stdout}${stderr}`);
   const tasks = JSON.parse(stdout).data.affectedTasks.items.map(({ fullName }) => fullName);
   return packageDirs(root).filter((dir) => tasks.includes(`${readManifest(root, dir).name}#test`));
 }

@@ -142,8 +142,12 @@ describe('the parts of test:all', () => {
     expect(quick + bound(part.simulations, 2) + bound(part.processes, 3)).toBeLessThan(45 * 60);
   });
 
-  it.each(['0/3', '4/3', '2', 'a/b'])('do not include %s', (shard) => {
+  it.each(['0/3', '4/3', '2', 'a/b', '1/99999999999'])('do not include %s', (shard) => {
     expect(() => planOf('all', [`--shard=${shard}`], {} as Steps)).toThrow('names no part');
+  });
+
+  it.each(['--shard 1/8', 'lease --shard=9/8'])('are not left to vitest in `%s`', (line) => {
+    expect(() => planOf('all', line.split(' '), {} as Steps)).toThrow('names no part');
   });
 });
 
@@ -152,6 +156,15 @@ describe('--affected', () => {
     const affectedPackages = (): string[] => ['packages/wal'];
     const { files: ran } = await run(['slow', '--affected'], {}, { affectedPackages });
     expect(ran.sort()).toEqual(TESTS.filter((path) => /^packages\/wal\/.*\.slow\./.test(path)));
+  });
+
+  it('fails with the message of turbo if that cannot compare', async () => {
+    const affectedPackages = (): never => {
+      throw new Error('unknown revision');
+    };
+    expect((await run(['quick', '--affected'], {}, { affectedPackages })).failures).toEqual([
+      { name: 'turbo: cannot list the affected packages', detail: 'unknown revision' },
+    ]);
   });
 
   it('starts nothing if no package is affected', async () => {

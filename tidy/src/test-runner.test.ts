@@ -2,6 +2,7 @@
  * Goal: the test commands run every file once, on a fresh build. Method: compare what they choose with the repository, and change files in
  * a small workspace.
  */
+import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -80,6 +81,18 @@ describe('the arguments of a test command', () => {
   it('are refused if one matches nothing', () => {
     expect(() => chosenByArguments([], ['leases'])).toThrow('leases is not a package');
     expect(() => chosenByArguments([], ['lease', 'primary', 'absent'])).toThrow('matches absent');
+  });
+
+  it.each([
+    [{ KV_SEED: 'abc' }, 'KV_SEED must be a whole number below 10^9, not "abc"'],
+    [{ npm_config_affected: 'true' }, 'npm has kept --affected for itself.'],
+  ])('are refused before the build with %j', (settings, message) => {
+    // The file does not exist, so no build and no test can start even if the setting is accepted.
+    const command = [join(root, 'scripts/test/main.mjs'), 'quick', 'absent.ts'];
+    const env = { ...process.env, ...settings };
+    const { status, stderr } = spawnSync(process.execPath, command, { env, encoding: 'utf8' });
+    expect(stderr).toContain(message);
+    expect(status).toBe(2);
   });
 });
 
