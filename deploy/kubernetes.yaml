@@ -75,6 +75,8 @@ spec:
   # All pods start together, because no member becomes ready until the others are running.
   podManagementPolicy: Parallel
   updateStrategy:
+    rollingUpdate:
+      partition: 0
     type: RollingUpdate
   selector:
     matchLabels:

@@ -161,6 +161,12 @@ async function loseQuorum(release: Release): Promise<void> {
   const others = [0, 2].map((number) => `data-${release.pod(number)}`);
   await release.kubectl('delete', 'persistentvolumeclaim', ...others);
   await release.deploy('upgrade', { recovery: { survivor: '' } });
+  // With the survivor's flags, the first pod would exit until the rollout replaces it, and `helm upgrade --wait` would fail.
+  await rig.until('the first pod is back', async () => {
+    return (await release.uids('pods')).has(release.pod(0));
+  });
+  const command = '--output=jsonpath={.spec.containers[0].command}';
+  assert.match(await release.kubectl('get', 'pod', release.pod(0), command), /--strict-founding/);
   await release.check(3);
 }
 

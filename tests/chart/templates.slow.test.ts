@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { needs, ROOT, succeed, temporaryDirectory } from '@kv/harness';
 import { afterAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { generateManifest, MANIFEST } from './manifest.js';
 import { CHART, helm, needHelm, textOf } from './rig/helm.js';
 import { RECIPIENT, VARIANTS } from './variants.js';
@@ -74,6 +75,18 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
     expect(installed).toContain('- --strict-founding\n');
     const upgraded = await render(only, '--is-upgrade', '--set=replicaCount=5');
     expect(upgraded).toBe(installed.replace('replicas: 3', 'replicas: 5'));
+  });
+
+  it.each([
+    ['replicaCount=3', { type: 'RollingUpdate', rollingUpdate: { partition: 0 } }],
+    [
+      'updateStrategy.rollingUpdate.partition=2',
+      { type: 'RollingUpdate', rollingUpdate: { partition: 2 } },
+    ],
+    ['updateStrategy.type=OnDelete', { type: 'OnDelete' }],
+  ])('gives only a rolling update a partition, with %s', async (value, expected) => {
+    const text = await render('--show-only=templates/statefulset.yaml', `--set=${value}`);
+    expect(parse(text)).toHaveProperty('spec.updateStrategy', expected);
   });
 
   it('passes only flags that a member has, and writes large numbers in full', async () => {

@@ -17,8 +17,12 @@ spec:
   # All pods start together, because no member becomes ready until the others are running.
   podManagementPolicy: Parallel
   {{- $strategy := deepCopy .Values.updateStrategy }}
-  {{- /* Without a partition, `kubectl rollout status` compares only revisions, and a StatefulSet that has adopted its pods has no older one. */}}
-  {{- if and .Values.takeover.enabled (eq $strategy.type "RollingUpdate") }}
+  {{- /*
+  Without a partition, Kubernetes creates a missing pod from the previous template if its number is below the count of pods that still have that
+  template. At the end of a recovery, the first pod would get the survivor's flags and exit, which fails `helm upgrade --wait`.
+  `kubectl rollout status` would also compare only revisions, and a StatefulSet that has adopted its pods in a takeover has no older one.
+  */}}
+  {{- if eq $strategy.type "RollingUpdate" }}
   {{- $strategy = merge $strategy (dict "rollingUpdate" (dict "partition" 0)) }}
   {{- end }}
   updateStrategy: {{- toYaml $strategy | nindent 4 }}
