@@ -13,6 +13,8 @@ import type { BackupTarget } from './target/target.js';
 const SEARCH_BYTES_MAX: number = 64 * 1024 * 1024;
 const SEARCH_FILES_MAX = 200;
 const CHANGES_NAMED = 10;
+/** A bump is a multiple of this, unless the operator chooses one. */
+const BUMP_STEP = 1_000_000_000;
 
 /** A restore gives a cluster a new ID but the same clients, so the histories of all clusters count. */
 export function highestRevision(histories: readonly BackupHistory[]): number {
@@ -26,7 +28,7 @@ export function highestRevision(histories: readonly BackupHistory[]): number {
  * Returns the lowest multiple of `step` that raises `revision` to at least half a step above `highest`. That margin is for revisions that
  * never reached the backup. Rounding lets founders agree although another cluster writes to the same backup between their listings.
  */
-export function bumpAbove(highest: number, revision: number, step: number): number {
+export function bumpAbove(highest: number, revision: number, step: number = BUMP_STEP): number {
   return step * Math.max(1, Math.ceil((highest - revision) / step + 0.5));
 }
 
@@ -47,7 +49,7 @@ export function checkRevisions(
     return results.passed('no revision in the backup is handed out again');
   return results.warning(
     'the backup has later revisions than the restored state, so running clients such as kube-apiserver would serve stale data',
-    `restore every member into an empty directory with ${flags(needed)}. Use a higher number if the cluster had revisions that the backup lacks`,
+    `restore every member into an empty directory with ${flags(bumpAbove(highest, revision))}. That includes a margin for revisions that the backup lacks`,
   );
 }
 

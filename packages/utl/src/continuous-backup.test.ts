@@ -37,8 +37,8 @@ it('lists again when a file has expired, and only then', async () => {
 });
 
 it.each([
-  [10, 0, '--bump-revision=22 --mark-compacted'],
-  [10, 21, '--bump-revision=22 --mark-compacted'],
+  [10, 0, '--bump-revision=1000000000 --mark-compacted'],
+  [10, 21, '--bump-revision=1000000000 --mark-compacted'],
   [10, 22, undefined],
   [30, 0, undefined],
 ])('a restore of revision %i of 30 with a bump of %i advises %s', (revision, bump, advice) => {

@@ -32,7 +32,7 @@ it('counts the revisions of a cluster that an earlier restore has begun', () => 
   );
   expect(text).toContain('"revision": 1010, "newest-revision": 1020');
   expect(text).toContain('--bump-revision is too small');
-  expect(text).toContain('--bump-revision=1012 --mark-compacted');
+  expect(text).toContain('--bump-revision=1000000000 --mark-compacted');
 });
 
 it('warns of a token that was used before', () => {

@@ -112,7 +112,7 @@ it('keeps an explicit bump, and warns of reused revisions and of later changes o
   );
   expect(bumpRevision).toBe(BILLION);
   const [revisions, users, ...others] = checks.filter(({ outcome }) => outcome !== 'passed');
-  expect(revisions?.remedy).toContain('--initial-restore-bump-revision=1000000007');
+  expect(revisions?.remedy).toContain('--initial-restore-bump-revision=2000000000');
   expect(users?.cause).toMatch(/restore point: \w*RoleDelete "admin"$/);
   expect(others).toEqual([]);
 });

@@ -61,22 +61,26 @@ export interface RestoredForFounding {
   readonly checks?: readonly CheckResult[];
 }
 
-/** Fills the founder's `initialStateFolder`, in place of an earlier state. This blocks the event loop, so a member runs it in a worker thread. */
-export async function restoreForFounding(task: FoundingRestore): Promise<RestoredForFounding> {
-  const { address, at, config, rootHash, identityFile } = task;
+/** Empties the founder's `initialStateFolder`, except for its record of the histories. */
+export function beginInitialState(task: FoundingRestore): EarlierHistories {
+  const { address, at, config } = task;
   const folder = initialStateFolder(config.dataDir);
-  const scratch = join(folder, 'scratch');
-  for (const old of [scratch, join(folder, 'member')])
-    rmSync(old, { recursive: true, force: true });
-  mkdirSync(scratch, { recursive: true });
+  for (const old of ['scratch', 'member'])
+    rmSync(join(folder, old), { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
   const cluster = hexOf(foundingClusterId(config));
   // An address may hold a password, so only a digest is stored.
   const flags = JSON.stringify([cluster, address, task.history, at, task.backupAddress]);
-  const earlier = new EarlierHistories(
-    folder,
-    cluster,
-    createHash('sha256').update(flags).digest('hex'),
-  );
+  return new EarlierHistories(folder, cluster, createHash('sha256').update(flags).digest('hex'));
+}
+
+/** Fills the founder's `initialStateFolder`, in place of an earlier state. This blocks the event loop, so a member runs it in a worker thread. */
+export async function restoreForFounding(task: FoundingRestore): Promise<RestoredForFounding> {
+  const { address, at, config, rootHash, identityFile } = task;
+  const earlier = beginInitialState(task);
+  const folder = initialStateFolder(config.dataDir);
+  const scratch = join(folder, 'scratch');
+  mkdirSync(scratch);
   const target = await openTarget(address);
   try {
     const catalogue = earlier.among(await target.list());

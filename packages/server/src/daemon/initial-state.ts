@@ -1,7 +1,7 @@
 /** Builds the state with which a strict founding begins: the backup of `--initial-restore-from`, and the user root. */
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import { restoreInThread } from '@kv/backup';
+import { restoreAnyInThread } from '@kv/backup';
 import { errorOf, type Logger } from '@kv/base';
 import { enforce } from '@kv/base/preflight';
 import { passwordOfFile, readSecretFile } from '@kv/base/secrets';
@@ -38,7 +38,7 @@ export async function prepareInitialState(
   report({ phase: 'founding', reason });
   logger.log('info', 'restoring a backup for the founding');
   const task = { ...restore, config, rootHash, backupAddress: backup?.address };
-  const restored = await restoreInThread(task).catch((error: unknown) => {
+  const restored = await restoreAnyInThread(task).catch((error: unknown) => {
     const hint = codesOf(error).includes('BackupError.locked')
       ? 'set --initial-restore-identity to the file with the private key, and start all founders again'
       : 'no cluster was founded, and the backup is unchanged. Correct the cause, and start all founders again';
@@ -53,9 +53,9 @@ export async function prepareInitialState(
     logger.log('warn', 'worked around a damaged file; no data is lost', { problem });
   }
   logger.log('info', 'restored a backup for the founding', {
-    history: point.history,
-    entry: point.index,
-    revision: point.revision,
+    history: point?.history,
+    entry: point?.index,
+    revision: point?.revision,
     'bump-revision': bumpRevision,
   });
   return digest;

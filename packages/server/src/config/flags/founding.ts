@@ -19,7 +19,7 @@ export const FOUNDING_FLAGS = [
     name: 'initial-restore-from',
     type: 'string',
     default: '',
-    text: 'Directory, or s3://bucket/prefix, of a continuous backup. With --strict-founding, a new cluster begins with its data. It is read only when all members of --initial-cluster are empty.',
+    text: 'Directory, or s3://bucket/prefix, of a continuous backup, or path of a snapshot file. With --strict-founding, a new cluster begins with its data. It is read only when all members of --initial-cluster are empty.',
     isOwn: true,
   },
   {
