@@ -2,6 +2,7 @@
  * Runs a member as a process: parses the configuration, starts the daemon, and turns a signal or a failure into an exit
  * code.
  */
+import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { STOP_SIGNALS } from '@kv/base/signals';
@@ -12,6 +13,7 @@ import {
   isRepairable,
   processMemoryLimit,
   provokeCollection,
+  settingsAsVariables,
   StoreReplaced,
   type DaemonOptions,
 } from '@kv/server/daemon';
@@ -21,6 +23,7 @@ import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
 import { exitBySignal } from './exit-by-signal.js';
 import { ExitCode, crash, fail, openLoggerOrExit, reportProblems } from './exits.js';
+import { readFile } from './files.js';
 import { HAS_LITTLE_MEMORY, postponeReducer, restoreReducerDelaysLater } from './heap.js';
 import { adviseHugePages } from './huge-pages.js';
 import { warnOfLowMemory } from './memory-limit.js';
@@ -200,7 +203,11 @@ async function serve(options: DaemonOptions): Promise<Ended> {
 
 /** Opens no log, because the caller may be another user than the member. */
 function exitAfterCheck(parsed: Extract<ParsedConfig, { type: 'run' | 'problems' }>): never {
-  if (parsed.type === 'run') process.exit(0);
+  if (parsed.type === 'run') {
+    if (env['KV_CHECK_SETTINGS'] === 'print')
+      writeSync(1, JSON.stringify(settingsAsVariables(process.argv.slice(2), env, readFile)));
+    process.exit(0);
+  }
   const texts = parsed.problems.map((problem) => {
     if ('text' in problem) return problem.text;
     // The message of a fatal problem may be only etcd's title for all failed starts.
@@ -213,8 +220,8 @@ function exitAfterCheck(parsed: Extract<ParsedConfig, { type: 'run' | 'problems'
 
 export async function serveMember(installation: Installation): Promise<void> {
   const parsed = loadConfig(process.argv.slice(2), env);
-  if (env['KV_CHECK_SETTINGS'] === 'only' && (parsed.type === 'run' || parsed.type === 'problems'))
-    exitAfterCheck(parsed);
+  const onlyChecks = ['only', 'print'].includes(env['KV_CHECK_SETTINGS'] ?? '');
+  if (onlyChecks && (parsed.type === 'run' || parsed.type === 'problems')) exitAfterCheck(parsed);
   switch (parsed.type) {
     case 'version':
       printVersion();

@@ -46,6 +46,16 @@ export function parseConfig(
   environment: Environment,
   readFile: ReadFile,
 ): ParsedConfig {
+  return parseSettings(words, environment, readFile, () => undefined);
+}
+
+/** Like `parseConfig`. `inspect` sees the settings of a valid configuration. */
+export function parseSettings(
+  words: readonly string[],
+  environment: Environment,
+  readFile: ReadFile,
+  inspect: (settings: Settings) => void,
+): ParsedConfig {
   const settings = new Settings();
   const found = parseArguments(words, settings);
   switch (found.type) {
@@ -71,7 +81,9 @@ export function parseConfig(
   if (path === '') applyEnvironment(environment, settings, notes, problems);
   else noteIgnored(settings, environment, notes);
   adoptRecipients(chosen, { commandLine: settings, environment, unknownKeys }, notes);
-  return conclude(chosen, path !== '', notes, problems);
+  const parsed = conclude(chosen, path !== '', notes, problems);
+  if (parsed.type === 'run') inspect(chosen);
+  return parsed;
 }
 
 function fromFile(path: string, readFile: ReadFile, outcome: Outcome): Settings {

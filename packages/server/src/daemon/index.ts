@@ -14,3 +14,4 @@ export { processMemoryLimit } from './process-memory.js';
 export { codesOf, hintFor, StartError } from './start-error.js';
 export { StoreReplaced } from './store-replaced.js';
 export { isRepairable } from '@kv/member';
+export { settingsAsVariables } from '../config/as-variables.js';
