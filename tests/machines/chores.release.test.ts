@@ -140,6 +140,9 @@ async function useOutdatedCopy(site: Site): Promise<void> {
   cpSync(site.path('safe'), site.path('c'), { recursive: true });
   expect(await site.cluster('sync c')).toContain('NO new certificate: app.');
   await site.cluster('issue c app');
+  // The copy does not know that the old key of m2 was revoked.
+  const refusal = await site.cluster(`install ${ALL}`).catch(String);
+  await site.cluster(`revoke c ${/--serial \w+/.exec(refusal)?.[0] ?? ''}`);
   expect(await site.cluster(`install ${ALL}`)).not.toContain('set aside');
 }
 

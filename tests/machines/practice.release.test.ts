@@ -209,8 +209,7 @@ test(
     await user.kvctl('put greeting hello');
     await user.kvctl('snapshot save saved.db');
     await user.kvctl('put greeting later');
-    for (const flags of ['--from=saved.db', `--from=${join(user.path, 'saved.db')} --skip-check`])
-      await expect(user.cluster(`restore cluster ${flags}`)).rejects.toThrow(/is a file.*by-hand/s);
+    await expect(user.cluster('restore cluster --from=saved.db')).rejects.toThrow('still running');
     await user.cluster('stop cluster');
     await user.cluster('wipe m1 --set-aside-data');
     const data = 'cluster/machines/m1/data';

@@ -1,4 +1,4 @@
-/** Servers without systemd. Each has its own processes, `/etc`, `/var/lib` and `/opt`. They share a private network, and a folder as `/srv`. */
+/** Servers without systemd. Each has its own processes, `/etc`, `/var/lib` and `/opt`. They share a folder as `/srv`, and neighbours share a private network. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { ROOT, succeed } from '@kv/harness';
@@ -11,7 +11,7 @@ mkdir /run/upper /run/work /run/kv /run/home
 mount --bind "$1" /run/kv
 mount --bind "$2" /srv
 mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work none /etc
-for folder in /var/lib /var/log /opt; do mount -t tmpfs -o mode=755 none $folder; done
+for folder in /var/lib /var/log /var/tmp /opt; do mount -t tmpfs -o mode=755 none $folder; done
 ln -s /run/kv /opt/kv
 rm -rf /etc/etcd /etc/default/etcd
 sed -i /^etcd:/d /etc/passwd /etc/shadow /etc/group /etc/gshadow
@@ -23,6 +23,7 @@ export const canMakeServers = (): boolean =>
   spawnSync('unshare', [...UNSHARE, '--net', 'sh', '-ec', SETUP, 'sh', ROOT, '/srv']).status === 0;
 
 export interface Server extends AsyncDisposable {
+  readonly pid: number;
   readonly namespaces: string;
   /** Runs commands as root, and rejects if one fails. */
   shell(script: string): Promise<string>;
@@ -52,6 +53,7 @@ export async function startServer(shared: string, neighbour?: Server): Promise<S
     ETCDCTL_DIAL_TIMEOUT: '60s',
   };
   return {
+    pid: child.pid ?? 0,
     namespaces,
     shell: (script) =>
       succeed('nsenter', [...enter, 'sh', '-ec', `cd /run/home\n${script}`], { env }),

@@ -1137,7 +1137,7 @@ describe("with a cluster's folder", () => {
     ['certificate-expiring', 'replace-ca', expiring('--trusted-ca-file')],
     ['certificate-expiring', undefined, expiring('AWS_CA_BUNDLE')],
     ['member-down', 'start', [lonely, silent]],
-    ['member-not-started', 'install', [lonely, { ...silent, member: { name: '' } }]],
+    ['member-not-started', 'apply', [lonely, { ...silent, member: { name: '' } }]],
     ['repair-refused', 'replace', [{ state: { repairsRefused: ['b'] } }]],
   ])('the advice for %s names the command %s', (id, command, changes) => {
     const [usual, found] = [false, true].map((hasClusterFolder) =>

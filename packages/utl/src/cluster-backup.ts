@@ -2,9 +2,10 @@
 import { existsSync } from 'node:fs';
 import { errorOf } from '@kv/base';
 import { fromText, hasClientFile, readClientFile } from '@kv/ctl/grammar';
+import { withBucketSettings } from './bucket-settings.js';
 import { failure, Hint, type UtilityCommand } from './utility.js';
 
-/** Replaces such an argument by the backup's location, and adds the folder's key unless `--identity` is given. */
+/** Replaces such an argument by the backup's location, uses the folder's access to it, and adds the folder's key unless `--identity` is given. */
 export const acceptingClusterDir =
   (command: UtilityCommand): UtilityCommand =>
   async (utility) => {
@@ -20,8 +21,12 @@ export const acceptingClusterDir =
     const identity = flags.find('identity');
     if (identity !== undefined && backupKeyFile !== undefined && !flags.isSet('identity'))
       flags.set(identity, fromText(backupKeyFile));
+    const { settings = {}, ownIds } =
+      (await (await import('./cluster/folder/backup-access.js')).backupAccessOf(folder)) ?? {};
     try {
-      return await command({ ...utility, args: [backup, ...others], isClusterBackup: true });
+      return await withBucketSettings(settings, () =>
+        command({ ...utility, args: [backup, ...others], isClusterBackup: true, ownIds }),
+      );
     } catch (error) {
       const { message } = errorOf(error);
       if (backup.startsWith('s3://') || (existsSync(backup) && message !== 'there is no backup'))

@@ -32,6 +32,8 @@ import { failure, Hint, logTo, type Utility } from './utility.js';
 export interface OpenBackup {
   readonly target: BackupTarget;
   readonly catalogue: Catalogue;
+  /** Says which encrypted files the catalogue leaves out, if any. They may hold the last writes of a member that was killed. */
+  readonly ignored?: string | undefined;
 }
 
 const LISTINGS_MAX = 5;
@@ -86,17 +88,21 @@ function noBackup({ address }: BackupTarget, stored: readonly StoredFile[]): Err
   return failure('there is no backup', new Hint(hint));
 }
 
-/** An encrypted file without its digest file is ignored, so the error may report a loss although the data is there. */
-function namingIgnoredFiles(error: unknown, stored: readonly StoredFile[]): unknown {
-  if (!(error instanceof Error) || !/gap in the log|no usable full backup/.test(error.message))
-    return error;
+function describeIgnored(stored: readonly StoredFile[]): string | undefined {
   const names = stored.map(({ name }) => name);
   const digested = new Set(names.map((name) => /^(.*\.age)\.[^.]+\.digest$/.exec(name)?.[1]));
   const [first, ...others] = names.filter((name) => name.endsWith('.age') && !digested.has(name));
-  if (first === undefined) return error;
+  if (first === undefined) return undefined;
   const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
-  const hint = `the data may not be lost: ${first}${more} was ignored, because it has no digest file. Before you accept a loss, put that file back, or recreate it as "Encryption" in the reference on backups describes.`;
-  return failure(error.message, new Hint(hint));
+  return `${first}${more} was ignored, because it has no digest file. Before you accept a loss, put that file back, or recreate it as "Encryption" in the reference on backups describes`;
+}
+
+/** An encrypted file without its digest file is ignored, so the error may report a loss although the data is there. */
+function namingIgnoredFiles(error: unknown, ignored: string | undefined): unknown {
+  if (!(error instanceof Error) || !/gap in the log|no usable full backup/.test(error.message))
+    return error;
+  if (ignored === undefined) return error;
+  return failure(error.message, new Hint(`the data may not be lost: ${ignored}.`));
 }
 
 /** A running leader expires files. If one goes between the listing and its reading, `work` begins again with a new listing. */
@@ -113,12 +119,13 @@ async function withListing<T>(
       throw noBackup(target, stored);
     }
     const reading = new ReadingTarget(target);
+    const ignored = describeIgnored(stored);
     try {
       const keyed = identities === undefined ? reading : withIdentities(reading, identities);
-      return await work({ target: keyed, catalogue });
+      return await work({ target: keyed, catalogue, ignored });
     } catch (error) {
       const unfinished = reading.fileOf(error);
-      if (unfinished === undefined) throw namingIgnoredFiles(error, stored);
+      if (unfinished === undefined) throw namingIgnoredFiles(error, ignored);
       if ((await target.list()).some(({ name }) => name === unfinished)) throw error;
       if (attempt === LISTINGS_MAX)
         throw failure(`${unfinished} expired while it was read: run the command again`, error);

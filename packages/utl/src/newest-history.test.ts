@@ -1,7 +1,8 @@
-/** Goal: old members that write after a restore do not hide the restored cluster's history. Method: examples. */
+/** Goal: neither old members nor a staging cluster hide a cluster's own history. Method: examples. */
 import type { BackupHistory } from '@kv/backup';
 import { expect, it } from 'vitest';
-import { newestHistory } from './newest-history.js';
+import { newestHistory, ownHistory } from './newest-history.js';
+import { asBackupHistory } from './testing/cluster-backups.js';
 
 const history = (id: string, cluster: string, untilMs: number, parent?: string): BackupHistory =>
   ({
@@ -25,4 +26,28 @@ it('counts the old cluster again from a later restore with its ID', () => {
   expect(newestHistory([...before, restoredAt(30)])?.id).toBe('c');
   const forks = [history('e', 'old', 70, 'd'), history('d', 'old', 60, 'c')];
   expect(newestHistory([...before, ...forks, restoredAt(30)])?.id).toBe('e');
+});
+
+const written = (
+  id: string,
+  cluster: string,
+  fromMs: number,
+  untilMs: number,
+  parent?: string,
+): BackupHistory =>
+  asBackupHistory({ id, cluster, fromMs, untilMs, parent, site: '', revision: 1 });
+const shared = [written('p', 'prod', 0, 50), written('s', 'staging', 20, 90, 'p')];
+
+it("takes the folder's own history, although its staging copy has written later", () => {
+  for (const isNamed of [false, true]) expect(ownHistory(shared, ['prod'], isNamed).id).toBe('p');
+  expect(ownHistory(shared, ['staging'], false).id).toBe('s');
+});
+
+it("takes another cluster's history only from a named backup, and never guesses", () => {
+  const successive = [written('a', 'old', 0, 10), written('b', 'new', 20, 30, 'a')];
+  expect(() => ownHistory(successive, ['other'], false)).toThrow('no history of this');
+  expect(ownHistory(successive, ['other'], true).id).toBe('b');
+  expect(() => ownHistory(shared, ['other'], true)).toThrow('side by side');
+  const twins = [written('a', 'prod', 0, 50), written('b', 'prod', 20, 90)];
+  expect(() => ownHistory(twins, ['prod'], false)).toThrow('side by side');
 });

@@ -187,6 +187,8 @@ async function build(request: RestoreRequest, stage: Stage): Promise<StagedMembe
       wanted,
       async (database, point, bypassed) => {
         logRestorePoint(utility.io, point, bypassed);
+        if (backup.ignored !== undefined)
+          logTo(utility.io, 'warn', 'the backup may have later writes', { hint: backup.ignored });
         warnOfReusedRevisions(utility.io, catalogue, point, request.bumpRevision);
         report(utility.io, [
           checkToken(catalogue, config),

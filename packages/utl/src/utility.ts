@@ -10,6 +10,8 @@ export interface Utility {
   readonly io: Io;
   /** Whether the user named a cluster's folder, for which `args` has the backup. */
   readonly isClusterBackup?: boolean;
+  /** The IDs of that folder's cluster, if the folder has its description. */
+  readonly ownIds?: readonly string[] | undefined;
 }
 
 export type UtilityCommand = (utility: Utility) => Promise<ExitCode>;

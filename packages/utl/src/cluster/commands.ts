@@ -3,9 +3,10 @@ import type { CommandSpec } from '@kv/ctl/grammar';
 import type { UtilityCommand } from '../utility.js';
 import { folderCommands } from './folder/commands.js';
 import { machineCommands } from './machine/commands.js';
+import { remoteCommands } from './remote/commands.js';
 
 export const clusterCommand: CommandSpec<UtilityCommand> = {
   use: 'cluster',
   short: 'Sets up and maintains a cluster from one folder',
-  commands: [...folderCommands, ...machineCommands],
+  commands: [...folderCommands, ...remoteCommands, ...machineCommands],
 };

@@ -1,13 +1,10 @@
 /** `snapshot verify`: whether a member could be made of a backup. Nothing is left out: what restoring would read is read, and compared. */
-import { join } from 'node:path';
 import { isAgeFile, type Identities } from '@kv/age';
 import { checkHistory, describeSpans, historyFor, recordVerification } from '@kv/backup';
 import { errorOf, systemClock } from '@kv/base';
-import { BoltReader, checkDatabase, type ByteSource } from '@kv/bolt';
 import { ExitCode, type Io } from '@kv/ctl';
 import { fromText, Progress } from '@kv/ctl/grammar';
-import { MvccStore, SqliteBackend } from '@kv/mvcc';
-import { readDatabase } from '@kv/snapshot';
+import { checkDatabaseFile } from '../check-database.js';
 import {
   assertContinuous,
   historyOf,
@@ -17,12 +14,10 @@ import {
   type OpenBackup,
 } from '../continuous-backup.js';
 import { withDatabase } from '../database-file.js';
-import { withScratch } from '../scratch.js';
 import { withDigest } from '../digest.js';
-import { placeToImport } from '../space.js';
 import { withIdentityFlag } from '../identity.js';
 import { withDecrypted } from '../unpack.js';
-import { newestHistory } from '../newest-history.js';
+import { newestHistory, ownHistory } from '../newest-history.js';
 import { failure, logTo, type Utility, type UtilityCommand } from '../utility.js';
 
 export const verify: UtilityCommand = (utility) =>
@@ -63,13 +58,21 @@ async function verifyWith(utility: Utility, identities: Identities | undefined):
 
 /** A cluster's daily check must keep working after a restore. Commands that return data still make the user choose. */
 function defaultHistory(
-  { io, isClusterBackup }: Utility,
+  { io, isClusterBackup, ownIds }: Utility,
   { catalogue: { histories } }: OpenBackup,
 ): string | undefined {
-  if (isClusterBackup !== true || histories.length === 1) return undefined;
-  const history = newestHistory(histories)?.id;
-  if (history !== undefined) logTo(io, 'info', 'checking only the newest history', { history });
-  return history;
+  if (isClusterBackup !== true) return undefined;
+  const chosen = ownIds ? ownHistory(histories, ownIds, false) : newestHistory(histories);
+  if (chosen === undefined || histories.length === 1) return undefined;
+  logTo(io, 'info', 'checking only the newest history', { history: chosen.id });
+  const later = histories.filter(({ untilMs }) => untilMs > chosen.untilMs).map(({ id }) => id);
+  if (later.length > 0) {
+    logTo(io, 'warn', 'another cluster has written to this backup more recently', {
+      histories: later,
+      hint: 'give a clone a target of its own. If this cluster was restored since, use the current copy of its folder',
+    });
+  }
+  return chosen.id;
 }
 
 /** A continuous backup is intact if no file is damaged or missing, and a restore gives the newest state that was backed up. */
@@ -112,29 +115,7 @@ async function checkBackup(io: Io, backup: OpenBackup, id: string | undefined): 
       },
     );
   });
-  return `${describeSpans(history.spans())}, ${liveKeys} keys`;
-}
-
-async function checkDatabaseFile(
-  database: ByteSource,
-): Promise<{ readonly revision: number; readonly liveKeys: number }> {
-  const problems = checkDatabase(new BoltReader(database));
-  if (problems.length > 0) throw failure(problems.join('\n'));
-  return withScratch(async (folder) => {
-    const backend = await SqliteBackend.open(join(folder, 'db'), { locked: false, isDraft: true });
-    await readDatabase(database, backend, { keepsTables: true });
-    await using store = await MvccStore.open(backend);
-    const wrong = [...store.verify(), ...unknownLeases(store)];
-    if (wrong.length > 0) throw failure(wrong.join('\n'));
-    return { revision: store.revision, liveKeys: store.counts.liveKeys };
-  }, placeToImport(database));
-}
-
-/** Keys that end with a lease that is not there would stay for ever. */
-function unknownLeases(store: MvccStore): readonly string[] {
-  const known = new Set(
-    Array.from(store.bucket('lease').entries(), ([id]) => Buffer.from(id).readBigInt64BE()),
-  );
-  const missing = new Set([...store.takeRecoveredLeases().values()].filter((id) => !known.has(id)));
-  return Array.from(missing, (id) => `lease ${id.toString(16)} has keys but does not exist`);
+  const limit =
+    unopened > 0 ? `; the earlier revisions need another key, for ${unopened} files` : '';
+  return `${describeSpans(history.spans())}, ${liveKeys} keys${limit}`;
 }

@@ -14,7 +14,8 @@ import { replaceCa } from '../cluster/folder/replace-ca.js';
 import { restore } from '../cluster/folder/restore.js';
 import { set } from '../cluster/folder/set.js';
 import { sync } from '../cluster/folder/sync.js';
-import { MEMBERS, trusts, World, type Command } from './cluster-world.js';
+import { trusts } from './cluster-links.js';
+import { MEMBERS, World, type Command, type State } from './cluster-world.js';
 
 type Folder = ReadonlyMap<string, string>;
 
@@ -63,9 +64,14 @@ function checkWrite(before: Folder, after: Folder): void {
   expect(wrong).toEqual([]);
 }
 
+export function checkWrites(first: Folder, trail: readonly State[]): void {
+  for (const [index, { files }] of trail.entries())
+    checkWrite(trail[index - 1]?.files ?? first, files);
+}
+
 /** Checks every state that a crash could leave. Resolves with false if the command was refused. */
 export async function runChecked(world: World, command: Command): Promise<boolean> {
-  let before: Folder = new Map(world.state.files);
+  const before: Folder = new Map(world.state.files);
   const hasSucceeded = await world.run(command).then(
     () => true,
     (error: unknown) => {
@@ -73,10 +79,7 @@ export async function runChecked(world: World, command: Command): Promise<boolea
       throw error;
     },
   );
-  for (const { files } of world.trail) {
-    checkWrite(before, files);
-    before = files;
-  }
+  checkWrites(before, world.trail);
   return hasSucceeded;
 }
 

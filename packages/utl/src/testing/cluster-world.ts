@@ -1,22 +1,31 @@
-/** A cluster's folder in memory, with a model of the running cluster. It keeps the state that a crash after each write would leave. */
+/** A cluster's folder in memory, with a model of the running cluster, its machines and its backup. It keeps the state that a crash after each step would leave. */
 import type { Member } from '@kv/client';
 import { clusterIdOf, foundingMemberId } from '@kv/member';
-import { isIssuedBy } from '../cluster/certificates/index.js';
 import { urlsOf } from '../cluster/folder/addresses.js';
 import { parseDescription, type Description } from '../cluster/folder/description.js';
 import { Draft } from '../cluster/folder/draft.js';
 import { parseEnv } from '../cluster/folder/env-file.js';
 import type { Report } from '../cluster/folder/next-steps.js';
-import type { Files, RunningCluster, View } from '../cluster/folder/ports.js';
+import {
+  STAGED_SNAPSHOT,
+  type Files,
+  type RunningCluster,
+  type View,
+} from '../cluster/folder/ports.js';
+import { harmOf } from '../cluster/folder/settings-check.js';
+import { applyFolder } from '../cluster/remote/apply.js';
+import {
+  tryModelRestore,
+  tryModelSnapshot,
+  type Backups,
+  type Contents,
+} from './cluster-backups.js';
+import { areLinked, serialOf, tlsOf, type Tls } from './cluster-links.js';
+import { halt, hostOf, type ModelMachine } from './cluster-machines.js';
 
 export type Command = (draft: Draft) => Report | Promise<Report>;
 
-interface Tls {
-  readonly ca: string;
-  readonly cert: string;
-}
-
-interface State {
+export interface State {
   readonly files: Map<string, string>;
   /** The files of the running members, by their client URLs. */
   readonly running: Map<string, Tls>;
@@ -24,25 +33,61 @@ interface State {
   token?: string;
   etcdId: string;
   users: readonly string[];
+  /** The machines by their client URLs. Only `apply` fills them. */
+  readonly machines: Map<string, ModelMachine>;
+  /** Several worlds may share these. */
+  readonly backups: Backups;
+  /** The data with which the cluster was founded. `id` is that of their history. */
+  origin?: Contents & { readonly id?: string };
+  revision: number;
 }
 
 export const MEMBERS: readonly string[] = ['m1=10.0.0.1', 'm2=10.0.0.2', 'm3=10.0.0.3'];
 
 let ids = 0;
-const verdicts = new Map<string, boolean>();
+/** The model's own record of a folder's changes. It travels with the folder, but no command reads it. */
+const CHANGES_FILE = '.changes';
 
-export function trusts({ ca }: Tls, { cert }: Tls): boolean {
-  const verdict =
-    verdicts.get(ca + cert) ?? ca.split(/(?=-----BEGIN)/).some((one) => isIssuedBy(cert, one));
-  verdicts.set(ca + cert, verdict);
-  return verdict;
+/** Returns the client URLs of the members that are part of a quorum, beginning with the leader. */
+export function servingIn({ members, running }: State): string[] {
+  const voters = members
+    .filter(({ isLearner }) => !isLearner)
+    .map(({ clientUrls }) => clientUrls[0] ?? '');
+  for (const leader of voters.filter((url) => running.has(url)).sort()) {
+    const followers = voters.filter(
+      (url) => url !== leader && areLinked(running.get(leader), running.get(url)),
+    );
+    if (followers.length + 1 > voters.length / 2) return [leader, ...followers];
+  }
+  return [];
 }
 
 export class World {
-  state: State = { files: new Map(), running: new Map(), members: [], etcdId: '', users: [] };
-  /** The state after each write of the last command. */
+  state: State = {
+    files: new Map(),
+    running: new Map(),
+    members: [],
+    etcdId: '',
+    users: [],
+    machines: new Map(),
+    backups: new Map(),
+    revision: 0,
+  };
+  /** The state after each step of the last command. */
   trail: State[] = [];
+  /** The lines that the last command has printed while it ran. */
+  printed: string[] = [];
   nowMs: number = Date.UTC(2030, 0);
+  site: string = 'prod';
+  programs: string = 'release 1';
+  isAuthOn: boolean = true;
+  /** Whether the present command may begin a new ancestry. */
+  mayBegin: boolean = false;
+
+  /** Each change of the folder has a unique name, which starts with `began` if it may replace other copies. */
+  get changes(): readonly string[] {
+    return this.read(CHANGES_FILE).split(' ').filter(Boolean);
+  }
 
   get description(): Description {
     return parseDescription(this.read('cluster.json'), 'cluster.json');
@@ -57,40 +102,98 @@ export class World {
   }
 
   async run(command: Command): Promise<string> {
-    this.trail = [];
+    [this.trail, this.printed] = [[], []];
+    const { backups, files } = this.state;
     const draft = new Draft({
       dir: 'prod',
       files: this.#files(),
       cluster: this.#cluster(),
       nowMs: this.nowMs,
       newId: () => String(++ids),
-      hasBackedUp: ({ etcdId }) => Promise.resolve(etcdId === this.state.etcdId),
-      tryRestore: ({ from, at }) =>
-        Promise.resolve({ restore: { from, at, history: '1e345678' }, lines: [] }),
+      hasBackedUp: ({ etcdId, backup }) =>
+        Promise.resolve(
+          backups.get(backup?.target ?? '')?.some(({ cluster }) => cluster === etcdId) === true,
+        ),
+      tryRestore: (trial) => Promise.resolve(tryModelRestore(backups, trial)),
+      trySnapshot(trial) {
+        files.set(STAGED_SNAPSHOT, trial.from);
+        return Promise.resolve(tryModelSnapshot(backups, trial));
+      },
+      settingsProblem: (settings, before) => Promise.resolve(harmOf(settings, before)),
     });
     return [...(await command(draft)), ...draft.notes].join('\n');
   }
 
-  /** Starts these members, or all, with the files of their folders. A new token founds a cluster, which takes all. */
+  /** The real `apply`, on the machines of this world. */
+  apply({ names = [] as readonly string[], setsAside = false, isDryRun = false } = {}): Command {
+    return (draft) =>
+      applyFolder(draft, {
+        names,
+        isDryRun,
+        hostOf: (name) => hostOf(this, name, setsAside),
+        print: (line) => void this.printed.push(line),
+      });
+  }
+
+  /** Appends a line to a member's settings, as an operator's editor would. */
+  edit(name: string, line: string): void {
+    this.state.files.set(`${name}/etcd.env`, `${this.read(`${name}/etcd.env`)}${line}\n`);
+    this.#noteChange('edit');
+  }
+
+  serving(): string[] {
+    return servingIn(this.state);
+  }
+
+  found(token: string, peerUrls: readonly string[], origin: NonNullable<State['origin']>): void {
+    const members = peerUrls.map((url) => ({
+      id: foundingMemberId([url], token),
+      name: '',
+      peerUrls: [url],
+      clientUrls: [],
+      isLearner: false,
+    }));
+    const etcdId = clusterIdOf(members.map(({ id }) => id)).toString(16);
+    Object.assign(this.state, { token, members, etcdId, origin, revision: origin.revision });
+    this.state.running.clear();
+  }
+
+  /** Clients write `count` revisions, and the backup at `target` gets all but the last `lag`. */
+  write(target: string, count: number, lag: number = 0): void {
+    const { backups, etcdId: cluster, origin } = this.state;
+    this.state.revision += count;
+    const histories = backups.get(target) ?? [];
+    const untilMs = ++ids;
+    const own = histories.find((each) => each.cluster === cluster);
+    const first = {
+      id: `h${untilMs}`,
+      cluster,
+      site: this.site,
+      parent: origin?.id,
+      fromMs: untilMs,
+    };
+    const next = { ...(own ?? first), untilMs, revision: this.state.revision - lag };
+    backups.set(target, [...histories.filter((each) => each !== own), next]);
+  }
+
+  /** Without a plan and without machines, starts these members, or all, with the files of their folders. A new token founds a cluster, which takes all. */
   install(...names: string[]): void {
     const { state } = this;
-    const { token, members } = this.description;
+    const { token, members, backup, restore } = this.description;
     const isFounding = state.token !== token;
     if (isFounding) {
-      state.token = token;
-      state.etcdId = clusterIdOf(
-        members.map((each) => foundingMemberId([urlsOf(each).peerUrl], token)),
-      ).toString(16);
-      state.members = [];
-      state.running.clear();
+      const origin = { site: this.site, revision: restore?.startRevision ?? 1 };
+      const peerUrls = members.map((each) => urlsOf(each).peerUrl);
+      this.found(token, peerUrls, { ...origin, ...(restore?.history && { id: restore.history }) });
+      if (backup) this.write(backup.target, 10);
     }
     for (const { name, ...address } of members) {
       if (!isFounding && names.length > 0 && !names.includes(name)) continue;
       const { clientUrl, peerUrl } = urlsOf(address);
-      state.running.set(clientUrl, {
-        ca: this.read(`${name}/ca.crt`),
-        cert: this.read(`${name}/member.crt`),
-      });
+      state.running.set(
+        clientUrl,
+        tlsOf((file) => this.read(`${name}/${file}`)),
+      );
       const id =
         state.members.find((each) => each.peerUrls.includes(peerUrl))?.id ??
         foundingMemberId([peerUrl], token);
@@ -103,27 +206,51 @@ export class World {
 
   stop(name: string): void {
     for (const each of this.description.members)
-      if (each.name === name) this.state.running.delete(urlsOf(each).clientUrl);
+      if (each.name === name) halt(this, urlsOf(each).clientUrl);
   }
 
-  #written(): void {
-    const { files, running } = this.state;
-    this.trail.push({ ...this.state, files: new Map(files), running: new Map(running) });
+  /** Marks a point at which the command may be interrupted. */
+  endStep(): void {
+    const { files, running, machines } = this.state;
+    this.trail.push({
+      ...this.state,
+      files: new Map(files),
+      running: new Map(running),
+      machines: new Map(machines),
+    });
+  }
+
+  #noteChange(kind: string): void {
+    this.state.files.set(CHANGES_FILE, `${this.read(CHANGES_FILE)} ${kind}${++ids}`);
   }
 
   #files(): Files {
     const { files } = this.state;
+    const versionIn = (text: string = ''): string | undefined => /"version": \d+/.exec(text)?.[0];
+    const write = (path: string, text: string): void => {
+      if (path === 'cluster.json' && versionIn(text) !== versionIn(files.get(path)))
+        this.#noteChange(this.mayBegin ? 'began' : 'command');
+      files.set(path, text);
+      this.endStep();
+    };
     return {
       read: (path) => files.get(path),
-      write: (path, text) => {
-        files.set(path, text);
-        this.#written();
+      write,
+      link: (from, to) => {
+        write(to, this.read(from));
       },
       remove: (path) => {
         files.delete(path);
-        this.#written();
+        this.endStep();
       },
-      list: () => [...new Set([...files.keys()].map((path) => path.replace(/\/.*/, '')))],
+      list: (folder) => {
+        const prefix = folder === undefined ? '' : `${folder}/`;
+        const inside = [...files.keys()].filter(
+          (path) => path.startsWith(prefix) && !path.startsWith('.'),
+        );
+        return [...new Set(inside.map((path) => path.slice(prefix.length).replace(/\/.*/, '')))];
+      },
+      isExposed: () => false,
     };
   }
 
@@ -131,24 +258,35 @@ export class World {
     const { state } = this;
     const change = (members: Member[]): Promise<void> => {
       state.members = members;
-      this.#written();
+      this.endStep();
       return Promise.resolve();
     };
-    const view = (): View => ({ etcdId: state.etcdId, members: state.members });
+    const view = (): View => ({
+      etcdId: state.etcdId,
+      members: state.members,
+      revision: state.revision,
+    });
     return {
       probe: ({ endpoints: [url = ''], tls }) => {
         const member = state.running.get(url);
-        const outcome =
-          member && (trusts(member, tls) && trusts(tls, member) ? 'serves' : 'refused');
-        return Promise.resolve({ outcome: outcome ?? 'silent', reason: 'down' });
+        const outcome = member && (areLinked(member, tls) ? 'serves' : 'refused');
+        const otherwise = state.machines.get(url)?.isWaiting === true ? 'waits' : 'silent';
+        return Promise.resolve({ outcome: outcome ?? otherwise, reason: 'down' });
       },
+      presentedSerial: ({ endpoints: [url = ''] }) => {
+        const member = state.running.get(url);
+        return Promise.resolve(member && serialOf(member.cert));
+      },
+      account: (_, name) =>
+        Promise.resolve({
+          exists: state.users.includes(name),
+          isAuthOn: this.isAuthOn,
+          roleGrants: undefined,
+        }),
       members: () => Promise.resolve(view()),
       views: ({ endpoints, tls }) =>
         Promise.resolve(
-          endpoints.flatMap((url) => {
-            const member = state.running.get(url);
-            return member && trusts(member, tls) && trusts(tls, member) ? [view()] : [];
-          }),
+          endpoints.flatMap((url) => (areLinked(state.running.get(url), tls) ? [view()] : [])),
         ),
       users: () => Promise.resolve(state.users),
       addLearner: (_, url) =>

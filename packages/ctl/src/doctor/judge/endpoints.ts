@@ -9,6 +9,7 @@ import {
 } from './cluster.js';
 import type { EndpointFacts, Failure } from './facts.js';
 import type { Notes } from './finding.js';
+import { remedyInFolder } from './folder-advice.js';
 import { afterSaving, checkForks } from './forks.js';
 import { withTls } from './urls.js';
 
@@ -47,6 +48,9 @@ function findUnreachable(cluster: Cluster, notes: Notes): void {
         evidence: [failure.reason],
         advice:
           'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. etcd and release 0.3.0 do not respond until they have had a leader.',
+        // The check of the members reports those that the cluster lists, so this one is known only to the folder.
+        ...(cluster.members?.every(({ name }) => name !== '') === true &&
+          remedyInFolder(cluster, 'unlisted')),
       });
     }
   }

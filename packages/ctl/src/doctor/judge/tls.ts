@@ -16,8 +16,7 @@ const RENEW_AUTHORITY =
 const RENEW_SELF_SIGNED =
   'One member at a time, stop it, delete the folder fixtures in its data directory, and start it. It then generates new certificates.';
 
-const INSTALL =
-  'copy the folder of each member to its machine, and run `kvutl cluster install` on it there';
+const INSTALL = 'run `kvutl cluster apply`';
 const RENEW_IN_FOLDER = `Run \`kvutl cluster renew\` on the cluster's folder. Then ${INSTALL}. Give the applications their new certificates too.`;
 const REPLACE_CA_IN_FOLDER = `Run \`kvutl cluster replace-ca\` on the cluster's folder, which makes one step at a time and prints the next. After each step, ${INSTALL}. If the CA has already expired, add --at-once.`;
 

@@ -37,6 +37,10 @@ export function readCertificates(pem: string, what = 'the certificate file'): Ch
   return [first, ...others];
 }
 
+/** Splits a bundle into one normalized text for each certificate. It skips anything else. */
+export const splitBundle = (pem: string | Uint8Array = ''): string[] =>
+  certificatesIn(Buffer.from(pem).toString()).map((raw) => new X509Certificate(raw).toString());
+
 export const hasSigned = (issuer: X509Certificate, certificate: X509Certificate): boolean =>
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 
@@ -53,6 +57,8 @@ export interface Description {
   readonly expiresMs: number;
   /** The SHA-256 hash, as OpenSSL prints it. */
   readonly fingerprint: string;
+  /** In lower-case hexadecimal, as a revocation list is read. */
+  readonly serial: string;
 }
 
 /** Describes the first certificate in `pem`. */
@@ -66,5 +72,6 @@ export function describeCertificate(pem: string): Description {
     ),
     expiresMs: certificate.validToDate.getTime(),
     fingerprint: certificate.fingerprint256,
+    serial: certificate.serialNumber.toLowerCase(),
   };
 }

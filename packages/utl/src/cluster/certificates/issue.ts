@@ -8,18 +8,18 @@ import {
   type Authority,
   type Credentials,
 } from './credentials.js';
-import { DAY_MS, signNewKey, type Subject } from './sign.js';
+import { BACKDATED_MS, DAY_MS, signNewKey, type Subject } from './sign.js';
 
 export interface Lifetime {
   readonly nowMs: number;
   readonly days?: number | undefined;
 }
 
-const DAYS_DEFAULT = 365;
+export const DAYS_DEFAULT = 365;
 
 function issue(
   authority: Authority,
-  subject: Pick<Subject, 'commonName' | 'hosts' | 'usages'>,
+  subject: Pick<Subject, 'commonName' | 'hosts' | 'usages' | 'serial'>,
   { nowMs, days = DAYS_DEFAULT }: Lifetime,
 ): Credentials {
   const issuers = readCertificates(authority.cert);
@@ -52,7 +52,18 @@ export function issueMember(
 /** The common name is the user's name. The certificate is not valid for a server. */
 export function issueUser(
   authority: Authority,
-  { name, ...lifetime }: { readonly name: string | undefined } & Lifetime,
+  {
+    name,
+    serial,
+    ...lifetime
+  }: { readonly name: string | undefined } & Pick<Subject, 'serial'> & Lifetime,
 ): Credentials {
-  return issue(authority, { commonName: name, hosts: [], usages: ['client'] }, lifetime);
+  return issue(authority, { commonName: name, hosts: [], usages: ['client'], serial }, lifetime);
+}
+
+/** Returns the `days` with which this certificate was issued, or fewer if its CA expires sooner. */
+export function daysOf(cert: string): number {
+  const [{ validFromDate, validToDate }] = readCertificates(cert);
+  const ms = validToDate.getTime() - validFromDate.getTime() - BACKDATED_MS;
+  return Math.max(1, Math.round(ms / DAY_MS));
 }

@@ -22,6 +22,8 @@ export interface Subject {
   readonly usages: readonly Usage[];
   readonly nowMs: number;
   readonly untilMs: number;
+  /** In hexadecimal. The default is a random one. */
+  readonly serial?: string | undefined;
 }
 
 interface Issuer {
@@ -30,7 +32,7 @@ interface Issuer {
 }
 
 /** A machine whose clock was set in the wrong time zone still accepts a new certificate. */
-const BACKDATED_MS = DAY_MS;
+export const BACKDATED_MS: number = DAY_MS;
 const LAST_DATE_MS = Date.UTC(9999, 11, 31);
 /** RFC 5280, appendix A.1. */
 const COMMON_NAME = /^\P{Cc}{1,64}$/u;
@@ -50,7 +52,7 @@ const ALGORITHMS: Readonly<
 /** OpenSSL's default security level refuses shorter keys. */
 const RSA_BITS_MIN = 2048;
 
-function algorithmOf(key: KeyObject): (typeof ALGORITHMS)[string] {
+export function algorithmOf(key: KeyObject): (typeof ALGORITHMS)[string] {
   const { namedCurve, modulusLength } = key.asymmetricKeyDetails ?? {};
   const kind = namedCurve ?? key.asymmetricKeyType ?? 'unknown';
   const found = ALGORITHMS[kind];
@@ -132,6 +134,10 @@ function leafExtensions({ hosts, usages }: Subject, issuer: x509.TBSCertificate)
   ];
 }
 
+/** DER stores an integer in two's complement, so a positive one may need a zero in front. */
+export const serialNumberOf = (hex: string): ArrayBuffer =>
+  Uint8Array.from(Buffer.from(/^[89a-f]/.test(hex) ? `00${hex}` : hex, 'hex')).buffer;
+
 /** Without an issuer, the result is a self-signed CA. */
 export function signNewKey(subject: Subject, issuer?: Issuer): Credentials {
   const { nowMs, untilMs } = subject;
@@ -151,8 +157,7 @@ export function signNewKey(subject: Subject, issuer?: Issuer): Credentials {
   );
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
-    // The first byte keeps the number positive and its encoding minimal.
-    serialNumber: Uint8Array.of(0x40, ...randomBytes(15)).buffer,
+    serialNumber: serialNumberOf(subject.serial ?? `40${randomBytes(15).toString('hex')}`),
     signature: algorithm,
     issuer: above?.subject ?? name,
     validity: new x509.Validity({

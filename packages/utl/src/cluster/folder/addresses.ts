@@ -11,6 +11,8 @@ export interface MemberAddress {
   readonly port: number;
   /** Further names and addresses for the member's certificate. */
   readonly aliases: readonly string[];
+  /** The URLs of an adopted member, whose ports need not follow each other. */
+  readonly urls?: MemberUrls | undefined;
 }
 
 export interface MemberUrls {
@@ -27,11 +29,14 @@ const OWN_FILES =
 const WINDOWS_DEVICES = /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i;
 const LABEL = /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
 
-export const urlsOf = ({ host, port }: Pick<MemberAddress, 'host' | 'port'>): MemberUrls => ({
-  clientUrl: `https://${joinHostPort(host, port)}`,
-  peerUrl: `https://${joinHostPort(host, port + 1)}`,
-  metricsUrl: `http://${joinHostPort(host, port + 2)}`,
-});
+export const urlsOf = ({ host, port, urls }: Omit<MemberAddress, 'name' | 'aliases'>): MemberUrls =>
+  urls ?? {
+    clientUrl: `https://${joinHostPort(host, port)}`,
+    peerUrl: `https://${joinHostPort(host, port + 1)}`,
+    metricsUrl: `http://${joinHostPort(host, port + 2)}`,
+  };
+
+export const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, '');
 
 export const isLoopback = (host: string): boolean => /^(localhost|::1|127\.[\d.]+)$/.test(host);
 

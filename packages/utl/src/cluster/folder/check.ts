@@ -4,11 +4,11 @@ import { failure, Hint } from '../../utility.js';
 import { urlsOf, type MemberAddress } from './addresses.js';
 import { DESCRIPTION_FILE, formatRecord, type Description } from './description.js';
 import type { Draft } from './draft.js';
-import { asRoot, backupKeyProblem } from './keys.js';
-import { RESTORE_KEY_FILE } from './member-folder.js';
+import { asArgument } from './env-file.js';
+import { asRoot, BACKUP_KEY_FILE, backupKeyProblem, signerOf } from './keys.js';
 import type { Report } from './next-steps.js';
 import type { View } from './ports.js';
-import { load } from './render.js';
+import { dropRestoreFiles, load } from './render.js';
 
 export interface Survey {
   readonly description: Description;
@@ -26,10 +26,32 @@ export async function isOwnCluster({ etcdId, token }: Description, view: View): 
   return view.members.some(({ id, peerUrls }) => id === foundingMemberId(peerUrls, token));
 }
 
-/** Records that the restored cluster has run, and removes the copies of the backup's key. */
+export async function etcdIdOf(members: readonly MemberAddress[], token: string): Promise<string> {
+  const { clusterIdOf, foundingMemberId } = await import('@kv/member');
+  return clusterIdOf(
+    members.map((each) => foundingMemberId([urlsOf(each).peerUrl], token)),
+  ).toString(16);
+}
+
+/** The recorded ID, and the one with which these members would be founded, as after `init` or a restore by hand. A prepared restore has two of each. */
+export async function ownIdsOf(description: Description): Promise<string[]> {
+  const { beforeRestore } = description;
+  const ids = [description, ...(beforeRestore ? [beforeRestore] : [])].map(
+    async ({ etcdId, members, token }) => [etcdId ?? [], await etcdIdOf(members, token)].flat(),
+  );
+  return (await Promise.all(ids)).flat();
+}
+
+/** A later restore from a snapshot has to pass this revision. */
+const withRevisionOf = (description: Description, { revision = 0 }: View): Description => ({
+  ...description,
+  highestRevision: Math.max(description.highestRevision ?? 0, revision),
+});
+
+/** Records that the restored cluster has run, and removes the copies of the backup's key or of the snapshot. */
 export function endRestore(draft: Draft, description: Description): Description {
   const next = { ...description, beforeRestore: undefined };
-  for (const { name } of next.members) draft.put(`${name}/${RESTORE_KEY_FILE}`, undefined);
+  for (const { name } of next.members) dropRestoreFiles(draft, name);
   draft.put(DESCRIPTION_FILE, formatRecord(next));
   draft.write();
   return next;
@@ -47,13 +69,13 @@ export async function survey(draft: Draft, others: readonly MemberAddress[] = []
   const views = hasRoot ? await draft.ports.cluster.views(asRoot(draft, addresses)) : [];
   for (const view of beforeRestore ? views : []) {
     if (await isOwnCluster(description, view))
-      return { description: endRestore(draft, description), views };
+      return { description: endRestore(draft, withRevisionOf(description, view)), views };
   }
   return { description, views };
 }
 
 const waysOn = (draft: Draft): string =>
-  `to keep the old cluster, run \`${draft.command('restore', '--cancel')}\`. To restore, stop all old members, and install each with --set-aside-data. A stopped practice cluster then needs \`${draft.command('run')}\`. The restored members wait until all are installed, and \`kvctl doctor\` names the missing ones.`;
+  `to keep the old cluster, run \`${draft.command('restore', '--cancel')}\`. To restore, stop all old members, and run \`${draft.command('apply', '--set-aside-data')}\`. A stopped practice cluster then needs \`${draft.command('run')}\`. The restored members wait until all are installed, and \`kvctl doctor\` names the missing ones.`;
 
 export function requireNoRestore(draft: Draft, { description, views }: Survey): void {
   if (description.beforeRestore === undefined) return;
@@ -98,7 +120,10 @@ export async function loadChecked(draft: Draft): Promise<Survey> {
   const { description, views } = found;
   if (views.length > 0) {
     const view = await requireMatch(draft, found);
-    return { description: { ...description, etcdId: view.etcdId }, views: [view] };
+    return {
+      description: { ...withRevisionOf(description, view), etcdId: view.etcdId },
+      views: [view],
+    };
   }
   if (description.beforeRestore !== undefined)
     draft.notes.push(
@@ -152,5 +177,16 @@ export async function backupKeyWarnings(draft: Draft): Promise<Report> {
   if (problem === undefined) return [];
   return [
     `Warning: ${problem}, so this folder CANNOT RESTORE the backup. If you have no copy of the key, change the keys now (docs/guides/encrypt-backups.md).`,
+  ];
+}
+
+/** git and many other tools make the files that they write readable for all. */
+export function exposureWarnings(draft: Draft): Report {
+  const { files, dir } = draft.ports;
+  const keys = [`ca/${signerOf(load(draft))}/ca.key`, 'users/root/client.key', BACKUP_KEY_FILE];
+  const exposed = keys.filter((path) => files.isExposed(path)).map((path) => draft.shown(path));
+  if (exposed.length === 0) return [];
+  return [
+    `Warning: every user of this machine can read ${exposed.join(', ')}. Run "chmod -R go= ${asArgument(dir)}".`,
   ];
 }

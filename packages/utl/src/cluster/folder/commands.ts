@@ -1,29 +1,13 @@
 /** Declares the commands that write a cluster's folder. */
 import { FlagError, type CommandSpec, type FlagSpec } from '@kv/ctl/grammar';
 import type { UtilityCommand } from '../../utility.js';
+import { list, text, yes } from '../flags.js';
 import type { FolderCommand } from './handlers.js';
 
-const text = (name: string, usage: string): FlagSpec => ({
-  name,
-  usage,
-  type: 'string',
-  default: '',
-});
-const yes = (name: string, usage: string): FlagSpec => ({
-  name,
-  usage,
-  type: 'bool',
-  default: false,
-});
-const list = (name: string, usage: string): FlagSpec => ({
-  name,
-  usage: `${usage} (may be repeated)`,
-  type: 'strings',
-  default: [],
-  isLiteral: true,
-});
-
-const days = text('days', 'Number of days for which new certificates are valid (default: 365)');
+const days = text(
+  'days',
+  'Number of days for which new certificates are valid (default: 365; a longer lifetime is kept)',
+);
 const existingCa = [
   text('ca-cert', 'Certificate of an existing CA, to use instead of a new one'),
   text('ca-key', 'Private key of that CA, which is copied into the folder'),
@@ -42,7 +26,8 @@ function command(
     short,
     flags,
     checkArgs: ({ length }) => {
-      if (length === required || (length > required && usage.endsWith('...'))) return;
+      const most = usage.endsWith('...') ? Infinity : usage.split(' ').length;
+      if (length >= required && length <= most) return;
       throw new FlagError(`expects ${usage}, received ${length} arg(s)`);
     },
     load: async () => (await import('./handlers.js')).handlerOf(name),
@@ -98,6 +83,12 @@ export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
     [text('token', "The cluster's token, if it was restored since the copy was made")],
   ),
   command('renew', '<folder>', 'Renews the certificates of all members and users', [days]),
+  command(
+    'revoke',
+    '<folder> [user|member]',
+    'Revokes all certificates of a user or a member; root and a member get a new one',
+    [list('serial', 'Also revoke the certificate with this serial number, in hexadecimal')],
+  ),
   command('replace-ca', '<folder>', 'Takes the next step of replacing the CA without downtime', [
     ...existingCa,
     yes('users-updated', 'Confirm that all applications use the files of the previous step'),
@@ -106,17 +97,25 @@ export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
   command(
     'restore',
     '<folder> [name=host]...',
-    "Checks the backup, and prepares the members' folders to restore it",
+    "Checks a backup or a snapshot, and prepares the members' folders to restore it",
     [
       text(
         'at',
         'Restore this revision, a time such as 2030-01-31T12:00:00Z, or entry:INDEX (default: the newest state)',
       ),
-      text('history', 'Restore this history (default: the newest; see snapshot list)'),
-      text('from', "Restore this continuous backup (default: the cluster's own)"),
+      text('history', "Restore this history (default: this cluster's newest; see snapshot list)"),
+      text(
+        'from',
+        "Restore this snapshot file or continuous backup, or clone the cluster of this folder (default: the cluster's own backup)",
+      ),
       text('backup', 'New, empty target for the backup of the restored cluster'),
       list('identity', 'File with a secret key of the backup, to use instead of backup.key'),
       yes('skip-check', 'Do not test the restore, because only the members can read the backup'),
+      yes('skip-hash-check', 'Accept a snapshot without a hash, such as the store of a member'),
+      text(
+        'seen-revision',
+        'Highest revision that clients may have seen, if neither the backup nor the folder has it',
+      ),
       yes('cancel', 'Give up a prepared restore, and return to the old cluster'),
       yes(
         'finish',

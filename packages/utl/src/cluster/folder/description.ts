@@ -10,6 +10,15 @@ export interface ListedMember extends MemberAddress {
   readonly dataId: string;
   /** See `MemberManifest`. */
   readonly adoptsData?: true | undefined;
+  /** A forced recovery has removed it from the cluster. It must not start again before it is replaced. */
+  readonly isEvicted?: true | undefined;
+  /** The variables in which an adopted member differs from the others. */
+  readonly ownSettings?: Readonly<Record<string, string>> | undefined;
+  /** The variables that name the certificates from before the adoption. The member keeps those until step 2 of `replace-ca`. */
+  readonly formerTls?: Readonly<Record<string, string>> | undefined;
+  /** See `MemberManifest`. */
+  readonly takesOver?: string | undefined;
+  readonly sshHost?: string | undefined;
 }
 
 /** The values of the flags `--initial-restore-*`. */
@@ -18,14 +27,32 @@ export interface Restore {
   readonly history?: string | undefined;
   readonly at?: string | undefined;
   readonly bumpRevision?: number | undefined;
+  /** The revision with which the restored cluster begins, if a test restore has shown it. */
+  readonly startRevision?: number | undefined;
+  /** The file in the members' folders that `from` names, if the source is not a continuous backup. */
+  readonly snapshot?: { readonly name: string; readonly bytes: number } | undefined;
+}
+
+/** What `adopt` has found. Such a cluster keeps its own settings instead of the recipe, and its CA number 1 has no key. */
+export interface Adoption {
+  /** Whether the members demand a certificate from clients. */
+  readonly checksClients: boolean;
+  /** The common names in the peer certificates from before the adoption. */
+  readonly peerNames: readonly string[];
+  /** The last step of `replace-ca` that `apply` has brought to all members. */
+  readonly appliedStep?: number | undefined;
 }
 
 export interface Description {
-  readonly format: 1;
+  /** Release 0.5.0 wrote format 1. It must not change a later folder, because it would drop the revocations. */
+  readonly format: 1 | 2;
   /** Identifies the folder. Unlike the token and etcd's cluster ID, it survives a restore. */
   readonly id: string;
   /** Grows with every change. */
   readonly version: number;
+  /** See `MemberManifest`. */
+  readonly ancestry?: readonly string[] | undefined;
+  readonly supersedesBelow?: number | undefined;
   readonly token: string;
   /** etcd's cluster ID in hexadecimal, once a command has seen the cluster or has prepared its restore. */
   readonly etcdId?: string | undefined;
@@ -38,13 +65,24 @@ export interface Description {
   readonly users: readonly string[];
   /** Those of `users` whose certificates have no common name. */
   readonly nameless?: readonly string[] | undefined;
+  /** The users that `issue` has created in the cluster. If the cluster lacks one, the operator has deleted it. */
+  readonly created?: readonly string[] | undefined;
+  /** The serial numbers of the revoked certificates. If this is absent, the members have no revocation list. */
+  readonly revoked?: readonly string[] | undefined;
+  /** The CAs up to this number may have issued certificates that the folder does not know. */
+  readonly unknownUpToCa?: number | undefined;
+  /** The highest revision that a command has seen, or with which a restore before the last one has begun. */
+  readonly highestRevision?: number | undefined;
+  readonly adoption?: Adoption | undefined;
   /** The number of the CA's folder below `ca`. During a replacement, this is the old CA, and the new one has the next number. */
   readonly ca: number;
   /** The last step of the CA's replacement that was written. */
   readonly caStep?: 1 | 2 | 3 | undefined;
   /** The variables that the operator has set for all members. */
   readonly settings: Readonly<Record<string, string>>;
-  readonly backup?: { readonly target: string; readonly recipient: string } | undefined;
+  /** An adopted backup that `isPlain` stays unencrypted. */
+  readonly backup?:
+    { readonly target: string; readonly recipient: string; readonly isPlain?: true } | undefined;
   readonly restore?: Restore | undefined;
   /** The old cluster, from when a restore is prepared until it is cancelled or is known to have happened. */
   readonly beforeRestore?: Founding | undefined;
@@ -81,25 +119,43 @@ export function checkFields(
   }
 }
 
-/** Reads a JSON file of format 1. */
-export function parseRecord(text: string, path: string): unknown {
+/** Returns the number of the first line that no continuation could make valid. The parser does not always name it. */
+function faultyLineOf(text: string): number {
+  const lines = text.split('\n');
+  const index = lines.findIndex((_, last) => {
+    const start = `${lines.slice(0, last + 1).join('\n')}\n`;
+    try {
+      JSON.parse(start);
+      return false;
+    } catch (error) {
+      const { message } = errorOf(error);
+      return !message.startsWith('Unexpected end') && !message.includes(`position ${start.length}`);
+    }
+  });
+  return index < 0 ? lines.length : index + 1;
+}
+
+/** Reads a JSON file whose format is at most `formatMax`. */
+export function parseRecord(text: string, path: string, formatMax: number = 1): unknown {
+  const json = text.replace(/^\uFEFF/, '');
   let record: unknown;
   try {
-    record = JSON.parse(text.trimStart());
-  } catch (error) {
+    record = JSON.parse(json);
+  } catch {
     // The parser's message may quote a secret among the settings.
-    const place = /\(line .*\)$/.exec(errorOf(error).message)?.[0] ?? '';
-    throw failure(`${path} is damaged: it is not valid JSON ${place}`.trimEnd());
+    throw failure(
+      `${path} is damaged: it is not valid JSON in line ${faultyLineOf(json)}. Look for a missing or surplus comma there, or at the end of the line before`,
+    );
   }
   checkFields(record, { format: 'number' }, path);
-  if ((record as { format: number }).format === 1) return record;
+  if ((record as { format: number }).format <= formatMax) return record;
   throw failure(`${path} was written by a newer release; use the kvutl of that release`);
 }
 
 export const formatRecord = (record: object): string => `${JSON.stringify(record, undefined, 2)}\n`;
 
 export function parseDescription(text: string, path: string): Description {
-  const description = parseRecord(text, path) as Description;
+  const description = parseRecord(text, path, 2) as Description;
   checkFields(
     description,
     {
@@ -125,6 +181,8 @@ export function parseDescription(text: string, path: string): Description {
     checkName(member.name, 'member');
   }
   for (const user of users) checkName(user, 'user');
+  if (description.revoked?.every((serial) => /^([\da-f]{2})+$/.test(serial)) === false)
+    throw failure(`${path} is damaged: "revoked" has an entry that is no serial number`);
   if (backup !== undefined) checkFields(backup, { target: 'string', recipient: 'string' }, path);
   if (restore !== undefined) checkFields(restore, { from: 'string' }, path);
   return description;
@@ -135,4 +193,20 @@ export function memberNamed({ members }: Description, name: string): ListedMembe
   if (member !== undefined) return member;
   const names = members.map((each) => each.name).join(', ');
   throw failure(`the cluster has no member ${JSON.stringify(name)}; its members are ${names}`);
+}
+
+/** Returns the member as it begins anew without data, perhaps at another address. It keeps its aliases unless `address` has some. */
+export function reborn(
+  former: ListedMember,
+  address: MemberAddress | undefined,
+  dataId: string,
+): ListedMember {
+  const { name, host, port } = address ?? former;
+  const aliases = address?.aliases.length ? address.aliases : former.aliases;
+  const { urls, sshHost, ownSettings } = former;
+  const member = { name, host, port, aliases, dataId };
+  if (host === former.host && port === former.port)
+    return { ...member, urls, sshHost, ownSettings };
+  const kept = Object.entries(ownSettings ?? {}).filter(([key]) => !key.endsWith('_URLS'));
+  return { ...member, ...(kept.length > 0 && { ownSettings: Object.fromEntries(kept) }) };
 }

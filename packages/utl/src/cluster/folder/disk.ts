@@ -1,17 +1,24 @@
 /** A cluster's folder on the disk, and the lock that keeps two commands from changing it at once. */
 import {
+  closeSync,
+  copyFileSync,
   existsSync,
+  fsyncSync,
+  linkSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
   renameSync,
   rmdirSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorOf } from '@kv/base';
 import { syncDirectoryNow, systemCode } from '@kv/base/files';
+import { system } from '@kv/base/system';
 import { textOfFile } from '@kv/wire';
 import { failure, Hint } from '../../utility.js';
 import type { Files } from './ports.js';
@@ -37,32 +44,72 @@ function writing(path: string, work: () => void): void {
   }
 }
 
+function linkOrCopy(from: string, to: string): void {
+  try {
+    linkSync(from, to);
+  } catch {
+    // Not every file system has hard links.
+    copyFileSync(from, to);
+    const file = openSync(to, 'r+');
+    fsyncSync(file);
+    closeSync(file);
+  }
+}
+
+const isBinary = (path: string): boolean => path.endsWith('.crl');
+
+/** Returns the text that stands for this file in a draft. */
+export const draftTextOf = (path: string, bytes: Buffer): string =>
+  isBinary(path) ? bytes.toString('base64') : textOfFile(bytes);
+
+const modeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
+
 export function diskFiles(dir: string): Files {
+  const replace = (path: string, create: (draft: string) => void): void => {
+    // The draft is at the top, so that a crash leaves no stray key in a folder that is copied to a machine.
+    const [draft, target] = [join(dir, '.draft'), join(dir, path)];
+    writing(target, () => {
+      makeFolder(dirname(target));
+      rmSync(draft, { force: true });
+      create(draft);
+      renameSync(draft, target);
+      syncDirectoryNow(dirname(target));
+    });
+  };
+  const unlessMissing = <T>(read: () => T): T | undefined => {
+    try {
+      return read();
+    } catch (error) {
+      if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return undefined;
+      throw error;
+    }
+  };
   return {
     read(path) {
-      try {
-        return textOfFile(readFileSync(join(dir, path)));
-      } catch (error) {
-        if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return undefined;
-        throw error;
-      }
+      const bytes = unlessMissing(() => readFileSync(join(dir, path)));
+      return bytes && draftTextOf(path, bytes);
     },
     write(path, text) {
-      // The draft is at the top, so that a crash leaves no stray key in a folder that is copied to a machine.
-      const [draft, target] = [join(dir, '.draft'), join(dir, path)];
-      writing(target, () => {
-        makeFolder(dirname(target));
-        rmSync(draft, { force: true });
-        writeFileSync(draft, text, { mode: 0o600, flag: 'wx', flush: true });
-        renameSync(draft, target);
-        syncDirectoryNow(dirname(target));
+      const bytes = Buffer.from(text, isBinary(path) ? 'base64' : 'utf8');
+      replace(path, (draft) => {
+        writeFileSync(draft, bytes, { mode: 0o600, flag: 'wx', flush: true });
+      });
+    },
+    link(from, to) {
+      replace(to, (draft) => {
+        linkOrCopy(join(dir, from), draft);
       });
     },
     remove(path) {
       rmSync(join(dir, path), { force: true });
       syncDirectoryNow(dirname(join(dir, path)));
     },
-    list: () => readdirSync(dir).filter((name) => !name.startsWith('.') && name !== 'lost+found'),
+    list: (folder = '') =>
+      (unlessMissing(() => readdirSync(join(dir, folder))) ?? []).filter(
+        (name) => !name.startsWith('.') && name !== 'lost+found',
+      ),
+    isExposed: (path) =>
+      system.hasFileModes && (modeOf(dir) & 0o001) !== 0 && (modeOf(join(dir, path)) & 0o004) !== 0,
   };
 }
 

@@ -8,11 +8,18 @@ import type { Ports } from './ports.js';
 export const digestOf = (text: string): string =>
   createHash('sha256').update(text).digest('hex').slice(0, 16);
 
+interface Change {
+  readonly path: string;
+  readonly text: string | undefined;
+  /** The large file of which `path` becomes a copy. */
+  readonly source?: string;
+}
+
 export class Draft {
   readonly ports: Ports;
   /** What the operator should know about these changes. */
   readonly notes: string[] = [];
-  readonly #changes: { readonly path: string; readonly text: string | undefined }[] = [];
+  readonly #changes: Change[] = [];
 
   constructor(ports: Ports) {
     this.ports = ports;
@@ -46,6 +53,11 @@ export class Draft {
     if (this.read(path) !== text) this.#changes.push({ path, text });
   }
 
+  /** Like `put`, for a file that is too large to read. Without `source`, the file is removed. */
+  putLarge(path: string, source?: string): void {
+    this.#changes.push({ path, text: undefined, ...(source !== undefined && { source }) });
+  }
+
   /** Like `put`, but first saves the present content in `retired`. Every key is written this way. */
   supersede(path: string, text: string | undefined): void {
     const old = this.read(path);
@@ -57,8 +69,9 @@ export class Draft {
 
   /** Makes the changes in the order in which they were collected. */
   write(): void {
-    for (const { path, text } of this.#changes.splice(0)) {
-      if (text === undefined) this.ports.files.remove(path);
+    for (const { path, text, source } of this.#changes.splice(0)) {
+      if (source !== undefined) this.ports.files.link(source, path);
+      else if (text === undefined) this.ports.files.remove(path);
       else this.ports.files.write(path, text);
     }
   }

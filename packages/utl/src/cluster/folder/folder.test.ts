@@ -10,6 +10,7 @@ import { createAuthority, describeCertificate, isIssuedBy } from '../certificate
 import { backupKeyWarnings } from './check.js';
 import { diskFiles, lockFolder } from './disk.js';
 import { parseEnv, withVariable } from './env-file.js';
+import { evictedOf, recordSurvivor, requireNotEvicted } from './eviction.js';
 import { init } from './init.js';
 import { issue, renew } from './issue.js';
 import { add, remove, replace } from './membership.js';
@@ -141,6 +142,21 @@ it('brings members back one at a time after a forced recovery, each with the lis
   await world.run((draft) => replace(draft, 'm3'));
   expect(world.env('m2')['ETCD_INITIAL_CLUSTER']).toContain('m3=');
   expect(world.read('m3/member.key')).not.toBe(founded.read('m3/member.key'));
+});
+
+it('remembers whom a forced recovery has removed, until that member is replaced', async () => {
+  const world = running();
+  world.state.running.clear();
+  world.state.members.splice(1);
+  expect(await world.run((draft) => recordSurvivor(draft, 'm1'))).toContain('removed m2, m3');
+  const start: Command = (draft) => {
+    requireNotEvicted(draft, ['m1', 'm2']);
+    return [];
+  };
+  await expectRefusal(world, start, 'has removed m2');
+  expect(await world.run((draft) => replace(draft, 'm2'))).toContain('apply prod m1 m2');
+  await world.run(start);
+  expect(evictedOf(world.description)).toEqual(['m3']);
 });
 
 it('takes a step of replace-ca only after the last one has arrived everywhere', async () => {

@@ -1,18 +1,20 @@
 /** Reads the command lines of the folder's commands, and prints their reports. */
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
+import { isAbsolute, join } from 'node:path';
 import { readSecretKeys } from '@kv/age';
 import { errorOf } from '@kv/base';
 import { readSecretFile } from '@kv/base/secrets';
 import { ExitCode } from '@kv/ctl';
 import { fromText, toText, type FlagSet } from '@kv/ctl/grammar';
 import { textOfFile } from '@kv/wire';
-import { failure, Hint, type UtilityCommand } from '../../utility.js';
+import { failure, type UtilityCommand } from '../../utility.js';
 import type { Credentials } from '../certificates/index.js';
-import { backupKeyWarnings } from './check.js';
+import { isStore } from '../../database-file.js';
+import { backupKeyWarnings, exposureWarnings } from './check.js';
+import { DESCRIPTION_FILE } from './description.js';
 import type { Draft } from './draft.js';
 import { init } from './init.js';
 import { issue, renew } from './issue.js';
-import { checkVariables } from './known-flags.js';
 import { add, remove, replace } from './membership.js';
 import type { Report } from './next-steps.js';
 import { readDescription, withFolder } from './open.js';
@@ -20,7 +22,8 @@ import { cancelRestore, finishRestore } from './prepared-restore.js';
 import { noFolder } from './render.js';
 import { replaceCa } from './replace-ca.js';
 import { restore } from './restore.js';
-import { parseSettings, set, variableNamed, type Settings } from './set.js';
+import { revoke } from './revoke.js';
+import { parseSettings, set, variableNamed } from './set.js';
 import { sync } from './sync.js';
 
 export type FolderCommand =
@@ -31,6 +34,7 @@ export type FolderCommand =
   | 'remove'
   | 'issue'
   | 'renew'
+  | 'revoke'
   | 'replace-ca'
   | 'restore'
   | 'sync';
@@ -70,10 +74,11 @@ function caOf(flags: FlagSet): Credentials | undefined {
   return { cert: read('ca-cert'), key: read('ca-key') };
 }
 
-async function settingsOf(args: readonly string[]): Promise<Settings> {
-  const settings = parseSettings(args, process.env);
-  await checkVariables(Object.keys(settings));
-  return settings;
+function revisionOf(flags: FlagSet): number | undefined {
+  const text = textOf(flags, 'seen-revision');
+  if (text === undefined) return undefined;
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw failure('--seen-revision must be a number of at most 15 digits');
 }
 
 const RESTORE_FLAGS = [
@@ -83,39 +88,39 @@ const RESTORE_FLAGS = [
   'backup',
   'identity',
   'skip-check',
+  'skip-hash-check',
+  'seen-revision',
   'cancel',
   'finish',
 ];
 
-/** Not even --skip-check may let a file pass, because the members would fail only after they have set their data aside. */
-function refuseSnapshotFile(from: string): void {
+/** Whether `--from` names a snapshot, the store of a member, or the folder of another cluster. */
+function isSnapshot(from: string | undefined): boolean {
+  if (from === undefined || from.startsWith('s3://')) return false;
+  let isFile: boolean;
   try {
-    if (!statSync(from).isFile()) return;
-  } catch {
-    // It may be a bucket, or a folder that only the members can read.
-    return;
+    isFile = statSync(from).isFile() || isStore(from);
+  } catch (error) {
+    // It may be a folder that only the members can read. Theirs has an absolute path.
+    if (isAbsolute(from) && !/\.(db|age|gz|zip)$/.test(from)) return false;
+    throw failure(`--from: ${errorOf(error).message}`, error);
   }
-  throw failure(
-    `${from} is a file, but --from takes the folder or the bucket of a continuous backup`,
-    new Hint(
-      'to restore a snapshot file, follow "Restore a snapshot or a backup" in docs/guides/by-hand.md.',
-    ),
-  );
+  return isFile || existsSync(join(from, DESCRIPTION_FILE));
 }
 
 const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
-  init: async (draft, members, flags) =>
+  init: (draft, members, flags) =>
     init(draft, {
       members,
       backup: textOf(flags, 'backup'),
-      settings: await settingsOf(listOf(flags, 'set')),
+      settings: parseSettings(listOf(flags, 'set'), process.env),
       ca: caOf(flags),
       days: daysOf(flags),
     }),
-  set: async (draft, args, flags) =>
+  set: (draft, args, flags) =>
     set(draft, {
       ...Object.fromEntries(listOf(flags, 'unset').map((name) => [variableNamed(name), undefined])),
-      ...(await settingsOf(args)),
+      ...parseSettings(args, process.env),
     }),
   add: (draft, [member = '']) => add(draft, member),
   replace: (draft, [member = '']) => replace(draft, member),
@@ -130,6 +135,7 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
     }),
   sync: (draft, members, flags) => sync(draft, { members, token: textOf(flags, 'token') }),
   renew: (draft, _, flags) => renew(draft, daysOf(flags)),
+  revoke: (draft, [name], flags) => revoke(draft, name, listOf(flags, 'serial')),
   'replace-ca': (draft, _, flags) =>
     replaceCa(draft, {
       ca: caOf(flags),
@@ -143,7 +149,6 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
       return flags.bool('cancel') ? cancelRestore(draft) : finishRestore(draft);
     }
     const from = textOf(flags, 'from');
-    if (from !== undefined) refuseSnapshotFile(from);
     const at = textOf(flags, 'at');
     (await import('../../continuous-backup.js')).parseRestoreQuery(at ?? '');
     const keys = await readSecretKeys(listOf(flags, 'identity'));
@@ -152,6 +157,9 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
       at,
       history: textOf(flags, 'history'),
       from,
+      isSnapshot: isSnapshot(from),
+      skipsHashCheck: flags.bool('skip-hash-check'),
+      seenRevision: revisionOf(flags),
       backup: textOf(flags, 'backup'),
       keys: keys.length === 0 ? undefined : `${keys.join('\n')}\n`,
       skipsCheck: flags.bool('skip-check'),
@@ -168,7 +176,7 @@ export function handlerOf(name: FolderCommand): UtilityCommand {
     if (!exists && name !== 'init') throw noFolder(dir);
     const report = await withFolder(dir, async (draft) => {
       const lines = await HANDLERS[name](draft, args, flags);
-      return [...lines, ...(await backupKeyWarnings(draft))];
+      return [...lines, ...(await backupKeyWarnings(draft)), ...exposureWarnings(draft)];
     });
     io.stdout(fromText(`${report.join('\n')}\n`));
     return ExitCode.success;

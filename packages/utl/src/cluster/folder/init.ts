@@ -8,6 +8,7 @@ import type { Draft } from './draft.js';
 import { BACKUP_KEY_FILE, certificateOfCa, putAuthority, signerOf } from './keys.js';
 import {
   backupSteps,
+  chainNotes,
   doctorSteps,
   expiryOf,
   installSteps,
@@ -54,6 +55,8 @@ export async function init(draft: Draft, options: InitOptions): Promise<Report> 
     `The keys in ${draft.shown('ca')} and ${draft.shown('users/root')} give full access to the cluster.`,
     `The certificates expire ${expiryOf(draft, description, 'root')}`,
     ...backupSteps(draft, description),
+    ...chainNotes(draft, description),
+    'Unless the machines have the programs, the next command also needs --archive with the file of the release for Linux.',
     ...installSteps(draft, members),
     ...doctorSteps(draft),
   ];
@@ -78,12 +81,14 @@ async function create(
   const id = newId();
   const listed = members.map((member) => ({ ...member, dataId: newId() }));
   const plain: Description = {
-    format: 1,
+    format: 2,
     id,
     version: 0,
     token: `cluster-${id}`,
     members: listed,
     users: ['root'],
+    // With a list from the start, a revocation needs no restart.
+    revoked: [],
     ca: 1,
     settings: {},
   };

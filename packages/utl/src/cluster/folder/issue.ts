@@ -1,10 +1,13 @@
 /** `kvutl cluster issue` and `renew`. */
 import { MEMBER_COMMON_NAME } from '@kv/base/recipe';
-import { failure } from '../../utility.js';
+import { failure, Hint } from '../../utility.js';
+import { issueUser } from '../certificates/index.js';
 import { checkName } from './addresses.js';
 import { loadChecked, unlistedUsers } from './check.js';
+import type { Description } from './description.js';
 import type { Draft } from './draft.js';
-import { asRoot, hasExpired } from './keys.js';
+import { serialsAt } from './issued.js';
+import { asRoot, authorityOf, hasExpired, hasFormerCa, signerOf } from './keys.js';
 import {
   commandOf,
   doctorSteps,
@@ -14,6 +17,7 @@ import {
   type Report,
 } from './next-steps.js';
 import { render } from './render.js';
+import { userCertificate } from './revoke.js';
 
 export interface IssueOptions {
   readonly prefixes?: readonly string[];
@@ -43,6 +47,46 @@ function checkRequest(
     throw failure('root may use every key, so --prefix cannot limit it');
 }
 
+/** A certificate holds only a name. Creating a deleted user again would give the access back to every certificate with that name. */
+async function requireRevoked(draft: Draft, description: Description, name: string): Promise<void> {
+  const { cluster, nowMs } = draft.ports;
+  const serials = serialsAt(draft, userCertificate(name));
+  const refusal = `the user ${name} was deleted, and its earlier certificates would work again`;
+  const apply = `\`${draft.command('apply')}\`, and repeat this command.`;
+  if (serials.some((serial) => description.revoked?.includes(serial) !== true))
+    throw failure(
+      refusal,
+      new Hint(`run \`${draft.command('revoke', `users/${name}`)}\` and ${apply}`),
+    );
+  const serial = description.revoked?.findLast((each) => serials.includes(each));
+  if (serial === undefined) return;
+  // A certificate with a revoked number shows whether a member has the list. It is never stored.
+  const sample = issueUser(authorityOf(draft, signerOf(description)), { name, serial, nowMs });
+  const probes = await Promise.all(
+    description.members.map((member) => {
+      const { endpoints, tls } = asRoot(draft, [member]);
+      return cluster.probe({ endpoints, tls: { ...tls, ...sample } });
+    }),
+  );
+  if (probes.some(({ outcome }) => outcome === 'serves'))
+    throw failure(
+      `${refusal}, because not every member has their revocation`,
+      new Hint(`run ${apply}`),
+    );
+}
+
+/** Release 0.5.0 did not record whom it created. There, a role that has outlived its user shows the deletion. */
+function wasCreated(
+  draft: Draft,
+  description: Description,
+  name: string,
+  hasRole: boolean,
+): boolean {
+  if (description.created?.includes(name) === true) return true;
+  const serials = serialsAt(draft, userCertificate(name));
+  return hasRole && !serials.some((serial) => description.revoked?.includes(serial));
+}
+
 export async function issue(
   draft: Draft,
   name: string,
@@ -50,7 +94,7 @@ export async function issue(
 ): Promise<Report> {
   const { prefixes = [], roles = [], isReadOnly = false, isNameless = false, days } = options;
   checkRequest(name, options);
-  const { description } = await loadChecked(draft);
+  const { description, views } = await loadChecked(draft);
   const twin = description.users.find(
     (each) => each !== name && each.toLowerCase() === name.toLowerCase(),
   );
@@ -62,31 +106,52 @@ export async function issue(
       `the certificate of ${name} was issued ${isNameless ? 'without' : 'with'} --no-user; do the same, or choose another name`,
     );
   }
-  const next = users.includes(name)
-    ? description
-    : {
-        ...description,
-        users: [...users, name],
-        ...(isNameless && { nameless: [...nameless, name] }),
-      };
+  const { cluster } = draft.ports;
+  const { members, created = [] } = description;
+  const grants = prefixes.length + roles.length > 0;
+  const account = grants ? await cluster.account(asRoot(draft, members), name) : undefined;
+  const asksCluster = !grants && views.length > 0;
+  const listed = asksCluster ? await cluster.users(asRoot(draft, members)) : undefined;
+  const isAbsent = (account?.exists ?? listed?.includes(name)) === false;
+  const roleGrants = prefixes.length > 0 ? account?.roleGrants : undefined;
+  if (isAbsent && wasCreated(draft, description, name, roleGrants !== undefined))
+    await requireRevoked(draft, description, name);
+  const isCreated = grants || (created.includes(name) && !isAbsent);
+  const next = {
+    ...description,
+    users: [...new Set([...users, name])],
+    ...(isNameless && { nameless: [...new Set([...nameless, name])] }),
+    created: [...created.filter((each) => each !== name), ...(isCreated ? [name] : [])],
+  };
   const own = `users/${name}`;
+  // The files of a name that was taken off the list are not handed out again.
   const renews = (folder: string, cert: string): boolean =>
-    folder === own && (days !== undefined || hasExpired(draft, cert));
+    folder === own && (days !== undefined || hasExpired(draft, cert) || !users.includes(name));
   render(draft, next, { days, renews });
   const lines = [
     `The certificate of ${name} is in ${draft.shown(own)}.`,
     `It expires ${expiryOf(draft, next, name)}`,
   ];
-  if (prefixes.length + roles.length > 0) {
+  if (account !== undefined) {
     const rights = { prefixes, roles, access: isReadOnly ? 'read' : 'readwrite' } as const;
-    await draft.ports.cluster.grant(asRoot(draft, next.members), name, rights);
+    await cluster.grant(asRoot(draft, next.members), name, rights);
     for (const role of roles) lines.push(`The user ${name} has the role ${role}.`);
     for (const prefix of prefixes)
       lines.push(
         `The user ${name} may ${isReadOnly ? 'read' : 'read and write'} the keys under ${prefix}`,
       );
+    if (roleGrants?.length)
+      lines.push(
+        `Its role ${name} existed already, and had these rights: ${roleGrants.join('; ')}.`,
+      );
+    if (!account.isAuthOn)
+      lines.push(
+        'Warning: authentication is off, so every client may read and write ALL keys until you run `kvctl auth enable` (docs/guides/users.md).',
+      );
   } else if (isNameless) {
     lines.push('It names no user, so its holder must also log in with a password.');
+  } else if (listed?.includes(name) === true) {
+    lines.push(`The user ${name} exists in the cluster, and keeps its roles.`);
   } else if (name !== 'root') {
     lines.push(
       'No user or permission was changed. To create the user with access to a prefix, run:',
@@ -104,6 +169,12 @@ export async function issue(
 export async function renew(draft: Draft, days?: number): Promise<Report> {
   const found = await loadChecked(draft);
   const { description } = found;
+  if (hasFormerCa(description) && description.caStep === 1) {
+    throw failure(
+      'the members still have their certificates from before the adoption, which this folder cannot renew',
+      new Hint(`run \`${draft.command('replace-ca')}\`, which gives them new ones.`),
+    );
+  }
   await unlistedUsers(draft, found);
   render(draft, description, { days, renews: () => true });
   draft.write();

@@ -43,15 +43,13 @@ export function authorityOf(draft: Draft, number: number): Authority {
   return loadAuthority({ cert, key: draft.need(`ca/${number}/ca.key`), nowMs });
 }
 
-/** The number of the CA that issues certificates. */
-export const signerOf = ({ ca, caStep }: Description): number => ((caStep ?? 0) < 2 ? ca : ca + 1);
+/** Whether the old CA of the replacement in progress is that of an adopted cluster, whose key the folder lacks. */
+export const hasFormerCa = ({ adoption, ca }: Description): boolean =>
+  adoption !== undefined && ca === 1;
 
-/** The content of every `ca.crt` of a member or a user. */
-export function trustedOf(draft: Draft, description: Description): string {
-  const { ca, caStep } = description;
-  const numbers = caStep === 1 || caStep === 2 ? [ca, ca + 1] : [signerOf(description)];
-  return numbers.map((number) => certificateOfCa(draft, number)).join('');
-}
+/** The number of the CA that issues certificates. */
+export const signerOf = (description: Description): number =>
+  (description.caStep ?? 0) < 2 && !hasFormerCa(description) ? description.ca : description.ca + 1;
 
 export function asRoot(draft: Draft, members: readonly MemberAddress[]): Connection {
   const read = (name: string): string => draft.need(`users/root/${name}`);
@@ -68,6 +66,7 @@ export async function withBackupTarget(
   target: string,
 ): Promise<Description> {
   await checkBackupTarget(target);
+  if (description.backup?.target === target) return description;
   const recipient = description.backup?.recipient ?? (await ensureBackupKey(draft));
   return { ...description, backup: { target, recipient } };
 }
@@ -78,6 +77,7 @@ export async function backupKeyProblem(
   { backup, settings }: Description,
 ): Promise<string | undefined> {
   if (backup === undefined) return undefined;
+  if (backup.isPlain === true && !('ETCD_BACKUP_RECIPIENT' in settings)) return undefined;
   const [path, text] = [draft.shown(BACKUP_KEY_FILE), draft.read(BACKUP_KEY_FILE)];
   if (text === undefined) return `${path} is missing`;
   try {

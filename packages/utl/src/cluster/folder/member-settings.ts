@@ -1,10 +1,13 @@
 /** The variables of a member's `etcd.env`: its addresses, the production recipe, a restore, and the operator's settings. */
 import { isIP } from 'node:net';
-import { recipeSettings, variableOf } from '@kv/base/recipe';
+import { MEMBER_COMMON_NAME, recipeSettings, variableOf } from '@kv/base/recipe';
 import { isLoopback, urlsOf, type MemberAddress } from './addresses.js';
-import type { Description, Restore } from './description.js';
-import type { Variable } from './env-file.js';
-import { INSTALLED_DIR, RESTORE_KEY_FILE } from './member-folder.js';
+import type { Adoption, Description, ListedMember, Restore } from './description.js';
+import { parseEnv, type Variable } from './env-file.js';
+import { hasFormerCa } from './keys.js';
+import { INSTALLED_DIR, RESTORE_KEY_FILE, REVOKED_FILE } from './member-folder.js';
+import type { Files } from './ports.js';
+import { trustsOldCa } from './trust.js';
 
 const setting = (flag: string, value: string | undefined, comment?: string): Variable[] =>
   value === undefined
@@ -16,32 +19,83 @@ function listenHostOf({ host, aliases }: MemberAddress): string {
   return isLoopback(host) || (isIP(host) !== 0 && aliases.length === 0) ? host : '0.0.0.0';
 }
 
-const restoreSettings = ({ from, history, at, bumpRevision }: Restore): Variable[] => [
+const restoreSettings = ({ from, history, at, bumpRevision, snapshot }: Restore): Variable[] => [
   ...setting(
     'initial-restore-from',
     from,
     'The cluster begins with this backup. A restore happens only once, so these settings can stay.',
   ),
-  ...setting('initial-restore-identity', `${INSTALLED_DIR}/${RESTORE_KEY_FILE}`),
+  ...(snapshot ? [] : setting('initial-restore-identity', `${INSTALLED_DIR}/${RESTORE_KEY_FILE}`)),
   ...setting('initial-restore-history', history),
   ...setting('initial-restore-at', at),
   ...setting('initial-restore-bump-revision', bumpRevision?.toString()),
 ];
 
-export function variablesOf(description: Description, member: MemberAddress): Variable[] {
-  const { members, joining, token, backup, restore, settings } = description;
+const TLS_FILES = {
+  certFile: `${INSTALLED_DIR}/member.crt`,
+  keyFile: `${INSTALLED_DIR}/member.key`,
+  caFile: `${INSTALLED_DIR}/ca.crt`,
+};
+
+export const REVOCATION_VARIABLES: readonly string[] = [
+  'ETCD_CLIENT_CRL_FILE',
+  'ETCD_PEER_CRL_FILE',
+];
+export const REVOKED_PATH: string = `${INSTALLED_DIR}/${REVOKED_FILE}`;
+
+function revocationSettings({ revoked, adoption }: Description): Variable[] {
+  if (revoked === undefined) return [];
+  return [
+    ...setting(
+      'peer-crl-file',
+      REVOKED_PATH,
+      'The member refuses the certificates in this list, which "kvutl cluster revoke" writes.',
+    ),
+    ...(adoption?.checksClients === false ? [] : setting('client-crl-file', REVOKED_PATH)),
+  ];
+}
+
+/** In place of the recipe, an adopted cluster gets only what its certificates and its backup need. */
+function adoptedSettings(description: Description, adoption: Adoption): Variable[] {
+  const { settings, backup, restore } = description;
+  const { certFile, keyFile, caFile } = TLS_FILES;
+  const isMixed = hasFormerCa(description) && trustsOldCa(description);
+  const names = new Set([MEMBER_COMMON_NAME, ...(isMixed ? adoption.peerNames : [])]);
+  const isStrict = restore !== undefined || 'ETCD_STRICT_FOUNDING' in settings;
+  return [
+    ...(isStrict
+      ? setting('strict-founding', 'true')
+      : setting('initial-cluster-state', 'existing')),
+    ...setting('cert-file', certFile, '"kvutl cluster" maintains the files for TLS.'),
+    ...setting('key-file', keyFile),
+    ...setting('trusted-ca-file', adoption.checksClients ? caFile : undefined),
+    ...setting('peer-cert-file', certFile),
+    ...setting('peer-key-file', keyFile),
+    ...setting('peer-trusted-ca-file', isMixed ? `${INSTALLED_DIR}/peer-ca.crt` : caFile),
+    ...setting(
+      'peer-cert-allowed-cn',
+      [...names].join(','),
+      'One CA issues the certificates of members and users, so the peer port checks the name.',
+    ),
+    ...setting('backup-dir', backup?.target),
+    ...setting('backup-recipient', backup?.isPlain === true ? undefined : backup?.recipient),
+  ];
+}
+
+export function variablesOf(description: Description, member: ListedMember): Variable[] {
+  const { members, joining, token, backup, restore, adoption } = description;
+  const settings = { ...member.ownSettings, ...member.formerTls, ...description.settings };
   const own = urlsOf(member);
-  const listen = urlsOf({ ...member, host: listenHostOf(member) });
+  const listen = urlsOf({ host: listenHostOf(member), port: member.port });
   const list =
     joining?.name === member.name
       ? joining.list
       : members.map((each) => `${each.name}=${urlsOf(each).peerUrl}`).join(',');
-  const recipe = recipeSettings({
-    certFile: `${INSTALLED_DIR}/member.crt`,
-    keyFile: `${INSTALLED_DIR}/member.key`,
-    caFile: `${INSTALLED_DIR}/ca.crt`,
-    backup,
-  });
+  const recipe = adoption
+    ? adoptedSettings(description, adoption)
+    : recipeSettings({ ...TLS_FILES, backup }).flatMap(({ flag, value, reason }) =>
+        setting(flag, value, reason),
+      );
   const generated = [
     ...setting(
       'name',
@@ -65,10 +119,12 @@ export function variablesOf(description: Description, member: MemberAddress): Va
     ...setting('initial-cluster-token', token),
     ...setting(
       'auto-promote',
-      'true',
+      // etcd lacks the flag, so a member that was taken over does not get it.
+      member.takesOver === undefined ? 'true' : undefined,
       'A member that was added or replaced becomes a voter once it has caught up.',
     ),
-    ...recipe.flatMap(({ flag, value, reason }) => setting(flag, value, reason)),
+    ...recipe,
+    ...revocationSettings(description),
     ...(restore === undefined ? [] : restoreSettings(restore)),
   ];
   const added = Object.entries(settings).filter(
@@ -78,4 +134,13 @@ export function variablesOf(description: Description, member: MemberAddress): Va
     ...generated.map((each) => ({ ...each, value: settings[each.name] ?? each.value })),
     ...added.map(([name, value]) => ({ name, value })),
   ];
+}
+
+/** The credentials of a bucket may be the operator's edit, so they are read from a member's file. */
+export function bucketSettingsOf(
+  files: Pick<Files, 'read'>,
+  { members: [first], settings }: Description,
+): Record<string, string> {
+  const path = `${first?.name ?? ''}/etcd.env`;
+  return { ...settings, ...Object.fromEntries(parseEnv(files.read(path) ?? '', path)) };
 }

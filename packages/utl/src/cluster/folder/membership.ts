@@ -13,11 +13,13 @@ import {
   type MemberAddress,
 } from './addresses.js';
 import { confirmedMembers, isAt, loadChecked } from './check.js';
-import { memberNamed, type Description } from './description.js';
+import { memberNamed, reborn, type Description } from './description.js';
 import type { Draft } from './draft.js';
+import { asArgument } from './env-file.js';
 import { asRoot } from './keys.js';
-import { doctorSteps, installSteps, sizeNotes, type Report } from './next-steps.js';
+import { aliasNotes, doctorSteps, installSteps, sizeNotes, type Report } from './next-steps.js';
 import { manifestOf, render } from './render.js';
+import { revokeLeaving } from './revoke.js';
 
 /** A member has no name in the cluster until it has started. */
 const isPlaceOf = (member: MemberAddress, { name, peerUrls }: Member): boolean =>
@@ -29,19 +31,16 @@ const describe = ({ name, peerUrls }: Member): string =>
 const listNotes = (description: Description): Report => [
   '',
   `Give your applications the new endpoints: ${description.members.map((each) => urlsOf(each).clientUrl).join(',')}`,
-  description.members.length === 2
-    ? "Install the other member's folder again too, so that both have the new list of members."
-    : 'The other members keep running, and get the new list of members with their next install.',
   ...sizeNotes(description),
 ];
 
-/** Makes `member` a learner, in place of `former`, and writes the folder. It checks for obstacles first, so that it does not remove a member in vain. */
+/** Makes `member` a learner, in place of `former`, and writes the folder. It checks for obstacles first, so that it does not remove a member in vain. Returns the names to install, or none if that is all. */
 async function enrol(
   draft: Draft,
   description: Description,
   member: MemberAddress,
   former?: MemberAddress,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { members } = description;
   const { cluster } = draft.ports;
   const staying = members.filter(({ name }) => name !== member.name);
@@ -63,7 +62,7 @@ async function enrol(
         new Hint(
           name === undefined
             ? `this folder does not have that member. If it will never start, run ${removal}.`
-            : `install ${name} first. If it will never start, run \`${draft.command('remove', name)}\`.`,
+            : `run \`${draft.command('apply')}\` first. If it will never start, run \`${draft.command('remove', name)}\`.`,
         ),
       );
     }
@@ -80,6 +79,9 @@ async function enrol(
   for (const { id } of leaving) await cluster.remove(root, id);
   await cluster.addLearner(root, peerUrl);
   draft.write();
+  // After a forced recovery, the folder still has members that the cluster lacks.
+  const present = staying.filter((each) => running.some((other) => isPlaceOf(each, other)));
+  return present.length === staying.length ? [] : [...present, member].map(({ name }) => name);
 }
 
 export async function add(draft: Draft, argument: string): Promise<Report> {
@@ -104,7 +106,7 @@ export async function add(draft: Draft, argument: string): Promise<Report> {
   }
   return [
     `${member.name} is added. It votes once it has started and caught up.`,
-    ...installSteps(draft, [member]),
+    ...installSteps(draft, description.members),
     ...doctorSteps(draft),
     ...listNotes(description),
   ];
@@ -122,9 +124,10 @@ export async function replace(draft: Draft, argument: string): Promise<Report> {
       `${name} is the only member, so no other has its data; use \`kvutl cluster restore\``,
     );
   }
-  const member = { ...former, ...address, dataId: newId(), adoptsData: undefined };
+  const member = reborn(former, address, newId());
+  const revocation = revokeLeaving(draft, description, name);
   const next = {
-    ...description,
+    ...revocation.description,
     members: description.members.map((each) => (each === former ? member : each)),
   };
   checkMembers(next.members);
@@ -135,10 +138,17 @@ export async function replace(draft: Draft, argument: string): Promise<Report> {
       `${name} is running at ${urlsOf(former).clientUrl}; to replace it all the same, stop it first`,
     );
   }
-  await enrol(draft, next, member, former);
+  const names = await enrol(draft, next, member, former);
   return [
     `${name} is replaced. The cluster refuses its old data, and has one voter fewer until the new ${name} has caught up.`,
-    ...installSteps(draft, [member], '--set-aside-data'),
+    ...revocation.lines,
+    ...aliasNotes(former, member),
+    ...installSteps(
+      draft,
+      next.members.filter((each) => names.length === 0 || names.includes(each.name)),
+      ...names,
+      '--set-aside-data',
+    ),
     ...doctorSteps(draft),
     ...(hasMoved ? listNotes(next) : []),
   ];
@@ -152,12 +162,13 @@ export async function remove(draft: Draft, name: string): Promise<Report> {
     ...description,
     members: description.members.filter((each) => each.name !== name),
   };
+  const revocation = revokeLeaving(draft, next, name);
   if (manifestOf(draft, name)?.isRemoved !== true) {
     const member = memberNamed(description, name);
     if (next.members.length === 0)
       throw failure(`${name} is the only member, and cannot be removed`);
     const running = await confirmedMembers(draft, next.members);
-    render(draft, { ...next, joining: undefined });
+    render(draft, { ...revocation.description, joining: undefined });
     const root = asRoot(draft, next.members);
     for (const each of running) {
       if (isPlaceOf(member, each)) await cluster.remove(root, each.id);
@@ -166,8 +177,10 @@ export async function remove(draft: Draft, name: string): Promise<Report> {
   }
   return [
     `${name} is removed, and exits by itself. Its machine still has its key and a copy of the data.`,
-    'If it runs under systemd, run this on its machine:',
-    '  systemctl disable --now etcd',
+    ...revocation.lines,
+    ...installSteps(draft, next.members),
+    'Then take the unit, the settings and the keys off its machine:',
+    `  kvutl cluster uninstall ${asArgument(draft.shown(name))} --ssh`,
     ...listNotes(next),
   ];
 }

@@ -1,12 +1,22 @@
 /** Goal: every command can be finished after a crash at any write. Method: try each write, and run the model with more seeds. */
+import { newSeeds } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
 import { checkComplete, CHORES, INIT, runChecked, runModel } from '../../testing/cluster-model.js';
+import { runOperators } from '../../testing/cluster-operators.js';
 import { World } from '../../testing/cluster-world.js';
 
 const SETTINGS = { timeout: 300_000 };
 
 it.each([3, 4, 5, 6, 7, 8])('keeps every key, with seed %i', SETTINGS, (seed) =>
   runModel(seed, 40),
+);
+
+it.each(newSeeds(2, 6))(
+  'keeps two operators from undoing each other for long, with seed %i',
+  SETTINGS,
+  async (seed) => {
+    expect(await runOperators(seed, 80)).toContain('an apply is interrupted');
+  },
 );
 
 it('finishes each command when it is repeated after a crash at any write', SETTINGS, async () => {

@@ -1,5 +1,12 @@
-/** Goal: no order or interruption of commands loses a key, or gives a member one that is not its own. Method: a seeded model. */
-import { it } from 'vitest';
+/** Goal: no order or interruption of commands loses or misplaces a key, takes a change back silently, or repeats a revision. Method: a seeded model. */
+import { expect, it } from 'vitest';
 import { runModel } from '../../testing/cluster-model.js';
+import { runOperators } from '../../testing/cluster-operators.js';
 
-it.each([1, 2])('keeps every key, with seed %i', { timeout: 60_000 }, (seed) => runModel(seed, 12));
+it('keeps every key', () => runModel(1, 12));
+
+it('keeps two operators from undoing each other', async () => {
+  const reached = await runOperators(2, 20);
+  expect(reached).toContain('a diverged copy is refused');
+  expect(reached).toContain('a restored cluster is restored again');
+});

@@ -1,5 +1,5 @@
 /** The instructions that several commands print. */
-import { describeCertificate } from '../certificates/index.js';
+import { describeCertificate, isIssuedBy, splitBundle } from '../certificates/index.js';
 import { isLoopback, type MemberAddress } from './addresses.js';
 import type { Description } from './description.js';
 import type { Draft } from './draft.js';
@@ -12,25 +12,40 @@ export type Report = readonly string[];
 export const commandOf = (draft: Draft, name: string, ...args: string[]): string =>
   `  ${draft.command(name, ...args)}`;
 
+/** `members` are those that the change must reach. */
 export function installSteps(
   draft: Draft,
   members: readonly MemberAddress[],
-  ...flags: string[]
+  ...args: string[]
 ): Report {
-  const install = (path: string): string =>
-    ['  kvutl cluster install', asArgument(path), ...flags].join(' ');
+  const apply = commandOf(draft, 'apply', ...args);
+  const flags = args.filter((each) => each.startsWith('--'));
   if (members.every(({ host }) => isLoopback(host))) {
-    return ['', 'Next, run:', ...members.map(({ name }) => install(draft.shown(name)))];
+    const folders = members.map(({ name }) => asArgument(draft.shown(name)));
+    return [
+      '',
+      'Next, run:',
+      apply,
+      `Or, without ssh, run "${['kvutl cluster install', ...folders, ...flags].join(' ')}".`,
+    ];
   }
   return [
     '',
-    members.length === 1
-      ? "Next, copy the member's folder to its machine, and install it there as root:"
-      : "Next, copy each member's folder to its machine, and install it there as root, one after another:",
-    ...members.map(
-      ({ name, host }) => `${install(name)}    # on ${host}, with a copy of ${draft.shown(name)}`,
-    ),
+    'Next, bring this to the machines:',
+    apply,
+    `Or, without ssh, copy each member's folder to its machine, and run "${['kvutl cluster install NAME', ...flags].join(' ')}" there as root.`,
   ];
+}
+
+/** Says which aliases a member has kept or lost with its new address, because one may belong to a load balancer or to the old machine. */
+export function aliasNotes(former: MemberAddress, member: MemberAddress): Report {
+  const lost = former.aliases.filter((each) => !member.aliases.includes(each));
+  if (lost.length > 0)
+    return [
+      `Warning: the certificate of ${member.name} is no longer valid for ${lost.join(', ')}.`,
+    ];
+  if (member.host === former.host || former.aliases.length === 0) return [];
+  return [`The certificate of ${member.name} stays valid for ${former.aliases.join(', ')}.`];
 }
 
 export const doctorSteps = (draft: Draft): Report => [
@@ -55,6 +70,16 @@ export function expiryOf(draft: Draft, description: Description, user: string): 
   return expiresMs < ca.expiresMs
     ? `on ${day}. Before then, run "kvutl cluster renew".`
     : `on ${day}, together with the CA. Before then, run "kvutl cluster replace-ca".`;
+}
+
+/** OpenSSL, and with it Python and Node, trusts an intermediate CA only together with its root. */
+export function chainNotes(draft: Draft, { ca, caStep }: Description): Report {
+  const path = `ca/${caStep === undefined ? ca : ca + 1}/ca.crt`;
+  const top = splitBundle(draft.need(path)).at(-1);
+  if (top === undefined || isIssuedBy(top, top)) return [];
+  return [
+    `Warning: the CA's file lacks its root, so programs that use OpenSSL will refuse the members. Append the issuers to ${draft.shown(path)} before you issue certificates for them.`,
+  ];
 }
 
 export function backupSteps(draft: Draft, { backup, settings }: Description): Report {

@@ -1,5 +1,6 @@
 /** Connects the commands on a cluster's folder to the disk, the clock and the network. */
 import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '@kv/base';
 import { DESCRIPTION_FILE, parseDescription, type Description } from './description.js';
@@ -7,8 +8,10 @@ import { diskFiles, lockFolder } from './disk.js';
 import { Draft } from './draft.js';
 import { init, type InitOptions } from './init.js';
 import type { Report } from './next-steps.js';
+import { STAGED_SNAPSHOT } from './ports.js';
 import { runningCluster } from './running-cluster.js';
 import { set, type Settings } from './set.js';
+import { settingsProblem } from './settings-check.js';
 
 /** Runs `work` under the folder's lock. */
 export async function withFolder(
@@ -24,8 +27,14 @@ export async function withFolder(
     newId: () => randomBytes(8).toString('hex'),
     hasBackedUp: async (description) => (await import('./try-restore.js')).hasBackedUp(description),
     tryRestore: async (trial) => (await import('./try-restore.js')).tryRestore(trial),
+    trySnapshot: async (trial) => (await import('./try-snapshot.js')).trySnapshot(dir, trial),
+    settingsProblem,
   });
-  return [...(await work(draft)), ...draft.notes];
+  try {
+    return [...(await work(draft)), ...draft.notes];
+  } finally {
+    rmSync(join(dir, STAGED_SNAPSHOT), { force: true });
+  }
 }
 
 export function readDescription(dir: string): Description | undefined {

@@ -67,6 +67,7 @@ export async function cancelRestore(draft: Draft): Promise<Report> {
           'Warning: no member responds, and the backup cannot be read from here. If the restored cluster has served, the next step gives up its writes.',
         ]
       : []),
+    `If this is an outdated copy of the folder, \`${draft.command('apply', '--dry-run')}\` shows what it would take back.`,
     ...installSteps(draft, former.members),
     ...doctorSteps(draft),
   ];
@@ -78,6 +79,6 @@ export async function finishRestore(draft: Draft): Promise<Report> {
   if (found.description.restore === undefined)
     throw failure('no restore is prepared', new Hint('leave out --finish to prepare one.'));
   return [
-    "The restore is finished, and the members' folders no longer have the backup's key. Update your safe copies of the folder.",
+    "The restore is finished, and the members' folders no longer have the backup's key or the snapshot. Update your safe copies of the folder.",
   ];
 }

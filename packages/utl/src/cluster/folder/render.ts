@@ -2,18 +2,9 @@
  * Derives the folders of the members and the users from a description. The description is written first and each `member.json` last,
  * so the next command notices an interrupted one, and finishes it.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { MEMBER_COMMON_NAME } from '@kv/base/recipe';
 import { failure, Hint } from '../../utility.js';
-import {
-  CertificateError,
-  isIssuedBy,
-  issueMember,
-  issueUser,
-  type Authority,
-  type Credentials,
-} from '../certificates/index.js';
 import { urlsOf } from './addresses.js';
+import { CredentialWriter, type CredentialOptions } from './credentials.js';
 import {
   DESCRIPTION_FILE,
   formatRecord,
@@ -23,34 +14,28 @@ import {
 } from './description.js';
 import { digestOf, type Draft } from './draft.js';
 import { parseEnv, withoutVariable, withVariable } from './env-file.js';
+import { BACKUP_KEY_FILE, certificateOfCa, hasExpired, signerOf } from './keys.js';
 import {
-  authorityOf,
-  BACKUP_KEY_FILE,
-  certificateOfCa,
-  hasExpired,
-  signerOf,
-  trustedOf,
-} from './keys.js';
-import {
+  ANCESTRY_MAX,
   MANIFEST_FILE,
+  namesInSetting,
   parseManifest,
   RESTORE_KEY_FILE,
+  REVOKED_FILE,
+  SNAPSHOT_FILE,
   type MemberManifest,
 } from './member-folder.js';
 import { variablesOf } from './member-settings.js';
 
-export interface RenderOptions {
-  /** Whether a certificate is replaced although it fits the description. `folder` is `m1` or `users/app`. */
-  readonly renews?: (folder: string, cert: string) => boolean;
-  readonly days?: number | undefined;
+export interface RenderOptions extends CredentialOptions {
   /** The variables that are written even over the operator's edits. */
   readonly overrides?: readonly string[];
-  /** Raises the version to the time in seconds. The machines then accept even an outdated copy, and afterwards refuse the other copies. */
+  /** Begins a new ancestry, whose version is the time in seconds. The machines then accept even an outdated copy, and afterwards refuse the others. */
   readonly supersedesCopies?: boolean;
 }
 
 const MEMBER_HEADER = `# The settings of one member. Each variable is a flag of etcd: ETCD_NAME is --name.
-# You may edit this file. Afterwards, run "kvutl cluster install" with this folder on the member's machine.`;
+# You may edit this file. Afterwards, run "kvutl cluster apply" with the cluster's folder.`;
 const CLIENT_HEADER = `# kvctl reads this file if KVCTL_CLUSTER_DIR or --cluster-dir names its folder. Paths are relative to that folder.
 # "kvutl cluster" rewrites it, so do not edit it.`;
 
@@ -77,8 +62,10 @@ export function load(draft: Draft): Description {
   const hasKey = draft.read(`ca/${signer}/ca.key`) !== undefined;
   // A lost or expired CA can finish nothing, and must not block its own replacement.
   if (isUnfinished && hasKey && !hasExpired(draft, certificateOfCa(draft, signer))) {
-    new Renderer(draft, description, {}).render();
+    // This is a change of its own, because two copies of a half-written folder get different keys, and one may have an edit.
+    render(draft, description);
     draft.write();
+    return parseDescription(draft.need(DESCRIPTION_FILE), draft.shown(DESCRIPTION_FILE));
   }
   return description;
 }
@@ -86,33 +73,59 @@ export function load(draft: Draft): Description {
 /** Adds the description, and every change that follows from it, to the draft. */
 export function render(draft: Draft, description: Description, options: RenderOptions = {}): void {
   const least = options.supersedesCopies === true ? Math.floor(draft.ports.nowMs / 1000) : 0;
-  const next = { ...description, version: Math.max(description.version + 1, least) };
+  const version = Math.max(description.version + 1, least);
+  const next: Description = {
+    ...description,
+    format: 2,
+    version,
+    ancestry: [...(description.ancestry ?? []), draft.ports.newId()].slice(-ANCESTRY_MAX),
+    ...(options.supersedesCopies === true && { supersedesBelow: version }),
+    // Release 0.5.0 kept no list of the certificates that it issued.
+    ...(description.format === 1 && { unknownUpToCa: signerOf(description) }),
+  };
   draft.put(DESCRIPTION_FILE, formatRecord(next));
   new Renderer(draft, next, options).render();
 }
 
-function fits({ cert, key }: Credentials, caCert: string): boolean {
-  try {
-    return (
-      isIssuedBy(cert, caCert) && new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))
-    );
-  } catch {
-    // A file that is missing or damaged is replaced like one that does not match.
-    return false;
-  }
+/** Deletes the files that only a prepared restore needs, except for the snapshot that `kept` names. */
+export function dropRestoreFiles(draft: Draft, member: string, kept?: string): void {
+  draft.put(`${member}/${RESTORE_KEY_FILE}`, undefined);
+  for (const name of draft.ports.files.list(member))
+    if (SNAPSHOT_FILE.test(name) && name !== kept) draft.putLarge(`${member}/${name}`);
+}
+
+/** See `MemberManifest.contents`. The files of a restore come and go without a change. */
+function contentsOf(draft: Draft, member: string): string {
+  const path = `${member}/etcd.env`;
+  const settings = parseEnv(draft.read(path) ?? '', draft.shown(path));
+  const files = [...settings.values()]
+    .flatMap((value) => namesInSetting(value))
+    .filter((name) => name !== RESTORE_KEY_FILE && !SNAPSHOT_FILE.test(name));
+  const texts = [...new Set(files)].sort().map((name) => draft.read(`${member}/${name}`));
+  return digestOf(JSON.stringify([[...settings].sort(), texts]));
+}
+
+/** Makes the operator's edits a step of the ancestry, so that the machines will refuse a copy that lacks them. */
+export function recordEdits(draft: Draft, description: Description): void {
+  const isEdited = description.members.some(
+    ({ name }) => manifestOf(draft, name)?.contents !== contentsOf(draft, name),
+  );
+  if (!isEdited) return;
+  render(draft, description);
+  draft.write();
 }
 
 class Renderer {
   readonly #draft: Draft;
   readonly #description: Description;
   readonly #options: RenderOptions;
-  /** It is loaded only to issue a certificate, so other commands work while the CA's key is locked away. */
-  #signer: Authority | undefined;
+  readonly #credentials: CredentialWriter;
 
   constructor(draft: Draft, description: Description, options: RenderOptions) {
     this.#draft = draft;
     this.#description = description;
     this.#options = options;
+    this.#credentials = new CredentialWriter(draft, description, options);
   }
 
   render(): void {
@@ -139,65 +152,39 @@ class Renderer {
     }).reduce((text, [name, value]) => withVariable(text, { name, value }), CLIENT_HEADER);
   }
 
-  #credentials(
-    folder: string,
-    stem: string,
-    isStale: boolean,
-    issue: (ca: Authority, lifetime: { nowMs: number; days: number | undefined }) => Credentials,
-  ): void {
-    const draft = this.#draft;
-    const { renews, days } = this.#options;
-    const number = signerOf(this.#description);
-    const [certPath, keyPath] = [`${folder}/${stem}.crt`, `${folder}/${stem}.key`];
-    draft.put(`${folder}/ca.crt`, trustedOf(draft, this.#description));
-    const present = { cert: draft.read(certPath) ?? '', key: draft.read(keyPath) ?? '' };
-    const isUsable = !isStale && fits(present, certificateOfCa(draft, number));
-    if (isUsable && renews?.(folder, present.cert) !== true) return;
-    this.#signer ??= authorityOf(draft, number);
-    const { cert, key } = issue(this.#signer, { nowMs: draft.ports.nowMs, days });
-    // The old certificate is kept too, because a revocation list needs its serial number.
-    draft.supersede(keyPath, key);
-    draft.supersede(certPath, cert);
-  }
-
   #user(name: string): void {
-    const commonName = this.#description.nameless?.includes(name) === true ? undefined : name;
-    this.#credentials(`users/${name}`, 'client', false, (ca, lifetime) =>
-      issueUser(ca, { name: commonName, ...lifetime }),
-    );
+    this.#credentials.user(name);
     this.#draft.put(`users/${name}/client.env`, this.#clientEnv(''));
   }
 
   #member(member: ListedMember): void {
-    const { name, host, aliases, dataId, adoptsData } = member;
-    const { id: clusterId, version, beforeRestore } = this.#description;
-    if (beforeRestore === undefined) this.#draft.put(`${name}/${RESTORE_KEY_FILE}`, undefined);
+    const { name, dataId, adoptsData, takesOver, sshHost } = member;
+    const { id: clusterId, version, ancestry, supersedesBelow } = this.#description;
+    const { members, restore, beforeRestore } = this.#description;
+    const snapshot = restore?.snapshot;
+    if (beforeRestore === undefined) dropRestoreFiles(this.#draft, name);
+    else if (snapshot !== undefined) dropRestoreFiles(this.#draft, name, snapshot.name);
     const before = manifestOf(this.#draft, name);
     // A new machine gets a new key. A member's addresses never change without its `dataId`.
-    this.#credentials(name, 'member', before?.dataId !== dataId, (ca, lifetime) => {
-      const issue = (...local: string[]): Credentials => {
-        const hosts = [...new Set([host, ...aliases, ...local])];
-        return issueMember(ca, { commonName: MEMBER_COMMON_NAME, hosts, ...lifetime });
-      };
-      try {
-        return issue('127.0.0.1', 'localhost');
-      } catch (error) {
-        // The name constraints of an existing CA may exclude these two.
-        if (error instanceof CertificateError) return issue();
-        throw error;
-      }
-    });
+    this.#credentials.member(member, before?.dataId !== dataId, members[0]?.name ?? name);
     const generated = this.#settings(member, before?.generated ?? {});
     const manifest: MemberManifest = {
       format: 1,
       name,
       clusterId,
       version,
+      supersedesBelow,
+      contents: contentsOf(this.#draft, name),
       dataId,
       adoptsData,
-      secrets: [RESTORE_KEY_FILE],
+      takesOver,
+      sshHost,
+      secrets: [RESTORE_KEY_FILE, ...(snapshot ? [snapshot.name] : [])],
+      startRevision: restore?.startRevision,
+      snapshot,
       ...urlsOf(member),
       generated,
+      ancestry,
     };
     this.#draft.put(`${name}/${MANIFEST_FILE}`, formatRecord(manifest));
   }
@@ -235,14 +222,15 @@ class Renderer {
     return after;
   }
 
-  /** The manifest stays, so that the member can still be stopped by the name of its folder. */
+  /** The manifest stays, so that the member can still be stopped and uninstalled by the name of its folder. */
   #formerMember(name: string): void {
     const draft = this.#draft;
     const manifest = manifestOf(draft, name);
     if (manifest?.name !== name || manifest.isRemoved === true) return;
     for (const file of ['member.key', 'member.crt', 'etcd.env'])
       draft.supersede(`${name}/${file}`, undefined);
-    for (const file of ['ca.crt', RESTORE_KEY_FILE]) draft.put(`${name}/${file}`, undefined);
+    for (const file of ['ca.crt', REVOKED_FILE]) draft.put(`${name}/${file}`, undefined);
+    dropRestoreFiles(draft, name);
     const { version } = this.#description;
     draft.put(
       `${name}/${MANIFEST_FILE}`,

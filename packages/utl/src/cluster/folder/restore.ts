@@ -1,18 +1,15 @@
-/** `kvutl cluster restore`: prepares the members' folders so that they found the cluster anew from its backup. */
+/** `kvutl cluster restore`: prepares the members' folders so that they found the cluster anew from a backup, a snapshot or another cluster. */
 import { failure, Hint } from '../../utility.js';
-import {
-  checkBackupTarget,
-  checkMembers,
-  parseMember,
-  urlsOf,
-  type MemberAddress,
-} from './addresses.js';
-import { foundingOf, memberNamed, type Description, type Restore } from './description.js';
+import { checkBackupTarget, checkMembers, parseMember, type MemberAddress } from './addresses.js';
+import { etcdIdOf, ownIdsOf } from './check.js';
+import { foundingOf, memberNamed, reborn, type Description, type Restore } from './description.js';
 import type { Draft } from './draft.js';
 import { asArgument } from './env-file.js';
 import { BACKUP_KEY_FILE, hasExpired, withBackupTarget } from './keys.js';
 import { RESTORE_KEY_FILE } from './member-folder.js';
-import { commandOf, doctorSteps, installSteps, type Report } from './next-steps.js';
+import { bucketSettingsOf, variablesOf } from './member-settings.js';
+import { aliasNotes, commandOf, doctorSteps, installSteps, type Report } from './next-steps.js';
+import { STAGED_SNAPSHOT, type Tried } from './ports.js';
 import { namesWith, surveyRestore, withoutRestore } from './prepared-restore.js';
 import { render } from './render.js';
 
@@ -20,18 +17,16 @@ export interface RestoreOptions extends Pick<Restore, 'history' | 'at'> {
   /** The members that have new addresses, as `NAME=HOST`. */
   readonly members?: readonly string[];
   readonly from?: string | undefined;
+  /** Whether `from` is a snapshot file or another cluster's folder. The members then get the data as a file. */
+  readonly isSnapshot?: boolean;
+  readonly skipsHashCheck?: boolean;
+  /** The highest revision that the operator knows clients to have seen. */
+  readonly seenRevision?: number | undefined;
   /** A new target for the backup of the restored cluster. */
   readonly backup?: string | undefined;
   /** The secret keys to use instead of the folder's. */
   readonly keys?: string | undefined;
   readonly skipsCheck?: boolean;
-}
-
-async function etcdIdOf(members: readonly MemberAddress[], token: string): Promise<string> {
-  const { clusterIdOf, foundingMemberId } = await import('@kv/member');
-  return clusterIdOf(
-    members.map((each) => foundingMemberId([urlsOf(each).peerUrl], token)),
-  ).toString(16);
 }
 
 /** Even a member without data would tell the new founders that a cluster exists, after which they never restore. */
@@ -55,7 +50,7 @@ async function requireStopped(
   throw failure(
     `these members are still running: ${running.join(', ')}`,
     new Hint(
-      `a member that still has its data may have writes that the backup lacks. To restore all the same, first stop every member with \`kvutl cluster stop\`.${cancel}`,
+      `a member that still has its data may have writes that the backup lacks. To restore all the same, first run \`kvutl cluster stop ${running.map((name) => asArgument(draft.shown(name))).join(' ')} --ssh\`.${cancel}`,
     ),
   );
 }
@@ -85,60 +80,154 @@ function sourceOf(
   return from;
 }
 
+/** The flags for the members, and what to tell the operator. */
+interface Prepared {
+  readonly restore: Restore;
+  readonly lines: Report;
+}
+
+const knownRevisionOf = ({ highestRevision, restore }: Description, seen: number = 0): number =>
+  // Release 0.5.0 recorded only the bump of a restore.
+  Math.max(highestRevision ?? 0, restore?.startRevision ?? restore?.bumpRevision ?? 0, seen);
+
+const createsRoot = (description: Description): boolean =>
+  description.members
+    .flatMap((member) => variablesOf(description, member))
+    .some(({ name, value }) => name.startsWith('ETCD_INITIAL_ROOT_') && value !== 'false');
+
+/** Adds the bump that leads above every revision that the backups, the folder or the operator know. */
+async function withBump(tried: Tried, description: Description, known: number): Promise<Prepared> {
+  const { bumpAbove } = await import('@kv/backup');
+  const highest = Math.max(tried.highestRevision, known);
+  const bumpRevision = bumpAbove(highest, tried.revision);
+  const startRevision = tried.revision + bumpRevision;
+  const withoutAuth = createsRoot(description)
+    ? 'These data have authentication off. The restored cluster turns it on, so give each application its rights with `kvutl cluster issue --prefix`.'
+    : 'Warning: these data have authentication off, so every client may read and write all keys.';
+  return {
+    restore: { ...tried.restore, bumpRevision, startRevision },
+    lines: [
+      ...tried.lines,
+      `The restored cluster begins at revision ${startRevision}. The highest known one is ${Math.max(highest, tried.revision)}. If clients may have seen one above ${startRevision}, repeat this command with --seen-revision.`,
+      ...(tried.hasAuth ? [] : [withoutAuth]),
+    ],
+  };
+}
+
+/** The members compute the bump from the source alone, so they are told one if the folder or the operator knows more. */
+async function untried(request: Restore, known: number, isOwnTarget: boolean): Promise<Prepared> {
+  const { bumpAbove } = await import('@kv/backup');
+  const bumpRevision = isOwnTarget || known === 0 ? undefined : bumpAbove(known, 0);
+  return {
+    restore: { ...request, bumpRevision },
+    lines: [
+      'The backup was not checked. A member that cannot restore it exits with the reason.',
+      bumpRevision === undefined
+        ? 'The members raise the revision above all that the backup has.'
+        : `The revision is raised by ${bumpRevision}, to pass the known revision ${known}. Later ones in the backup are not known here; give them with --seen-revision.`,
+    ],
+  };
+}
+
+/** The files that these functions put into the members' folders precede the description, because a command that finishes this one would lack them. */
+async function fromBackup(
+  draft: Draft,
+  description: Description,
+  next: Description,
+  options: RestoreOptions,
+): Promise<Prepared> {
+  const from = sourceOf(description, options);
+  await checkBackupTarget(from);
+  const [formerTarget, target] = [description.backup?.target, next.backup?.target];
+  // Only the restored cluster's own backup keeps the members from repeating the restore after another loss.
+  if (target === undefined)
+    throw failure('the restored cluster needs a backup of its own; add --backup');
+  const keys = options.keys ?? draft.need(BACKUP_KEY_FILE);
+  for (const { name } of next.members) draft.put(`${name}/${RESTORE_KEY_FILE}`, keys);
+  const request = { from, history: options.history, at: options.at };
+  const known = knownRevisionOf(description, options.seenRevision);
+  if (options.skipsCheck === true)
+    return untried(request, known, from === formerTarget && options.seenRevision === undefined);
+  const tried = await draft.ports.tryRestore({
+    ...request,
+    keys,
+    ownIds: await ownIdsOf(description),
+    target,
+    formerTarget,
+    isNamed: options.from !== undefined,
+    settings: bucketSettingsOf(draft, description),
+  });
+  return withBump(tried, next, known);
+}
+
+async function fromSnapshot(
+  draft: Draft,
+  description: Description,
+  next: Description,
+  options: RestoreOptions,
+): Promise<Prepared> {
+  const { from = '', history, at, skipsHashCheck = false } = options;
+  const keys = options.keys ?? draft.read(BACKUP_KEY_FILE);
+  if (options.skipsCheck === true)
+    throw failure(`--skip-check does not apply, because the members get ${from} from here`);
+  const tried = await draft.ports.trySnapshot({
+    from,
+    history,
+    at,
+    keys,
+    skipsHashCheck,
+    target: next.backup?.target,
+    formerTarget: description.backup?.target,
+    settings: bucketSettingsOf(draft, description),
+  });
+  for (const { name } of next.members)
+    draft.putLarge(`${name}/${tried.restore.snapshot?.name ?? ''}`, STAGED_SNAPSHOT);
+  draft.putLarge(STAGED_SNAPSHOT);
+  return withBump(tried, next, knownRevisionOf(description, options.seenRevision));
+}
+
 export async function restore(draft: Draft, options: RestoreOptions = {}): Promise<Report> {
-  const { newId, tryRestore } = draft.ports;
+  const { newId } = draft.ports;
   const { description: present, isUnknown } = await surveyRestore(draft, options.skipsCheck);
   const description = isUnknown ? present : withoutRestore(present);
   const moved = (options.members ?? []).map(parseMember);
   checkMembers(moved);
   for (const { name } of moved) memberNamed(description, name);
-  const members = description.members.map((member) => ({
-    ...member,
-    ...moved.find(({ name }) => name === member.name),
-    dataId: newId(),
-    adoptsData: undefined,
-  }));
+  const members = description.members.map((member) =>
+    reborn(
+      member,
+      moved.find(({ name }) => name === member.name),
+      newId(),
+    ),
+  );
   checkMembers(members);
-  const from = sourceOf(description, options);
-  await checkBackupTarget(from);
-  const formerTarget = description.backup?.target;
-  const target = options.backup ?? formerTarget;
-  // Only the restored cluster's own backup keeps the members from repeating the restore after another loss.
-  if (target === undefined)
-    throw failure('the restored cluster needs a backup of its own; add --backup');
-  const next = await withBackupTarget(draft, description, target);
-  const keys = options.keys ?? draft.need(BACKUP_KEY_FILE);
+  const next =
+    options.backup === undefined
+      ? { ...description, members }
+      : await withBackupTarget(draft, { ...description, members }, options.backup);
   await requireStopped(draft, present, moved);
-  const request = { from, history: options.history, at: options.at };
-  const checked =
-    options.skipsCheck === true
-      ? {
-          restore: request,
-          lines: [
-            'The backup was not checked. A member that cannot restore it exits with the reason.',
-          ],
-        }
-      : await tryRestore({
-          ...request,
-          keys,
-          target,
-          formerTarget,
-          settings: description.settings,
-        });
-  // These copies precede the description, because a command that finishes this one would not know the keys.
-  for (const { name } of members) draft.put(`${name}/${RESTORE_KEY_FILE}`, keys);
+  const prepare = options.isSnapshot === true ? fromSnapshot : fromBackup;
+  const prepared = await prepare(draft, description, next, options);
+  const { snapshot } = prepared.restore;
   const renews = (folder: string, cert: string): boolean =>
     folder === 'users/root' && hasExpired(draft, cert);
   // The new token gives the cluster a new ID, so it refuses a machine of the old one that comes back.
   const token = `cluster-${newId()}`;
-  const founding = { members, token, etcdId: await etcdIdOf(members, token), joining: undefined };
-  const beforeRestore = foundingOf(withoutRestore(present));
   render(
     draft,
-    { ...next, ...founding, restore: checked.restore, beforeRestore },
+    {
+      ...next,
+      token,
+      etcdId: await etcdIdOf(members, token),
+      joining: undefined,
+      restore: prepared.restore,
+      beforeRestore: foundingOf(withoutRestore(present)),
+      highestRevision: knownRevisionOf(description, options.seenRevision),
+    },
     { renews, supersedesCopies: true },
   );
   draft.write();
+  const sharesTarget = moved.length > 0 && next.backup?.target === description.backup?.target;
   return [
     'The restore is prepared. The members restore once all of them are installed.',
     ...(present.beforeRestore && !isUnknown
@@ -146,12 +235,20 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
           'It replaces an earlier one, of which the backup shows no sign. The addresses and flags of that one no longer apply.',
         ]
       : []),
-    ...checked.lines,
+    ...prepared.lines,
+    ...members.flatMap((member) => aliasNotes(memberNamed(description, member.name), member)),
     'Make sure that no old member runs or starts again, because the old members could form a second cluster.',
-    `Each member's folder now has the backup's key, as ${RESTORE_KEY_FILE}. It is removed from the machine after the restore.`,
+    ...(sharesTarget && next.backup
+      ? [
+          'If the old cluster is meant to go on, as for staging, do not use a copy of its folder, because the two would share the CA and the backup. See "Clone a cluster" in the manual.',
+        ]
+      : []),
+    snapshot
+      ? `Each member's folder now has the data, as ${snapshot.name}. The file is removed from the machine after the restore.`
+      : `Each member's folder now has the backup's key, as ${RESTORE_KEY_FILE}. It is removed from the machine after the restore.`,
     ...installSteps(draft, members, '--set-aside-data'),
-    `Then confirm the restore, which deletes ${RESTORE_KEY_FILE} here. To keep the old cluster, give --cancel instead, before the restored cluster has started.`,
-    commandOf(draft, 'restore', '--finish'),
+    `After \`install\`, also run \`${draft.command('restore', '--finish')}\`. To keep the old cluster instead, run this before the restored one has started:`,
+    commandOf(draft, 'restore', '--cancel'),
     ...doctorSteps(draft),
     ...(moved.length > 0
       ? [`Give your applications the new endpoints, which are in ${draft.shown('client.env')}.`]

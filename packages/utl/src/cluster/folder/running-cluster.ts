@@ -1,12 +1,14 @@
 /** Sends the requests of the folder's commands to the members. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'node:tls';
 import { errorOf, retry } from '@kv/base';
 import { systemCode } from '@kv/base/files';
-import { Client, KvError, prefix, type KvErrorCode } from '@kv/client';
+import { Client, KvError, prefix, type KvErrorCode, type Permission } from '@kv/client';
 import { clusterService, MemberListRequest } from '@kv/proto/cluster';
+import { maintenanceService } from '@kv/proto/maintenance';
+import { connectVerified } from '@kv/rpc/tls';
 import { failure, Hint } from '../../utility.js';
-import type { Connection, RunningCluster, View } from './ports.js';
+import { hostOf } from './addresses.js';
+import type { Account, Connection, RunningCluster, View } from './ports.js';
 
 const REQUEST_MS = 10_000;
 const PROBE_MS = 5000;
@@ -23,6 +25,23 @@ const ignoring =
     if (!hasCode(error, [code])) throw error;
   };
 
+/** An adopted cluster may not take root's certificate as a login. Root's password then comes from the variables of kvctl. */
+async function asLoggedIn<T>(
+  connection: Connection,
+  timeoutMs: number,
+  work: (client: Client) => Promise<T>,
+): Promise<T> {
+  const attempt = async (auth?: { user: string; password: string }): Promise<T> => {
+    await using client = await Client.open({ ...connection, timeoutMs, ...(auth && { auth }) });
+    return await work(client);
+  };
+  return attempt().catch((error: unknown) => {
+    const [user = '', ...rest] = (process.env['ETCDCTL_USER'] ?? '').split(':');
+    if (!hasCode(error, ['userEmpty']) || user === '') throw error;
+    return attempt({ user, password: process.env['ETCDCTL_PASSWORD'] ?? rest.join(':') });
+  });
+}
+
 /** `work` must be safe to repeat. */
 function withClient<T>(
   connection: Connection,
@@ -31,10 +50,7 @@ function withClient<T>(
 ): Promise<T> {
   const deadlineMs = performance.now() + PATIENCE_MS;
   return retry(
-    async () => {
-      await using client = await Client.open({ ...connection, timeoutMs: REQUEST_MS });
-      return await work(client);
-    },
+    () => asLoggedIn(connection, REQUEST_MS, work),
     (error) => {
       const isUnknown = error instanceof KvError && error.outcome === 'unknown';
       const mayPass =
@@ -42,6 +58,12 @@ function withClient<T>(
       if (mayPass && performance.now() < deadlineMs) return sleep(RETRY_MS);
       if (hasCode(error, ['roleNotFound']))
         throw failure('--role names a role that does not exist');
+      if (hasCode(error, ['userEmpty'])) {
+        throw failure(
+          `cannot ${task}: this cluster takes no certificate as a login`,
+          new Hint('set ETCDCTL_USER=root and ETCDCTL_PASSWORD, and repeat the command.'),
+        );
+      }
       const hint = hasCode(error, ['certificateExpired', 'clientCertificateRefused'])
         ? 'if the certificates have expired, first run `kvutl cluster renew`.'
         : 'a majority of the members must be running, and `kvctl doctor` says what is wrong. It is safe to repeat this command.';
@@ -50,20 +72,47 @@ function withClient<T>(
   );
 }
 
-/** A member completes a TLS handshake even while it waits for its cluster. Resolves with the error, if there is one. */
-function shakeHands({ endpoints: [url = ''], tls }: Connection): Promise<Error | undefined> {
-  const { hostname, port } = new URL(url);
-  const socket = connect({
-    ...tls,
-    host: hostname.replaceAll(/[[\]]/g, ''),
-    port: Number(port || 443),
-  });
-  return new Promise<Error | undefined>((resolve) => {
+interface Handshake {
+  /** Whether some process has accepted the connection. */
+  readonly isConnected: boolean;
+  readonly error?: Error;
+  readonly serial?: string | undefined;
+}
+
+/** A member completes a TLS handshake even while it waits for its cluster. */
+function shakeHands({ endpoints: [text = ''], tls }: Connection): Promise<Handshake> {
+  const url = new URL(text);
+  const socket = connectVerified({ ...tls, host: hostOf(url), port: Number(url.port || 443) });
+  let isConnected = false;
+  return new Promise<Handshake>((resolve) => {
     socket.setTimeout(PROBE_MS, () => socket.destroy(new Error('no response')));
-    socket.on('error', resolve).once('secureConnect', () => {
-      resolve(undefined);
+    socket.once('connect', () => (isConnected = true));
+    socket.on('error', (error: Error) => {
+      resolve({ isConnected, error });
+    });
+    socket.once('secureConnect', () => {
+      resolve({ isConnected, serial: socket.getPeerX509Certificate()?.serialNumber.toLowerCase() });
     });
   }).finally(() => socket.destroy());
+}
+
+function describePermission({ keys, access }: Permission): string {
+  const show = (bytes: string | Uint8Array): string =>
+    JSON.stringify(Buffer.from(bytes).toString());
+  if (typeof keys === 'string' || keys instanceof Uint8Array) return `${access} on ${show(keys)}`;
+  if ('prefix' in keys) return `${access} on the prefix ${show(keys.prefix)}`;
+  if ('all' in keys) return `${access} on all keys`;
+  return `${access} from ${show(keys.from)}${keys.end === undefined ? '' : ` to ${show(keys.end)}`}`;
+}
+
+async function accountOf({ auth }: Client, name: string): Promise<Account> {
+  const [users, roles] = await Promise.all([auth.users.list(), auth.roles.list()]);
+  const permissions = roles.includes(name) ? await auth.roles.get(name) : undefined;
+  return {
+    exists: users.includes(name),
+    isAuthOn: (await auth.status()).isEnabled,
+    roleGrants: permissions?.map(describePermission),
+  };
 }
 
 async function viewOf({ raw }: Client, linearizable: boolean): Promise<View> {
@@ -71,7 +120,9 @@ async function viewOf({ raw }: Client, linearizable: boolean): Promise<View> {
     clusterService.memberList,
     MemberListRequest.create({ linearizable }),
   );
+  const status = await raw.call(maintenanceService.status, {}).catch(() => undefined);
   return {
+    revision: Number(status?.header?.revision ?? 0n),
     etcdId: (header?.clusterId ?? 0n).toString(16),
     members: members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({
       id: ID,
@@ -90,10 +141,9 @@ async function askOnce<T>(
 ): Promise<T | undefined> {
   try {
     // The client would keep trying a closed port until its timeout.
-    if (connection.endpoints.length === 1 && (await shakeHands(connection)) !== undefined)
+    if (connection.endpoints.length === 1 && (await shakeHands(connection)).error !== undefined)
       return undefined;
-    await using client = await Client.open({ ...connection, timeoutMs: PROBE_MS });
-    return await ask(client);
+    return await asLoggedIn(connection, PROBE_MS, ask);
   } catch {
     return undefined;
   }
@@ -101,7 +151,7 @@ async function askOnce<T>(
 
 export const runningCluster: RunningCluster = {
   async probe(connection) {
-    const obstacle = await shakeHands(connection);
+    const { error: obstacle, isConnected } = await shakeHands(connection);
     if (systemCode(obstacle) === 'ECONNREFUSED')
       return { outcome: 'silent', reason: 'connection refused' };
     try {
@@ -109,6 +159,8 @@ export const runningCluster: RunningCluster = {
       await client.maintenance.status();
       return { outcome: 'serves' };
     } catch (error) {
+      if (hasCode(error, ['userEmpty', 'userNotFound', 'permissionDenied']))
+        return { outcome: 'serves' };
       const reason = errorOf(error).message;
       // Our members cannot send the TLS alert for a refused certificate. They close the connection after the handshake.
       const isRefused =
@@ -120,9 +172,14 @@ export const runningCluster: RunningCluster = {
         (obstacle === undefined &&
           /closed by the server|ECONNRESET|EPIPE|connection reset|broken pipe/.test(reason));
       if (isRefused) return { outcome: 'refused', reason };
-      return { outcome: obstacle === undefined ? 'waits' : 'silent', reason };
+      if (obstacle === undefined) return { outcome: 'waits', reason };
+      // Any other failure of TLS also comes from a process that runs.
+      return { outcome: isConnected ? 'refused' : 'silent', reason };
     }
   },
+  presentedSerial: async (connection) => (await shakeHands(connection)).serial,
+  account: (connection, name) =>
+    withClient(connection, 'create the user', (client) => accountOf(client, name)),
   members: (connection) =>
     withClient(connection, 'list the members', (client) => viewOf(client, true)),
   async views({ endpoints, tls }) {

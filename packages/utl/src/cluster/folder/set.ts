@@ -6,6 +6,7 @@ import type { Description } from './description.js';
 import type { Draft } from './draft.js';
 import { parseEnv } from './env-file.js';
 import { BACKUP_KEY_FILE, backupKeyProblem, withBackupTarget } from './keys.js';
+import { variablesOf } from './member-settings.js';
 import { backupSteps, installSteps, type Report } from './next-steps.js';
 import { render } from './render.js';
 
@@ -67,7 +68,12 @@ export async function withSettings(
     if (reason !== undefined) throw failure(`${name} cannot be set for all members: ${reason}`);
     settings.set(name, value);
   }
-  let next: Description = { ...description, settings: Object.fromEntries(settings) };
+  const members = description.members.map((member) => {
+    if (member.ownSettings === undefined) return member;
+    const kept = Object.entries(member.ownSettings).filter(([name]) => !(name in changes));
+    return { ...member, ownSettings: Object.fromEntries(kept) };
+  });
+  let next: Description = { ...description, members, settings: Object.fromEntries(settings) };
   if (target !== undefined) next = await withBackupTarget(draft, next, target);
   else if ('ETCD_BACKUP_DIR' in changes) next = { ...next, backup: undefined };
   // An operator who keeps the key elsewhere gets a warning instead.
@@ -82,7 +88,21 @@ export async function withSettings(
       );
     }
   }
+  await requireValid(draft, description, next);
   return next;
+}
+
+/** One member stands for all. Its edits are left out, so that a wrong one does not block the `set` that corrects it. */
+async function requireValid(draft: Draft, before: Description, after: Description): Promise<void> {
+  const settingsOf = (description: Description): Map<string, string> =>
+    new Map(
+      description.members
+        .slice(0, 1)
+        .flatMap((member) => variablesOf(description, member))
+        .map(({ name, value }) => [name, value]),
+    );
+  const problem = await draft.ports.settingsProblem(settingsOf(after), settingsOf(before));
+  if (problem !== undefined) throw failure(problem);
 }
 
 function isSet(draft: Draft, { members, settings }: Description, variable: string): boolean {

@@ -5,7 +5,7 @@ import { checkMembers, formatMember, parseMember, type MemberAddress } from './a
 import { isAt, isOwnCluster, requireNoRestore, survey, unlistedUsers } from './check.js';
 import type { ListedMember } from './description.js';
 import type { Draft } from './draft.js';
-import { asRoot } from './keys.js';
+import { asRoot, signerOf } from './keys.js';
 import type { Report } from './next-steps.js';
 import { render } from './render.js';
 
@@ -54,24 +54,40 @@ export async function sync(draft: Draft, options: SyncOptions = {}): Promise<Rep
   }
   const members = view.members
     .map((each): ListedMember => {
-      const address = addressOf(each, known);
+      // An address from the command line lacks the URLs and the settings that an adopted member has for itself.
+      const former = description.members.find((own) => own.name === each.name && isAt(own, each));
+      const address = { ...former, ...addressOf(each, known) };
       const listed = description.members.find((own) => formatMember(own) === formatMember(address));
-      if (each.name === '') return { ...address, dataId: newId(), adoptsData: undefined };
+      if (each.name === '')
+        return { ...address, dataId: newId(), adoptsData: undefined, isEvicted: undefined };
       // Even a member at its old address may have been replaced since.
-      return { ...address, dataId: listed?.dataId ?? newId(), adoptsData: true };
+      return {
+        ...address,
+        dataId: listed?.dataId ?? newId(),
+        adoptsData: true,
+        isEvicted: undefined,
+      };
     })
     .sort((a, b) => a.name.localeCompare(b.name, 'en'));
   const stray = given.map(formatMember).find((each) => !members.map(formatMember).includes(each));
   if (stray !== undefined) throw failure(`the cluster has no member ${stray}`);
   checkMembers(members);
   const restore = token === description.token ? description.restore : undefined;
-  const next = { ...description, members, token, restore, etcdId: view.etcdId, joining: undefined };
+  const next = {
+    ...description,
+    members,
+    token,
+    restore,
+    etcdId: view.etcdId,
+    joining: undefined,
+    unknownUpToCa: signerOf(description),
+  };
   await unlistedUsers(draft, { description: next, views: [view] });
   render(draft, next, { supersedesCopies: true });
   draft.write();
   return [
     `The folder has the cluster's members: ${members.map(formatMember).join(' ')}`,
     'Use only this copy from now on. The members keep running, and keep their data when you next install them.',
-    `Settings, aliases and the backup's target and key are still those of this copy. Before you install, compare a member's etcd.env with /etc/default/etcd on its machine, and correct it with \`${draft.command('set')}\`.`,
+    `Settings, aliases and the backup's target and key are still those of this copy. First run \`${draft.command('apply', '--dry-run')}\`, which shows what it would take back, and correct that with \`${draft.command('set')}\`.`,
   ];
 }

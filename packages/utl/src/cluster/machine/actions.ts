@@ -1,4 +1,4 @@
-/** What `kvutl cluster install`, `run`, `start`, `stop` and `wipe` do with their arguments. */
+/** What `kvutl cluster install`, `run`, `start`, `stop`, `wipe`, `uninstall` and `describe` do with their arguments. */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { errorOf } from '@kv/base';
@@ -7,39 +7,44 @@ import { fromText } from '@kv/ctl/grammar';
 import { followLinks } from '@kv/mvcc/offline';
 import { failure, type Utility } from '../../utility.js';
 import { RESTORE_KEY_FILE } from '../folder/member-folder.js';
-import { checkSettings } from './check-settings.js';
+import { planCluster } from '../plan/cluster-plan.js';
+import { describePlan } from '../plan/member-plan.js';
 import {
   adoptData,
   dataFolders,
   deleteData,
   hasForeignData,
+  hasWal,
   holdsData,
   requireOwnData,
   requireUnused,
   setDataAside,
 } from './data.js';
 import { forceNewCluster } from './force-new-cluster.js';
-import { requireQuorumWithout } from './guards.js';
+import { requireQuorumWithout, requireStillListed } from './guards.js';
+import { installMember, startAndAwait } from './install-member.js';
 import { applyPlan, ensureStarted, isRestartDue, lockMachine } from './install.js';
+import { readInstalled } from './installed.js';
 import { isPracticeCluster, machinesFolder, practiceMachine } from './laptop/machines.js';
 import type { Machine, Print } from './machine.js';
 import { readManifestIn, readMemberCopy } from './member-copy.js';
-import { planInstall } from './plan.js';
 import { quoted } from './quoting.js';
-import { awaitMember, requireInstalled } from './readiness.js';
+import { requireInstalled } from './readiness.js';
 import { runInForeground, thisServer } from './server/server.js';
 import { endSupervisor } from './supervisor/control.js';
+import { planInstall, surveyInstall, type Plan } from './survey.js';
+import { uninstallMember } from './uninstall.js';
 
-const printer =
+export const printer =
   ({ io }: Utility, stream: 'stdout' | 'stderr' = 'stdout'): Print =>
   (line) => {
     io[stream](fromText(`${line}\n`));
   };
 
-const waitMsOf = ({ flags }: Utility): number => Number(flags.duration('wait') / 1_000_000n);
+export const waitMsOf = ({ flags }: Utility): number => Number(flags.duration('wait') / 1_000_000n);
 
 /** A bare name can mean a member of the practice cluster, so that a command which is meant for a real machine works there unchanged. */
-function foldersOf({ args }: Utility): string[] {
+export function foldersOf({ args }: Utility): string[] {
   const dir = process.env['KVCTL_CLUSTER_DIR'];
   if (!dir || !isPracticeCluster(dir)) return [...args];
   return args.map((each) =>
@@ -47,7 +52,7 @@ function foldersOf({ args }: Utility): string[] {
   );
 }
 
-function machineOf(folder: string, { args }: Utility, isForeground = false): Machine {
+function machineOf(folder: string, { args, flags }: Utility, isForeground = false): Machine {
   const path = followLinks(folder);
   if (isPracticeCluster(path))
     throw failure(
@@ -64,7 +69,10 @@ function machineOf(folder: string, { args }: Utility, isForeground = false): Mac
     throw failure(
       'a machine runs one member. Run the command on each machine, with the folder of its member',
     );
-  return thisServer(isForeground);
+  return thisServer(
+    isForeground,
+    flags.find('background') !== undefined && flags.bool('background'),
+  );
 }
 
 interface InstalledMember {
@@ -91,12 +99,13 @@ function installedMember(folder: string, utility: Utility, isForeground = false)
 const runCommandOf = (memberFolder: string): string =>
   `"kvutl cluster run ${quoted(dirname(followLinks(memberFolder)))}"`;
 
-function requireService({ service, isPractice }: Machine, folder: string): void {
-  if (service.isAvailable()) return;
+function requireService(machine: Machine, folder: string): void {
+  const { service, isPractice } = machine;
+  if (service.isAvailable() || machine.startSupervisor !== undefined) return;
   throw failure(
     isPractice
       ? `the practice cluster is not running. Start it with ${runCommandOf(folder)}`
-      : 'this machine does not run systemd. Add --foreground, and this command runs the member itself',
+      : 'this machine does not run systemd. Add --foreground, and this command runs the member itself. With --background, it leaves a supervisor running',
   );
 }
 
@@ -104,14 +113,16 @@ async function startMember(machine: Machine, utility: Utility): Promise<void> {
   const print = printer(utility);
   if (utility.flags.bool('foreground'))
     return runInForeground(machine, print, printer(utility, 'stderr'));
-  await ensureStarted(machine);
-  await awaitMember(machine, { waitMs: waitMsOf(utility) }, print);
+  if (!machine.service.isAvailable()) await machine.startSupervisor?.(print);
+  await startAndAwait(machine, waitMsOf(utility), print);
 }
 
 export async function install(utility: Utility): Promise<void> {
   try {
     await installAll(utility);
   } catch (error) {
+    // `apply` deletes its copy itself.
+    if (utility.flags.bool('roll-back') || utility.flags.bool('dry-run')) throw explained(error);
     const keys = foldersOf(utility).map((folder) => join(folder, RESTORE_KEY_FILE));
     for (const path of keys.filter((each) => existsSync(each))) {
       printer(
@@ -119,39 +130,72 @@ export async function install(utility: Utility): Promise<void> {
         'stderr',
       )(`Warning: the backup's key is still in ${path}. If you give up this install, delete it.`);
     }
-    if (systemCode(error) !== 'ENOSPC' && systemCode(error) !== 'EDQUOT') throw error;
-    throw failure(
-      `a disk is full (${errorOf(error).message}). "df -h" shows which. Make room, and repeat the command to complete the install`,
-    );
+    throw explained(error);
   }
+}
+
+function explained(error: unknown): unknown {
+  if (systemCode(error) !== 'ENOSPC' && systemCode(error) !== 'EDQUOT') return error;
+  return failure(
+    `a disk is full (${errorOf(error).message}). "df -h" shows which. Make room, and repeat the command to complete the install`,
+  );
+}
+
+/** The JSON is for `apply`, which judges the refusals itself. */
+function printPlans(plans: readonly Plan[], utility: Utility): void {
+  const print = printer(utility);
+  const summaries = plans.map(({ summary }) => summary);
+  if (utility.flags.string('write-out') === 'json') {
+    for (const summary of summaries) print(JSON.stringify(summary));
+    return;
+  }
+  for (const line of summaries.flatMap((summary) => describePlan(summary))) print(line);
+  const { refusals } = planCluster(summaries, new Map());
+  if (refusals.length > 0) throw failure(refusals.map(({ text }) => text).join('\n'));
 }
 
 async function installAll(utility: Utility): Promise<void> {
   const { flags } = utility;
   const print = printer(utility);
-  const isForeground = flags.bool('foreground');
-  const plans = [];
+  const [isForeground, isDryRun] = [flags.bool('foreground'), flags.bool('dry-run')];
+  const setsAside = flags.bool('set-aside-data');
+  const plans: Plan[] = [];
   for (const folder of foldersOf(utility)) {
     const copy = readMemberCopy(folder);
     const machine = machineOf(folder, utility, isForeground);
     if (!isForeground && !machine.isPractice) requireService(machine, folder);
-    plans.push({ folder, plan: await planInstall(copy, machine, flags.bool('set-aside-data')) });
+    plans.push(await (isDryRun ? surveyInstall : planInstall)(copy, machine, setsAside));
   }
-  for (const { plan } of plans) await checkSettings(plan);
-  for (const { folder, plan } of plans) {
-    await applyPlan(plan, print);
-    if (isForeground || plan.machine.service.isAvailable())
-      await startMember(plan.machine, utility);
-    else print(`It will start with ${runCommandOf(folder)}.`);
+  if (isDryRun) {
+    printPlans(plans, utility);
+    return;
+  }
+  const options = { setsAside, rollsBack: flags.bool('roll-back'), waitMs: waitMsOf(utility) };
+  for (const plan of plans) {
+    const { machine, summary, copy } = plan;
+    // No setting changes without a word. `apply` has printed the plan already.
+    if (!options.rollsBack && plan.keepsData && !plan.isUnchanged)
+      for (const line of describePlan(summary)) print(line);
+    if (isForeground) {
+      await applyPlan(plan, print);
+      await startMember(machine, utility);
+      continue;
+    }
+    await installMember(plan, options, print);
+    if (!machine.service.isAvailable()) print(`It will start with ${runCommandOf(copy.folder)}.`);
   }
 }
 
-async function adoptAll(members: readonly InstalledMember[], print: Print): Promise<void> {
-  const { requireRestoredFor } = await import('./restored-data.js');
+async function adoptAll(members: readonly InstalledMember[], utility: Utility): Promise<void> {
+  const { requireRestoredFor, requireSafeToServe } = await import('./restored-data.js');
+  const print = printer(utility);
   for (const { name, folder, machine } of members) {
-    const { settings } = requireInstalled(machine);
+    const installed = requireInstalled(machine);
+    const { settings } = installed;
     if (!hasForeignData(settings, machine.places)) continue;
     requireRestoredFor(settings, machine.places, folder);
+    if (!utility.flags.bool('skip-check'))
+      await requireSafeToServe(installed, machine.places, print);
     adoptData(settings, machine.places);
     print(`${name} has adopted the data.`);
   }
@@ -168,16 +212,22 @@ export async function start(utility: Utility): Promise<void> {
   const members = foldersOf(utility).map((each) => installedMember(each, utility, isForeground));
   for (const { machine } of members) machine.checkDisk?.(requireInstalled(machine).settings);
   // The data are adopted even if the practice cluster is stopped, because `run` would refuse them otherwise.
-  if (utility.flags.bool('adopt-data')) await adoptAll(members, printer(utility));
+  if (utility.flags.bool('adopt-data')) await adoptAll(members, utility);
   for (const { folder, machine } of members) {
     if (!isForeground) requireService(machine, folder);
-    requireOwnData(requireInstalled(machine).settings, machine.places, folder);
+    const { settings } = requireInstalled(machine);
+    requireOwnData(settings, machine.places, folder);
+    const isStopped = machine.service.currentRun() === undefined;
+    if (!isForced && isStopped && hasWal(dataFolders(settings, machine.places)))
+      await requireStillListed(settings, machine.places);
   }
   // The first member may need the others for its quorum, so they start before the wait for it begins.
   for (const { machine } of members.slice(1))
     if (machine.service.currentRun() === undefined) await ensureStarted(machine);
   for (const { folder, machine } of members) {
     if (!isForced && isRestartDue(machine.places)) await requireQuorumWithout(machine, folder);
+    if (isForced && !machine.service.isAvailable())
+      await machine.startSupervisor?.(printer(utility));
     if (isForced) await forceNewCluster(machine, waitMsOf(utility), printer(utility));
     else await startMember(machine, utility);
   }
@@ -222,6 +272,20 @@ export async function wipe(utility: Utility): Promise<void> {
     else deleteData(places.data);
     print(`${name} ${outcome}. It stays stopped until "kvutl cluster start".`);
   }
+}
+
+export async function uninstall(utility: Utility): Promise<void> {
+  const print = printer(utility);
+  for (const folder of foldersOf(utility)) {
+    if (readInstalled(machineOf(folder, utility).places) === undefined)
+      print('No member is installed here.');
+    else await uninstallMember(installedMember(folder, utility).machine, folder, print);
+  }
+}
+
+export async function describe(utility: Utility): Promise<void> {
+  const { describeMember } = await import('./server/describe.js');
+  printer(utility)(JSON.stringify(await describeMember(thisServer(false))));
 }
 
 export async function run(utility: Utility): Promise<void> {

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { errorOf } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { failure } from '../../utility.js';
-import { isLoopback } from '../folder/addresses.js';
+import { hostOf, isLoopback } from '../folder/addresses.js';
 import type { Settings } from './machine.js';
 import type { MemberCopy } from './member-copy.js';
 
@@ -14,8 +14,6 @@ export const urlsIn = (value = ''): URL[] =>
 
 export const listenUrls = (settings: Settings): URL[] =>
   ['CLIENT', 'PEER', 'METRICS'].flatMap((kind) => urlsIn(settings.get(`ETCD_LISTEN_${kind}_URLS`)));
-
-const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, '');
 
 export const isWildcard = (url: URL): boolean => ['0.0.0.0', '::'].includes(hostOf(url));
 
@@ -75,7 +73,8 @@ export async function requireOwnAddress({
     throw failure(
       `this is the folder of ${manifest.name}, which runs on ${host}, and this machine does not have that address. Install it on that machine. ` +
         `To move the member here, give ${manifest.name}=ADDRESS to "kvutl cluster replace", or during a restore to "kvutl cluster restore". ` +
-        `If the address is forwarded to this one, put this machine's own address into the ETCD_LISTEN_ settings of etcd.env`,
+        `If the address is forwarded to this machine, as by NAT, give the member this machine's own address as an alias, as in ${manifest.name}=${host},OWN_ADDRESS. ` +
+        'Before the cluster has served, do that with "kvutl cluster init" in a new folder',
     );
   }
 }

@@ -2,31 +2,29 @@
 import { ExitCode } from '@kv/ctl';
 import { FlagError, type CommandSpec, type FlagSpec } from '@kv/ctl/grammar';
 import type { UtilityCommand } from '../../utility.js';
-import type * as Actions from './actions.js';
-
-const yes = (name: string, usage: string): FlagSpec => ({
-  name,
-  usage,
-  type: 'bool',
-  default: false,
-});
-
-const wait: FlagSpec = {
-  name: 'wait',
-  usage: 'Longest time to wait until a member is ready, 0 for no limit',
-  type: 'duration',
-  default: 300_000_000_000n,
-};
+import { sshOption, wait, yes } from '../flags.js';
 
 const foreground = yes(
   'foreground',
   'Run the member in this command until a signal arrives, on a machine without systemd',
 );
 
-const action = (name: keyof typeof Actions) => async (): Promise<UtilityCommand> => {
+const background = yes('background', 'On a machine without systemd, leave a supervisor running');
+
+const viaSsh: readonly FlagSpec[] = [
+  yes('ssh', "Do this from the workstation, on the machines of the given members' folders"),
+  sshOption,
+];
+
+type Action = 'install' | 'run' | 'start' | 'stop' | 'wipe' | 'uninstall' | 'describe';
+
+const action = (name: Action) => async (): Promise<UtilityCommand> => {
   const actions = await import('./actions.js');
   return async (utility) => {
-    await actions[name](utility);
+    const { flags } = utility;
+    if (flags.find('ssh') !== undefined && flags.bool('ssh'))
+      await (await import('../remote/handlers.js')).forward(name, utility, actions[name]);
+    else await actions[name](utility);
     return ExitCode.success;
   };
 };
@@ -45,7 +43,13 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
         'set-aside-data',
         'Move aside the data from before a restore or a replacement, or those of another cluster',
       ),
+      yes('dry-run', 'Only print what would change, and what would be refused'),
+      yes(
+        'roll-back',
+        'Give the member its previous flags back if it does not start with the new ones',
+      ),
       foreground,
+      background,
       wait,
     ],
     checkArgs: needsFolder,
@@ -84,8 +88,14 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
         'adopt-data',
         'Accept data that the member has not created, after you have restored them for it by hand',
       ),
+      yes(
+        'skip-check',
+        'With --adopt-data, accept data with a lower revision or without authentication',
+      ),
       foreground,
+      background,
       wait,
+      ...viaSsh,
     ],
     checkArgs: needsFolder,
     load: action('start'),
@@ -93,6 +103,7 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
   {
     use: 'stop <member folder>...',
     short: "Stops a member, or a whole practice cluster if given the cluster's folder",
+    flags: viaSsh,
     checkArgs: needsFolder,
     load: action('stop'),
   },
@@ -104,8 +115,22 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
         'set-aside-data',
         'Move the data aside instead of deleting them; required outside a practice cluster',
       ),
+      ...viaSsh,
     ],
     checkArgs: needsFolder,
     load: action('wipe'),
+  },
+  {
+    use: 'uninstall <member folder>...',
+    short:
+      "Takes the unit, the settings and the keys off a removed member's machine; the data stay",
+    flags: viaSsh,
+    checkArgs: needsFolder,
+    load: action('uninstall'),
+  },
+  {
+    use: 'describe',
+    short: "Prints the settings and the SECRET keys of this machine's member as JSON, for adopt",
+    load: action('describe'),
   },
 ];

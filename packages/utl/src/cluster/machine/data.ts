@@ -82,22 +82,33 @@ export const LABEL_VARIABLE = 'KV_DATA_LABEL';
 
 const labelPath = (folder: string): string => join(folder, 'member', 'label');
 
-export const hasLabel = (folder: string, settings: Settings): boolean =>
-  readIfPresent(labelPath(folder))?.toString() === settings.get(LABEL_VARIABLE);
+export const labelOf = (folder: string): string | undefined =>
+  readIfPresent(labelPath(folder))?.toString();
+
+const hasLabel = (folder: string, settings: Settings): boolean =>
+  labelOf(folder) === settings.get(LABEL_VARIABLE);
+
+/** Whether a member would start on what is in this data directory itself. */
+export const hasMemberData = (folder: string): boolean =>
+  hasWal([folder]) || storesIn(folder).includes('.');
 
 export function hasForeignData(settings: Settings, places: Places): boolean {
   const folder = dataDirOf(settings, places);
-  return (hasWal([folder]) || storesIn(folder).includes('.')) && !hasLabel(folder, settings);
+  return hasMemberData(folder) && !hasLabel(folder, settings);
+}
+
+export function describeForeignData(dataDir: string, memberFolder: string): string {
+  const member = quoted(memberFolder);
+  return (
+    `${dataDir} has data that this member has not created. Check that the right disk is mounted. ` +
+    `To have the other members repair it instead, run "kvutl cluster wipe ${member} --set-aside-data" and start it. ` +
+    `Only if you have restored these data for it by hand, run "kvutl cluster start ${member} --adopt-data"`
+  );
 }
 
 export function requireOwnData(settings: Settings, places: Places, memberFolder: string): void {
-  if (!hasForeignData(settings, places)) return;
-  const member = quoted(memberFolder);
-  throw failure(
-    `${dataDirOf(settings, places)} has data that this member has not created. Check that the right disk is mounted. ` +
-      `To have the other members repair it instead, run "kvutl cluster wipe ${member} --set-aside-data" and start it. ` +
-      `Only if you have restored these data for it by hand, run "kvutl cluster start ${member} --adopt-data"`,
-  );
+  if (hasForeignData(settings, places))
+    throw failure(describeForeignData(dataDirOf(settings, places), memberFolder));
 }
 
 export function adoptData(settings: Settings, places: Places): void {
@@ -105,17 +116,16 @@ export function adoptData(settings: Settings, places: Places): void {
   replaceFiles([{ path: labelPath(dataDirOf(settings, places)), content, mode: 0o644 }]);
 }
 
-/** Returns the newest set-aside folder that has the label of these settings. */
-export const findSetAside = (folder: string, settings: Settings): string | undefined =>
+/** Returns the folders with data that were set aside, oldest first. */
+export const setAsideIn = (folder: string): string[] =>
   namesIn(folder)
     .filter((name) => name.startsWith(SET_ASIDE))
     .sort()
-    .map((name) => join(folder, name))
-    .findLast((each) => hasLabel(each, settings));
+    .map((name) => join(folder, name));
 
 /** Undoes `setDataAside` for a cancelled restore. The member has not voted in its old cluster since, so it is as if it had been down. */
 export function bringDataBack(folder: string, settings: Settings, print: Print): void {
-  const source = findSetAside(folder, settings);
+  const source = setAsideIn(folder).findLast((each) => hasLabel(each, settings));
   if (source === undefined) return;
   rename(join(source, 'member'), join(folder, 'member'));
   sync(folder);

@@ -1,6 +1,6 @@
 /** Reads and replaces the small files of an installation. Changes go through `@kv/mvcc/offline`, where tests can interrupt them. */
 import * as fs from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { systemClock } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { LockFile, MvccError } from '@kv/mvcc';
@@ -60,6 +60,26 @@ export function replaceFiles(files: readonly NewFile[]): void {
   for (const { path } of changed) rename(stagedPath(path), path);
   for (const { path, mode, gid } of files) setAccess(path, mode, gid);
   for (const folder of new Set(files.map(({ path }) => dirname(path)))) sync(folder);
+}
+
+/** Like `replaceFiles`, for one file that is too large for the memory. */
+export function copyFile(source: string, { path, mode, gid }: Omit<NewFile, 'content'>): void {
+  remove(stagedPath(path));
+  fs.copyFileSync(source, stagedPath(path), fs.constants.COPYFILE_FICLONE);
+  setAccess(stagedPath(path), mode, gid);
+  sync(stagedPath(path));
+  rename(stagedPath(path), path);
+  sync(dirname(path));
+}
+
+/** Gives a folder and all below it to the member's user. Links inside it are not followed. */
+export function giveTree(folder: string, uid: number, gid: number): void {
+  for (const entry of fs.readdirSync(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) giveTree(path, uid, gid);
+    else fs.lchownSync(path, uid, gid);
+  }
+  fs.chownSync(folder, uid, gid);
 }
 
 /** Deletes the files durably, together with what an interrupted `replaceFiles` has left of them. */

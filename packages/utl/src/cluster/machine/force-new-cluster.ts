@@ -22,11 +22,13 @@ export async function forceNewCluster(
   if ((await conditionOf(settings)).state === 'ready') {
     throw failure(`${name} is in a cluster that has its quorum. Leave out --force-new-cluster`);
   }
-  const running = (await peersOf(settings, places)).filter(({ problem }) => problem === undefined);
+  const running = (await peersOf(settings, places)).filter(({ isRunning }) => isRunning === true);
   if (running.length > 0) {
-    throw failure(
-      `other members are still running: ${running.map((peer) => peer.name).join(', ')}. Stop them first`,
-    );
+    const names = running.map((peer) => peer.name + (peer.problem ? ` (${peer.problem})` : ''));
+    const reused = running.some(({ problem }) => problem !== undefined)
+      ? '. If such an address now belongs to something else, block it in the firewall of this machine'
+      : '';
+    throw failure(`other members are still running: ${names.join(', ')}. Stop them first${reused}`);
   }
   await service.stop();
   // A repair starts the member again within its process, with the same flags. So the process that has this flag must not stay.

@@ -1,52 +1,33 @@
-/** Refuses the changes that would take a serving cluster down. No flag overrides these checks: the operator has to stop members first. */
-import { dirname } from 'node:path';
+/** Asks whether a change would take a serving cluster down. No flag overrides these checks: the operator has to stop members first. */
 import { hexOf } from '@kv/base';
 import { failure } from '../../utility.js';
-import { RESTORE_KEY_FILE } from '../folder/member-folder.js';
+import { quorumCost } from '../plan/quorum.js';
 import { dataFolders, hasWal } from './data.js';
 import { haveSameToken, localSettings, type Installed } from './installed.js';
-import type { Machine, Settings } from './machine.js';
+import { REMOVED } from './log-lines.js';
+import type { Machine, Places, Settings } from './machine.js';
 import type { MemberCopy } from './member-copy.js';
 import {
   clusterAt,
   conditionOf,
+  ErrorResponse,
+  isOwn,
   listedMembers,
   otherMembers,
   recordedClusterId,
   votersOf,
 } from './probes.js';
-import { quoted } from './quoting.js';
 import { requireInstalled } from './readiness.js';
 
-interface Change {
-  readonly machine: Machine;
-  readonly copy: MemberCopy;
-  readonly installed: Installed | undefined;
-}
-
-/** Whether the folder has a restore that, as far as its author knew, has not happened yet. */
-const bringsRestore = ({ copy, installed }: Change): boolean =>
-  copy.files.has(RESTORE_KEY_FILE) &&
-  !(installed && haveSameToken(installed.settings, copy.settings));
-
-/** Says why the folder does not continue with the member's data, and how to keep them if that is possible. */
-export function explainNewData(change: Change): string {
-  const { machine, copy, installed } = change;
-  if (installed && haveSameToken(installed.settings, copy.settings)) {
-    return `This folder is for a replacement of ${copy.manifest.name}, which begins without data.`;
-  }
-  if (!bringsRestore(change)) {
-    return "A restore separates this folder from the installed member, so check that it comes from the newest copy of the cluster's folder.";
-  }
-  const dir = machine.isPractice ? quoted(dirname(copy.folder)) : 'DIR';
-  return (
-    'This folder has a prepared restore, which loses every write that the backup lacks. ' +
-    `To keep the present data, run "kvutl cluster restore ${dir} --cancel"${machine.isPractice ? '' : " on your workstation, and copy the member's folder again"}.`
-  );
-}
+/** The settings of the copy, with the paths that its files have before they are installed. */
+export const settingsInPlace = (copy: MemberCopy, places: Places): Settings =>
+  localSettings(copy.settings, { ...places, files: copy.folder });
 
 /** A member whose files were deleted under it has no WAL, but may hold the last copy of the data. */
-async function runsWithData({ service, places }: Machine, settings: Settings): Promise<boolean> {
+export async function runsWithData(
+  { service, places }: Machine,
+  settings: Settings,
+): Promise<boolean> {
   if (service.currentRun() === undefined) return false;
   if (hasWal(dataFolders(settings, places))) return true;
   const condition = await conditionOf(settings);
@@ -66,55 +47,61 @@ async function foundedClusterId({ manifest, settings }: MemberCopy): Promise<str
   );
 }
 
-/** Returns the other members that run the cluster which this change leaves behind. */
-async function oldMembers(change: Change): Promise<string[]> {
-  const {
-    machine: { places },
-    copy,
-    installed,
-  } = change;
+/** Returns the other members that run the cluster which this change leaves behind. One that responds only with an error may be such a member. */
+export async function oldMembers(
+  copy: MemberCopy,
+  installed: Installed | undefined,
+  places: Places,
+  isRestore: boolean,
+): Promise<string[]> {
   const before =
     installed?.manifest.clusterId === copy.manifest.clusterId ? installed.settings : undefined;
   if (before && haveSameToken(before, copy.settings)) return [];
   const ownId =
     before && hasWal(dataFolders(before, places)) ? recordedClusterId(before, places) : undefined;
-  const isRestore = bringsRestore(change);
   if (ownId === undefined && !isRestore) return [];
-  const credentials = localSettings(copy.settings, { ...places, files: copy.folder });
-  const asked = [
-    ...listedMembers(copy.settings).map((each) => ({ ...each, settings: credentials })),
-    ...(before ? otherMembers(before, places).map((each) => ({ ...each, settings: before })) : []),
-  ];
+  const credentials = [settingsInPlace(copy, places), ...(before ? [before] : [])];
+  const asked = [...listedMembers(copy.settings), ...(before ? otherMembers(before, places) : [])];
   const names = await Promise.all(
-    asked.map(async ({ name, url, settings }) => {
-      const seen = await clusterAt(url, settings).catch(() => undefined);
-      if (seen === undefined) return [];
+    asked.map(async (member) => {
+      const answers = await Promise.allSettled(
+        credentials.map((each) => clusterAt(member.url, each)),
+      );
+      const seen = answers.find((each) => each.status === 'fulfilled')?.value;
+      if (seen === undefined) {
+        const errors = answers.flatMap((each) =>
+          each.status === 'rejected' && each.reason instanceof ErrorResponse ? [each.reason] : [],
+        );
+        const isUnknown = errors.length === answers.length && !isOwn(member, copy.settings);
+        return isUnknown ? [`${member.name} (${errors[0]?.message ?? ''})`] : [];
+      }
       // The restored cluster itself is no obstacle: a machine may be installed again after the restore.
       const isOld = seen.id === ownId || (isRestore && seen.id !== (await foundedClusterId(copy)));
-      return isOld ? [name] : [];
+      return isOld ? [member.name] : [];
     }),
   );
   return [...new Set(names.flat())];
 }
 
-/** Checks an install that does not continue with the machine's data. */
-export async function requireOldStopped(change: Change): Promise<void> {
-  const { machine, copy, installed } = change;
-  if (installed && (await runsWithData(machine, installed.settings))) {
-    throw failure(
-      `${copy.manifest.name} is running with its data, so nothing was changed. ${explainNewData(change)} ` +
-        `To give up those data, first run "kvutl cluster stop ${quoted(copy.folder)}"`,
-    );
-  }
-  const names = await oldMembers(change);
-  if (names.length === 0) return;
+/** After a forced recovery, the members that it has removed do not know that. Started together, they would form a second cluster. */
+export async function requireStillListed(settings: Settings, places: Places): Promise<void> {
+  const ownId = recordedClusterId(settings, places);
+  const answers = await Promise.all(
+    otherMembers(settings, places).map(({ url }) =>
+      clusterAt(url, settings).catch(() => undefined),
+    ),
+  );
+  const lists = answers.flatMap((each) =>
+    each && each.id === (ownId ?? each.id) ? [each.members] : [],
+  );
+  if (lists.length === 0 || lists.flat().some((each) => isOwn(each, settings))) return;
+  const name = settings.get('ETCD_NAME') ?? '';
   throw failure(
-    `the present cluster still runs on ${names.join(', ')}, so nothing was changed. ${explainNewData(change)} ` +
-      'To give up that cluster, first stop all its members with "kvutl cluster stop"',
+    `${name} must not start on its old data. ${REMOVED}. Until then, name only the other members when you apply the folder`,
   );
 }
 
-/** Checks a restart. One or two voters cannot restart without a pause, and a cluster without a quorum has none to lose. */
+/** Checks a restart of the installed member. */
 export async function requireQuorumWithout(
   machine: Machine,
   folder: string,
@@ -123,14 +110,6 @@ export async function requireQuorumWithout(
   if (machine.service.currentRun() === undefined) return;
   const { manifest, settings } = requireInstalled(machine);
   const voters = await askVoters(settings, machine.places);
-  if (voters.length < 3 || !voters.some(({ isSelf }) => isSelf)) return;
-  if (voters.every(({ problem }) => problem !== undefined)) return;
-  const down = voters.flatMap(({ name, problem, isSelf }) =>
-    isSelf || problem === undefined ? [] : [`${name}: ${problem}`],
-  );
-  if (voters.length - 1 - down.length > voters.length / 2) return;
-  throw failure(
-    `${manifest.name} needs a restart, which would cost the cluster its quorum (${down.join('; ')}). It was left as it is. ` +
-      `Bring the other members back first. To accept an outage, run "kvutl cluster stop ${quoted(folder)}" and repeat this command`,
-  );
+  const cost = quorumCost({ name: manifest.name, folder, restarts: true }, voters);
+  if (cost !== undefined) throw failure(cost.message);
 }

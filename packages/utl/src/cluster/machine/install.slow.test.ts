@@ -8,14 +8,15 @@ import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
 import { describe, expect, it } from 'vitest';
 import { tryLock } from './files.js';
 import { requireQuorumWithout } from './guards.js';
-import { applyPlan, ensureStarted, lockMachine } from './install.js';
+import { applyPlan, ensureStarted, lockMachine, markForRestart } from './install.js';
 import { readInstalled } from './installed.js';
 import { practiceMachine } from './laptop/machines.js';
 import type { Machine } from './machine.js';
 import { readMemberCopy } from './member-copy.js';
-import { planInstall } from './plan.js';
+import { planInstall } from './survey.js';
 import { otherMembers, type Condition } from './probes.js';
 import { awaitMember } from './readiness.js';
+import { restorePreviousSettings } from './roll-back.js';
 
 interface Folder {
   readonly name?: string;
@@ -117,7 +118,9 @@ class Rig implements Disposable {
 
   async install(setsAside = false): Promise<void> {
     await applyPlan(
-      await planInstall(readMemberCopy(this.path('copy')), this.machine, setsAside),
+      await planInstall(readMemberCopy(this.path('copy')), this.machine, setsAside, () =>
+        Promise.resolve({ obstacles: [], warnings: [] }),
+      ),
       this.print,
     );
     await ensureStarted(this.machine);
@@ -318,6 +321,27 @@ describe('an install that is killed at each of its steps', () => {
     for (; await rig.copy({ setting: `ETCD_BACKUP_KEEP=${step}` }).killAt(step); step++) {
       await rig.install();
       expect(rig.starts.at(-1)).toContain(`KEEP=${step}\n`);
+    }
+    expect(step).toBeGreaterThan(5);
+  });
+
+  it('can still go back to the flags with which the member last ran', async () => {
+    let step = 0;
+    for (; ; step++) {
+      using rig = await installed();
+      const { places } = rig.machine;
+      const wasKilled = await rig
+        .copy({ version: 6, setting: 'ETCD_LOG_LEVEL=wrong' })
+        .killAt(step);
+      await rig.install();
+      const isBack = restorePreviousSettings(places, () => {
+        markForRestart(places);
+      });
+      await ensureStarted(rig.machine);
+      expect(isBack).toBe(true);
+      expect(rig.starts.at(-1)).not.toContain('=wrong');
+      expect(readInstalled(places)).toMatchObject({ isEdited: false, manifest: { version: 6 } });
+      if (!wasKilled) break;
     }
     expect(step).toBeGreaterThan(5);
   });

@@ -1,17 +1,38 @@
 /** Carries out the plan of an install. After an interruption at any step, the same command completes it. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '@kv/base';
 import { systemCode } from '@kv/base/files';
 import { exists, rename, sync } from '@kv/mvcc/offline';
+import { invariant } from '@kv/wire';
 import { failure } from '../../utility.js';
-import { bringDataBack, setDataAside } from './data.js';
-import { asidePath, deleteFiles, makeFolder, replaceFiles, setAccess, tryLock } from './files.js';
-import { requireQuorumWithout } from './guards.js';
-import { haveSameToken, installedText, readInstalled, secretPaths } from './installed.js';
+import { quorumCost, type QuorumCost } from '../plan/quorum.js';
+import { adoptData, bringDataBack, setDataAside } from './data.js';
+import {
+  asidePath,
+  copyFile,
+  deleteFiles,
+  giveTree,
+  makeFolder,
+  replaceFiles,
+  setAccess,
+  tryLock,
+  type NewFile,
+} from './files.js';
+import { settingsInPlace } from './guards.js';
+import {
+  haveSameToken,
+  installedText,
+  localSettings,
+  readInstalled,
+  recordOf,
+  secretPaths,
+} from './installed.js';
 import type { Account, Machine, Places, Print } from './machine.js';
-import type { Plan } from './plan.js';
+import { votersOf } from './probes.js';
+import { keepPreviousSettings } from './roll-back.js';
+import type { Plan } from './survey.js';
 
 /** This file exists from before the settings change until the member has been restarted, so an interruption cannot lose the restart. */
 const restartMarker = (places: Places): string => join(places.control, 'restart-needed');
@@ -30,19 +51,31 @@ export function lockMachine({ places }: Machine): Disposable {
   throw failure('another command is changing this member. Repeat this one when it has finished');
 }
 
+/** Asks the other members again, because the same command or another one may have started or stopped one since the plan was made. */
+export async function presentCost(plan: Plan): Promise<QuorumCost | undefined> {
+  const { copy, machine, running, keepsData, isUnchanged, summary } = plan;
+  const restarts = plan.needsRestart || isRestartDue(machine.places);
+  if (running === undefined || !keepsData || summary.dropsAllCas || (isUnchanged && !restarts))
+    return undefined;
+  const voters = await votersOf(running, machine.places, settingsInPlace(copy, machine.places));
+  return quorumCost({ name: summary.name, folder: copy.folder, restarts }, voters);
+}
+
 /** Installs the files. The caller then calls `ensureStarted`. */
 export async function applyPlan(plan: Plan, print: Print): Promise<void> {
-  const { machine, copy, installed, preparation } = plan;
-  const { places } = machine;
+  const { machine, copy, facts, preparation } = plan;
+  const { places, installed, programs } = facts;
+  invariant(preparation !== undefined, 'a plan without a refusal has its preparation');
   using _lock = lockMachine(machine);
   if (!isDeepStrictEqual(readInstalled(places), installed)) {
     throw failure('another command has changed this member meanwhile. Repeat this one');
   }
-  // This is not part of the plan, because the same command may have started another member since.
-  if (plan.keepsData && (plan.needsRestart || isRestartDue(places)))
-    await requireQuorumWithout(machine, copy.folder);
+  const cost = await presentCost(plan);
+  if (cost !== undefined) throw failure(cost.message);
   const account = preparation.provide();
-  if (!plan.keepsData) await vacate(plan, print);
+  if (plan.takesOver) await takeOver(plan, account, print);
+  else if (!plan.keepsData) await vacate(plan, print);
+  keepPreviousSettings(plan);
   if (plan.needsRestart) markForRestart(places);
   installFiles(plan, account);
   if (installed?.isEdited === true) {
@@ -52,7 +85,8 @@ export async function applyPlan(plan: Plan, print: Print): Promise<void> {
       `Warning: ${places.settings} was edited, and is kept as ${path}. Only the settings of the member's folder apply.`,
     );
   }
-  replaceFiles([{ path: places.settings, content: installedText(copy), mode: 0o600 }]);
+  const content = installedText(recordOf(copy, installed, programs), copy.text);
+  replaceFiles([{ path: places.settings, content, mode: 0o600 }]);
   preparation.register();
   deleteCopiedSecrets(plan, print);
   print(summaryOf(plan));
@@ -65,19 +99,32 @@ function summaryOf({ copy: { manifest, expiry }, isUnchanged }: Plan): string {
   const day = expiry.toISOString().slice(0, 10);
   return expiry.getTime() > systemClock.wallMs()
     ? `${outcome} Its certificate is valid until ${day}.`
-    : `${outcome} Warning: its certificate expired on ${day}. Run "kvutl cluster renew", and install the new folder.`;
+    : `${outcome} Warning: its certificate expired on ${day}. Run "kvutl cluster renew" and "kvutl cluster apply".`;
 }
 
 /** Even a data directory without a WAL has to go, because its record of the old cluster would prevent a restore. */
-async function vacate(
-  { machine, copy, installed, dataDir, dataFolders, foreignFiles }: Plan,
-  print: Print,
-): Promise<void> {
+async function vacate(plan: Plan, print: Print): Promise<void> {
+  const { machine, copy } = plan;
+  const { installed, data } = plan.facts;
   await machine.service.stop();
   const changesCluster = installed && !haveSameToken(installed.settings, copy.settings);
-  setDataAside(dataFolders, print);
-  if (changesCluster) bringDataBack(dataDir, copy.settings, print);
+  setDataAside(data.folders, print);
+  if (changesCluster) bringDataBack(data.dir, copy.settings, print);
   if (installed) deleteFiles(secretPaths(installed.manifest, machine.places));
+  setFilesAside(plan, print);
+}
+
+/** The label comes before the settings that demand it. Until those are installed, the data's record of their cluster identifies them. */
+async function takeOver(plan: Plan, account: Account | undefined, print: Print): Promise<void> {
+  const { places, data } = plan.facts;
+  await plan.stray?.stop();
+  await plan.machine.service.stop();
+  adoptData(localSettings(plan.copy.settings, places), places);
+  if (account) for (const folder of data.folders) giveTree(folder, account.uid, account.gid);
+  setFilesAside(plan, print);
+}
+
+function setFilesAside({ foreignFiles }: Plan, print: Print): void {
   for (const path of foreignFiles.filter(exists)) {
     const target = asidePath(`${path}.`);
     rename(path, target);
@@ -87,18 +134,28 @@ async function vacate(
 }
 
 function installFiles(
-  { machine: { places }, copy, needsSecrets }: Plan,
+  { machine: { places }, copy, hasStarted }: Plan,
   account: Account | undefined,
 ): void {
   const gid = account?.gid;
   makeFolder(places.files, 0o700);
+  // Other programs on an adopted machine may read their CA in this folder.
+  const isShared =
+    copy.manifest.takesOver !== undefined && (statSync(places.files).mode & 0o001) !== 0;
   // The member may read its files, but only root may change them.
-  if (account) setAccess(places.files, 0o750, gid);
+  if (account && !isShared) setAccess(places.files, 0o750, gid);
   const mode = account ? 0o640 : 0o600;
+  const place = (name: string): Omit<NewFile, 'content'> => ({
+    path: join(places.files, name),
+    mode: isShared && name.endsWith('.crt') ? 0o644 : mode,
+    gid,
+  });
+  if (copy.snapshot !== undefined && !hasStarted)
+    copyFile(join(copy.folder, copy.snapshot), place(copy.snapshot));
   replaceFiles(
     [...copy.files]
-      .filter(([name]) => needsSecrets || !copy.manifest.secrets.includes(name))
-      .map(([name, content]) => ({ path: join(places.files, name), content, mode, gid })),
+      .filter(([name]) => !hasStarted || !copy.manifest.secrets.includes(name))
+      .map(([name, content]) => ({ ...place(name), content })),
   );
 }
 

@@ -5,13 +5,23 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { parseEnv } from '../folder/env-file.js';
-import { parseManifest, type MemberManifest } from '../folder/member-folder.js';
+import { INSTALLED_PATH, parseManifest, type MemberManifest } from '../folder/member-folder.js';
 import { readIfPresent } from './files.js';
 import { DEFAULT_DATA_DIR, type Places, type Settings } from './machine.js';
-import { INSTALLED_PATH, type MemberCopy } from './member-copy.js';
+import type { MemberCopy } from './member-copy.js';
+
+/** Release 0.5.0 recorded only the manifest. */
+export interface InstallRecord extends MemberManifest {
+  /** The programs that have installed the member. */
+  readonly programs?: string;
+  /** The names of all files that were ever installed for it. */
+  readonly files?: readonly string[];
+}
 
 export interface Installed {
-  readonly manifest: MemberManifest;
+  readonly manifest: InstallRecord;
+  /** The settings as the folder had them, without our comments. */
+  readonly text: string;
   /** The settings, with the paths that the files have on this machine. */
   readonly settings: Settings;
   /** Whether a setting has been changed in the installed file. */
@@ -28,8 +38,19 @@ const digestOf = (settings: Settings): string =>
     .update(JSON.stringify([...settings].sort()))
     .digest('hex');
 
-export const installedText = ({ manifest, settings, text }: MemberCopy): string =>
-  `${NOTICE}\n# installed: ${digestOf(settings)} ${JSON.stringify({ ...manifest, generated: undefined })}\n\n${text}`;
+export function installedText(record: InstallRecord, text: string): string {
+  const short = { ...record, generated: undefined, ancestry: record.ancestry?.slice(-1) };
+  return `${NOTICE}\n# installed: ${digestOf(parseEnv(text))} ${JSON.stringify(short)}\n\n${text}`;
+}
+
+export function recordOf(
+  copy: MemberCopy,
+  before: Installed | undefined,
+  programs: string,
+): InstallRecord {
+  const files = new Set([...(before?.manifest.files ?? []), ...copy.files.keys()]);
+  return { ...copy.manifest, programs, files: [...files] };
+}
 
 /** Replaces a server's paths with this machine's, so that the same settings work in the practice cluster. */
 export function localSettings(settings: Settings, places: Places): Settings {
@@ -41,13 +62,16 @@ export function localSettings(settings: Settings, places: Places): Settings {
 }
 
 /** Returns undefined if the machine has no settings, or some that we have not installed. */
-export function readInstalled(places: Places): Installed | undefined {
-  const text = readIfPresent(places.settings)?.toString() ?? '';
+export const readInstalled = (places: Places): Installed | undefined =>
+  parseInstalled(readIfPresent(places.settings)?.toString() ?? '', places);
+
+export function parseInstalled(text: string, places: Places): Installed | undefined {
   const [, digest, record] = RECORD.exec(text) ?? [];
   if (record === undefined) return undefined;
   const settings = parseEnv(text, places.settings);
   return {
     manifest: parseManifest(record, places.settings),
+    text: text.replace(NOTICE, '').replace(RECORD, '').trimStart(),
     settings: localSettings(settings, places),
     isEdited: digestOf(settings) !== digest,
   };

@@ -3,7 +3,7 @@ import { fieldsOf, parseJson, textsIn } from '@kv/base';
 
 export const REMOVED: string =
   'It was removed from its cluster, or replaced. To bring it back, run "kvutl cluster replace", or "kvutl cluster add" if the cluster\'s folder ' +
-  'no longer lists it, and install its new folder with --set-aside-data';
+  'no longer lists it, and then "kvutl cluster apply" with --set-aside-data';
 
 /** As in etcd, a removed member may exit with the code 0, so only its log tells. */
 const REMOVAL =

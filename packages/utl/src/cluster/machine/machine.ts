@@ -62,6 +62,14 @@ export interface Needs {
   readonly secrets: readonly string[];
   readonly isFirstInstall: boolean;
   readonly isRestoring: boolean;
+  /** Whether the data belong to a member that the operator has started, and will be given to our user. */
+  readonly takesOver?: boolean;
+}
+
+/** A member that runs on this machine although no install has started it. */
+export interface Stray {
+  /** Also keeps its unit from starting it again. */
+  stop(): Promise<void>;
 }
 
 export interface Machine {
@@ -72,6 +80,12 @@ export interface Machine {
   checkDisk?(settings: Settings): void;
   /** Throws if the machine cannot run such a member. Changes nothing. */
   prepare(needs: Needs): Preparation;
+  /** Throws if something that we cannot turn off would restart the member. */
+  findStray?(dataDir: string): Stray | undefined;
+  /** Leaves a supervisor running, on a machine without systemd. */
+  startSupervisor?(print: Print): Promise<void>;
+  /** Undoes `Preparation.register`, and ends a supervisor. */
+  unregister?(): Promise<void>;
 }
 
 /** Waits between two polls. This is Node's timer, because one of the clock port would not keep the process alive. */

@@ -1,12 +1,13 @@
 /** Reads a member's folder as it has arrived on a machine, and checks that it is complete. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { errorOf } from '@kv/base';
 import { readRevocationLists } from '@kv/rpc/tls';
 import { failure } from '../../utility.js';
 import { parseEnv } from '../folder/env-file.js';
-import { INSTALLED_DIR, MANIFEST_FILE, parseManifest } from '../folder/member-folder.js';
+import { MANIFEST_FILE, namesInSetting, parseManifest } from '../folder/member-folder.js';
 import type { MemberManifest } from '../folder/member-folder.js';
 import { readIfPresent } from './files.js';
 import type { Settings } from './machine.js';
@@ -19,36 +20,43 @@ export interface MemberCopy {
   readonly settings: Settings;
   /** The files that the settings name, by their names. A one-time secret is absent once it has been installed. */
   readonly files: ReadonlyMap<string, Buffer>;
+  /** The name of the snapshot to restore, unless it has been installed. It is too large for `files`. */
+  readonly snapshot?: string | undefined;
   /** The IP addresses in the member's certificate. */
   readonly certifiedAddresses: readonly string[];
   /** When that certificate expires. */
   readonly expiry?: Date;
 }
 
-/** Matches the path of an installed file in a setting, also in a list such as that of `--auth-token`. */
-export const INSTALLED_PATH: RegExp = new RegExp(
-  `(?<=^|[=,])${INSTALLED_DIR}/([^/,]+)(?=,|$)`,
-  'g',
-);
+/** The files of a member's folder, by their paths in it. */
+export interface FolderReader {
+  read(name: string): Buffer | undefined;
+  has(name: string): boolean;
+}
 
-const namesInSetting = (value = ''): string[] =>
-  [...value.matchAll(INSTALLED_PATH)].flatMap((match) => match.slice(1));
+const onDisk = (folder: string): FolderReader => ({
+  read: (name) => readIfPresent(join(folder, name)),
+  has: (name) => existsSync(join(folder, name)),
+});
 
-export function readManifestIn(folder: string): MemberManifest | undefined {
+export function readManifestIn(
+  folder: string,
+  reader: FolderReader = onDisk(folder),
+): MemberManifest | undefined {
   const path = join(folder, MANIFEST_FILE);
-  const text = readIfPresent(path)?.toString();
+  const text = reader.read(MANIFEST_FILE)?.toString();
   return text === undefined ? undefined : parseManifest(text, path);
 }
 
-export function readMemberCopy(folder: string): MemberCopy {
-  const manifest = readManifestIn(folder);
+export function readMemberCopy(folder: string, reader: FolderReader = onDisk(folder)): MemberCopy {
+  const manifest = readManifestIn(folder, reader);
   if (manifest === undefined) {
     throw failure(
       `${folder} is not the folder of a member, because it has no ${MANIFEST_FILE}. Name a folder that "kvutl cluster init" has written, such as DIR/m1`,
     );
   }
   const inner = join(folder, manifest.name);
-  if (readManifestIn(inner) !== undefined) {
+  if (reader.has(`${manifest.name}/${MANIFEST_FILE}`)) {
     throw failure(
       `${inner} is a second copy inside the first, so ${folder} probably has old files. "cp -r" and "scp -r" do that if their target exists. ` +
         `Delete ${inner}, and copy the folder again with its parent as the target, as in "scp -r DIR/${manifest.name} HOST:"`,
@@ -57,24 +65,26 @@ export function readMemberCopy(folder: string): MemberCopy {
   if (manifest.isRemoved) throw failure(`${manifest.name} was removed from its cluster`);
   const incomplete = (what: string): Error =>
     failure(`${folder} is incomplete: ${what}. Copy the whole folder again`);
-  const text = readIfPresent(join(folder, 'etcd.env'))?.toString();
+  const text = reader.read('etcd.env')?.toString();
   if (text === undefined) throw incomplete('etcd.env is missing');
   const settings = parseEnv(text, join(folder, 'etcd.env'));
   if (settings.get('ETCD_NAME') !== manifest.name) {
     throw incomplete(`etcd.env lacks ETCD_NAME=${manifest.name}`);
   }
   const files = new Map<string, Buffer>();
-  for (const name of new Set([...settings.values()].flatMap(namesInSetting))) {
-    const content = readIfPresent(join(folder, name));
+  const snapshot = manifest.snapshot?.name;
+  for (const name of new Set([...settings.values()].flatMap((value) => namesInSetting(value)))) {
+    if (name === snapshot) continue;
+    const content = reader.read(name);
     if (content !== undefined && content.length > 0) files.set(name, content);
     else if (content !== undefined || !manifest.secrets.includes(name)) {
       throw incomplete(`etcd.env names the file ${name}, which is missing or empty`);
     }
   }
   for (const variable of ['ETCD_CLIENT_CRL_FILE', 'ETCD_PEER_CRL_FILE']) {
-    const [name = ''] = namesInSetting(settings.get(variable));
-    const content = files.get(name);
+    const content = fileNamedBy({ settings, files }, variable);
     if (content !== undefined && readRevocationLists(content) === undefined) {
+      const name = namesInSetting(settings.get(variable)).join();
       throw incomplete(`${name} is not a complete revocation list in PEM or DER format`);
     }
   }
@@ -85,6 +95,7 @@ export function readMemberCopy(folder: string): MemberCopy {
       text,
       settings,
       files,
+      snapshot: snapshot !== undefined && reader.has(snapshot) ? snapshot : undefined,
       ...checkCertificate(settings, files),
     };
   } catch (error) {
@@ -98,7 +109,7 @@ function checkCertificate(
   files: MemberCopy['files'],
 ): Pick<MemberCopy, 'certifiedAddresses' | 'expiry'> {
   const [cert, key] = ['ETCD_CERT_FILE', 'ETCD_KEY_FILE'].map((variable) =>
-    files.get(namesInSetting(settings.get(variable))[0] ?? ''),
+    fileNamedBy({ settings, files }, variable),
   );
   if (cert === undefined || key === undefined) return { certifiedAddresses: [] };
   const certificate = new X509Certificate(cert);
@@ -111,3 +122,9 @@ function checkCertificate(
   );
   return { certifiedAddresses, expiry: new Date(certificate.validTo) };
 }
+
+/** Returns the content of the file that this variable names. */
+export const fileNamedBy = (
+  { settings, files }: Pick<MemberCopy, 'settings' | 'files'>,
+  variable: string,
+): Buffer | undefined => files.get(namesInSetting(settings.get(variable))[0] ?? '');

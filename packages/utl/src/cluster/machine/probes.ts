@@ -1,11 +1,18 @@
 /** Asks a member whether it is ready, and the other members whether they run. */
 import { once } from 'node:events';
-import { get as getPlain, type IncomingMessage } from 'node:http';
-import { get as getSecure } from 'node:https';
+import { get, type IncomingMessage } from 'node:http';
+import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { errorOf, fieldsOf, parseJson, textIn, textsIn } from '@kv/base';
 import { systemCode } from '@kv/base/files';
+import {
+  connectVerified,
+  presentedCertificates,
+  readRevocationLists,
+  revokedSerial,
+} from '@kv/rpc/tls';
+import { hostOf } from '../folder/addresses.js';
 import { isWildcard, urlsIn } from './addresses.js';
 import { dataDirOf } from './data.js';
 import { readIfPresent } from './files.js';
@@ -25,36 +32,107 @@ export interface Peer {
   readonly name: string;
   /** Why the member cannot be reached, or undefined if it responds. */
   readonly problem: string | undefined;
+  /** Whether some process responds at its address, if only with an error. */
+  readonly isRunning?: boolean;
+  /** Why this member could no longer connect to it with the files that are about to be installed. */
+  readonly problemAfter?: string | undefined;
   readonly isLearner?: boolean;
   readonly isSelf?: boolean;
+  /** Whether this machine's member knows a leader although it has a problem. The probes may then have been too impatient. */
+  readonly hasLeader?: boolean;
 }
 
-interface Address {
+export interface Address {
   readonly name: string;
   readonly url: URL;
+  readonly clientUrls?: readonly string[];
   readonly isLearner?: boolean;
 }
 
 const TIMEOUT_MS = 3000;
 
-/** `prefix` begins the names of the settings with the certificate to present. */
+/** A request that has failed although some process has accepted the connection. */
+export class ErrorResponse extends Error {}
+
+/** Returns the paths of the files with which the member connects. `prefix` begins the names of their settings. */
+export function tlsPathsOf(
+  settings: Settings,
+  prefix: 'ETCD_' | 'ETCD_PEER_',
+): Record<'ca' | 'cert' | 'key' | 'crl', string> {
+  const own = (name: string): string => settings.get(prefix + name) ?? '';
+  return {
+    ca: own('TRUSTED_CA_FILE') || (settings.get('ETCD_PEER_TRUSTED_CA_FILE') ?? ''),
+    cert: own('CLIENT_CERT_FILE') || own('CERT_FILE'),
+    key: own('CLIENT_KEY_FILE') || own('KEY_FILE'),
+    crl: own('CRL_FILE'),
+  };
+}
+
+/** Verifies the other side as the member itself would. OpenSSL alone refuses an intermediate CA without its root. */
+function open(url: URL, paths: ReturnType<typeof tlsPathsOf>): Socket {
+  const address = { host: hostOf(url), port: Number(url.port) };
+  if (url.protocol !== 'https:') return connect(address);
+  const [ca, cert, key, crl] = [paths.ca, paths.cert, paths.key, paths.crl].map(readIfPresent);
+  const lists = (crl && readRevocationLists(crl)) ?? [];
+  return connectVerified({
+    ...address,
+    ca,
+    cert,
+    key,
+    admit: (socket) =>
+      revokedSerial(lists, presentedCertificates(socket), 'server') === undefined
+        ? undefined
+        : new Error('its certificate is revoked'),
+  });
+}
+
 async function request(
   url: URL,
   settings: Settings,
   prefix: 'ETCD_' | 'ETCD_PEER_',
 ): Promise<{ isOk: boolean; body: string; clusterId: string | undefined }> {
-  const [ca, cert, key] = ['TRUSTED_CA_FILE', 'CERT_FILE', 'KEY_FILE'].map((name) =>
-    readIfPresent(settings.get(prefix + name) ?? ''),
-  );
-  const get = url.protocol === 'https:' ? getSecure : getPlain;
-  const sent = get(url, { ca, cert, key, agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) });
-  // An error after the headers also fails the reading of the body.
-  sent.on('error', () => undefined);
-  const [response] = (await once(sent, 'response')) as [IncomingMessage];
-  return {
-    isOk: response.statusCode === 200,
-    body: await text(response),
-    clusterId: textIn(response.headers['x-etcd-cluster-id']),
+  const socket = open(url, tlsPathsOf(settings, prefix));
+  const seen = { isConnected: false };
+  socket.once('connect', () => (seen.isConnected = true));
+  try {
+    const sent = get({
+      path: url.pathname,
+      headers: { host: url.host },
+      createConnection: () => socket,
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    // An error after the headers also fails the reading of the body.
+    sent.on('error', () => undefined);
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    return {
+      isOk: response.statusCode === 200,
+      body: await text(response),
+      clusterId: textIn(response.headers['x-etcd-cluster-id']),
+    };
+  } catch (cause) {
+    throw seen.isConnected ? new ErrorResponse(problemOf(cause), { cause }) : cause;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** Returns a function that looks up a metric of the running member. It finds none if the member does not respond. */
+export async function metricsOf(settings: Settings): Promise<(name: string) => number | undefined> {
+  const bases = [
+    settings.get('ETCD_LISTEN_METRICS_URLS'),
+    settings.get('ETCD_ADVERTISE_CLIENT_URLS'),
+  ];
+  let body = '';
+  for (const base of bases.flatMap((each) => urlsIn(each).slice(0, 1))) {
+    if (isWildcard(base)) base.hostname = '127.0.0.1';
+    body ||= await request(new URL('/metrics', base), settings, 'ETCD_').then(
+      (response) => (response.isOk ? response.body : ''),
+      () => '',
+    );
+  }
+  return (name) => {
+    const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(body)?.[1];
+    return value === undefined ? undefined : Number(value);
   };
 }
 
@@ -136,10 +214,11 @@ export async function clusterAt(
     throw new Error('it lists no members');
   const members = list
     .map((each) => fieldsOf(each))
-    .flatMap(({ name, peerURLs, isLearner }) =>
+    .flatMap(({ name, peerURLs, clientURLs, isLearner }) =>
       urlsIn(textsIn(peerURLs)[0]).map((url) => ({
         name: textIn(name) ?? url.host,
         url,
+        clientUrls: textsIn(clientURLs),
         isLearner: isLearner === true,
       })),
     );
@@ -152,7 +231,7 @@ const ownAddresses = (settings: Settings): Address[] =>
     url,
   }));
 
-const isOwn = ({ url }: Address, settings: Settings): boolean =>
+export const isOwn = ({ url }: Address, settings: Settings): boolean =>
   ownAddresses(settings).some((own) => own.url.host === url.host);
 
 /** Returns the list of the first that responds. A machine's files may name addresses that members have left, and do not say who votes. */
@@ -175,37 +254,65 @@ export async function peersOf(settings: Settings, places: Places): Promise<Peer[
       .map(async ({ name, url, isLearner = false }) => ({
         name,
         isLearner,
-        problem: await request(new URL('/version', url), settings, 'ETCD_PEER_').then(
-          () => undefined,
-          problemOf,
-        ),
+        ...(await request(new URL('/version', url), settings, 'ETCD_PEER_').then(
+          () => ({ problem: undefined, isRunning: true }),
+          (error: unknown) => ({
+            problem: problemOf(error),
+            isRunning: error instanceof ErrorResponse,
+          }),
+        )),
       })),
   );
 }
 
-/** Returns all voters. Here, a member that responds has a problem too, unless it is part of a quorum. */
-export async function votersOf(settings: Settings, places: Places): Promise<Peer[]> {
+/** Returns all members, as this one knows them if it responds. */
+export async function membersOf(settings: Settings, places: Places): Promise<Address[]> {
   const known = [...ownAddresses(settings).slice(0, 1), ...otherMembers(settings, places)];
-  const members =
+  return (
     (await membersKnownTo(ownAddresses(settings), settings)) ??
     (await membersKnownTo(known, settings)) ??
-    known;
+    known
+  );
+}
+
+/** Returns the members that another one lists, or undefined if none responds. */
+export const membersKnownToOthers = (
+  settings: Settings,
+  places: Places,
+): Promise<Address[] | undefined> => membersKnownTo(otherMembers(settings, places), settings);
+
+/**
+ * Returns all voters. Here, a member that responds has a problem too, unless it is part of a quorum. `after` has the paths of the files that
+ * are about to be installed.
+ */
+export async function votersOf(
+  settings: Settings,
+  places: Places,
+  after?: Settings,
+): Promise<Peer[]> {
+  const voters = (await membersOf(settings, places)).filter(({ isLearner }) => isLearner !== true);
   return Promise.all(
-    members
-      .filter(({ isLearner }) => isLearner !== true)
-      .map(async (member) => {
-        const isSelf = isOwn(member, settings);
-        // This route makes a linearizable read, like /readyz, and a firewall has to leave the peer port open.
-        const serves = isSelf
-          ? conditionOf(settings).then(({ state }) => state === 'ready')
-          : request(new URL('/downgrade/enabled', member.url), settings, 'ETCD_PEER_').then(
-              ({ isOk }) => isOk,
+    voters.map(async (member) => {
+      const isSelf = isOwn(member, settings);
+      const ask = (path: string, own: Settings): ReturnType<typeof request> =>
+        request(new URL(path, member.url), own, 'ETCD_PEER_');
+      // This route makes a linearizable read, like /readyz, and a firewall has to leave the peer port open.
+      const problem =
+        isSelf && (await conditionOf(settings)).state === 'ready'
+          ? undefined
+          : await ask('/downgrade/enabled', settings).then(
+              ({ isOk }) => (isOk ? undefined : 'not ready'),
+              problemOf,
             );
-        return {
-          name: member.name,
-          isSelf,
-          problem: await serves.then((isOk) => (isOk ? undefined : 'not ready'), problemOf),
-        };
-      }),
+      const problemAfter =
+        after === undefined || isSelf || problem !== undefined
+          ? undefined
+          : await ask('/version', after).then(() => undefined, problemOf);
+      const hasLeader =
+        isSelf &&
+        problem !== undefined &&
+        (await metricsOf(settings))('etcd_server_has_leader') === 1;
+      return { name: member.name, isSelf, problem, problemAfter, hasLeader };
+    }),
   );
 }

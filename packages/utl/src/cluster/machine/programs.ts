@@ -1,7 +1,9 @@
 /** Finds the other parts of the installation that this kvutl belongs to. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { readBuild } from '@kv/base/build';
 import { failure } from '../../utility.js';
 
 /** The folder that has this package: `packages` in a checkout, and `lib` in the archive and the npm tarball. */
@@ -22,4 +24,18 @@ export function findDaemon(): string {
     .find((path) => existsSync(path));
   if (found !== undefined) return found;
   throw failure('the daemon is not installed beside kvutl. Install the package @kv/etcd too');
+}
+
+/** `apply` writes the hash of the archive into this file of the installation. */
+export const ARCHIVE_MARK = 'lib/archive.sha256';
+
+/** Identifies the programs, so that an install notices when they have been replaced. */
+export function describePrograms(): string {
+  const { version, commit } = readBuild(pathToFileURL(join(findDaemon(), '../../package.json')));
+  const mark = join(INSTALLATION, ARCHIVE_MARK);
+  const archive = existsSync(mark)
+    ? `archive ${readFileSync(mark, 'utf8').slice(0, 8)}`
+    : undefined;
+  const details = [commit, archive].filter((each) => each !== undefined).join(', ');
+  return details === '' ? version : `${version} (${details})`;
 }

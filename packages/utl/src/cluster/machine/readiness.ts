@@ -66,7 +66,7 @@ export async function awaitMember(
     if (run === undefined || service.currentRun() !== run) {
       const isRestoring = secretPaths(manifest, places).some((path) => existsSync(path));
       const cancel = isRestoring
-        ? `\n${name} is installed for a restore. To keep the old cluster instead, run "kvutl cluster restore DIR --cancel", and install ${name} again.`
+        ? `\n${name} is installed for a restore. To keep the old cluster instead, run "kvutl cluster restore DIR --cancel", and then "kvutl cluster apply DIR".`
         : '';
       throw failure(`${name} has exited. ${service.describeExit()}${cancel}`);
     }
@@ -90,7 +90,9 @@ export async function awaitMember(
       print(`${name} has started, and waits for the other members.`);
       for (const peer of peers) if (peer.problem) print(`  ${peer.name}: ${peer.problem}`);
       for (const path of secretPaths(manifest, places).filter(exists))
-        print(`The backup's key stays in ${path} until ${name} is ready.`);
+        print(
+          `The ${path.endsWith('.db') ? 'snapshot' : "backup's key"} stays in ${path} until ${name} is ready.`,
+        );
       return false;
     }
     wasStuck = isStuck;

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { temporaryDirectory } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { backup, mustRun } from '../../testing/directories.js';
+import type { Installed } from './installed.js';
 import { practiceMachine } from './laptop/machines.js';
-import { requireRestoredFor } from './restored-data.js';
+import { requireRestoredFor, requireSafeToServe } from './restored-data.js';
 
 const [FIRST, SECOND] = ['https://127.0.0.1:2380', 'https://[::1]:2390'];
 const LIST = `m1=${FIRST},m2=${SECOND}`;
@@ -51,4 +52,23 @@ it('accepts the right flags with a separate WAL, but not without that WAL', asyn
   expect(check).not.toThrow();
   rmSync(walDir, { recursive: true });
   expect(check).toThrow('have no readable WAL');
+});
+
+it('refuses restored data that would repeat revisions, or turn authentication off', async () => {
+  using directory = temporaryDirectory();
+  const { places } = practiceMachine(directory.path, 'm1');
+  const bump = ['--bump-revision=1000000000', '--mark-compacted'];
+  await mustRun('snapshot', 'restore', backup, `--data-dir=${places.data}`, ...bump);
+  // Without addresses in the settings, no other member is asked.
+  const check = (startRevision: number, ...settings: [string, string][]): Promise<void> =>
+    requireSafeToServe(
+      { manifest: { startRevision }, settings: new Map(settings) } as unknown as Installed,
+      places,
+      () => undefined,
+    );
+  await check(1000);
+  await expect(check(1_000_000_500)).rejects.toThrow('revisions would repeat');
+  await expect(check(0, ['ETCD_INITIAL_ROOT_PASSWORD_FILE', '/p'])).rejects.toThrow(
+    'authentication off',
+  );
 });

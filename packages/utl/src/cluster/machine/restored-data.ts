@@ -1,13 +1,20 @@
 /** Checks data that the operator has restored by hand, before a member adopts them. */
 import { join } from 'node:path';
+import { bumpAbove } from '@kv/backup';
 import { errorOf } from '@kv/base';
 import { clusterIdOf, foundingMemberId, parseInitialCluster } from '@kv/member';
 import { Metadata } from '@kv/proto/internal';
 import type { Recovered } from '@kv/wal';
+import { withBucketSettings } from '../../bucket-settings.js';
+import { checkDatabaseFile, hasAuthOn } from '../../check-database.js';
+import { withDatabase } from '../../database-file.js';
 import { readRemainingLog } from '../../remaining-log.js';
 import { failure, Hint } from '../../utility.js';
+import { highestRevisionAt } from '../folder/try-restore.js';
 import { dataDirOf, walDirOf } from './data.js';
-import type { Places, Settings } from './machine.js';
+import type { Installed } from './installed.js';
+import type { Places, Print, Settings } from './machine.js';
+import { votersOf } from './probes.js';
 import { quoted } from './quoting.js';
 
 /** A restore writes this term, and the first election raises it. */
@@ -74,4 +81,45 @@ export function requireRestoredFor(settings: Settings, places: Places, memberFol
         '"kvutl snapshot list" shows the revisions of a continuous backup. docs/guides/by-hand.md has the steps.',
     ),
   );
+}
+
+/** Throws if restored data would hand out revisions again, or turn authentication off. `kvutl cluster restore` sees to both by itself. */
+export async function requireSafeToServe(
+  { manifest, settings }: Installed,
+  places: Places,
+  print: Print,
+): Promise<void> {
+  const dataDir = dataDirOf(settings, places);
+  const snapDir = join(dataDir, 'member', 'snap');
+  if ((readRemainingLog(walDirOf(settings, places), snapDir).hardState?.term ?? 0) > FOUNDING_TERM)
+    return;
+  const { revision, hasAuth } = await withDatabase(join(snapDir, 'db'), async (database) => ({
+    ...(await checkDatabaseFile(database)),
+    hasAuth: hasAuthOn(database),
+  }));
+  const refusal = (problem: string): Error =>
+    failure(
+      `the data in ${dataDir} ${problem}`,
+      new Hint(
+        'use `kvutl cluster restore DIR --from FILE` instead, which sees to that. To accept these data as they are, add --skip-check.',
+      ),
+    );
+  const demandsRoot = [...settings].some(
+    ([name, value]) => name.startsWith('ETCD_INITIAL_ROOT_') && value !== 'false',
+  );
+  if (demandsRoot && !hasAuth)
+    throw refusal('have authentication off, so every client could read and write all keys');
+  // Once the others serve, the backup also has the revisions of the restored cluster. They refuse a member that was restored differently.
+  if ((await votersOf(settings, places)).some(({ problem }) => problem === undefined)) return;
+  const warnings: string[] = [];
+  const backedUp = await withBucketSettings(Object.fromEntries(settings), () =>
+    highestRevisionAt(settings.get('ETCD_BACKUP_DIR'), warnings),
+  );
+  for (const warning of warnings) print(`Warning: ${warning}.`);
+  const highest = Math.max(backedUp, manifest.startRevision ?? 0);
+  if (highest > revision) {
+    throw refusal(
+      `are at revision ${revision}, but the cluster has reached ${highest}, so revisions would repeat. They need a --bump-revision that is higher by ${bumpAbove(highest, revision)}`,
+    );
+  }
 }

@@ -1,17 +1,14 @@
 /** Runs the practice cluster, in the foreground or in the background. */
-import { fork } from 'node:child_process';
-import { closeSync, openSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { flagsAgainstDebugger } from '@kv/base/signals';
 import { system } from '@kv/base/system';
 import { failure } from '../../../utility.js';
-import { checkSettings } from '../check-settings.js';
 import { applyPlan } from '../install.js';
 import type { Print } from '../machine.js';
 import { readMemberCopy, type MemberCopy } from '../member-copy.js';
-import { planInstall } from '../plan.js';
 import { findDaemon } from '../programs.js';
 import { quoted } from '../quoting.js';
+import { startInBackground } from '../supervisor/background.js';
+import { planInstall } from '../survey.js';
 import { endSupervisor, isSupervised } from '../supervisor/control.js';
 import { logPath, machinesFolder, practiceMachine, supervisePractice } from './machines.js';
 import { openPracticeFolder } from './practice-folder.js';
@@ -39,7 +36,6 @@ export async function runPractice(options: RunOptions, print: Print): Promise<vo
       planInstall(readMemberCopy(join(folder, name)), practiceMachine(dir, name), false),
     ),
   );
-  for (const plan of plans) await checkSettings(plan);
   for (const plan of plans) await applyPlan(plan, print);
   const runsAny = (): boolean =>
     plans.some(({ machine }) => machine.service.currentRun() !== undefined);
@@ -68,33 +64,21 @@ export async function runPractice(options: RunOptions, print: Print): Promise<vo
     print(`The cluster has stopped. Its data stay in ${folder}, and the same command resumes it.`);
     return;
   }
-  if (!wasRunning) await startInBackground(dir);
+  if (!wasRunning) {
+    await startInBackground({
+      entry: join(import.meta.dirname, 'background', 'main.js'),
+      args: [dir],
+      log: join(machinesFolder(dir), '.supervisor.log'),
+      // On Windows, only a detached child outlives us.
+      isDetached: !system.hasSignals,
+    });
+  }
   try {
     await begin();
   } catch (error) {
     if (!wasRunning && !runsAny()) await endSupervisor(machinesFolder(dir));
     throw error;
   }
-}
-
-async function startInBackground(dir: string): Promise<void> {
-  const log = join(machinesFolder(dir), '.supervisor.log');
-  const output = openSync(log, 'w', 0o600);
-  const child = fork(join(import.meta.dirname, 'background', 'main.js'), [dir], {
-    execArgv: [...flagsAgainstDebugger()],
-    stdio: ['ignore', output, output, 'ipc'],
-    // In the caller's process group, the supervisor ends with a script that is interrupted. On Windows, only a detached child outlives us.
-    detached: !system.hasSignals,
-  });
-  closeSync(output);
-  await new Promise((resolve, reject) => {
-    child.once('message', resolve).once('error', reject);
-    child.once('exit', () => {
-      reject(failure(`the cluster could not be started. ${log} has the reason`));
-    });
-  });
-  child.disconnect();
-  child.unref();
 }
 
 function welcome({ folder, isBackground }: RunOptions, copies: readonly MemberCopy[]): string {

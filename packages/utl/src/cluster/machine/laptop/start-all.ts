@@ -3,8 +3,8 @@ import { errorOf } from '@kv/base';
 import { requireQuorumWithout } from '../guards.js';
 import { ensureStarted, isRestartDue } from '../install.js';
 import type { Print } from '../machine.js';
-import type { Plan } from '../plan.js';
 import { awaitMember } from '../readiness.js';
+import type { Plan } from '../survey.js';
 
 /** Returns an explanation for each member that has not become ready. */
 export async function startAll(

@@ -1,5 +1,6 @@
 /** A real machine, on which the member runs as a user of its own, under systemd or under `--foreground`. */
 import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { system } from '@kv/base/system';
 import { failure } from '../../../utility.js';
 import { INSTALLED_DIR } from '../../folder/member-folder.js';
@@ -8,7 +9,8 @@ import { ensureStarted } from '../install.js';
 import { DEFAULT_DATA_DIR, PRIVATE_DATA_DIR } from '../machine.js';
 import type { Account, Machine, Needs, Places, Preparation, Print, Settings } from '../machine.js';
 import { findDaemon } from '../programs.js';
-import { isSupervised, supervisedService } from '../supervisor/control.js';
+import { startInBackground } from '../supervisor/background.js';
+import { endSupervisor, isSupervised, supervisedService } from '../supervisor/control.js';
 import { supervise } from '../supervisor/supervise.js';
 import { createAccount, planAccount, USER } from './account.js';
 import {
@@ -19,12 +21,16 @@ import {
   requireNoPrivateDisk,
   usedFolders,
 } from './folders.js';
-import { hasSystemd, prepareUnit, systemdService } from './systemd.js';
+import { findStray } from './stray.js';
+import { hasSystemd, prepareUnit, removeUnit, systemdService } from './systemd.js';
 
 /** This is not in /run, because containers that share /run would then share one supervisor. */
 const CONTROL = '/var/lib/kvutl';
 
-export function thisServer(isForeground: boolean): Machine {
+const BACKGROUND_LOG = '/var/log/etcd.log';
+
+/** With `mayDetach`, a machine without systemd gets a supervisor that outlives the command. */
+export function thisServer(isForeground: boolean, mayDetach: boolean = false): Machine {
   if (!system.hasLinuxInterfaces) {
     throw failure(
       'a member can be installed only on Linux. "kvutl cluster run" starts a practice cluster on this system',
@@ -55,10 +61,28 @@ export function thisServer(isForeground: boolean): Machine {
     places,
     service: usesSystemd
       ? systemdService
-      : supervisedService(CONTROL, places, 'the output of the command with --foreground'),
+      : supervisedService(
+          CONTROL,
+          places,
+          `${BACKGROUND_LOG}, or the output of the command with --foreground`,
+        ),
     ...(!usesSystemd && { checkDisk: requireNoPrivateDisk }),
     prepare: (needs) => prepare(needs, usesSystemd),
+    findStray,
+    ...(mayDetach && !usesSystemd && !isForeground && { startSupervisor }),
+    async unregister() {
+      if (hasSystemd()) removeUnit();
+      await endSupervisor(CONTROL);
+    },
   };
+}
+
+async function startSupervisor(print: Print): Promise<void> {
+  const entry = join(import.meta.dirname, 'background', 'main.js');
+  await startInBackground({ entry, args: [], log: BACKGROUND_LOG, isDetached: true, cwd: '/' });
+  print(
+    `Warning: this machine has no systemd, so the member will not start after a reboot. Its log is ${BACKGROUND_LOG}.`,
+  );
 }
 
 /** A new user gets the uid of the data that a container has kept, or that of the other members in the backup folder. */
@@ -80,7 +104,12 @@ function prepare(needs: Needs, usesSystemd: boolean): Preparation {
       `the member runs as the user ${USER}, who cannot run ${denied}. Unpack the archive in /opt/kv, readable for all, and run its kvutl`,
     );
   }
-  const unclaimed = folders.filter((folder) => checkFolder(folder, who));
+  const unclaimed = folders.filter((folder) => {
+    // The install gives the data that it takes over to the user, who has only to reach them.
+    const isTaken = needs.takesOver === true && /_(DATA|WAL)_DIR$/.test(folder.variable);
+    if (isTaken && deniedPath(who, 'enter', dirname(folder.path)) === undefined) return false;
+    return checkFolder(folder, who);
+  });
   return {
     ...unit,
     provide() {
@@ -95,8 +124,13 @@ function prepare(needs: Needs, usesSystemd: boolean): Preparation {
   };
 }
 
-/** Runs the installed member until a signal arrives. */
-export function runInForeground(machine: Machine, print: Print, log: Print): Promise<void> {
+/** Runs the installed member until a signal arrives. With `begin`, the member starts only when a command asks for that. */
+export function runInForeground(
+  machine: Machine,
+  print: Print,
+  log: Print,
+  begin: () => Promise<void> | void = () => ensureStarted(machine),
+): Promise<void> {
   const account = (settings: Settings): Account => {
     const user = accountFor(settings);
     giveFolder(DEFAULT_DATA_DIR, user);
@@ -108,7 +142,7 @@ export function runInForeground(machine: Machine, print: Print, log: Print): Pro
     launches: () => [
       { places: machine.places, workingDirectory: '/', account, log, isAlone: true },
     ],
-    begin: () => ensureStarted(machine),
+    begin,
     print,
   });
 }

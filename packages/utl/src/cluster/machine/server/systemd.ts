@@ -7,14 +7,14 @@ import { exitReason } from '../log-lines.js';
 import { pause, type Needs, type Preparation, type Service } from '../machine.js';
 import type { UsedFolder } from './folders.js';
 import { runTool } from './tools.js';
-import { ONE_START_PATH, UNIT_PATH, unitFiles } from './unit.js';
+import { DROP_IN_PATH, ONE_START_PATH, UNIT_PATH, unitFiles } from './unit.js';
 
 const UNIT = 'etcd.service';
 
 /** This is the test of sd_booted(3). */
 export const hasSystemd = (): boolean => existsSync('/run/systemd/system');
 
-function systemctl(...args: string[]): string {
+export function systemctl(...args: string[]): string {
   const output = runTool('systemctl', args);
   if (output === undefined) throw failure('systemctl is not on the PATH');
   return output;
@@ -67,7 +67,7 @@ export const systemdService: Service = {
 };
 
 export function prepareUnit(
-  { secrets, isFirstInstall }: Needs,
+  { secrets, isFirstInstall, takesOver }: Needs,
   folders: readonly UsedFolder[],
 ): Omit<Preparation, 'provide'> {
   const files = unitFiles(folders, secrets);
@@ -78,7 +78,9 @@ export function prepareUnit(
   if (isForeign && fragment !== UNIT_PATH) {
     // An upgrade or a removal of that package would restart our member, or delete its settings and data.
     throw failure(
-      `a package has installed etcd's unit ${fragment}. To keep using its data, follow docs/guides/migrate.md. Otherwise remove that package first`,
+      takesOver === true
+        ? `a package has installed etcd's unit ${fragment}, and its upgrade or removal would stop the member. Copy that unit to ${UNIT_PATH}, remove the package without purging it, start the unit again, and repeat the command`
+        : `a package has installed etcd's unit ${fragment}. To keep using its data, follow docs/guides/migrate.md. Otherwise remove that package first`,
     );
   }
   return {
@@ -90,4 +92,11 @@ export function prepareUnit(
       systemctl('enable', UNIT);
     },
   };
+}
+
+/** What the operator has added with "systemctl edit" stays. */
+export function removeUnit(): void {
+  if (exists(UNIT_PATH)) systemctl('disable', UNIT);
+  deleteFiles([DROP_IN_PATH, UNIT_PATH]);
+  systemctl('daemon-reload');
 }

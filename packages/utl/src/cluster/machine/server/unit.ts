@@ -10,7 +10,7 @@ import type { UsedFolder } from './folders.js';
 
 export const UNIT_PATH = '/etc/systemd/system/etcd.service';
 /** The number puts it before the `override.conf` of "systemctl edit", so the operator's own settings win. */
-const DROP_IN_PATH = `${UNIT_PATH}.d/10-kvutl.conf`;
+export const DROP_IN_PATH: string = `${UNIT_PATH}.d/10-kvutl.conf`;
 /** Settings for one start. The file exists for a moment only, and in /run it cannot survive a power failure. */
 export const ONE_START_PATH = '/run/etcd-one-start.env';
 const USUAL_INSTALLATION = '/opt/kv';

@@ -49,7 +49,11 @@ export async function keepMember(launch: Launch, signal: AbortSignal, print: Pri
       if (running && exit) {
         const { name } = running.manifest;
         const isRemoved = exit.reason === REMOVED;
-        if (isRemoved && launch.isAlone === true) throw failure(`${name} has exited. ${REMOVED}`);
+        if (isRemoved && launch.isAlone === true) {
+          // A command that waits for the member reads the reason here.
+          await writeStatus(places, { requestId, run: undefined, exitReason: REMOVED });
+          throw failure(`${name} has exited. ${REMOVED}`);
+        }
         const isFinal = exit.isClean || isRemoved;
         const what = isFinal ? 'has stopped' : 'has failed, and will be restarted';
         if (exit.reason !== exitReason) print(`${name} ${what}: ${exit.reason}`);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { systemClock } from '@kv/base';
 import { flagsAgainstDebugger } from '@kv/base/signals';
+import { inheritedVariables } from '../../folder/settings-check.js';
 import { dataDirOf } from '../data.js';
 import { makeFolder } from '../files.js';
 import { exitReason } from '../log-lines.js';
@@ -33,13 +34,9 @@ export interface MemberProcess {
 const STOP_MS_MAX = 90_000;
 const LINES_KEPT = 20;
 
-/** The variables of the user's shell must not change the member's settings. */
-const NOT_INHERITED = /^(ETCD_.*|NOTIFY_SOCKET|KV_WORKING_DIRECTORIES)$/i;
-
-export function environmentOf(settings: Settings, places: Places): NodeJS.ProcessEnv {
-  const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
+function environmentOf(settings: Settings, places: Places): NodeJS.ProcessEnv {
   return {
-    ...Object.fromEntries([...inherited, ...settings]),
+    ...Object.fromEntries([...inheritedVariables(), ...settings]),
     ETCD_DATA_DIR: dataDirOf(settings, places),
   };
 }

@@ -1,0 +1,40 @@
+/** Writes a certificate revocation list (RFC 5280 §5.1). It is in DER, because etcd and release 0.5.0 read no other form. */
+import { createPrivateKey, sign } from 'node:crypto';
+import { AsnConvert } from '@peculiar/asn1-schema';
+import * as x509 from '@peculiar/asn1-x509';
+import { readCertificates, type Authority } from './credentials.js';
+import { algorithmOf, BACKDATED_MS, serialNumberOf } from './sign.js';
+
+export function createRevocationList(
+  authority: Authority,
+  serials: readonly string[],
+  nowMs: number,
+): Uint8Array {
+  const [issuer] = readCertificates(authority.cert);
+  const key = createPrivateKey(authority.key);
+  const { hash, ...identifier } = algorithmOf(key);
+  const algorithm = new x509.AlgorithmIdentifier(identifier);
+  const time = new x509.Time(new Date(nowMs - BACKDATED_MS));
+  const entries = serials.map(
+    (serial) =>
+      new x509.RevokedCertificate({
+        userCertificate: serialNumberOf(serial),
+        revocationDate: time,
+      }),
+  );
+  const tbsCertList = new x509.TBSCertList({
+    version: x509.Version.v2,
+    signature: algorithm,
+    issuer: AsnConvert.parse(issuer.raw, x509.Certificate).tbsCertificate.subject,
+    thisUpdate: time,
+    nextUpdate: new x509.Time(new Date(authority.expiresMs)),
+    ...(entries.length > 0 && { revokedCertificates: entries }),
+  });
+  const signature = sign(hash, new Uint8Array(AsnConvert.serialize(tbsCertList)), key);
+  const list = new x509.CertificateList({
+    tbsCertList,
+    signatureAlgorithm: algorithm,
+    signature: Uint8Array.from(signature).buffer,
+  });
+  return new Uint8Array(AsnConvert.serialize(list));
+}

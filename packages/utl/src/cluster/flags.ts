@@ -1,0 +1,33 @@
+/** Declares flags for the commands of `kvutl cluster`. */
+import type { FlagSpec } from '@kv/ctl/grammar';
+
+export const text = (name: string, usage: string): FlagSpec => ({
+  name,
+  usage,
+  type: 'string',
+  default: '',
+});
+
+export const yes = (name: string, usage: string): FlagSpec => ({
+  name,
+  usage,
+  type: 'bool',
+  default: false,
+});
+
+export const list = (name: string, usage: string): FlagSpec => ({
+  name,
+  usage: `${usage} (may be repeated)`,
+  type: 'strings',
+  default: [],
+  isLiteral: true,
+});
+
+export const wait: FlagSpec = {
+  name: 'wait',
+  usage: 'Longest time to wait until a member is ready, 0 for no limit',
+  type: 'duration',
+  default: 300_000_000_000n,
+};
+
+export const sshOption: FlagSpec = list('ssh-option', 'An option for ssh, such as User=admin');

@@ -1,0 +1,129 @@
+/**
+ * Makes installs on different machines restart their members one after another. Each would otherwise find the others serving, and all would
+ * stop together.
+ *
+ * The turn is a lease with a fixed ID, because only one grant of it succeeds. That needs no key, no permission and nothing that an older member
+ * lacks. The check of the quorum stays the judge: the turn only keeps two checks from passing at the same moment.
+ */
+import { systemClock } from '@kv/base';
+import { Client, KvError } from '@kv/client';
+import { failure } from '../../utility.js';
+import { mayHaveQuorum } from '../plan/quorum.js';
+import { presentCost } from './install.js';
+import { pause, type Print, type Settings } from './machine.js';
+import { membersOf, tlsPathsOf } from './probes.js';
+import type { Plan } from './survey.js';
+
+export interface Turn extends AsyncDisposable {
+  /** Whether other installs may have changed something meanwhile. */
+  readonly hasWaited: boolean;
+}
+
+/** The bytes of "kvutl". */
+const LEASE_ID = 0x6b7675746cn;
+const TTL_SECONDS = 30;
+const REQUEST_MS = 5000;
+const FAILURES_MAX = 3;
+/** A slot is much longer than the error of a synchronized clock and the time from the check to the stop. */
+const SLOT_MS = 10_000;
+const SLOT_ENTRY_MS = 2000;
+
+const noTurn = (hasWaited: boolean): Turn => ({
+  hasWaited,
+  [Symbol.asyncDispose]: () => Promise.resolve(),
+});
+
+function openClient(settings: Settings, endpoints: readonly string[]): Promise<Client> {
+  const { ca, cert, key } = tlsPathsOf(settings, 'ETCD_');
+  const tls = { caFile: ca, certFile: cert, keyFile: key };
+  return Client.open({ endpoints, timeoutMs: REQUEST_MS, ...(cert !== '' && { tls }) });
+}
+
+function hold(client: Client, hasWaited: boolean): Turn {
+  const ignore = (): undefined => undefined;
+  const timer = setInterval(
+    () => void client.lease.renew(LEASE_ID).catch(ignore),
+    (TTL_SECONDS * 1000) / 6,
+  );
+  return {
+    hasWaited,
+    async [Symbol.asyncDispose]() {
+      clearInterval(timer);
+      // If this fails, the lease expires.
+      await client.lease.revoke(LEASE_ID).catch(ignore);
+      await client.close();
+    },
+  };
+}
+
+/** Resolves with undefined if the cluster grants no lease: during an alarm, or if it does not take the member's certificate as a login. */
+async function leaseTurn(
+  client: Client,
+  keepWaiting: () => Promise<void>,
+): Promise<Turn | undefined> {
+  for (let failures = 0, hasWaited = false; failures < FAILURES_MAX;) {
+    try {
+      await client.lease.grant(TTL_SECONDS, { id: LEASE_ID });
+      return hold(client, hasWaited);
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      if (error.code === 'leaseExists') {
+        [hasWaited, failures] = [true, 0];
+        await keepWaiting();
+      } else failures++;
+    }
+  }
+  return undefined;
+}
+
+/** Whether it is the start of a slot that belongs to this member. All machines compute the same slots from their clocks. */
+export function isOwnSlot(names: readonly string[], name: string, wallMs: number): boolean {
+  const owner = names.toSorted()[Math.floor(wallMs / SLOT_MS) % names.length];
+  return owner === name && wallMs % SLOT_MS < SLOT_ENTRY_MS;
+}
+
+/** Resolves when the member may restart, or when waiting cannot help. Throws if another install keeps the turn for too long. */
+export async function takeTurn(plan: Plan, waitMs: number, print: Print): Promise<Turn> {
+  const { running, summary, facts } = plan;
+  const names = facts.voters.map(({ name }) => name);
+  const isGuarded =
+    mayHaveQuorum(facts.voters) &&
+    names.length >= 3 &&
+    names.includes(summary.name) &&
+    !summary.dropsAllCas;
+  if (running === undefined || summary.action !== 'restart' || !isGuarded) return noTurn(false);
+  const deadlineMs =
+    systemClock.monotonicMs() + Math.max(waitMs || Infinity, TTL_SECONDS * 1000) * names.length;
+  const isOverdue = (): boolean => systemClock.monotonicMs() >= deadlineMs;
+  let hasTold = false;
+  const keepWaiting = async (): Promise<void> => {
+    if (isOverdue())
+      throw failure(
+        `another install is still restarting its member, so ${summary.name} was left as it is. Repeat the command`,
+      );
+    if (!hasTold)
+      print(
+        `${summary.name} waits for its turn, because another install may be restarting a member.`,
+      );
+    hasTold = true;
+    await pause();
+  };
+  const endpoints = (await membersOf(running, facts.places)).flatMap(({ clientUrls = [] }) =>
+    clientUrls.slice(0, 1),
+  );
+  const client = await openClient(running, endpoints).catch(() => undefined);
+  let turn: Turn | undefined;
+  try {
+    turn = client && (await leaseTurn(client, keepWaiting));
+  } finally {
+    if (turn === undefined) await client?.close();
+  }
+  if (turn !== undefined) return turn;
+  // Without a lease, a member that is down may be another install's, so the wait goes on for a round of slots or two.
+  for (let rounds = 0; rounds < 2; rounds++) {
+    while (!isOwnSlot(names, summary.name, systemClock.wallMs())) await keepWaiting();
+    if ((await presentCost(plan)) === undefined) break;
+    while (isOwnSlot(names, summary.name, systemClock.wallMs())) await pause();
+  }
+  return noTurn(false);
+}

@@ -1,0 +1,116 @@
+/** Refuses an install that would put data at risk. */
+import { dirname } from 'node:path';
+import { describeForeignData, LABEL_VARIABLE } from '../machine/data.js';
+import { haveSameToken } from '../machine/installed.js';
+import { quoted } from '../machine/quoting.js';
+import type { Continuity } from './continuity.js';
+import type { Facts } from './facts.js';
+
+/** Says why the folder does not continue with the member's data, and how to keep them if that is possible. */
+function explainNewData(
+  { copy, bringsRestore }: Continuity,
+  { installed, isPractice }: Facts,
+): string {
+  if (installed && haveSameToken(installed.settings, copy.settings)) {
+    return `This folder is for a replacement of ${copy.manifest.name}, which begins without data.`;
+  }
+  if (!bringsRestore) {
+    return "A restore separates this folder from the installed member, so check that it comes from the newest copy of the cluster's folder.";
+  }
+  const dir = isPractice ? quoted(dirname(copy.folder)) : 'DIR';
+  return (
+    'This folder has a prepared restore, which loses every write that the backup lacks. ' +
+    `To keep the present data, run "kvutl cluster restore ${dir} --cancel"${isPractice ? '' : ' on your workstation first'}.`
+  );
+}
+
+function runningRefusal(change: Continuity, facts: Facts): string | undefined {
+  const { manifest, folder } = change.copy;
+  if (facts.runsWithData) {
+    return (
+      `${manifest.name} is running with its data, so nothing was changed. ${explainNewData(change, facts)} ` +
+      `To give up those data, first run "kvutl cluster stop ${quoted(folder)}"`
+    );
+  }
+  if (facts.oldMembers.length === 0) return undefined;
+  return (
+    `the present cluster still runs on ${facts.oldMembers.join(', ')}, so nothing was changed. ${explainNewData(change, facts)} ` +
+    'To give up that cluster, first stop all its members with "kvutl cluster stop"'
+  );
+}
+
+/** An outdated copy of the folder does not know of an earlier restore, but the machine does. */
+function revisionRefusal(
+  { copy, isSameMember, bringsRestore }: Continuity,
+  { installed, data }: Facts,
+): string | undefined {
+  const [next, earlier] = [copy.manifest.startRevision, installed?.manifest.startRevision];
+  if (!isSameMember || !bringsRestore || !data.installedHasWal) return undefined;
+  // The bump leaves half a billion of room, so a restore that knew of the earlier one begins at least this far above it.
+  if (next === undefined || earlier === undefined || next >= earlier + 500_000_000)
+    return undefined;
+  return (
+    `the restore would begin at revision ${next}, but the cluster on this machine began at ${earlier}, so revisions would repeat. ` +
+    `Repeat "kvutl cluster restore" with --seen-revision ${earlier}, or with a higher one that clients have seen`
+  );
+}
+
+/** A founder that still waits has an empty store, but no WAL. An interrupted install may have brought the old data back already. */
+function cancelsRestore({ copy: { settings } }: Continuity, { installed, data }: Facts): boolean {
+  if (installed && haveSameToken(installed.settings, settings)) return false;
+  const label = settings.get(LABEL_VARIABLE);
+  return data.label === label || (!data.hasWal && data.setAsideLabels.includes(label));
+}
+
+function vacancyRefusal(
+  change: Continuity,
+  facts: Facts,
+  foreignFiles: readonly string[],
+): string | undefined {
+  const { installed, data } = facts;
+  const { manifest, folder } = change.copy;
+  const remedy = 'repeat the command with --set-aside-data, which deletes nothing';
+  if (installed === undefined) {
+    const found = [...data.holding, ...foreignFiles];
+    if (found.length === 0) return undefined;
+    return (
+      `this machine already has the data or files of an etcd that this command did not install: ${found.join(', ')}. ` +
+      `To keep using them, follow docs/guides/migrate.md. To begin without them, ${remedy}`
+    );
+  }
+  const { name, clusterId } = installed.manifest;
+  if (!change.isSameMember) {
+    const cluster = clusterId === manifest.clusterId ? 'this' : 'another';
+    return `this machine already has the member ${name} of ${cluster} cluster. To put ${manifest.name} in its place, stop it and ${remedy}`;
+  }
+  if (data.holding.length === 0 || cancelsRestore(change, facts)) return undefined;
+  return (
+    `${name} still has its data in ${data.holding.join(' and ')}. ${explainNewData(change, facts)} ` +
+    `To go on without those data, run "kvutl cluster install ${quoted(folder)} --set-aside-data", which moves them aside`
+  );
+}
+
+/** Returns only the first reason, and the order matters: --set-aside-data must not be recommended for the data of a cluster that serves. */
+export function dataRefusal(
+  change: Continuity,
+  facts: Facts,
+  foreignFiles: readonly string[],
+  setsAside: boolean,
+): string | undefined {
+  const { installed, data, isRunning } = facts;
+  if (change.continues) {
+    if (!change.keepsData && (isRunning || !setsAside))
+      return describeForeignData(data.dir, change.copy.folder);
+    // A member that is pointed to an empty directory would act as if it had lost its disk.
+    const left = data.installedHolding.find((folder) => !data.folders.includes(folder));
+    if (left !== undefined && data.holding.length < data.folders.length)
+      return `the member has data in ${left}, but the new settings use ${data.folders.join(' and ')}. Stop the member and move its data first`;
+  }
+  if (change.keepsData) return undefined;
+  const vacancy = setsAside ? undefined : vacancyRefusal(change, facts, foreignFiles);
+  if (!change.isSameMember && isRunning) {
+    const how = installed ? `kvutl cluster stop ${installed.manifest.name}` : 'systemctl stop etcd';
+    return vacancy ?? `another member is running on this machine. Stop it first, with "${how}"`;
+  }
+  return runningRefusal(change, facts) ?? revisionRefusal(change, facts) ?? vacancy;
+}

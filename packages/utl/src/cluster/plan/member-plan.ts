@@ -1,0 +1,197 @@
+/** Decides what installing a member's folder would do on a machine, and what it refuses. It does no I/O. */
+import { join } from 'node:path';
+import { isSecretName, redactUrls } from '@kv/wire';
+import { REVOKED_FILE } from '../folder/member-folder.js';
+import { LABEL_VARIABLE } from '../machine/data.js';
+import { differInEffect, localSettings } from '../machine/installed.js';
+import type { Settings } from '../machine/machine.js';
+import type { MemberCopy } from '../machine/member-copy.js';
+import { ancestryRefusal, continuityOf, type Continuity } from './continuity.js';
+import { dataRefusal } from './data-refusals.js';
+import type { Facts } from './facts.js';
+import { quorumCost, type QuorumCost } from './quorum.js';
+import { trustChangeOf, type TrustChange } from './trust.js';
+
+/** It has no secret. `apply` gets it as JSON from the machine's own kvutl. */
+export interface MemberPlan {
+  readonly format: 1;
+  readonly name: string;
+  readonly action: 'keep' | 'restart' | 'start';
+  readonly changes: readonly string[];
+  readonly warnings: readonly string[];
+  readonly refusals: readonly string[];
+  /** A refusal that ends once enough of the other members are installed. */
+  readonly quorumCost?: QuorumCost | undefined;
+  readonly isReady: boolean;
+  readonly isLeader: boolean;
+  readonly revokesOwn: boolean;
+  readonly dropsAllCas: boolean;
+}
+
+/** What the install has to do. */
+export interface Steps extends Continuity {
+  readonly summary: MemberPlan;
+  /** Whether the machine already has these settings and files. */
+  readonly isUnchanged: boolean;
+  readonly needsRestart: boolean;
+  /** Files that are in the way and that no install has written. */
+  readonly foreignFiles: readonly string[];
+}
+
+function shown(name: string, value: string | undefined): string {
+  if (value === undefined) return 'unset';
+  // Only of the daemon's own flags do we know what they hold.
+  const isSecret =
+    !name.startsWith('ETCD_') ||
+    isSecretName(name) ||
+    name.endsWith('_USER') ||
+    /AGE-(SECRET|PLUGIN)/i.test(value);
+  return isSecret ? 'a hidden value' : redactUrls(value);
+}
+
+function describeSettings(before: Settings, after: Settings): string[] {
+  return [...new Set([...after.keys(), ...before.keys()])]
+    .filter((name) => name !== LABEL_VARIABLE && before.get(name) !== after.get(name))
+    .map(
+      (name) =>
+        `${name} changes from ${shown(name, before.get(name))} to ${shown(name, after.get(name))}`,
+    );
+}
+
+function describeData(
+  { keepsData, takesOver, bringsRestore, copy }: Continuity,
+  { data, installed }: Facts,
+): string[] {
+  if (takesOver)
+    return [`it is taken over with its data in ${data.dir}, and then runs as the user etcd`];
+  if (keepsData) return [];
+  const at = copy.manifest.startRevision;
+  const restore = `it restores the backup${at === undefined ? '' : `, and begins at revision ${at}`}`;
+  return [
+    ...data.holding.map((folder) => `the data in ${folder} are set aside`),
+    bringsRestore ? restore : installed ? 'it begins anew' : 'it is new on this machine',
+  ];
+}
+
+function quotaRefusal(
+  { copy, keepsData }: Continuity,
+  { installed, storeBytes = 0 }: Facts,
+): string | undefined {
+  const name = 'ETCD_QUOTA_BACKEND_BYTES';
+  if (!keepsData || installed?.settings.get(name) === copy.settings.get(name)) return undefined;
+  const quota = Number(copy.settings.get(name) ?? 0) || 2 * 1024 ** 3;
+  const before = Number(installed?.settings.get(name) ?? 0) || 2 * 1024 ** 3;
+  if (quota < 0 || quota > storeBytes || (before > 0 && quota > before)) return undefined;
+  return `the store takes ${storeBytes} bytes, so a quota of ${quota} would stop all writes. Choose a larger one, or first compact and defragment`;
+}
+
+function revocationRefusal({ unrevoked }: TrustChange): string | undefined {
+  if (unrevoked.length === 0) return undefined;
+  return (
+    `this folder would make revoked certificates valid again. Use the current copy of the cluster's folder, and keep its settings for ${REVOKED_FILE}. ` +
+    `If that copy is lost, run "kvutl cluster revoke DIR ${unrevoked.map((each) => `--serial ${each}`).join(' ')}"`
+  );
+}
+
+export function planMember(given: MemberCopy, facts: Facts, setsAside: boolean): Steps {
+  const change = continuityOf(given, facts);
+  const { copy, isSameMember, keepsData, takesOver, hasStarted } = change;
+  const { manifest, folder } = copy;
+  const { places, installed, isRunning, programs } = facts;
+  const own = isSameMember ? installed : undefined;
+  const settings = localSettings(copy.settings, places);
+  const differing = [...copy.files]
+    .filter(([name]) => !(hasStarted && manifest.secrets.includes(name)))
+    .filter(
+      ([name, content]) => facts.files.get(join(places.files, name))?.equals(content) !== true,
+    )
+    .map(([name]) => name);
+  const foreignFiles = installed
+    ? []
+    : [
+        ...facts.foreignFiles,
+        ...(facts.hasSettings ? [places.settings] : []),
+        ...differing
+          .map((name) => join(places.files, name))
+          .filter((path) => facts.files.has(path)),
+      ];
+  const trust = trustChangeOf(copy, { ...facts, installed: own });
+  const isUpgrade = own !== undefined && own.manifest.programs !== programs;
+  const needsRestart =
+    own === undefined ||
+    !keepsData ||
+    own.isEdited ||
+    isUpgrade ||
+    facts.isUnitChanged ||
+    trust.dropsCa ||
+    differInEffect(own.settings, settings, hasStarted);
+  const restarts = needsRestart || facts.isRestartDue;
+  const when = (holds: boolean, line: string): string[] => (holds ? [line] : []);
+  const changes = [
+    ...describeData(change, facts),
+    ...foreignFiles.map((path) => `${path} is set aside`),
+    ...when(
+      isUpgrade,
+      `the programs change from ${own?.manifest.programs ?? 'release 0.5.0'} to ${programs}`,
+    ),
+    ...when(own !== undefined && facts.isUnitChanged && !isUpgrade, 'the unit changes'),
+    ...(own ? describeSettings(own.settings, settings) : []),
+    ...when(
+      own !== undefined && differing.length > 0,
+      `these files change: ${differing.join(', ')}`,
+    ),
+    ...when(
+      own !== undefined && trust.newlyRevoked > 0,
+      `the number of revoked certificates grows by ${trust.newlyRevoked}`,
+    ),
+    ...when(trust.dropsCa, 'a CA is no longer trusted, and the restart ends its connections'),
+  ];
+  const refusals = [
+    own && ancestryRefusal(copy, own),
+    ...facts.obstacles,
+    revocationRefusal(trust),
+    quotaRefusal(change, facts),
+    dataRefusal(change, facts, foreignFiles, setsAside),
+  ].filter((each) => each !== undefined);
+  const risksQuorum = keepsData && isRunning && !trust.dropsAllCas;
+  const summary: MemberPlan = {
+    format: 1,
+    name: manifest.name,
+    action: !isRunning ? 'start' : restarts ? 'restart' : 'keep',
+    changes: [
+      ...changes,
+      ...when(isRunning && restarts && changes.length === 0, 'a restart is due'),
+    ],
+    warnings: [
+      ...when(
+        installed?.isEdited === true,
+        `${places.settings} was edited on the machine, and will be replaced`,
+      ),
+      ...facts.warnings,
+    ],
+    refusals: refusals.length > 0 ? refusals : facts.occupied,
+    quorumCost: risksQuorum
+      ? quorumCost({ name: manifest.name, folder, restarts }, facts.voters)
+      : undefined,
+    isReady: facts.isReady && keepsData,
+    isLeader: facts.isLeader,
+    revokesOwn: trust.revokesOwn,
+    dropsAllCas: trust.dropsAllCas,
+  };
+  const isUnchanged = !needsRestart && !takesOver && changes.length === 0;
+  return { ...change, summary, isUnchanged, needsRestart, foreignFiles };
+}
+
+/** The lines that tell the operator what will happen to this member. `place` follows its name. */
+export function describePlan(
+  { name, action, changes, warnings, isLeader }: MemberPlan,
+  place: string = '',
+): string[] {
+  const kept = changes.length === 0 ? 'stays as it is' : 'keeps running';
+  const verb = { keep: kept, restart: 'restarts', start: 'starts' }[action];
+  return [
+    `${name}${place}${isLeader ? ', the leader,' : ''} ${verb}${changes.length > 0 ? ':' : '.'}`,
+    ...changes.map((change) => `  - ${change}`),
+    ...warnings.map((warning) => `  Warning: ${warning}.`),
+  ];
+}

@@ -1,0 +1,184 @@
+/** `kvutl cluster apply`: makes the plan for all members, and carries it out on one after another. */
+import { errorOf } from '@kv/base';
+import { failure, Hint } from '../../utility.js';
+import { survey } from '../folder/check.js';
+import {
+  DESCRIPTION_FILE,
+  formatRecord,
+  memberNamed,
+  type Description,
+} from '../folder/description.js';
+import type { Draft } from '../folder/draft.js';
+import { parseEnv } from '../folder/env-file.js';
+import { evictionSteps, requireNotEvicted } from '../folder/eviction.js';
+import { hasFormerCa } from '../folder/keys.js';
+import type { Report } from '../folder/next-steps.js';
+import { load, recordEdits } from '../folder/render.js';
+import type { Print } from '../machine/machine.js';
+import { planCluster, type ClusterPlan } from '../plan/cluster-plan.js';
+import { describePlan, type MemberPlan } from '../plan/member-plan.js';
+import { forWorkstation } from './advice.js';
+import type { Host } from './host.js';
+
+export interface ApplyOptions {
+  /** The members to install. The default is all. */
+  readonly names: readonly string[];
+  readonly isDryRun: boolean;
+  readonly hostOf: (name: string) => Host;
+  readonly print: Print;
+}
+
+type Hosts = ReadonlyMap<string, Host>;
+
+const adviceOf = (draft: Draft, message: string, name: string, { place }: Host): string =>
+  forWorkstation(message, draft.ports.dir, place === undefined ? undefined : name);
+
+const placeOf = (host: Host | undefined): string =>
+  host?.place === undefined ? '' : ` on ${host.place}`;
+
+async function plansOf(draft: Draft, hosts: Hosts): Promise<MemberPlan[]> {
+  const problems = new Map<string, string>();
+  const attempt = <T>(name: string, host: Host, work: () => Promise<T>): Promise<T | undefined> =>
+    work().catch((error: unknown) => {
+      problems.set(name, adviceOf(draft, errorOf(error).message, name, host));
+      return undefined;
+    });
+  for (const [name, host] of hosts) await attempt(name, host, () => host.connect());
+  const plans =
+    problems.size > 0
+      ? []
+      : await Promise.all([...hosts].map(([name, host]) => attempt(name, host, () => host.plan())));
+  if (problems.size === 0) return plans.filter((plan) => plan !== undefined);
+  const others = [...hosts.keys()].filter((name) => !problems.has(name));
+  const isUnreachable = [...problems.values()].every((text) => text.startsWith('ssh cannot reach'));
+  throw failure(
+    [
+      'no machine was changed, because there is no plan for:',
+      ...[...problems].map(([name, text]) => `${name}: ${text}`),
+    ].join('\n'),
+    isUnreachable && others.length > 0
+      ? new Hint(
+          `to go on without a machine that is down, name the others, as in \`${draft.command('apply', ...others)}\`.`,
+        )
+      : undefined,
+  );
+}
+
+async function carryOut(
+  draft: Draft,
+  plan: ClusterPlan,
+  hosts: Hosts,
+  print: Print,
+): Promise<string[]> {
+  const waiting: string[] = [];
+  const names = plan.members.map(({ name }) => name);
+  const on = async (
+    name: string,
+    rest: readonly string[],
+    step: (host: Host) => Promise<boolean>,
+  ): Promise<boolean> => {
+    const host = hosts.get(name);
+    try {
+      const isReady = host !== undefined && (await step(host));
+      if (isReady || plan.expectsWaiting) return isReady;
+      throw new Error('it waits for the other members, although they served before');
+    } catch (error) {
+      const { message } = errorOf(error);
+      const left = rest.length === 0 ? '' : `${rest.join(', ')} did not get the change yet. `;
+      throw failure(
+        `${name}${placeOf(host)}: ${host ? adviceOf(draft, message, name, host) : message}`,
+        new Hint(`${left}Remove the cause, and repeat this command, which is safe.`),
+      );
+    }
+  };
+  for (const [index, name] of names.entries()) {
+    const rest = names.slice(index + 1);
+    // A waiting member advises starting the others, which this command is about to do.
+    const isNoise = (line: string): boolean =>
+      (rest.length > 0 && line.includes('--strict-founding waits')) ||
+      rest.some((other) => line === `  ${other}: not running`);
+    const printNews: Print = (line) => {
+      if (!isNoise(line)) print(line);
+    };
+    if (!(await on(name, rest, (host) => host.install(printNews)))) waiting.push(name);
+  }
+  const stuck: string[] = [];
+  for (const name of waiting)
+    if (!(await on(name, [], (host) => host.start(print)))) stuck.push(name);
+  return stuck;
+}
+
+/** Notes in the folder what only a complete `apply` shows. */
+async function conclude(draft: Draft, description: Description): Promise<Report> {
+  const { adoption, caStep, beforeRestore } = description;
+  if (adoption && hasFormerCa(description)) {
+    draft.put(
+      DESCRIPTION_FILE,
+      formatRecord({ ...description, adoption: { ...adoption, appliedStep: caStep } }),
+    );
+    draft.write();
+  }
+  const lines =
+    caStep === undefined
+      ? []
+      : [`The members have step ${caStep} of 3 of \`${draft.command('replace-ca')}\`.`];
+  if (beforeRestore === undefined) return lines;
+  return (await survey(draft)).description.beforeRestore === undefined
+    ? [...lines, 'The restore is finished. Update your safe copies of the folder.']
+    : [
+        ...lines,
+        `The restored cluster does not respond here. Once it does, run \`${draft.command('restore', '--finish')}\`.`,
+      ];
+}
+
+export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<Report> {
+  const { isDryRun, hostOf, print } = options;
+  const description = load(draft);
+  const all = description.members.filter(({ isEvicted }) => !isEvicted).map(({ name }) => name);
+  requireNotEvicted(draft, options.names);
+  for (const name of options.names) memberNamed(description, name);
+  const names = all.filter((name) => options.names.length === 0 || options.names.includes(name));
+  const settings = new Map(
+    all.map((name) => [
+      name,
+      parseEnv(draft.need(`${name}/etcd.env`), draft.shown(`${name}/etcd.env`)),
+    ]),
+  );
+  const hosts: Hosts = new Map(names.map((name) => [name, hostOf(name)]));
+  try {
+    const plan = planCluster(await plansOf(draft, hosts), settings);
+    for (const member of plan.members)
+      for (const line of describePlan(member, placeOf(hosts.get(member.name)))) print(line);
+    if (plan.refusals.length > 0) {
+      const lines = plan.refusals.map(({ name = '', text }) => {
+        const host = hosts.get(name);
+        return host ? `${name}: ${adviceOf(draft, text, name, host)}` : text;
+      });
+      throw failure(['the plan is refused, and no machine was changed:', ...lines].join('\n'));
+    }
+    if (isDryRun) return ['This was a dry run, so nothing was changed.'];
+    recordEdits(draft, description);
+    print('');
+    const stuck = await carryOut(draft, plan, hosts, print);
+    const skipped = all.filter((name) => !names.includes(name));
+    if (skipped.length > 0)
+      return [
+        `Run \`${draft.command('apply')}\` once ${skipped.join(', ')} can get the change too.`,
+      ];
+    if (stuck.length > 0) {
+      throw failure(
+        `all members are installed, but these do not serve: ${stuck.join(', ')}`,
+        new Hint(
+          'the lines above say whom they cannot reach. The peer ports must be open between the machines.',
+        ),
+      );
+    }
+    return [
+      'All members have the folder, and are ready.',
+      ...(await conclude(draft, load(draft))),
+      ...evictionSteps(draft, description),
+    ];
+  } finally {
+    await Promise.all([...hosts.values()].map((host) => host[Symbol.asyncDispose]()));
+  }
+}

@@ -1,0 +1,41 @@
+/** Declares the commands that reach the members' machines through ssh. */
+import { FlagError, type CommandSpec } from '@kv/ctl/grammar';
+import type { UtilityCommand } from '../../utility.js';
+import { sshOption, text, wait, yes } from '../flags.js';
+
+export const remoteCommands: readonly CommandSpec<UtilityCommand>[] = [
+  {
+    use: 'apply <folder> [member]...',
+    short: 'Brings the folder to the machines through ssh and sudo, one member at a time',
+    flags: [
+      yes(
+        'dry-run',
+        'Only print the plan: what would change, who would restart, and what is refused',
+      ),
+      text(
+        'archive',
+        'Also install or upgrade the programs in /opt/kv from this archive for Linux',
+      ),
+      yes(
+        'set-aside-data',
+        'Move aside the data from before a restore or a replacement, or those of another cluster',
+      ),
+      sshOption,
+      wait,
+    ],
+    checkArgs: ([dir = '']) => {
+      if (dir === '') throw new FlagError("name the cluster's folder");
+    },
+    load: async () => (await import('./handlers.js')).apply,
+  },
+  {
+    use: 'adopt <folder> <[user@]host>...',
+    short: 'Writes a folder for a running cluster from the settings of its machines',
+    flags: [sshOption],
+    checkArgs: (args) => {
+      if (args.length < 2 || args.includes(''))
+        throw new FlagError('name a new folder, and the machine of at least one member');
+    },
+    load: async () => (await import('./handlers.js')).adopt,
+  },
+];
