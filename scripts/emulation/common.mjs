@@ -1,4 +1,4 @@
-// What the checks under emulation share: their requirements, the archive, and the report of each step.
+// What the checks under emulation share: their requirements, the packed files, and the report of each step.
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -16,13 +16,24 @@ export function requirePackages(needs) {
   );
 }
 
+/** Packs these kinds for a processor into `work`, and returns that folder. */
+export function pack(kinds, arch, work) {
+  const args = [
+    ...kinds.map((kind) => `--only=${kind}`),
+    `--arch=${arch}`,
+    '--no-compress',
+    `--out=${work}`,
+  ];
+  run(process.execPath, [join(root, 'scripts', 'package', 'main.mjs'), ...args]);
+  return work;
+}
+
 /** Returns the path of the archive for a processor. It is taken from the folder `from`, or else packed into `work`. */
 export function archiveFor(arch, from, work) {
-  if (from === undefined) {
-    const args = ['--only=archive', `--arch=${arch}`, '--no-compress', `--out=${work}`];
-    run(process.execPath, [join(root, 'scripts', 'package', 'main.mjs'), ...args]);
-  }
-  const path = join(resolve(from ?? work), `kv-${version}-linux-${arch}.tar`);
+  const path = join(
+    resolve(from ?? pack(['archive'], arch, work)),
+    `kv-${version}-linux-${arch}.tar`,
+  );
   const found = [`${path}.gz`, path].find((each) => existsSync(each));
   if (found === undefined) throw new Error(`${path}.gz does not exist`);
   return found;

@@ -1,11 +1,11 @@
 #!/bin/bash
-# Runs as root inside the guest of systemd.mjs, with the archive in /mnt. Never run it on a real machine: it installs
+# Runs as root inside the guest of systemd.mjs, with the archive or the packages in /mnt. Never run it on a real machine: it installs
 # and starts the unit there. Each step relies on those before it, because a start takes minutes under emulation.
 [ "$(systemd-detect-virt)" = qemu ] && [ "$0" = /mnt/check.sh ] || { echo 'Use npm run check:systemd.'; exit 2; }
 export PATH="/opt/kv/bin:/opt/kv 2/bin:$PATH" ETCDCTL_COMMAND_TIMEOUT=10m ETCDCTL_DIAL_TIMEOUT=10m
 cd /mnt || exit
 # Debian's installer writes this file, but debootstrap does not.
-echo '127.0.0.1 localhost' >/etc/hosts
+echo "127.0.0.1 localhost $HOSTNAME" >/etc/hosts
 CGROUP=/sys/fs/cgroup/system.slice/etcd.service
 
 property() { systemctl show etcd --value -p "$1"; }
@@ -154,7 +154,9 @@ forces_a_new_cluster_once() {
 reports_a_bad_setting() {
   echo ETCD_QUOTA_BACKEND_BYTES=plenty >>/root/cluster/m1/etcd.env
   pid=$(property MainPID)
-  refuses plenty install_m1
+  # The list of changes also names the value, so the value alone would not show why the command failed.
+  refuses 'must not start' install_m1
+  [[ ${output#*must not start} == *plenty* ]]
   equal "$(property MainPID)" "$pid"
   # Only a start finds this mistake.
   sed -i 's|^ETCD_QUOTA_BACKEND_BYTES=.*|ETCD_AUDIT_LOG=/var/lib/etcd/member|' /root/cluster/m1/etcd.env
@@ -172,13 +174,91 @@ refuses_foreign_data_at_a_boot() {
 
 logged_no_error() { ! journalctl -u etcd -o cat | grep -E '"level":"(error|fatal|panic)"'; }
 
+# The remaining steps try the .deb, in a boot of their own.
+
+# dpkg would otherwise sync each of several thousand files, and the guest's disk is thrown away anyway.
+install_package() { dpkg --force-unsafe-io --install "$1"; }
+
+# Prints the names and checksums of the files in /etc, where a package could add a unit, a user or settings.
+files_in_etc() { find /etc ! -type d | sort; find /etc -type f -exec md5sum {} + | sort; }
+
+installs_the_package_and_starts_nothing() {
+  before=$(files_in_etc)
+  install_package first.deb
+  equal "$(cat /opt/kv/lib/installed-by) $(realpath /usr/bin/kvutl)" 'apt /opt/kv/bin/kvutl'
+  diff <(echo "$before") <(files_in_etc)
+  equal "$(property LoadState) $(property MainPID)" 'not-found 0'
+  equal "$(find /proc/[0-9]*/exe -lname '/opt/kv/*' 2>/dev/null || true)" ''
+  [ ! -e /var/lib/etcd ]
+}
+
+# The PATH is an ordinary user's, so the programs are found by the package's links.
+as_admin() { runuser -u admin -- env -C /home/admin PATH=/usr/bin:/bin "$@"; }
+
+admits_a_user_with_ssh_and_sudo() {
+  useradd --create-home --shell /bin/bash admin
+  echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
+  ssh-keygen -q -t ed25519 -N '' -f /root/host_key
+  as_admin mkdir -m 700 .ssh
+  as_admin ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
+  as_admin cp .ssh/id_ed25519.pub .ssh/authorized_keys
+  echo "127.0.0.1 $(cat /root/host_key.pub)" | as_admin tee .ssh/known_hosts
+  mkdir -p /run/sshd
+  /usr/sbin/sshd -h /root/host_key -o ListenAddress=127.0.0.1
+  await as_admin ssh -o BatchMode=yes 127.0.0.1 true
+  equal "$(as_admin ssh -o BatchMode=yes 127.0.0.1 'id -un; sudo -n id -un' | xargs)" 'admin root'
+}
+
+applies_the_clusters_folder() {
+  as_admin kvutl cluster init cluster m1=127.0.0.1 --set KV_WARM_UP=off
+  as_admin kvutl cluster apply cluster --wait=15m
+  equal "$(property SubState) $(property UnitFileState)" 'running enabled'
+  as_admin kvctl --cluster-dir=cluster put greeting hello
+}
+
+upgrades_the_package_and_restarts_nothing() {
+  pid=$(property MainPID)
+  commit=$(cat /opt/kv/lib/etcd/dist/commit.txt)
+  install_package second.deb
+  [ "$(cat /opt/kv/lib/etcd/dist/commit.txt)" != "$commit" ]
+  equal "$(property MainPID) $(property SubState)" "$pid running"
+}
+
+applies_the_new_programs() {
+  pid=$(property MainPID)
+  as_admin kvutl cluster apply cluster --wait=15m 2>&1 | tee /root/output
+  equal "${PIPESTATUS[0]}" 0
+  grep -F programs /root/output
+  [ "$(property MainPID)" != "$pid" ]
+  equal "$(property SubState)" running
+  equal "$(as_admin kvctl --cluster-dir=cluster get greeting --print-value-only)" hello
+}
+
+uninstalls_the_member() {
+  files='/etc/systemd/system/etcd.service /etc/default/etcd /etc/etcd/member.key'
+  ls $files
+  as_admin kvutl cluster stop cluster/m1 --ssh
+  as_admin kvutl cluster uninstall cluster/m1 --ssh
+  equal "$(ls $files 2>/dev/null || true)" ''
+  equal "$(property LoadState) $(property MainPID)" 'not-found 0'
+}
+
+removes_the_package_and_keeps_the_data() {
+  dpkg --purge kv
+  equal "$(ls -d /opt/kv /usr/bin/kvctl /usr/bin/kvutl 2>/dev/null || true)" ''
+  [ -s /var/lib/private/etcd/member/snap/db ]
+}
+
 echo "check: $(systemctl --version | head -n 1), Linux $(uname -r)"
 result=passed
 first='installs_as_the_manual_says runs_without_privileges keeps_serving_within_new_limits restarts_after_a_crash stops_cleanly'
 [ -e only-install ] && first=installs_only_the_archive
-for name in $first \
-  installs_from_the_clusters_folder requires_the_backups_mount runs_without_privileges restarts_for_settings_but_not_for_certificates restores_and_deletes_the_key \
-  stops_cleanly forces_a_new_cluster_once logged_no_error reports_a_bad_setting refuses_foreign_data_at_a_boot; do
+steps="$first
+  installs_from_the_clusters_folder requires_the_backups_mount runs_without_privileges restarts_for_settings_but_not_for_certificates restores_and_deletes_the_key
+  stops_cleanly forces_a_new_cluster_once logged_no_error reports_a_bad_setting refuses_foreign_data_at_a_boot"
+[ -e first.deb ] && steps='installs_the_package_and_starts_nothing admits_a_user_with_ssh_and_sudo applies_the_clusters_folder
+  upgrades_the_package_and_restarts_nothing applies_the_new_programs uninstalls_the_member removes_the_package_and_keeps_the_data'
+for name in $steps; do
   SECONDS=0
   # The subshell must not be part of a condition, where bash would ignore -e.
   (
@@ -189,7 +269,7 @@ for name in $first \
   if [ $? = 0 ]; then word='ok  '; else word=FAIL result=failed; fi
   echo "check: $word ${name//_/ } ($SECONDS s)"
   # Without an installed unit, the other steps would only wait.
-  [[ "$word $name" == 'FAIL installs_'* ]] && break
+  [[ "$word $name" == 'FAIL installs_'* || "$word $name" == 'FAIL applies_the_clusters_folder' ]] && break
 done
 journalctl -u etcd -o cat --no-pager
 echo "check: $result"

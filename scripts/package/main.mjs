@@ -1,5 +1,5 @@
 // npm run package: packs the built workspace. It makes an archive for each platform and container images for Linux, which run without Node.
-// It also makes the tarballs for npm, and the Helm chart. options.mjs describes the arguments.
+// It also makes the packages for apt and dnf, the tarballs for npm, and the Helm chart. options.mjs describes the arguments.
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
@@ -12,11 +12,14 @@ import { packageOptions } from './options.mjs';
 import { BILL, makeProgramFolder } from './program-folder.mjs';
 import { has } from './programs.mjs';
 import { archiveFolder, commitSeconds, run } from './run.mjs';
+import { SYSTEM_PACKAGES, findNfpm, writeSystemPackage } from './system-package.mjs';
 import { tarballSteps } from './tarballs.mjs';
 
 const options = packageOptions(process.argv.slice(2));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const out = resolve(options.out ?? join(root, 'release'));
+const compress = !options['no-compress'];
+const systemPackages = options.only.filter((kind) => SYSTEM_PACKAGES.includes(kind));
 
 /** The version of etcd whose protocol the daemon speaks. Asks the built one: the packed one may be for another processor. */
 function spokenVersion() {
@@ -36,13 +39,20 @@ function packForPlatform(platform, seconds) {
     mkdirSync(system);
     const libraries = isLinux ? unpackLibraries(system, join(work, 'debian'), arch) : [];
     makeProgramFolder({ folder, system, libraries, work: join(work, 'npm'), platform });
+    if (options.only.includes('archive') || systemPackages.length > 0) writeManual(folder);
+    // The member runs as another user, and must be able to read the programs whatever the umask of this build was.
+    if (isLinux) run('chmod', ['-R', 'u=rwX,go=rX', folder]);
     if (options.only.includes('archive')) {
-      writeManual(folder);
-      const compress = !options['no-compress'];
       const archive = join(out, `${name}.tar${compress ? '.gz' : ''}`);
       archiveFolder(work, archive, seconds, [name], compress);
       report(archive);
     }
+    for (const kind of isLinux ? systemPackages : []) {
+      const target = join(out, `${name}.${kind}`);
+      writeSystemPackage({ target, kind, folder, work, arch, seconds, compress });
+      report(target);
+    }
+    // The image comes last, because it moves files out of the folder.
     if (isLinux && options.only.includes('image')) {
       const image = join(out, `${name}.image.tar`);
       const tag = `${spokenVersion()}-${version}`;
@@ -63,12 +73,16 @@ function report(file) {
 }
 
 function main() {
-  const needsDebian = options.only.some((kind) => kind === 'archive' || kind === 'image');
+  const needsDebian = options.only.some((kind) =>
+    ['archive', 'image', ...SYSTEM_PACKAGES].includes(kind),
+  );
   if (needsDebian && !(has('apt-get') && has('dpkg-deb'))) {
     throw new Error(
-      'The archive and the image need apt-get and dpkg-deb. Pack them on Debian 12 or 13, or use --only=tarball.',
+      'The archive, the image, the .deb and the .rpm need apt-get and dpkg-deb. Pack them on Debian 12 or 13, or use --only=tarball.',
     );
   }
+  // A missing nfpm is reported before the other kinds take their minutes.
+  if (systemPackages.length > 0 && options.os.includes('linux')) findNfpm();
   mkdirSync(out, { recursive: true });
   for (const [, pack] of tarballSteps(options.only)) pack(out).forEach(report);
   if (options.only.includes('chart')) report(packChart(out, version, commitSeconds()));

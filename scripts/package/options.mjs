@@ -6,10 +6,11 @@ import { architectures } from './run.mjs';
 
 const PACKAGE_USAGE = `Usage: npm run package [-- OPTION...]
 
-Builds the workspace and packs it. The archives and the image need apt-get and dpkg-deb of Debian 12 or 13.
+Builds the workspace and packs it. The kinds with their own Node need apt-get and dpkg-deb of Debian 12 or 13.
 
   --only=KIND     Pack only this kind. Repeatable. Default: all.
                     archive, image   the programs with their own Node
+                    deb, rpm         the archive for Linux as a package for apt or dnf; needs nfpm
                     chart            the Helm chart
                     tarball          the npm package kv, with the programs, the client and the embedded store
                     client           the npm package @kv/client
@@ -19,7 +20,7 @@ Builds the workspace and packs it. The archives and the image need apt-get and d
   --os=SYSTEM     Pack archives only for linux, darwin or windows. Repeatable. Default: all three, or linux if --arch is given.
   --arch=ARCH     Pack only for x64 or arm64. Repeatable. Default: both.
   --out=FOLDER    Write the files to this folder. Default: release.
-  --no-compress   Write the archive as .tar instead of .tar.gz, which is faster.
+  --no-compress   Write the archive as .tar instead of .tar.gz, and do not compress the .deb and the .rpm. This is faster.
   -h, --help      Show this text.
 `;
 
@@ -44,12 +45,14 @@ Runs the archive for arm64 under qemu-user, on each storage engine. Installs not
 
 const SYSTEMD_USAGE = `Usage: npm run check:systemd [-- OPTION...]
 
-Boots Debian in qemu-system, and runs deploy/etcd.service from the x64 archive in it. Installs nothing, and names what is missing.
+Boots Debian in qemu-system, and runs deploy/etcd.service from the x64 archive in it. A second boot installs, upgrades and removes
+the .deb. Installs nothing on this machine, and names what is missing.
 
   --debian=FOLDER The guest's files, as made by debootstrap. They are only read. Default: /var/cache/kv-debian.
-  --from=FOLDER   Take the archive from this folder instead of packing it.
+  --from=FOLDER   Take the archive and the .deb from this folder instead of packing them.
   --log=FILE      Write the guest's console to this file. It ends with the member's log.
   --only-install  Run only the steps of "kvutl cluster install".
+  --only-package  Run only the steps of the .deb, with "kvutl cluster apply" and "uninstall".
   -h, --help      Show this text.
 `;
 
@@ -123,12 +126,9 @@ function withPlatforms(values) {
   const names = values.os.flatMap((os) => values.arch.map((arch) => `${os}-${arch}`));
   const platforms = PLATFORMS.filter(({ name }) => names.includes(name));
   if (platforms.length === 0) throw new Error(`there is no archive for ${names.join(', ')}`);
-  if (
-    values.only.includes('image') &&
-    !values.only.includes('archive') &&
-    !values.os.includes('linux')
-  ) {
-    throw new Error('the image is only for linux');
+  const forLinux = values.only.find((kind) => ['image', 'deb', 'rpm'].includes(kind));
+  if (forLinux !== undefined && !values.only.includes('archive') && !values.os.includes('linux')) {
+    throw new Error(`the ${forLinux} is only for linux`);
   }
   return { ...values, platforms };
 }
@@ -138,6 +138,8 @@ export function packageOptions(args) {
     only: anyOf(
       'archive',
       'image',
+      'deb',
+      'rpm',
       'tarball',
       'client',
       'embedded',
@@ -176,6 +178,7 @@ export function systemdOptions(args) {
   return parse(args, SYSTEMD_USAGE, {
     debian: { type: 'string', default: '/var/cache/kv-debian' },
     'only-install': { type: 'boolean', default: false },
+    'only-package': { type: 'boolean', default: false },
     from: { type: 'string' },
     log: { type: 'string' },
   });

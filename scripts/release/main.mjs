@@ -5,6 +5,7 @@ import { build, install } from '../build.mjs';
 import { releaseOptions } from '../package/options.mjs';
 import { has } from '../package/programs.mjs';
 import { run } from '../package/run.mjs';
+import { findNfpm } from '../package/system-package.mjs';
 import { nodeBin, root, toolchainEnv } from '../toolchain.mjs';
 import { readManifest } from '../workspace-state.mjs';
 import {
@@ -130,6 +131,7 @@ function checkConditions() {
     );
   }
   if (options.steps.some((step) => step !== 'verify' && step !== 'publish')) checkTree();
+  if (options.steps.includes('pack') && options.os.includes('linux')) findNfpm();
 }
 
 function checkTree() {

@@ -9,6 +9,7 @@ it.each([
   ['package', '--arch=sparc', 2, /^--arch=sparc: not one of x64, arm64\n\nUsage:/],
   ['package', '--os=windows --arch=arm64', 2, /^there is no archive for windows-arm64\n/],
   ['package', '--os=darwin --only=image', 2, /^the image is only for linux\n/],
+  ['package', '--os=windows --only=rpm', 2, /^the rpm is only for linux\n/],
   ['package', '--out', 2, /^.*--out.*\n\nUsage:/],
   ['package', 'x64', 2, /^.*'x64'.*\n\nUsage:/],
   ['check-artifacts', '--only=deb', 2, /^--only=deb: .*\n\nUsage: npm run check:artifacts/],

@@ -24,7 +24,7 @@ import { putAndGet, withMember } from '../../scripts/package/programs.mjs';
 import { currentVersion } from '../../scripts/release/version.mjs';
 import { root } from './workspace.js';
 
-const withTools = needs(need.programs('apt-get', 'dpkg-deb', 'minisign', 'verdaccio'));
+const withTools = needs(need.programs('apt-get', 'dpkg-deb', 'minisign', 'nfpm', 'verdaccio'));
 /** A step builds and packs everything, possibly beside other tests. */
 const STEP_MS_MAX = 15 * 60_000;
 const ARCH = `--arch=${process.arch}`;
@@ -200,7 +200,8 @@ describe('a release', { ...withTools, timeout: STEP_MS_MAX }, () => {
   it('is verified with the standard tools, and only with the key that signed it', async () => {
     const verify = 'minisign -V -m SHA256SUMS -p "$0" && sha256sum --check SHA256SUMS';
     const output = await run(files, ['sh', '-c', verify, join(work, 'own.pub')]);
-    expect(output).toContain(`kv-${version}-linux-${process.arch}.image.tar: OK`);
+    for (const ending of ['tar.gz', 'image.tar', 'deb', 'rpm'])
+      expect(output).toContain(`kv-${version}-linux-${process.arch}.${ending}: OK`);
     await release(clone, [...only('verify'), publicKey]);
     const other = [...only('verify'), `--public-key=${join(work, 'other.pub')}`];
     await expect(release(clone, other)).rejects.toThrow('no valid signature');
