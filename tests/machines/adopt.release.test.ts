@@ -98,8 +98,9 @@ test(
     ).rejects.toThrow();
     const settings = (await hosts[0]?.shell('cat /etc/default/etcd')) ?? '';
     expect(settings).toContain('ETCD_SNAPSHOT_COUNT=5000');
+    expect(settings).toContain('ETCD_AUTOPILOT=false');
     expect(settings).not.toMatch(
-      /^ETCD_(CLIENT_CERT_AUTH|AUTOPILOT|COMPRESSION|AUTO_PROMOTE|STRICT_FOUNDING)/m,
+      /^ETCD_(CLIENT_CERT_AUTH|AUTOPILOT=true|COMPRESSION|AUTO_PROMOTE|STRICT_FOUNDING)/m,
     );
     expect(await workstation.shell('kvctl --cluster-dir=prod auth status')).toContain(
       'Status: false',

@@ -66,6 +66,7 @@ function adoptedSettings(description: Description, adoption: Adoption): Variable
     ...(isStrict
       ? setting('strict-founding', 'true')
       : setting('initial-cluster-state', 'existing')),
+    ...setting('autopilot', 'false', 'The unit would turn this feature on by itself.'),
     ...setting('cert-file', certFile, '"kvutl cluster" maintains the files for TLS.'),
     ...setting('key-file', keyFile),
     ...setting('trusted-ca-file', adoption.checksClients ? caFile : undefined),

@@ -120,6 +120,7 @@ it('keeps the flags and the certificates, and turns nothing on', async () => {
       .filter((name) => !(name in before))
       .sort(),
   ).toEqual([
+    'ETCD_AUTOPILOT',
     'ETCD_INITIAL_CLUSTER',
     'ETCD_INITIAL_CLUSTER_STATE',
     'ETCD_INITIAL_CLUSTER_TOKEN',
