@@ -107,7 +107,7 @@ test(
     await expect(hosts[1]?.shell('kvutl cluster start m2')).rejects.toThrow('It was removed');
     expect(
       await workstation.shell(
-        'kvctl --cluster-dir=prod --command-timeout=5s --dial-timeout=5s doctor || true',
+        'ETCDCTL_COMMAND_TIMEOUT=5s ETCDCTL_DIAL_TIMEOUT=5s kvctl --cluster-dir=prod doctor || true',
       ),
     ).toContain('do not start it');
     await cluster('stop prod/m1 --ssh');

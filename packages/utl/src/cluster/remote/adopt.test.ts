@@ -128,6 +128,7 @@ it('keeps the flags and the certificates, and turns nothing on', async () => {
     'ETCD_PEER_CERT_ALLOWED_CN',
     'ETCD_PEER_CRL_FILE',
   ]);
+  expect(env['ETCD_AUTOPILOT']).toBe('false');
   const { files, manifest } = copyOf(world, 'nh2');
   expect(manifest.takesOver).toBe('c1');
   expect(files.get('member.crt')?.toString()).toBe(own.cert);
