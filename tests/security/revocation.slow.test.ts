@@ -126,8 +126,13 @@ it('a revoked leader that has no list itself neither reads nor writes', async ()
   await cluster.start();
   await cluster.lead(revoked);
   writeList(cluster.authority, own);
-  for (const member of [a, b])
-    await member.process.line('closed the connections of a revoked certificate');
+  // The listener and the dialling side each notice the list by a timer of their own, and Raft needs only one of their connections.
+  await eventually(() => {
+    for (const { process } of [a, b]) {
+      const closings = process.stderr.match(/closed the connections of a revoked certificate/g);
+      expect(closings?.length).toBeGreaterThanOrEqual(2);
+    }
+  });
   await eventually(() => a.client.put('secret', 'v', 1000));
   await expect(revoked.client.put('stolen', 'v', 1000)).rejects.toThrow();
   expect(await a.client.get('stolen')).toBeUndefined();
