@@ -14,6 +14,8 @@ export interface Peer {
   readonly address: string;
   /** The common name of a verified client certificate. */
   readonly commonName?: string;
+  /** Set by the member's JSON gateway for a program that has presented a verified certificate, with or without a common name. */
+  readonly isVerifiedByGateway?: true;
 }
 
 /** Returns a remote address without its port. The address of a Unix socket has none, and is returned as it is. */

@@ -117,7 +117,12 @@ export function handlersWith(
   if (!daemon.enableGrpcGateway)
     return { metrics: metricsHandler(parts), client: clientHandler(parts) };
 
-  const gateway = gatewayHandler({ calls, budget });
+  const gatewayOptions = {
+    calls,
+    budget,
+    verifiesCertificates: daemon.clientTls.clientCertAuth,
+  };
+  const gateway = gatewayHandler(gatewayOptions);
   const keys = keysHandler({ calls, valueBytesMax: calls.receiveMessageBytesMax, budget });
   // A WebSocket request goes through the same route table as any other request, with the upgrade handler in place of
   // the gateway.

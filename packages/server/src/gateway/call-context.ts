@@ -4,7 +4,7 @@
  */
 import { hostNameOf } from '@kv/base';
 import { RpcCode, RpcError } from '@kv/rpc';
-import type { InProcessOptions, Metadata } from '@kv/rpc';
+import type { InProcessOptions, Metadata, Peer } from '@kv/rpc';
 import type { HttpRequest } from '../http/exchange.js';
 import { IDEMPOTENCY_HEADERS, idempotencyHeader } from '../http/idempotency.js';
 
@@ -110,14 +110,30 @@ function deadlineOf(text: string | undefined): number | undefined {
   return timeoutMs === 0 ? undefined : performance.now() + timeoutMs;
 }
 
+/** What a client's certificate means for its calls. By default it means nothing. */
+export interface CertificateRules {
+  /** Whether every TLS connection has presented a verified certificate, as with `--client-cert-auth`. */
+  readonly verifiesCertificates?: boolean;
+}
+
 /**
- * Returns the options for the in-process call. The client's certificate is deliberately not passed on: in etcd it
- * cannot authenticate a gateway request either, because etcd's gateway connects with its own certificate.
+ * The common name is deliberately not passed on: in etcd it cannot authenticate a gateway request either, because etcd's
+ * gateway connects with its own certificate.
  */
-export function callOptionsOf(request: HttpRequest): InProcessOptions {
+function peerOf(request: HttpRequest, rules: CertificateRules): Peer {
+  const { remoteAddress: address, secure, headers } = request;
+  // A browser lends its certificate to any web page, and names that page in `Origin`.
+  const isProgram = headers['origin'] === undefined;
+  return rules.verifiesCertificates === true && secure && isProgram
+    ? { address, isVerifiedByGateway: true }
+    : { address };
+}
+
+/** Returns the options for the in-process call. */
+export function callOptionsOf(request: HttpRequest, rules: CertificateRules): InProcessOptions {
   return {
     metadata: new HeaderMetadata(request),
-    peer: { address: request.remoteAddress },
+    peer: peerOf(request, rules),
     deadlineMs: deadlineOf(request.headers['grpc-timeout']),
     signal: request.signal,
   };

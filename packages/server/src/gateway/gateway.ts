@@ -9,7 +9,7 @@ import type { CallerStream, InProcessCalls, InProcessOptions } from '@kv/rpc';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { Pacer, STEP_BYTES } from '../http/pacer.js';
 import { readMessage, readMessages } from './body.js';
-import { callOptionsOf } from './call-context.js';
+import { callOptionsOf, type CertificateRules } from './call-context.js';
 import { endWithError, JSON_HEADERS, replyError } from './errors.js';
 import type { MessageTable } from './json/message-table.js';
 import { JsonOfParts } from './json/response-parts.js';
@@ -17,7 +17,7 @@ import { jsonOfMessage } from './json/response.js';
 import { gatewayRoutes } from './routes.js';
 import type { GatewayRoute } from './routes.js';
 
-export interface GatewayOptions {
+export interface GatewayOptions extends CertificateRules {
   readonly calls: Pick<InProcessCalls, 'unaryInParts' | 'stream' | 'receiveMessageBytesMax'>;
   readonly budget?: MemoryBudget | undefined;
 }
@@ -49,6 +49,7 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
 
 class GatewayCall {
   readonly #calls: GatewayOptions['calls'];
+  readonly #certificates: CertificateRules;
   readonly #route: GatewayRoute;
   readonly #request: HttpRequest;
   readonly #reply: HttpReply;
@@ -67,6 +68,7 @@ class GatewayCall {
     reply: HttpReply,
   ) {
     this.#calls = options.calls;
+    this.#certificates = options;
     this.#route = route;
     this.#request = request;
     this.#reply = reply;
@@ -77,7 +79,7 @@ class GatewayCall {
     const { kind, method, request: table } = this.#route;
     const { body } = this.#request;
     try {
-      const context = callOptionsOf(this.#request);
+      const context = callOptionsOf(this.#request, this.#certificates);
       const bytesMax = jsonBytesMax(this.#calls);
       if (kind !== 'unary') this.#pacer.openStream();
       if (kind === 'bidi') {

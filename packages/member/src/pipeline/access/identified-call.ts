@@ -28,7 +28,9 @@ export function identified(access: Access, rule: Rule, handler: UnaryHandler): U
   };
   return (call: Call) => {
     const requirement =
-      typeof rule === 'string' ? rule : readRequest(call, () => requirementOf(rule, call.request));
+      typeof rule === 'string'
+        ? rule
+        : readRequest(call, () => requirementOf(rule, call.request, call.peer));
     if (requirement === undefined) return;
     const identity = requirement === 'nothing' ? 'userEmpty' : access.identities.known(call);
     if (identity !== undefined) run(call, identity, requirement);

@@ -184,7 +184,7 @@ export class IdentifiedStream extends GuardedStream implements Identifiable {
    * paused until it has been.
    */
   #identify(message: Uint8Array, run: () => void): void {
-    const requirement = readRequest(this, () => requirementOf(this.#rule, message));
+    const requirement = readRequest(this, () => requirementOf(this.#rule, message, this.peer));
     if (requirement === undefined) return;
     // Only RangeStream has keys that the audit log needs. Other streams can live long, and must not retain their last
     // message.

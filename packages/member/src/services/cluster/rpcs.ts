@@ -4,6 +4,7 @@
  */
 import { clusterService } from '@kv/proto';
 import type { MemberContext } from '../../context/context.js';
+import type { Rule } from '../../pipeline/access/access-rules.js';
 import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
 import type { FairnessParts } from '../../pipeline/fairness/assemble.js';
 import type { ClusterParts } from '../../tasks/membership/assemble.js';
@@ -45,13 +46,19 @@ const CHANGES_MEMBERSHIP = {
   audit: { record: 'all', subjects: 'none' },
 } as const;
 
+/**
+ * Patroni up to 4.1.0 lists the members on the JSON gateway before it logs in. That works with etcd, because a request without an `Accept`
+ * header runs there as the user in the member's own certificate. We allow only the list, which names no keys and no users.
+ */
+const MAY_LIST: Rule = (_, peer) => (peer.isVerifiedByGateway === true ? 'valid' : 'user');
+
 export const CLUSTER_SERVICE: DeclaredService<Dependencies> = declareService({
   methods: clusterService,
   create,
   rpcs: {
     memberList: {
       handler: (cluster) => cluster.list,
-      access: 'user',
+      access: MAY_LIST,
       admission: 'voters',
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
