@@ -72,6 +72,25 @@ describe.each([
   ['grpc-js', grpcJsTransport],
   ['wire', wireTransport],
 ])('%s transport', (_name, transport) => {
+  test('`reconnect` replaces the connection, and stays ready meanwhile', async () => {
+    await using fake = await server();
+    const states: string[] = [];
+    const channel = transport.channel(parseEndpoint(fake.endpoint, false), {
+      tls: {},
+      keepAliveMs: 60_000,
+      keepAliveTimeoutMs: 60_000,
+      receiveBytesMax: 1 << 20,
+      onState: ({ kind }) => states.push(kind),
+    });
+    await channel.whenReady(new AbortController().signal);
+    states.length = 0;
+    channel.reconnect?.();
+    expect(channel.isReady).toBe(true);
+    await expect.poll(() => states).toEqual(['connected']);
+    expect(await channel.unary(echo, Uint8Array.of(1), settings())).toHaveLength(1);
+    channel.close();
+  });
+
   test('carries requests and answers of every size up to megabytes, many at once', async () => {
     await using fake = await server();
     const channel = await open(transport, fake.endpoint);

@@ -126,6 +126,12 @@ export class GrpcClient {
     this.#channel?.close();
   }
 
+  /** Closes the client, and makes the next connection to this host try its other addresses first. */
+  leave(): void {
+    this.#channel?.reconnect?.();
+    this.close();
+  }
+
   #metadataWith(token: string): CallOptions['metadata'] {
     const common = this.#options.metadata;
     return token === '' ? common : [...common, ['token', token] as const];

@@ -3,7 +3,8 @@
  *
  * An endpoint is healthy if it responded to its last call. One that lost a call or let it time out is skipped for a
  * while, as long as another is available. A member that hangs or has no quorum then fails one call instead of every
- * third. An endpoint that is frozen (`liveness.ts`) is the last choice until it responds again.
+ * third. An endpoint that is frozen (`liveness.ts`) is the last choice until it responds again. If no other endpoint is
+ * healthy, one that fails gets a new connection, because its name or a load balancer may lead to other members too.
  */
 import type { Channel, ChannelOptions, ChannelState, Endpoint, Transport } from '@kv/rpc/client';
 import { ConnectionError, isLasting } from '@kv/rpc/port';
@@ -12,6 +13,7 @@ import { KvError } from './errors.js';
 import type { Spare } from './hedge.js';
 import { openLiveness, type Liveness, type MonitoredCall } from './liveness.js';
 import { OneCluster } from './one-cluster.js';
+import { Throttle } from './throttle.js';
 import { unlessAborted } from './wait.js';
 
 /** How long an unhealthy endpoint is skipped. The time doubles with each consecutive failure, and has 20% jitter. */
@@ -22,6 +24,13 @@ const EXTRA_SLOTS_MAX = 32;
 /** While a call with a deadline waits, the pause between attempts to connect is half of its remaining time, within these bounds; milliseconds. */
 const RECONNECT_MS_MIN = 50;
 const RECONNECT_MS_MAX = 500;
+/** The same pause for a caller without a deadline, such as a watch or a lease renewal. */
+const RECONNECT_MS_PATIENT = 1_000;
+/** The least time between two attempts for new calls grows to this, which the jitter of `RECONNECT_MS_MAX` never undercuts. */
+const HURRY_LAST_MS = 400;
+/** The least time between two replacements of a connection whose calls fail. It grows, because the whole cluster may be in trouble. */
+const REPLACE_FIRST_MS = 500;
+const REPLACE_LAST_MS = 5_000;
 
 export interface PoolOptions {
   readonly transport: Transport;
@@ -53,7 +62,8 @@ class Slot {
   avoidUntilMs = 0;
   isRetired = false;
   isConnecting = false;
-  hurriedAtMs = -Infinity;
+  readonly hurries = new Throttle(RECONNECT_MS_MIN, HURRY_LAST_MS);
+  readonly replacements = new Throttle(REPLACE_FIRST_MS, REPLACE_LAST_MS);
   /** Calls that were answered, and reads that were repeated on the spare connection. */
   answerCount = 0;
   doubtCount = 0;
@@ -182,8 +192,9 @@ export class Pool {
     let timer: Timer | undefined;
     const hurry = (): void => {
       const canHurry = this.#hurry(named);
-      const pauseMs = Math.min(RECONNECT_MS_MAX, (endsAtMs - clock.monotonicMs()) / 2);
-      if (!canHurry || remainingMs === Infinity || pauseMs < RECONNECT_MS_MIN) return;
+      const longestMs = remainingMs === Infinity ? RECONNECT_MS_PATIENT : RECONNECT_MS_MAX;
+      const pauseMs = Math.min(longestMs, (endsAtMs - clock.monotonicMs()) / 2);
+      if (!canHurry || pauseMs < RECONNECT_MS_MIN) return;
       timer = clock.after(pauseMs * (0.8 + 0.2 * this.#options.random()), hurry);
     };
     const lent = this.#whenReady(signal, named);
@@ -197,17 +208,14 @@ export class Pool {
 
   /**
    * Ends the backoff of the endpoints. After a long outage it lasts seconds, longer than a call may wait, although the store may be back. Returns whether
-   * the transport supports this.
+   * the transport supports this. However many calls arrive, an endpoint that stays down gets only two or three attempts a second.
    */
   #hurry(named: Endpoint | undefined): boolean {
     const now = this.#options.clock.monotonicMs();
     const slots = named === undefined ? this.#slots : [this.#slotOf(named)];
-    for (const slot of slots) {
-      const { channel } = slot;
-      if (channel.isReady || isHopeless(channel) || now - slot.hurriedAtMs < RECONNECT_MS_MIN)
-        continue;
-      slot.hurriedAtMs = now;
-      channel.skipBackoff?.();
+    for (const { channel, hurries } of slots) {
+      if (channel.isReady || isHopeless(channel) || channel.skipBackoff === undefined) continue;
+      if (hurries.admits(now, this.#options.random)) channel.skipBackoff();
     }
     return slots.some(({ channel }) => channel.skipBackoff !== undefined);
   }
@@ -355,12 +363,23 @@ export class Pool {
       slot.answerCount += 1;
       slot.failureCount = 0;
       slot.avoidUntilMs = 0;
+      slot.hurries.reset();
       return;
     }
     const forMs = Math.min(AVOID_LAST_MS, AVOID_FIRST_MS * 2 ** slot.failureCount);
     slot.failureCount += 1;
     slot.avoidUntilMs =
       this.#options.clock.monotonicMs() + forMs * (0.8 + 0.4 * this.#options.random());
+    if (this.#slots.includes(slot)) this.#seekOtherMember(slot);
+  }
+
+  /** A member without a leader, or a frozen one, keeps its connection open, so the transport would stay with it. */
+  #seekOtherMember({ channel, replacements }: Slot): void {
+    if (this.#slots.some((slot) => slot.channel.isReady && slot.failureCount === 0)) return;
+    this.#hurry(undefined);
+    if (!channel.isReady || channel.reconnect === undefined) return;
+    const { clock, random } = this.#options;
+    if (replacements.admits(clock.monotonicMs(), random)) channel.reconnect();
   }
 
   #wakeAll(): void {

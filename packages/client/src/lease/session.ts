@@ -5,6 +5,7 @@
  * the client's monotonic clock is never later than the expiry at the server. The session subtracts a margin for clock
  * drift, and from that time on the lease counts as lost, whatever the network does.
  */
+import { RpcCode, StatusError } from '@kv/rpc/port';
 import type { Timer } from '../calls/clock.js';
 import { KvError } from '../calls/errors.js';
 import type { LastCall } from '../calls/farewells.js';
@@ -209,7 +210,9 @@ export class LeaseSession implements AsyncDisposable {
     this.#stop.signal.addEventListener('abort', onStop, { once: true });
     const limitMs = Math.max(ATTEMPT_MS_MIN, this.ttlSeconds * 1_000 * ATTEMPT_PART);
     const timer = this.#raw.clock.after(limitMs, () => {
-      attempt.abort(new Error(`no answer to a renewal within ${limitMs} ms`));
+      // This status counts against the endpoint, so that the next attempt looks for another member.
+      const message = `no answer to a renewal within ${limitMs} ms`;
+      attempt.abort(new StatusError(RpcCode.unavailable, message, { isLocal: true }));
     });
     try {
       this.#stop.signal.throwIfAborted();

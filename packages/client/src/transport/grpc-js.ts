@@ -29,6 +29,14 @@ const UNREAD_MESSAGES_MAX = 16;
  * not fire first.
  */
 const DEADLINE_GRACE_MS = 200;
+/** How long `reconnect` waits for its new connection. */
+const RECONNECT_MS_MAX = 5_000;
+/** grpc-js cannot be told which address to avoid. It tries them in order, so a new connection shuffles them. */
+const SHUFFLED: grpc.ChannelOptions = {
+  'grpc.service_config': JSON.stringify({
+    loadBalancingConfig: [{ pick_first: { shuffleAddressList: true } }],
+  }),
+};
 
 /**
  * A transport that uses @grpc/grpc-js instead of the built-in HTTP/2 client. Pass it as the option `transport` of
@@ -54,6 +62,8 @@ class GrpcJsChannel implements Channel {
   #lastState: grpc.connectivityState = grpc.connectivityState.IDLE;
   #isProbing = false;
   #isChecking = false;
+  /** The client that replaces the current one once it is ready. */
+  #next: grpc.Client | undefined;
 
   constructor(endpoint: Endpoint, options: ChannelOptions) {
     this.endpoint = endpoint;
@@ -62,7 +72,7 @@ class GrpcJsChannel implements Channel {
     this.#client = this.#newClient();
   }
 
-  #newClient(): grpc.Client {
+  #newClient(more: grpc.ChannelOptions = {}): grpc.Client {
     const { endpoint } = this;
     const options = this.#options;
     return new grpc.Client(target(endpoint), credentials(endpoint, options.tls, this.#pems), {
@@ -74,9 +84,11 @@ class GrpcJsChannel implements Channel {
       'grpc.max_receive_message_length': options.receiveBytesMax,
       'grpc.max_send_message_length': -1,
       'grpc.initial_reconnect_backoff_ms': 100,
-      'grpc.max_reconnect_backoff_ms': 5_000,
+      // `skipBackoff` checks only one address of a name, so the backoff itself must be short.
+      'grpc.max_reconnect_backoff_ms': 1_000,
       'grpc.enable_retries': 0,
       'grpc.use_local_subchannel_pool': 1,
+      ...more,
     });
   }
 
@@ -133,6 +145,22 @@ class GrpcJsChannel implements Channel {
       .finally(() => {
         this.#isChecking = false;
       });
+  }
+
+  reconnect(): void {
+    if (this.#next !== undefined || !this.isReady) return;
+    const next = (this.#next = this.#newClient(SHUFFLED));
+    next.waitForReady(Date.now() + RECONNECT_MS_MAX, (error) => {
+      this.#next = undefined;
+      if (error !== undefined || this.#isClosed) {
+        next.close();
+        return;
+      }
+      // grpc-js lets the open calls of a closed client finish.
+      this.#client.close();
+      this.#client = next;
+      this.#options.onState?.({ kind: 'connected' });
+    });
   }
 
   #stateChange(from: grpc.connectivityState, signal: AbortSignal): Promise<void> {
@@ -259,6 +287,7 @@ class GrpcJsChannel implements Channel {
     // `Client.close` of grpc-js would wait for the calls to end, so they are cancelled first.
     for (const call of this.#calls) call.cancel();
     this.#client.close();
+    this.#next?.close();
   }
 }
 

@@ -1,5 +1,7 @@
 /** One socket with its HTTP/2 connection: what is written, how silence is noticed, and whether it keeps the process alive. */
 import type { Duplex } from 'node:stream';
+import type { AddressChoice } from './address-choice.js';
+import { monotonicMs, type FailedAttempt } from './backoff.js';
 import { Http2Connection } from './connection.js';
 import { KeepAlive, type KeepAliveOptions } from './keep-alive.js';
 import { Outbox } from './outbox.js';
@@ -17,11 +19,17 @@ const TCP_KEEP_ALIVE_MS = 30_000;
  * more than the rest of the call's bookkeeping.
  */
 const LINGER_MS = 100;
+/** A connection that ends sooner than this after its handshake, without having delivered a message, counts as a failed attempt. */
+const USEFUL_MS_MIN = 1_000;
 
 /** The part of `net.Socket` that a connection uses. */
 export interface LinkSocket extends Duplex {
   /** Whether the host's name is still being looked up. */
   readonly isResolving?: boolean;
+  /** Present if the host is a name. */
+  readonly addresses?: AddressChoice;
+  /** The addresses that Node has tried, if the name has several. */
+  readonly autoSelectFamilyAttemptedAddresses?: readonly string[];
   ref(): unknown;
   unref(): unknown;
   setNoDelay(isOn: boolean): unknown;
@@ -46,6 +54,8 @@ export interface LinkOptions extends KeepAliveOptions {
   /** Whether it keeps the process alive while it connects. */
   readonly holds: boolean;
   readonly isOperator?: boolean;
+  /** Returns a shorter time limit for TLS and the server's SETTINGS, or Infinity. */
+  handshakeMs(addressCount: number): number;
 }
 
 export class Link {
@@ -57,6 +67,12 @@ export class Link {
   readonly #events: LinkEvents;
   /** Whether a call has timed out in complete silence, so that the peer may be gone. */
   isDoubtful = false;
+  /** Whether any call has received a message. */
+  hasDelivered = false;
+  /** Whether `avoidAddress` was called, so that the next connection probably leads to another member. */
+  isAvoided = false;
+  #readyAtMs = Infinity;
+  #wasSilent = false;
 
   /** `socket` may still be connecting. */
   constructor(socket: LinkSocket, options: LinkOptions, events: LinkEvents) {
@@ -68,7 +84,11 @@ export class Link {
     socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS);
     limit(socket, TCP_MS_MAX, 'no connection');
     socket.once('connect', () => {
-      limit(socket, SETTINGS_MS_MAX, 'no HTTP/2 settings');
+      const limitMs = Math.min(SETTINGS_MS_MAX, options.handshakeMs(this.#addressCount));
+      limit(socket, limitMs, 'no HTTP/2 settings');
+      socket.once('timeout', () => {
+        this.#wasSilent = true;
+      });
     });
     const outbox = new Outbox(() => {
       writeAll(socket, this.connection.output.take());
@@ -79,6 +99,7 @@ export class Link {
       },
       ready: () => {
         socket.setTimeout(0);
+        this.#readyAtMs = monotonicMs();
         this.#keepAlive = new KeepAlive(options, this.connection, (error) => socket.destroy(error));
         this.#linger();
         events.ready(this);
@@ -121,6 +142,22 @@ export class Link {
       this.connection.end(reason);
       this.#events.closed(this, reason);
     });
+  }
+
+  get #addressCount(): number {
+    return Math.max(1, this.#socket.addresses?.count ?? 0);
+  }
+
+  get wasUseful(): boolean {
+    return this.hasDelivered || monotonicMs() - this.#readyAtMs >= USEFUL_MS_MIN;
+  }
+
+  /** Makes later connections try the host's other addresses first, and describes this connection as a failed attempt. */
+  avoidAddress(): FailedAttempt {
+    this.isAvoided = true;
+    const { addresses, autoSelectFamilyAttemptedAddresses = [] } = this.#socket;
+    const triedCount = Math.max(1, addresses?.failed(autoSelectFamilyAttemptedAddresses) ?? 0);
+    return { triedCount, addressCount: this.#addressCount, wasSilent: this.#wasSilent };
   }
 
   /** A call begins here. */

@@ -32,9 +32,16 @@ export async function openSocket(
   }
   if (net.isIP(host) !== 0) return open({ host, port });
   const { withLookup } = await import('../network/lookup.js');
-  const opened = withLookup((lookup) => open({ host, port, ...lookup }), port);
+  const { AddressChoice } = await import('./address-choice.js');
+  const addresses = new AddressChoice(port);
+  const opened = withLookup((options) => {
+    const lookup = addresses.ordering(options.lookup);
+    // Without `autoSelectFamily`, which a process can turn off, Node would ask for only one address.
+    const choosing = { ...options, lookup, autoSelectFamily: true };
+    return open({ host, port, ...choosing });
+  }, port);
   // A timeout must say whether it was the name server or the host that did not respond.
-  const socket = Object.assign(opened, { isResolving: true });
+  const socket = Object.assign(opened, { isResolving: true, addresses });
   return socket.once('lookup', () => {
     socket.isResolving = false;
   });

@@ -130,6 +130,12 @@ export interface Channel {
   /** If `whenReady` is pausing between two attempts, makes the next one now. An attempt that is under way is left alone. */
   skipBackoff?(): void;
   /**
+   * Opens another connection, because the member behind this one has failed a call. It may lead to another member, by another address of the
+   * host or through a load balancer. The channel stays ready, and reports `connected` when new calls begin to use the new connection. Open
+   * calls stay where they are. The caller must limit how often it asks for this.
+   */
+  reconnect?(): void;
+  /**
    * Makes a unary call. The caller must not modify `request` afterwards. The response belongs to the caller, and may be
    * a view of the receive buffer.
    */

@@ -18,18 +18,17 @@ import type {
 import { connectionError, type ConnectionError } from './connection-error.js';
 import { RpcCode } from '../errors.js';
 import { StatusError } from './status-error.js';
+import { Backoff, type FailedAttempt } from './backoff.js';
 import { Call, type RequestHead } from './call.js';
 import { GoneAway } from './gone-away.js';
 import { Link, type LinkSocket } from './link.js';
 import { openSocket, proxyOf } from './open-socket.js';
 import { PulledStream } from './pulled-stream.js';
 
-/**
- * The delay before reconnecting doubles from the first value to the last, with 20% jitter. gRPC's own backoff of 1 s to
- * 120 s is too slow for a command with a limit of 5 s.
- */
-const BACKOFF_FIRST_MS = 100;
-const BACKOFF_LAST_MS = 5_000;
+/** A probe costs up to three more connections. So it follows this many failed rounds at first, and then one in this many. */
+const PROBED_ROUNDS = 4;
+/** An attempt that has failed before it had a socket. */
+const NO_SOCKET: FailedAttempt = { triedCount: 1, addressCount: 1, wasSilent: false };
 /**
  * The limit on connections to one endpoint. Another is opened when the peer accepts no more streams on the existing
  * ones.
@@ -64,7 +63,8 @@ interface Waiter {
 
 /**
  * New calls go to `#current`. Another connection replaces it when it breaks, gets GOAWAY or is full, or when a call
- * times out with nothing received on it. The old connection stays open for its remaining calls.
+ * times out with nothing received on it. The old connection stays open for its remaining calls. Unless it was merely full,
+ * the new one tries the host's other addresses first.
  */
 class WireChannel implements Channel {
   readonly endpoint: Endpoint;
@@ -86,7 +86,10 @@ class WireChannel implements Channel {
   #lastError: Error | undefined;
   /** What a probe has found last. While it is the last error, a failure without a reason does not replace it. */
   #explained: Error | undefined;
-  #failures = 0;
+  readonly #backoff: Backoff;
+  #wasConnected = false;
+  /** The connection that `reconnect` is replacing. */
+  #leaving: Link | undefined;
   /** The ping interval, which grows when a server responds with `too_many_pings`. */
   #keepAliveMs: number;
 
@@ -95,6 +98,7 @@ class WireChannel implements Channel {
     this.#route = route;
     this.#options = options;
     this.#keepAliveMs = options.keepAliveMs;
+    this.#backoff = new Backoff(options.random ?? Math.random);
   }
 
   get isReady(): boolean {
@@ -149,12 +153,22 @@ class WireChannel implements Channel {
     if (this.#retry === undefined) return;
     clearTimeout(this.#retry);
     this.#retry = undefined;
+    this.#backoff.endPause();
+    this.#connect();
+  }
+
+  reconnect(): void {
+    const link = this.#current;
+    if (link === undefined || link === this.#leaving) return;
+    this.#leaving = link;
+    link.avoidAddress();
+    this.#backoff.reset();
     this.#connect();
   }
 
   /** Whether a caller or a stream is waiting for a new connection. */
   get #isWanted(): boolean {
-    if (this.#waiters.size > 0) return true;
+    if (this.#waiters.size > 0 || this.#leaving !== undefined) return true;
     for (const { connection } of this.#links) if (connection.waitingCount > 0) return true;
     return false;
   }
@@ -169,6 +183,11 @@ class WireChannel implements Channel {
   /** One attempt at a time, and none before the pause after the last failure is over. */
   #connect(): void {
     if (this.#isClosed || this.#isConnecting || this.#retry !== undefined) return;
+    const { remainingMs } = this.#backoff;
+    if (remainingMs > 0) {
+      this.#connectAfter(remainingMs);
+      return;
+    }
     this.#isConnecting = true;
     this.#openSocket().then(
       (socket) => {
@@ -176,14 +195,22 @@ class WireChannel implements Channel {
         else this.#attach(socket);
       },
       (error: unknown) => {
-        this.#failed(asError(error));
+        this.#failed(asError(error), NO_SOCKET);
       },
     );
+  }
+
+  #connectAfter(pauseMs: number): void {
+    this.#retry = setTimeout(() => {
+      this.skipBackoff();
+    }, pauseMs);
+    if (this.#options.isBackground === true) this.#retry.unref();
   }
 
   async #openSocket(): Promise<LinkSocket> {
     const route = this.#route;
     const proxy = await (route === 'proxyAware' ? proxyOf(this.endpoint) : undefined);
+    if (this.#isClosed) throw closedError();
     if (typeof route === 'function') return route();
     this.#isDirect = proxy === undefined;
     return openSocket(this.endpoint, this.#options.tls, proxy, this.#closing.signal);
@@ -197,6 +224,11 @@ class WireChannel implements Channel {
       keepAliveTimeoutMs,
       holds: isBackground !== true,
       isOperator: this.#options.isOperator === true,
+      // A single address may be a load balancer. The first connection keeps the full time, because the member may still be starting.
+      handshakeMs: (addressCount: number): number =>
+        addressCount > 1 || (this.#wasConnected && typeof this.#route !== 'function')
+          ? this.#backoff.handshakeMs(addressCount)
+          : Infinity,
     };
     let isReady = false;
     const link = new Link(socket, options, {
@@ -212,15 +244,15 @@ class WireChannel implements Channel {
       },
       draining: (_link, reason) => {
         if (reason instanceof GoneAway && reason.isTooManyPings) this.#keepAliveMs *= 2;
-        this.#replace(link);
+        this.#lose(link);
       },
       closed: (_link, reason) => {
         this.#links.delete(link);
         if (!isReady) {
-          this.#failed(reason);
+          this.#failed(reason, link.avoidAddress());
         } else if (link === this.#current) {
           this.#disconnected(reason);
-          this.#replace(link);
+          this.#lose(link);
         }
       },
     });
@@ -229,24 +261,37 @@ class WireChannel implements Channel {
 
   #ready(link: Link): void {
     this.#isConnecting = false;
-    this.#failures = 0;
-    this.#use(link);
+    this.#wasConnected = true;
+    const left = this.#current?.isAvoided === true ? this.#current : undefined;
+    this.#leaving = undefined;
+    if (this.#current?.wasUseful === true) this.#backoff.reset();
+    this.#use(link, left !== undefined);
     // Take over the streams that wait on full connections. If some still wait, another connection is needed.
     for (const other of this.#links) {
       if (other === link) continue;
       link.connection.relieve(other.connection);
-      if (other.connection.isOpen && other.connection.streamCount === 0) other.connection.retire();
+      const isDone = other === left || other.connection.streamCount === 0;
+      if (other.connection.isOpen && isDone) other.connection.retire();
     }
     if (this.#isWanted && this.#links.size < LINKS_MAX) this.#connect();
   }
 
   /** New calls go here from now on. */
-  #use(link: Link): void {
+  #use(link: Link, isMove = false): void {
     const wasReady = this.isReady;
     this.#current = link;
     this.#lastError = undefined;
-    if (!wasReady) this.#options.onState?.({ kind: 'connected' });
+    if (!wasReady || isMove) this.#options.onState?.({ kind: 'connected' });
     for (const waiter of [...this.#waiters]) waiter.resolve();
+  }
+
+  /** The server has ended the connection or sent GOAWAY. If that keeps happening right after the handshake, the channel backs off. */
+  #lose(link: Link): void {
+    if (link !== this.#current) return;
+    const attempt = link.avoidAddress();
+    if (link.wasUseful) this.#backoff.reset();
+    else this.#backoff.failed(attempt);
+    this.#replace(link);
   }
 
   /** Stops using the connection for new calls. */
@@ -273,6 +318,8 @@ class WireChannel implements Channel {
   #doubt(link: Link): void {
     if (link !== this.#current) return;
     link.isDoubtful = true;
+    link.avoidAddress();
+    this.#backoff.reset();
     this.#disconnected(new Error('the server sent nothing before a request timed out'));
     this.#replace(link);
     link.ask(() => {
@@ -281,29 +328,27 @@ class WireChannel implements Channel {
     });
   }
 
-  #failed(error: Error): void {
+  /** A failure is reported only at the end of a round, because a caller may give up after it. */
+  #failed(error: Error, attempt: FailedAttempt): void {
     this.#isConnecting = false;
     if (this.#isClosed) return;
+    const { roundCount } = this.#backoff;
+    const pauseMs = this.#backoff.failed(attempt);
+    if (pauseMs === 0) {
+      if (this.#isWanted) this.#connect();
+      return;
+    }
+    this.#leaving = undefined;
     const reason = connectionError(error);
     if (!this.isReady) {
       // A server that closes the connection before HTTP/2 begins either requires TLS or does not support it.
       const isVague = reason.code === undefined && this.#isDirect;
       const explained = this.#lastError === this.#explained ? this.#explained : undefined;
       this.#showFailure(isVague ? (explained ?? reason) : reason);
-      if (isVague) this.#explain(reason);
+      if (isVague && (roundCount < PROBED_ROUNDS || roundCount % PROBED_ROUNDS === 0))
+        this.#explain(reason);
     }
-    if (!this.#isWanted) return;
-    const { random = Math.random, isBackground } = this.#options;
-    const pauseMs = Math.min(BACKOFF_LAST_MS, BACKOFF_FIRST_MS * 2 ** this.#failures);
-    this.#failures += 1;
-    this.#retry = setTimeout(
-      () => {
-        this.#retry = undefined;
-        this.#connect();
-      },
-      pauseMs * (0.8 + 0.4 * random()),
-    );
-    if (isBackground === true) this.#retry.unref();
+    if (this.#isWanted && this.#retry === undefined) this.#connectAfter(pauseMs);
   }
 
   #showFailure(error: Error): void {
@@ -337,6 +382,7 @@ class WireChannel implements Channel {
       const call = new Call(this.#target(link), method, options, request, true, {
         message: (bytes) => {
           answer ??= bytes;
+          link.hasDelivered = true;
         },
         end: (error) => {
           options.signal.removeEventListener('abort', onAbort);
@@ -372,6 +418,7 @@ class WireChannel implements Channel {
       },
       consumed: (message) => {
         call.consumed(message);
+        link.hasDelivered = true;
       },
     });
     const call = new Call(this.#target(link), method, options, undefined, false, pulled);

@@ -43,6 +43,7 @@ class GrpcEndpoint implements SourceEndpoint {
   readonly url: string;
   readonly #connection: Connection;
   #streamedBytes = 0;
+  #streamCount = 0;
 
   constructor(url: string, settings: JoinSettings) {
     this.url = url;
@@ -96,6 +97,7 @@ class GrpcEndpoint implements SourceEndpoint {
     const client = await this.#connect();
     try {
       const call = await client.stream(method.path, signal, inParts);
+      this.#streamCount += 1;
       try {
         call.send(method.request.encode(request));
         if (method.kind === 'serverStream') call.finish();
@@ -104,6 +106,7 @@ class GrpcEndpoint implements SourceEndpoint {
           yield bytes;
         }
       } finally {
+        this.#streamCount -= 1;
         call.cancel();
       }
     } catch (error) {
@@ -119,10 +122,14 @@ class GrpcEndpoint implements SourceEndpoint {
     this.#connection.close();
   }
 
-  /** After a refusal of the credentials, the next connection reads their files again, so that a correction needs no restart. */
+  /**
+   * After a refusal of the credentials, the next connection reads their files again, so that a correction needs no restart. After a member
+   * without a leader, it may reach another member by the same name. A mere election must not cut off a snapshot, so open streams prevent that.
+   */
   #failed(client: GrpcClient, error: unknown): FollowError {
     const failure = followError(this.url, error);
-    if (failure.kind === 'credentials') this.#connection.disconnect(client);
+    const isLeaderless = wireKeyOf(error) === 'noLeader' && this.#streamCount === 0;
+    if (failure.kind === 'credentials' || isLeaderless) this.#connection.disconnect(client);
     return failure;
   }
 

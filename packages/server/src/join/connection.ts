@@ -55,9 +55,9 @@ export class Connection {
     return this.#connecting;
   }
 
-  /** Makes the next `connect` dial again. A failed request passes its own client, so that it does not close a newer one. */
+  /** Makes the next `connect` dial again, at another address if the host has one. A failed request passes its own client, so that it does not close a newer one. */
   disconnect(client: GrpcClient | undefined = this.#client): void {
-    client?.close();
+    client?.leave();
     if (this.#client === client) this.#client = undefined;
   }
 
