@@ -98,7 +98,10 @@ export class CredentialWriter {
     draft.put(path, trusted + appended.join(''));
   }
 
-  /** A certificate that replaces another lasts as long as that one. A renewal lasts at least a year, unless it is told otherwise. */
+  /**
+   * Returns for how many days a new certificate is valid if the operator gives no lifetime. It gets the same lifetime as the existing
+   * certificate in the file `model`, but at least a year if it renews that certificate. Undefined means that the default applies.
+   */
   #daysAfter(model: string, isRenewal: boolean): number | undefined {
     const draft = this.#draft;
     const [cert] = splitBundle(draft.read(model));
