@@ -40,7 +40,8 @@ export type { MemberRecord } from './ports/member-record.js';
 export { PeerError } from './ports/peer-errors.js';
 export type { PeerErrorCode } from './ports/peer-errors.js';
 export type { HashRequester, PasswordHasher } from './ports/passwords.js';
-export { noPeers } from './ports/peer-transport.js';
+export { isAsideRefusal } from './pipeline/status.js';
+export { noPeers, PROBES_MAX } from './ports/peer-transport.js';
 export type {
   LocalMember,
   PeerAnswer,

@@ -7,6 +7,7 @@ import {
   kvService,
   leaseService,
   lockService,
+  WatchCreateRequest,
   watchService,
 } from '@kv/proto';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -157,6 +158,35 @@ it('members that were all cut off do not wait for each other', async () => {
   heal();
   await cluster.clock.advance(1600);
   expect(aside().length).toBeLessThan(3);
+});
+
+it('leaves a watch open whose library would not resume it, and delivers its events late', async () => {
+  await open(3);
+  const watch = follower.stream(watchService.watch, { 'user-agent': 'grpc-python/1.70.0' });
+  const value = WatchCreateRequest.create({ key: Buffer.from('k') });
+  await watch.send({ requestUnion: { $case: 'createRequest', value } });
+  isolate(follower);
+  await cluster.until(() => aside().length === 1, 'it steps aside');
+  await other.call(kvService.put, put('k', 'v'));
+  heal();
+  await cluster.clock.advance(2000);
+  const events = (await watch.received()).flatMap((response) => response.events);
+  expect(pairs(events.flatMap(({ kv }) => kv ?? []))).toEqual(['k=v']);
+  expect(watch.call.finished).toBeUndefined();
+});
+
+it('a survivor whose peers refuse connections keeps its clients', async () => {
+  await open(3);
+  const watch = follower.stream(watchService.watch);
+  isolate(follower);
+  for (const peer of [leader, other]) cluster.network.refuse(id(follower), id(peer));
+  await cluster.clock.advance(10_000);
+  expect(follower.member.health()).toMatchObject({ state: 'degraded', cause: 'no-quorum' });
+  heal();
+  await cluster.clock.advance(3000);
+  expect(watch.call.finished).toBeUndefined();
+  isolate(follower);
+  await cluster.until(() => aside().length === 1, 'it steps aside once its peers are back');
 });
 
 it('without the setting, gRPC health shows the judgement and the clients stay', async () => {

@@ -112,6 +112,12 @@ function onlyExamines({ examinesMember }: BoundRpc, call: UnaryCall | StreamCall
   }
 }
 
+function isMovable({ endsWhenAside }: BoundRpc, call: UnaryCall | StreamCall): boolean {
+  return typeof endsWhenAside === 'function'
+    ? endsWhenAside(call.metadata)
+    : endsWhenAside === true;
+}
+
 export function assembleAdmission(
   context: MemberContext,
   access: Access,
@@ -283,7 +289,7 @@ export class Admission {
         }
         const stream = this.#guardStream(call, mayRequireLeader, rule, streamAudit);
         if (rpc.survivesWithdrawal === true) this.#surviving.add(stream);
-        if (rpc.endsWhenAside === true) this.#movable.add(stream);
+        if (isMovable(rpc, call)) this.#movable.add(stream);
         handler(stream);
       },
     };
@@ -314,7 +320,7 @@ export class Admission {
     const { hasLeader, membership, self, signal } = this.#parts;
     if (signal.aborted) return rpcErrorOf('stopped');
     if (this.#isWithdrawn && rpc.survivesWithdrawal !== true) return rpcErrorOf('noLeader');
-    if (this.#isAside && rpc.endsWhenAside === true) return rpcErrorOf('steppedAside');
+    if (this.#isAside && isMovable(rpc, call)) return rpcErrorOf('steppedAside');
     if (membership.hasLearners && rpc.admission === 'voters' && membership.isLearner(self)) {
       return rpcErrorOf('notSupportedForLearner');
     }

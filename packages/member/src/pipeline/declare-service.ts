@@ -5,7 +5,7 @@
  */
 import type { WorkKind } from '@kv/load';
 import type { MethodDescriptor, MethodKind, ServiceDescriptor } from '@kv/proto';
-import type { Method, StreamHandler, UnaryHandler } from '@kv/rpc';
+import type { Metadata, Method, StreamHandler, UnaryHandler } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import type { AuditRule, BidiAuditRule, ServerStreamAuditRule } from './audit/audit-rule.js';
 import type { Rule } from './access/access-rules.js';
@@ -41,8 +41,8 @@ export interface RpcRules {
    * method, a function can decide by the encoded request. It throws if that is malformed.
    */
   readonly examinesMember?: true | ((request: Uint8Array) => boolean);
-  /** Set if a member that has stepped aside ends and refuses the stream, so that its client resumes it on another member. */
-  readonly endsWhenAside?: true;
+  /** Set if a member that has stepped aside ends and refuses the stream, so that its client resumes it on another member. A function can decide by the client. */
+  readonly endsWhenAside?: true | ((metadata: Metadata) => boolean);
 }
 
 /** `Instance` is the object that the service's `create` function returns. */

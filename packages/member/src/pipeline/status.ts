@@ -154,6 +154,14 @@ export function rpcErrorOf(problem: CallProblem): RpcError {
   return error;
 }
 
+/** Returns whether a member has refused a request only because it has stepped aside. Another member can serve it. */
+export function isAsideRefusal({ code, message }: RpcError): boolean {
+  return (
+    code === RpcCode.unavailable &&
+    (message === OWN_TEXTS.steppedAside || message === OWN_TEXTS.returned)
+  );
+}
+
 /** Returns the error for an attempt of a write with an idempotency key that was neither executed nor given a kept response. */
 export function notExecutedError({ reason, revision, succeeded }: NotExecutedOutcome): RpcError {
   const { code, message } =

@@ -9,6 +9,7 @@ export const HEALTH_CAUSES = [
   'leader-unreachable',
   'no-quorum',
   'isolated',
+  'packet-loss',
 ] as const;
 export type HealthCause = (typeof HEALTH_CAUSES)[number];
 

@@ -73,6 +73,9 @@ export interface PeerReceiver {
   removed(): void;
 }
 
+/** The most probes that examine one link at a time. The transport gives each its own connection. */
+export const PROBES_MAX = 8;
+
 /** A request to a peer that is not a Raft message, for example about leases, versions or hashes. */
 export interface PeerRequest {
   readonly method: 'GET' | 'POST';

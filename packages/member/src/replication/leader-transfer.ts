@@ -84,3 +84,14 @@ export function findSuccessor(
   }
   return found;
 }
+
+/** Begins a transfer to the voter with the longest log, which needs the fewest messages over a bad link. It does nothing during a transfer. */
+export function handOverToMostAdvanced(replica: Pick<Replica, 'status' | 'transferLeader'>): void {
+  const { id: self, config, progress, transferee } = replica.status();
+  if (transferee !== 0n) return;
+  const matchOf = (id: MemberId): number => progress.get(id)?.match ?? 0;
+  const [target] = config.voters
+    .filter((id) => id !== self)
+    .sort((a, b) => matchOf(b) - matchOf(a));
+  if (target !== undefined) replica.transferLeader(target);
+}

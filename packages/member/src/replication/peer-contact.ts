@@ -14,6 +14,8 @@ export interface Contact {
   receivedMs: number;
   /** The time of the first message since `receivedMs` that calls for a response, or Infinity. */
   awaitedMs: number;
+  /** Whether its addresses have refused connections, and it has given no sign of life since. */
+  isRefusing: boolean;
 }
 
 export class PeerContact {
@@ -43,7 +45,7 @@ export class PeerContact {
   of(id: MemberId): Contact {
     let contact = this.#contacts.get(id);
     if (contact === undefined) {
-      contact = { receivedMs: -Infinity, awaitedMs: Infinity };
+      contact = { receivedMs: -Infinity, awaitedMs: Infinity, isRefusing: false };
       this.#contacts.set(id, contact);
     }
     return contact;
@@ -63,6 +65,7 @@ export class PeerContact {
     }
     contact.receivedMs = nowMs;
     contact.awaitedMs = Infinity;
+    contact.isRefusing = false;
     if (isFromLeader) this.#receivedFromLeader(message, nowMs);
     else if (message.type === 'MsgReadIndexResp') this.proven(nowMs);
     this.onMessage?.();

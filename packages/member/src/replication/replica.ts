@@ -576,6 +576,7 @@ export class Replica {
         });
       },
       peerRefused: (id) => {
+        this.contact.of(id).isRefusing = true;
         this.#fastFailover.peerRefused(id);
       },
       isRemoved: (id) => this.#membership.isRemoved(id),

@@ -1,5 +1,6 @@
 /** The connections to peers that stay open between requests. Each kind of request has its own, so that none waits behind another kind. */
 import type { Agent } from 'node:http';
+import { PROBES_MAX } from '@kv/member';
 import { httpAgent } from '@kv/rpc/network';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import { CALL_CONNECTIONS_MAX, PIPELINE_POSTS_MAX } from './limits.js';
@@ -8,7 +9,7 @@ import { CALL_CONNECTIONS_MAX, PIPELINE_POSTS_MAX } from './limits.js';
  * - `raft`: Raft messages, while the peer has no stream open.
  * - `calls`: requests that a client or an operator waits for.
  * - `background`: periodic checks. They share one connection, so a peer gets the next only when it has responded to the last.
- * - `probes`: requests that test whether the peer can be reached.
+ * - `probes`: requests that test whether the peer can be reached, and whether its link loses packets.
  */
 export type Pool = 'raft' | 'calls' | 'background' | 'probes';
 
@@ -16,7 +17,7 @@ const CONNECTIONS_MAX: Readonly<Record<Pool, number>> = {
   raft: PIPELINE_POSTS_MAX,
   calls: CALL_CONNECTIONS_MAX,
   background: 1,
-  probes: 1,
+  probes: PROBES_MAX,
 };
 
 export class ConnectionPools {

@@ -6,6 +6,7 @@ import { declareService, type DeclaredService } from '../../pipeline/declare-ser
 import type { Traffic } from '../../pipeline/traffic/traffic.js';
 import type { WatchAccess } from '../../pipeline/access/watch-access.js';
 import type { WatchEngine } from '../../tasks/watches/watch-engine.js';
+import { resumesWatch } from './resuming-clients.js';
 import { watchHandler } from './watch-service.js';
 
 interface Dependencies extends MemberContext {
@@ -41,7 +42,7 @@ export const WATCH_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/watch'],
-      endsWhenAside: true,
+      endsWhenAside: resumesWatch,
     },
   },
 });

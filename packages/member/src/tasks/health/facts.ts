@@ -2,6 +2,7 @@
 import type { MemberId } from '../../ports/ids.js';
 import type { MemberHealth } from '../../ports/member-health.js';
 import type { DiskWaits } from '../../replication/loop-parts.js';
+import type { Loss } from './link-samples.js';
 import type { HealthReport } from './report.js';
 
 /** A peer's latest response to a request for its report. */
@@ -20,6 +21,9 @@ export interface PeerFacts {
   readonly receivedMs: number;
   /** The time of the first message to it since then that calls for a response, or Infinity. */
   readonly awaitedMs: number;
+  /** Whether nothing listens at its addresses, so that its process is probably gone. */
+  readonly isRefusing: boolean;
+  readonly loss: Loss;
   readonly response: PeerResponse | undefined;
 }
 
@@ -41,6 +45,10 @@ export interface Facts {
   readonly roundTripMs: number;
   readonly disk: DiskWaits;
   readonly appliedIndex: number;
+  /** When the latest linearizable read began that this member has made itself and has completed. */
+  readonly readMs: number;
+  /** Returns the longest TTL of any lease, or 0. It visits every lease. */
+  readonly longestTtlMs: () => number;
 }
 
 export interface Verdict {

@@ -20,6 +20,7 @@ const REASONS: Readonly<Record<HealthCause, string>> = {
   'leader-unreachable': 'it cannot exchange messages with the leader, although a peer can',
   'no-quorum': 'it has no working leader, and no peer reports one',
   isolated: 'no other member responds',
+  'packet-loss': 'its links to the other members lose packets',
 };
 
 export interface Finding {
@@ -27,9 +28,8 @@ export interface Finding {
   readonly cause: HealthCause | undefined;
   /** Whether the clients would be better off with the peers. */
   readonly arePeersBetter: boolean;
-  readonly appliedIndex: number;
-  /** The lowest applied index among the healthy peers, if any has reported one. */
-  readonly peersIndex: number | undefined;
+  /** See `Facts.readMs`. */
+  readonly readMs: number;
 }
 
 export class Judgement {
@@ -39,8 +39,6 @@ export class Judgement {
   #sinceMs = -Infinity;
   #returnedMs = -Infinity;
   #probationMs = 0;
-  /** The index that ends the catching up. It is fixed, because a busy member is always a little behind. */
-  #targetIndex: number | undefined;
 
   constructor(limits: Thresholds, acts: boolean) {
     this.#limits = limits;
@@ -60,26 +58,27 @@ export class Judgement {
     else this.#enter('healthy', undefined, nowMs);
   }
 
-  #hasRecovered({ nowMs, appliedIndex, peersIndex }: Finding): boolean {
+  /** A completed read shows that the member has a leader, and has applied what was committed while it was sick. */
+  #hasRecovered({ nowMs, readMs }: Finding): boolean {
     if (this.#health.state !== 'recovering') return false;
-    this.#targetIndex ??= peersIndex;
-    return nowMs - this.#sinceMs >= this.#probationMs && appliedIndex >= (this.#targetIndex ?? 0);
+    return nowMs - this.#sinceMs >= this.#probationMs && readMs >= this.#sinceMs;
+  }
+
+  #probationAfter(cause: HealthCause | undefined, nowMs: number): number {
+    const { recentMs, probationMsMin, probationMsMax } = this.#limits;
+    if (nowMs - this.#returnedMs < recentMs)
+      return Math.min(Math.max(2 * this.#probationMs, probationMsMin), probationMsMax);
+    // An isolated member has seen no peer that does better. It may be the only one that the clients still try.
+    return cause === 'isolated' ? 0 : probationMsMin;
   }
 
   #enter(state: HealthState, cause: HealthCause | undefined, nowMs: number): void {
     const before = this.#health;
     if (state === before.state && cause === before.cause) return;
     const isAside = this.#acts && (state === 'sick' || state === 'recovering');
-    if (isAside && !before.isAside) {
-      const { recentMs, probationMsMin, probationMsMax } = this.#limits;
-      const isRelapse = nowMs - this.#returnedMs < recentMs;
-      this.#probationMs = isRelapse
-        ? Math.min(2 * this.#probationMs, probationMsMax)
-        : probationMsMin;
-    }
+    if (isAside && !before.isAside) this.#probationMs = this.#probationAfter(cause, nowMs);
     if (before.isAside && !isAside) this.#returnedMs = nowMs;
     this.#sinceMs = nowMs;
-    this.#targetIndex = undefined;
     if (cause === undefined) {
       this.#health = HEALTHY;
       return;

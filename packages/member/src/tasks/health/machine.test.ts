@@ -18,8 +18,9 @@ const WELL: HealthReport = {
   silentMs: 0,
   diskMs: 3,
   appliedIndex: 9,
+  doubtedPeers: [],
 };
-type Peer = Partial<HealthReport> | 'gone' | 'etcd';
+type Peer = Partial<HealthReport> | 'gone' | 'refusing' | 'etcd';
 
 const CALM = {
   leader: A,
@@ -30,6 +31,8 @@ const CALM = {
   roundTripMs: 0,
   appliedIndex: 9,
   hasServed: true,
+  isBehind: false,
+  lossy: [] as readonly MemberId[],
   peers: [{}, {}] as readonly Peer[],
 };
 type Surroundings = Partial<typeof CALM>;
@@ -89,10 +92,14 @@ class Scene {
       nowMs,
       pausedMs,
       endedSilenceMs,
+      readMs: now.isBehind ? -Infinity : nowMs,
+      longestTtlMs: () => 0,
       quorum: now.peers.length === 0 ? 1 : 2,
       peers: [A, B].slice(0, now.peers.length).map((id) => ({
         id,
         hasServed: now.hasServed,
+        isRefusing: now.peers[Number(id - A)] === 'refusing',
+        loss: now.lossy.includes(id) ? 'lossy' : 'none',
         receivedMs: this.#receivedMs,
         awaitedMs: now.receives ? Infinity : this.#receivedMs,
         response: this.#responses.get(id),
@@ -107,7 +114,7 @@ class Scene {
     });
     for (const id of verdict.ask) {
       const peer = now.peers[Number(id - A)];
-      if (peer === 'gone') continue;
+      if (peer === 'gone' || peer === 'refusing') continue;
       const report = peer === 'etcd' ? undefined : { ...WELL, ...peer };
       this.#responses.set(id, { askedMs: nowMs, receivedMs: nowMs, report });
     }
@@ -125,6 +132,7 @@ const FAULTS: [string, Surroundings, number][] = [
   ['disk-stalled', { syncMs: Infinity }, 700],
   ['leader-unreachable', { receives: false, peers: ['gone', {}] }, 1000],
   ['leader-unreachable', { isReceived: false, peers: ['gone', {}] }, 1000],
+  ['packet-loss', { lossy: [A], peers: [{ doubtedPeers: ['1'] }, {}] }, 50 + 50],
   ['isolated', ALONE, 1000],
   ['isolated', { ...ALONE, leader: SELF }, 1000],
 ];
@@ -135,7 +143,7 @@ describe.each(FAULTS)('%s (fault %#)', (cause, fault, ms) => {
     expect(scene.msUntil(isAside, fault)).toBe(ms);
     expect(scene.msUntil(isBack, fault)).toBe(Infinity);
     expect(scene.step(fault, 500).health).toMatchObject({ state: 'sick', cause, isReady: false });
-    expect(scene.run(2000).health.state).toBe('recovering');
+    expect(scene.run(cause === 'isolated' ? 50 : 2000).health.state).toBe('recovering');
     expect(scene.run(200).health.state).toBe('healthy');
   });
 
@@ -160,11 +168,38 @@ it.each<[string, Surroundings]>([
   ['its peer has no leader either', { receives: false, peers: ['gone', { silentMs: 900 }] }],
   ['its peer follows only it', { receives: false, peers: ['gone', { leader: '1' }] }],
   ['its only peer has never started', { receives: false, peers: ['gone'], hasServed: false }],
+  ['its peers are down', { receives: false, peers: ['refusing', 'refusing'] }],
+  ['the peer that may be up has no quorum', { receives: false, peers: ['refusing', 'gone'] }],
   ['it is a single member', { syncMs: Infinity, peers: [] }],
 ])('a leader does not act if %s', (_, fault) => {
   const scene = new Scene();
   expect(scene.run(10_000, { ...fault, leader: SELF }).health.state).toBe('degraded');
   expect(scene.hasActed).toBe(false);
+});
+
+it.each<[string, Surroundings]>([
+  [
+    'its leader is the lossy one',
+    { lossy: [A], peers: [{ doubtedPeers: ['1', '3'] }, { doubtedPeers: ['2'] }] },
+  ],
+  ['it needs no lossy link', { leader: SELF, lossy: [A] }],
+  ['the peers do not report their links', { lossy: [A, B], peers: ['etcd', 'etcd'] }],
+  ['the others need it for their quorum', { lossy: [A], peers: [{}, { isHealthy: false }] }],
+])('a member with a lossy link stays healthy if %s', (_, fault) => {
+  expect(new Scene().run(10_000, fault).health.state).toBe('healthy');
+});
+
+it('a leader whose links lose packets hands over', () => {
+  expect(new Scene().run(200, { leader: SELF, lossy: [A, B] }).handsOver).toBe(true);
+});
+
+it('takes its clients back as soon as its peers report that they were cut off too', () => {
+  const scene = new Scene();
+  scene.run(3000, ALONE);
+  const cutOff = { isHealthy: false, leader: '0' };
+  expect(scene.msUntil(isBack, { receives: false, peers: [cutOff, cutOff] })).toBeLessThanOrEqual(
+    450,
+  );
 });
 
 it('asks nobody while all is well, and tolerates single slow syncs', () => {
@@ -230,11 +265,11 @@ it('doubles the probation at each relapse, and waits until it has caught up', ()
     scene.run(2000, ALONE);
     return Math.floor(scene.msUntil(isBack) / 1000);
   };
-  expect(Array.from({ length: 5 }, probationSeconds)).toEqual([2, 4, 8, 16, 16]);
+  expect(Array.from({ length: 5 }, probationSeconds)).toEqual([0, 2, 4, 8, 16]);
   scene.run(10_000);
-  expect(probationSeconds()).toBe(2);
+  expect(probationSeconds()).toBe(0);
   scene.run(2000, ALONE);
-  expect(scene.msUntil(isBack, { appliedIndex: 8 })).toBe(Infinity);
+  expect(scene.msUntil(isBack, { isBehind: true })).toBe(Infinity);
   expect(scene.msUntil(isBack)).toBe(50);
 });
 

@@ -5,7 +5,9 @@ import type { HealthCause } from '../../ports/member-health.js';
 import type { Facts, Verdict } from './facts.js';
 import { Judgement } from './judgement.js';
 import { Patience } from './patience.js';
+import { dependsOnLossyLink, havePeersSoundLinks, mayHaveQuorum } from './peer-health.js';
 import type { HealthReport } from './report.js';
+import { Restraint } from './restraint.js';
 import {
   diskSymptomsOf,
   lastingSymptomsOf,
@@ -42,16 +44,18 @@ interface Symptoms {
   /** For how long the leader has not shown that it receives this member's requests. */
   readonly unansweredMs: number;
   readonly linkMs: number;
+  readonly hasLossyLink: boolean;
   readonly disk: DiskSymptoms;
 }
 
 export const isLinkCause = (cause: HealthCause | undefined): boolean =>
-  cause === 'isolated' || cause === 'no-quorum' || cause === 'leader-unreachable';
+  cause !== undefined && cause !== 'disk-slow' && cause !== 'disk-stalled';
 
 export class HealthMachine {
   readonly #settings: HealthSettings;
   readonly #patience: Patience;
   readonly #judgement: Judgement;
+  readonly #restraint: Restraint;
   /** The time of the last contact with a leader, or as the leader with a quorum. Before the first, the member is starting. */
   #contactMs = -Infinity;
   #resumedMs = -Infinity;
@@ -65,6 +69,12 @@ export class HealthMachine {
   /** Since when the peers have done better without interruption, or Infinity. */
   #betterSinceMs = Infinity;
   #lastBetterMs = -Infinity;
+  #lastIsolatedMs = -Infinity;
+  /** Since when this member has depended on a lossy link, or Infinity. */
+  #lossySinceMs = Infinity;
+  /** Since when this member has been a leader that should hand over, counted from the start of its trouble, or Infinity. */
+  #unfitSinceMs = Infinity;
+  #isHandingOver = false;
   /** Whether the disk was found slow or stalled, and no sync has been quick since. */
   #isDiskInDoubt = false;
 
@@ -72,6 +82,7 @@ export class HealthMachine {
     this.#settings = settings;
     this.#patience = new Patience(settings.limits);
     this.#judgement = new Judgement(settings.limits, settings.stepAside);
+    this.#restraint = new Restraint(settings.self, settings.limits);
   }
 
   get hasHadLeader(): boolean {
@@ -85,32 +96,57 @@ export class HealthMachine {
     const ask = this.#chooseAsked(facts, symptoms);
     this.#judge(facts, symptoms);
     const { health } = this.#judgement;
+    this.#restraint.update(facts, health.state === 'sick');
     const { silentMs, unansweredMs } = symptoms;
     const unrestSinceMs = this.#leaderChangesMs.at(-LEADER_CHANGES_MAX) ?? -Infinity;
     const mayChangeLeader = stepAside && facts.nowMs - unrestSinceMs >= limits.unrestMs;
     const follows = facts.leader !== self && facts.leader !== 0n;
-    const mayReplace =
-      mayChangeLeader && preVote && follows && this.#replacedAfterMs < this.#contactMs;
-    const replacesLeader = mayReplace && silentMs >= limits.replaceMs;
-    if (replacesLeader) this.#replacedAfterMs = this.#contactMs;
+    const troubleMs = facts.nowMs - this.#contactMs;
+    const isUrgent =
+      mayChangeLeader &&
+      preVote &&
+      follows &&
+      this.#replacedAfterMs < this.#contactMs &&
+      silentMs > limits.usualSilenceMs &&
+      !this.#restraint.forbids(facts, troubleMs);
+    const replacesLeader = isUrgent && silentMs >= limits.replaceMs;
+    if (replacesLeader) {
+      this.#replacedAfterMs = this.#contactMs;
+      this.#restraint.attempted(facts, troubleMs);
+    }
     return {
       health,
-      ask,
+      // A leader that has only paused responds when it resumes, which shows that the election was needless.
+      ask: replacesLeader && ask.length === 0 ? [facts.leader] : ask,
       holdsWrites:
         stepAside && (this.#isOverdue(facts, symptoms) || unansweredMs >= limits.replaceMs),
       replacesLeader,
-      handsOver:
-        mayChangeLeader &&
-        facts.leader === self &&
-        health.state === 'sick' &&
-        !isLinkCause(health.cause),
-      isUrgent: mayReplace && silentMs > limits.usualSilenceMs,
+      handsOver: this.#decideHandover(facts, symptoms, mayChangeLeader),
+      isUrgent,
     };
+  }
+
+  #decideHandover(facts: Facts, { disk }: Symptoms, mayChangeLeader: boolean): boolean {
+    const { state, cause } = this.#judgement.health;
+    // A leader whose links are cut cannot hand over, and its followers replace it.
+    const isUnfit =
+      facts.leader === this.#settings.self &&
+      state === 'sick' &&
+      (cause === 'packet-loss' || !isLinkCause(cause));
+    this.#unfitSinceMs = isUnfit
+      ? Math.min(this.#unfitSinceMs, facts.nowMs - disk.waitMs)
+      : Infinity;
+    const troubleMs = facts.nowMs - this.#unfitSinceMs;
+    const handsOver = isUnfit && mayChangeLeader && !this.#restraint.forbids(facts, troubleMs);
+    if (handsOver && !this.#isHandingOver) this.#restraint.attempted(facts, troubleMs);
+    this.#isHandingOver = handsOver;
+    return handsOver;
   }
 
   /** The figures are not reduced by this member's patience, because the peer wants to know how its clients would fare here. */
   report(facts: Facts): HealthReport {
     const { self, limits } = this.#settings;
+    const { needlessMs } = this.#restraint;
     const sinceMs = Math.min(
       this.#contactOf(facts),
       facts.leader === self ? Infinity : facts.askedMs,
@@ -121,6 +157,8 @@ export class HealthMachine {
       silentMs: Math.round(Math.min(facts.nowMs - sinceMs, limits.recentMs)),
       diskMs: Math.round(longestDiskWaitMs(facts, limits)),
       appliedIndex: facts.appliedIndex,
+      doubtedPeers: facts.peers.filter(({ loss }) => loss !== 'none').map(({ id }) => hexOf(id)),
+      ...(needlessMs !== -Infinity && { needlessAgoMs: Math.ceil(facts.nowMs - needlessMs) }),
     };
   }
 
@@ -168,7 +206,9 @@ export class HealthMachine {
     if (state === 'sick' && !isLinkCause(cause) && disk.cause !== 'disk-stalled')
       disk = lastingSymptomsOf(facts, limits) ?? disk;
     this.#isDiskInDoubt ||= disk.cause !== undefined;
-    return { extraMs, silentMs, unansweredMs, linkMs: Math.max(silentMs, unansweredMs), disk };
+    const linkMs = Math.max(silentMs, unansweredMs);
+    const hasLossyLink = dependsOnLossyLink(facts, this.#leader);
+    return { extraMs, silentMs, unansweredMs, linkMs, hasLossyLink, disk };
   }
 
   /** Whether the leader, or a leader's quorum, should have sent something by now. */
@@ -188,7 +228,11 @@ export class HealthMachine {
   #chooseAsked({ nowMs, peers, leader }: Facts, symptoms: Symptoms): readonly MemberId[] {
     const { limits, stepAside } = this.#settings;
     const isHealthy = this.#judgement.health.state === 'healthy';
-    const asksAll = !isHealthy || symptoms.disk.isSuspect || symptoms.linkMs >= limits.suspectMs;
+    const asksAll =
+      !isHealthy ||
+      symptoms.disk.isSuspect ||
+      symptoms.hasLossyLink ||
+      symptoms.linkMs >= limits.suspectMs;
     const isFirst = asksAll && this.#askingSinceMs === Infinity;
     this.#askingSinceMs = asksAll ? Math.min(this.#askingSinceMs, nowMs) : Infinity;
     // The leader's response proves the link before writes would be held.
@@ -203,32 +247,57 @@ export class HealthMachine {
 
   #judge(facts: Facts, symptoms: Symptoms): void {
     const { limits } = this.#settings;
-    const { nowMs, appliedIndex } = facts;
+    const { nowMs, readMs } = facts;
     const { state } = this.#judgement.health;
     const reports = this.#askingSinceMs === Infinity ? [] : this.#healthyReports(facts, symptoms);
     const isCut = symptoms.linkMs >= limits.timeoutMs;
     const isIsolated = isCut && this.#isIsolated(facts, symptoms);
     const isBetter = this.#arePeersBetter(facts, symptoms, reports);
     this.#betterSinceMs = isBetter ? Math.min(this.#betterSinceMs, nowMs) : Infinity;
-    if (isBetter || isIsolated) this.#lastBetterMs = nowMs;
+    const losesPackets = this.#losesPackets(facts, symptoms);
+    if (isBetter || losesPackets) this.#lastBetterMs = nowMs;
+    if (isIsolated) this.#lastIsolatedMs = nowMs;
     // An election among the peers, or one slow sync there, must not bring the clients back.
     const timeouts =
       symptoms.disk.isSuspect && reports.length >= facts.quorum ? PEER_DISK_TIMEOUTS : 1;
     const arePeersBetter =
-      state === 'sick' || state === 'recovering'
-        ? nowMs - this.#lastBetterMs < timeouts * limits.timeoutMs
-        : isIsolated || nowMs - this.#betterSinceMs >= limits.confirmMs;
+      isIsolated ||
+      losesPackets ||
+      (state === 'sick' || state === 'recovering'
+        ? nowMs - this.#lastBetterMs < timeouts * limits.timeoutMs || this.#awaitsReports(facts)
+        : nowMs - this.#betterSinceMs >= limits.confirmMs);
     let cause: HealthCause | undefined = symptoms.disk.cause;
-    if (isIsolated) cause = 'isolated';
+    // Lossy links look cut again and again, so this cause comes first.
+    if (losesPackets) cause = 'packet-loss';
+    else if (isIsolated) cause = 'isolated';
     else if (isCut) cause = arePeersBetter ? 'leader-unreachable' : (cause ?? 'no-quorum');
-    const peersIndex =
-      reports.length === 0 ? undefined : Math.min(...reports.map((report) => report.appliedIndex));
-    this.#judgement.update({ nowMs, cause, arePeersBetter, appliedIndex, peersIndex });
+    this.#judgement.update({ nowMs, cause, arePeersBetter, readMs });
   }
 
-  #isIsolated({ nowMs, peers, roundTripMs }: Facts, { extraMs }: Symptoms): boolean {
+  #losesPackets(facts: Facts, { hasLossyLink }: Symptoms): boolean {
+    const { self, limits } = this.#settings;
+    this.#lossySinceMs = hasLossyLink ? Math.min(this.#lossySinceMs, facts.nowMs) : Infinity;
+    // An earlier report may be from before the peer noticed a loss on its own links.
+    const sinceMs = Math.max(this.#lossySinceMs, facts.nowMs - limits.linkReportMs);
+    return hasLossyLink && havePeersSoundLinks(facts, self, sinceMs);
+  }
+
+  /** Whether an isolation has just ended, and the peers have not yet reported that they were cut off too. */
+  #awaitsReports(facts: Facts): boolean {
+    if (facts.nowMs - this.#lastIsolatedMs >= this.#settings.limits.timeoutMs) return false;
+    return mayHaveQuorum(
+      facts,
+      ({ response }) =>
+        response?.report?.isHealthy === false && response.receivedMs >= this.#lastIsolatedMs,
+    );
+  }
+
+  #isIsolated(facts: Facts, { extraMs }: Symptoms): boolean {
+    const { nowMs, peers, roundTripMs } = facts;
     const { timeoutMs, confirmMs } = this.#settings.limits;
     if (!peers.some((peer) => peer.hasServed)) return false;
+    // If the peers are down, the clients have nowhere to go, and are served soonest by staying.
+    if (!mayHaveQuorum(facts, (peer) => peer.isRefusing)) return false;
     const lastMs = Math.max(
       ...peers.map((peer) => Math.max(peer.receivedMs, peer.response?.receivedMs ?? -Infinity)),
     );

@@ -4,9 +4,11 @@ import type { MemberContext } from '../../context/context.js';
 import type { Admission } from '../../pipeline/admission.js';
 import type { MemberId } from '../../ports/ids.js';
 import { HEALTHY, type MemberHealth } from '../../ports/member-health.js';
+import { handOverToMostAdvanced } from '../../replication/leader-transfer.js';
 import type { Reader } from '../../replication/read-index-rounds.js';
 import type { Facts, PeerResponse } from './facts.js';
 import { describeHealth } from './health-metrics.js';
+import { LossExaminer } from './loss-examiner.js';
 import { HealthMachine, isLinkCause } from './machine.js';
 import { decodeHealthReport, HEALTH_PATH, type HealthReport } from './report.js';
 import { thresholdsOf, type Thresholds } from './thresholds.js';
@@ -23,14 +25,18 @@ export class HealthMonitor {
   readonly #admission: Pick<Admission, 'setAside'>;
   readonly #limits: Thresholds;
   readonly #machine: HealthMachine;
+  readonly #examiner: LossExaminer;
   readonly #urgent: PeriodicTask;
   readonly #actions: Counter;
   readonly #listeners = new Set<(health: MemberHealth) => void>();
   readonly #responses = new Map<MemberId, PeerResponse>();
-  readonly #asking = new Set<MemberId>();
+  /** The time of the latest request for a report to each peer that has not responded to it. */
+  readonly #asking = new Map<MemberId, number>();
   #health = HEALTHY;
   #isHandingOver = false;
   #testedLinkMs = -Infinity;
+  #readMs = -Infinity;
+  #isCatchingUp = false;
   #steppedMs = Infinity;
   /** Whether the last step found no other voter. */
   #isAlone = false;
@@ -45,6 +51,12 @@ export class HealthMonitor {
       limits: this.#limits,
       stepAside: config.stepAside === true,
       preVote: config.preVote,
+    });
+    this.#examiner = new LossExaminer({
+      self: storage.identity.memberId,
+      clock: ports.clock,
+      limits: this.#limits,
+      probe: (id) => this.#fetchReport(id),
     });
     this.#urgent = new PeriodicTask(ports.clock);
     this.#actions = describeHealth(ports, replica.disk, () =>
@@ -81,6 +93,7 @@ export class HealthMonitor {
   /** A member that withdraws closes the monitor, and must then let in the client that saves its data. */
   close(): void {
     this.#urgent.close();
+    this.#examiner.close();
     if (this.#context.replica.isWithdrawn) this.#publish(HEALTHY);
   }
 
@@ -112,13 +125,14 @@ export class HealthMonitor {
 
   #step(pausedMs: number): void {
     if (this.#urgent.isClosed) return;
-    const { replica } = this.#context;
+    const { replica, config } = this.#context;
     const facts = this.#facts(pausedMs, replica.contact.takeLongestGapMs());
     const { health, ask, holdsWrites, replacesLeader, handsOver, isUrgent } =
       this.#machine.step(facts);
     this.#steppedMs = facts.nowMs;
     this.#isAlone = facts.peers.length === 0;
-    for (const id of ask) if (!this.#asking.has(id)) void this.#ask(id, facts.nowMs);
+    for (const id of ask) void this.#ask(id, facts.nowMs);
+    if (config.stepAside === true) this.#examiner.observe(facts);
     replica.holdProposals(holdsWrites);
     const awaitsContact = holdsWrites || (isLinkCause(health.cause) && !health.isAside);
     replica.contact.onMessage = awaitsContact ? this.#stepBetweenTicks : undefined;
@@ -128,9 +142,11 @@ export class HealthMonitor {
     }
     if (handsOver && !this.#isHandingOver) this.#actions.inc(1, 'hand-over');
     this.#isHandingOver = handsOver;
-    if (handsOver) replica.diskHandover.request();
+    if (handsOver && health.cause === 'packet-loss') handOverToMostAdvanced(replica);
+    else if (handsOver) replica.diskHandover.request();
     if (isUrgent) this.#urgent.after(this.#limits.unitMs / URGENT_STEPS, this.#stepBetweenTicks);
     this.#publish(health);
+    if (health.state === 'recovering') this.#catchUp();
   }
 
   #facts(pausedMs: number, endedSilenceMs: number): Facts {
@@ -140,12 +156,18 @@ export class HealthMonitor {
     const peers = voters
       .filter(({ id }) => id !== storage.identity.memberId)
       .map(({ id, clientUrls }) => {
-        const { receivedMs, awaitedMs } = contact.of(id);
+        const peer = contact.of(id);
+        // A healthy follower neither asks another that has restarted, nor gets a Raft message from it.
+        peer.isRefusing &&=
+          this.#health !== HEALTHY || ports.peers.connectedSinceMs(id) === undefined;
+        const { receivedMs, awaitedMs, isRefusing } = peer;
         return {
           id,
           hasServed: clientUrls.length > 0,
           receivedMs,
           awaitedMs,
+          isRefusing,
+          loss: this.#examiner.lossTo(id),
           response: this.#responses.get(id),
         };
       });
@@ -161,14 +183,32 @@ export class HealthMonitor {
       roundTripMs: contact.roundTripMs,
       disk: replica.disk,
       appliedIndex: replica.appliedIndex.index,
+      readMs: this.#readMs,
+      longestTtlMs: this.#longestTtlMs,
     };
   }
 
-  /** Never rejects. */
-  async #ask(id: MemberId, askedMs: number): Promise<void> {
+  readonly #longestTtlMs = (): number => {
+    let seconds = 0;
+    for (const lease of this.#context.state.lessor.leases())
+      seconds = Math.max(seconds, lease.ttlSeconds);
+    return 1000 * seconds;
+  };
+
+  /** A request that went into a cut link waits for TCP's retransmissions, so a new connection is the first to find the link restored. */
+  async #ask(id: MemberId, nowMs: number): Promise<void> {
+    const { suspectMs, unitMs } = this.#limits;
+    if (nowMs - (this.#asking.get(id) ?? -Infinity) < suspectMs - unitMs) return;
+    this.#asking.set(id, nowMs);
+    await this.#fetchReport(id);
+    if (this.#asking.get(id) === nowMs) this.#asking.delete(id);
+  }
+
+  /** Resolves with whether the peer has responded. Never rejects. */
+  async #fetchReport(id: MemberId): Promise<boolean> {
     const { ports, replica } = this.#context;
-    const timeoutMs = 2 * this.#limits.timeoutMs;
-    this.#asking.add(id);
+    const timeoutMs = this.#limits.electionMsMax;
+    const askedMs = ports.clock.monotonicMs();
     try {
       const { body } = await ports.peers.call(id, {
         method: 'GET',
@@ -178,13 +218,31 @@ export class HealthMonitor {
         isProbe: true,
       });
       const receivedMs = ports.clock.monotonicMs();
-      this.#responses.set(id, { askedMs, receivedMs, report: decodeHealthReport(body) });
+      if (askedMs >= (this.#responses.get(id)?.askedMs ?? -Infinity))
+        this.#responses.set(id, { askedMs, receivedMs, report: decodeHealthReport(body) });
+      replica.contact.of(id).isRefusing = false;
       if (id === replica.leadership.leaderId) replica.contact.proven(receivedMs);
+      return true;
     } catch {
       // The machine sees that the peer's last response grows old.
-    } finally {
-      this.#asking.delete(id);
+      return false;
     }
+  }
+
+  /** Makes a linearizable read, whose completion shows that a recovering member can serve again. */
+  #catchUp(): void {
+    if (this.#isCatchingUp) return;
+    const beganMs = this.#steppedMs;
+    this.#isCatchingUp = true;
+    this.#context.replica.readIndex.join({
+      ready: () => {
+        this.#isCatchingUp = false;
+        this.#readMs = beganMs;
+      },
+      failed: () => {
+        this.#isCatchingUp = false;
+      },
+    });
   }
 
   /** Heartbeats do not show a follower whether its leader receives from it. Without requests of clients, it makes one itself. */

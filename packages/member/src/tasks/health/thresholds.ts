@@ -17,6 +17,10 @@ export interface Thresholds {
   readonly stalledDiskMs: number;
   /** An election timeout at the default ratio. After it, a link counts as broken. */
   readonly timeoutMs: number;
+  /** The longest silence that Raft, with its randomized timeout, may sit out without an election. */
+  readonly electionMsMax: number;
+  /** For how long a peer's report about its links counts. Few reports get through a lossy link. */
+  readonly linkReportMs: number;
   readonly probationMsMin: number;
   readonly probationMsMax: number;
   /** For how long a sync or a recovery counts as recent. */
@@ -41,6 +45,8 @@ export function thresholdsOf(
     slowDiskMs: 7 * unitMs,
     stalledDiskMs: Math.max(10 * unitMs, STALLED_DISK_MS_MIN),
     timeoutMs: 10 * unitMs,
+    electionMsMax: 20 * unitMs,
+    linkReportMs: 50 * unitMs,
     probationMsMin: 20 * unitMs,
     probationMsMax: 160 * unitMs,
     recentMs: 100 * unitMs,
