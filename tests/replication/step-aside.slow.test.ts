@@ -4,6 +4,8 @@
  */
 import { once } from 'node:events';
 import { readFileSync, statSync } from 'node:fs';
+import { connect as connectHttp2 } from 'node:http2';
+import { Agent, request } from 'node:https';
 import { connect } from 'node:tls';
 import { Cluster, eventually, need, needs, type Member } from '@kv/harness';
 import { expect, test } from 'vitest';
@@ -21,8 +23,41 @@ async function probe({ clientUrl, tls }: Member, path: string): Promise<string> 
   return response;
 }
 
+/** Resolves with the status of a request to the JSON gateway, or with the code of the connection's error. */
+function post({ clientUrl }: Member, agent: Agent, path: string, headers = {}): Promise<unknown> {
+  return new Promise((resolve) => {
+    request(`${clientUrl}/v3/${path}`, { method: 'POST', agent, headers }, (response) => {
+      response.resume().on('end', () => {
+        resolve(response.statusCode);
+      });
+    })
+      .on('error', ({ code }: NodeJS.ErrnoException) => {
+        resolve(code);
+      })
+      .end('{"name":"root","password":"wrong"}');
+  });
+}
+
+/** Resolves with whether the server has completed the handshake of HTTP/2, and has then sent GOAWAY. */
+function getsGoaway({ clientUrl }: Member, ca: Buffer): Promise<boolean> {
+  return new Promise((resolve) => {
+    let hasGoaway = false;
+    connectHttp2(clientUrl, { ca })
+      .on('goaway', () => (hasGoaway = true))
+      .on('error', () => undefined)
+      .on('close', () => {
+        resolve(hasGoaway);
+      });
+  });
+}
+
 async function expectAside(member: Member, cause: string, fault: () => unknown): Promise<void> {
   const ended = once(await member.client.watch('key'), 'error');
+  const ca = readFileSync(member.tls.client?.authorityFile ?? '');
+  const agent = new Agent({ ca, keepAlive: true });
+  const keptConnections = (): number => Object.values(agent.freeSockets).flat().length;
+  expect(await post(member, agent, 'auth/authenticate')).toBe(400);
+  await expect.poll(keptConnections).toBe(1);
   await fault();
   expect(String(await ended)).toContain('UNAVAILABLE: etcdserver: this member has stepped aside');
   await eventually(async () => {
@@ -30,6 +65,13 @@ async function expectAside(member: Member, cause: string, fault: () => unknown):
   });
   expect(await probe(member, '/livez')).toContain('200 OK');
   expect(await probe(member, '/metrics')).toContain('kv_server_stepped_aside 1');
+  // A balancer can move a client only if its connection ends, and Patroni moves only after a failed connection.
+  await expect.poll(keptConnections).toBe(0);
+  expect(await post(member, agent, 'auth/authenticate')).toBe('ECONNRESET');
+  for (const headers of [{ 'user-agent': 'curl/8.5.0' }, { 'sec-fetch-mode': 'cors' }])
+    expect(await post(member, agent, 'auth/authenticate', headers)).toBe(503);
+  await expect.poll(keptConnections).toBe(0);
+  await expect.poll(() => getsGoaway(member, ca)).toBe(true);
   // The member would serve this request, so the client has lost its connection and gets no other.
   await expect(member.client.status()).rejects.toThrow('UNAVAILABLE');
   expect(await member.kvctl('endpoint', 'status')).toContain(member.id.toString(16));

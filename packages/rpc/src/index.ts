@@ -59,4 +59,5 @@ export type {
   TransportLimits,
   TransportOptions,
 } from './server/transport.js';
+export { EMPTY_SESSION } from './http2/empty-session.js';
 export { isOperatorGreeting } from './http2/operator-setting.js';

@@ -4,6 +4,7 @@
  * response is converted as it arrives, no faster than the client reads.
  */
 import type { MemoryBudget } from '@kv/load';
+import { isAsideRefusal } from '@kv/member';
 import { RpcCode, RpcError, consume } from '@kv/rpc';
 import type { CallerStream, InProcessCalls, InProcessOptions } from '@kv/rpc';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
@@ -16,10 +17,13 @@ import { JsonOfParts } from './json/response-parts.js';
 import { jsonOfMessage } from './json/response.js';
 import { gatewayRoutes } from './routes.js';
 import type { GatewayRoute } from './routes.js';
+import { hangUp, readsRefusals } from './sending-away.js';
 
 export interface GatewayOptions extends CertificateRules {
   readonly calls: Pick<InProcessCalls, 'unaryInParts' | 'stream' | 'receiveMessageBytesMax'>;
   readonly budget?: MemoryBudget | undefined;
+  /** Whether a request that the member refuses because it has stepped aside may lose its connection instead of getting an error. */
+  readonly hangsUpWhenAside?: boolean;
 }
 
 /**
@@ -49,6 +53,7 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
 
 class GatewayCall {
   readonly #calls: GatewayOptions['calls'];
+  readonly #hangsUpWhenAside: boolean;
   readonly #certificates: CertificateRules;
   readonly #route: GatewayRoute;
   readonly #request: HttpRequest;
@@ -68,6 +73,7 @@ class GatewayCall {
     reply: HttpReply,
   ) {
     this.#calls = options.calls;
+    this.#hangsUpWhenAside = options.hangsUpWhenAside === true;
     this.#certificates = options;
     this.#route = route;
     this.#request = request;
@@ -93,7 +99,8 @@ class GatewayCall {
       else await this.#replyLines(streamOf(this.#calls.stream(method, context), message));
     } catch (error) {
       if (!(error instanceof RpcError) || this.#isInMessage) throw error;
-      replyError(this.#reply, error);
+      if (this.#hangsUpFor(error)) hangUp(this.#reply, this.#hasStarted);
+      else replyError(this.#reply, error);
     } finally {
       this.#pacer.close();
     }
@@ -130,8 +137,13 @@ class GatewayCall {
       this.#reply.end();
     } catch (error) {
       if (!(error instanceof RpcError) || this.#isInMessage) throw error;
-      endWithError(this.#reply, error, !this.#hasStarted);
+      if (this.#hangsUpFor(error)) hangUp(this.#reply, this.#hasStarted);
+      else endWithError(this.#reply, error, !this.#hasStarted);
     }
+  }
+
+  #hangsUpFor(error: RpcError): boolean {
+    return this.#hangsUpWhenAside && isAsideRefusal(error) && !readsRefusals(this.#request);
   }
 
   async #writeLine(table: MessageTable, message: Uint8Array): Promise<void> {

@@ -44,6 +44,9 @@ export class Http1Server {
   readonly #options: Http1ServerOptions;
   readonly #server: Server;
   readonly #connections = new WeakMap<Socket, Http1Connection>();
+  /** The connections that have had a response, and wait for their next request. */
+  readonly #idle = new WeakSet<Socket>();
+  #keepsConnections = true;
 
   constructor(options: Http1ServerOptions) {
     const { serves, upgrade, logger, onBusy } = options;
@@ -95,6 +98,13 @@ export class Http1Server {
     this.#connections.set(socket, new Http1Connection(socket, this.#options.budget));
   }
 
+  /** Sets whether a connection stays open after a response. If not, those of `sockets` that are between two requests are closed now. */
+  keepConnections(keeps: boolean, sockets: Iterable<Socket>): void {
+    this.#keepsConnections = keeps;
+    if (keeps) return;
+    for (const socket of sockets) if (this.#idle.has(socket)) socket.destroySoon();
+  }
+
   /**
    * Listens for one kind of request event of Node's server. Each request is queued on its connection, and served when
    * the earlier ones have finished.
@@ -115,9 +125,14 @@ export class Http1Server {
   }
 
   #track({ socket }: IncomingMessage, response: ServerResponse): void {
+    this.#idle.delete(socket);
     this.#options.onBusy(socket);
+    if (!this.#keepsConnections) response.shouldKeepAlive = false;
     response.on('close', () => {
+      this.#idle.add(socket);
       this.#options.onIdle(socket);
+      // This response may have begun before connections had to be closed.
+      if (!this.#keepsConnections) socket.destroySoon();
     });
   }
 }

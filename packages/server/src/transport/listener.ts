@@ -15,6 +15,7 @@ import { invariant } from '@kv/wire';
 import type { UpgradeListener } from '../gateway/websocket.js';
 import type { HttpHandler } from '../http/exchange.js';
 import { bindingsOf, listenOn } from './bindings.js';
+import { Dismissals } from './dismissals.js';
 import { earlyArrivalOf } from './early-arrivals.js';
 import { Http1Server } from './http1-server.js';
 import type { Http1ServerOptions } from './http1-server.js';
@@ -167,7 +168,8 @@ export class Listener implements AsyncDisposable {
   #wasRestricted = false;
   #restrictionTimer: NodeJS.Timeout | undefined;
   #serving = false;
-  #isAside = false;
+  /** Present while the member is aside. */
+  #dismissals: Dismissals | undefined;
   #closed: Promise<void> | undefined;
 
   private constructor(options: ListenerOptions) {
@@ -265,14 +267,19 @@ export class Listener implements AsyncDisposable {
   }
 
   /**
-   * Sends the gRPC clients away, or takes them back. While the listener is aside, it closes new HTTP/2 connections before it has sent
-   * anything on them, except those of operators' tools. HTTP/1.x is not affected. Call it only after `serve`.
+   * Sends the clients away, or takes them back. While the listener is aside, it serves no new HTTP/2 connection, except those of operators'
+   * tools. It serves HTTP/1.x, but keeps no such connection between requests, so that a balancer can choose anew. Call it only after `serve`.
    */
   setAside(isAside: boolean): void {
     if (isAside === this.#isAside) return;
-    this.#isAside = isAside;
+    this.#dismissals = isAside ? new Dismissals(performance.now()) : undefined;
     this.#offerProtocols();
+    this.#http?.keepConnections(!isAside, this.#waitingUntil.keys());
     if (isAside) this.#transport?.drain?.();
+  }
+
+  get #isAside(): boolean {
+    return this.#dismissals !== undefined;
   }
 
   #offerProtocols(): void {
@@ -463,7 +470,7 @@ export class Listener implements AsyncDisposable {
       this.#isAside ? protocolWhileAside(first) : protocolOf(first);
     readUntil(socket, detect, (protocol, first) => {
       if (protocol === 'unwanted') {
-        socket.destroy();
+        this.#dismissals?.dismiss(socket, performance.now());
       } else if (protocol === 'http2' && transport !== undefined) {
         // From here on, the gRPC transport tracks whether the connection is idle.
         this.#accounts?.use(socket);
