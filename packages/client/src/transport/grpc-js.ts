@@ -19,6 +19,7 @@ import {
 } from '@kv/rpc/client';
 import { DELAY_MS_MAX } from '../calls/clock.js';
 import { verifyingCredentials } from './grpc-js-credentials.js';
+import { rotatedTarget } from './grpc-js-rotation.js';
 
 /** A wait for readiness is renewed after this time, because grpc-js cannot cancel one. */
 const READINESS_SLICE_MS = 1_000;
@@ -31,12 +32,6 @@ const UNREAD_MESSAGES_MAX = 16;
 const DEADLINE_GRACE_MS = 200;
 /** How long `reconnect` waits for its new connection. */
 const RECONNECT_MS_MAX = 5_000;
-/** grpc-js cannot be told which address to avoid. It tries them in order, so a new connection shuffles them. */
-const SHUFFLED: grpc.ChannelOptions = {
-  'grpc.service_config': JSON.stringify({
-    loadBalancingConfig: [{ pick_first: { shuffleAddressList: true } }],
-  }),
-};
 
 /**
  * A transport that uses @grpc/grpc-js instead of the built-in HTTP/2 client. Pass it as the option `transport` of
@@ -64,6 +59,10 @@ class GrpcJsChannel implements Channel {
   #isChecking = false;
   /** The client that replaces the current one once it is ready. */
   #next: grpc.Client | undefined;
+  #isReconnecting = false;
+  #turn = 0;
+  /** Whether the client was given the addresses of the name, so that it would never look that up again. */
+  #hasFixedAddresses = false;
 
   constructor(endpoint: Endpoint, options: ChannelOptions) {
     this.endpoint = endpoint;
@@ -72,33 +71,39 @@ class GrpcJsChannel implements Channel {
     this.#client = this.#newClient();
   }
 
-  #newClient(more: grpc.ChannelOptions = {}): grpc.Client {
+  #newClient(addresses?: string): grpc.Client {
     const { endpoint } = this;
     const options = this.#options;
-    return new grpc.Client(target(endpoint), credentials(endpoint, options.tls, this.#pems), {
-      // For TCP, grpc-js derives the authority from the address, and with it the name that the certificate must have.
-      ...(endpoint.address.kind === 'unix' ? { 'grpc.default_authority': endpoint.authority } : {}),
-      ...sniOption(endpoint, options.tls),
-      'grpc.keepalive_time_ms': Math.min(DELAY_MS_MAX, options.keepAliveMs),
-      'grpc.keepalive_timeout_ms': Math.min(DELAY_MS_MAX, options.keepAliveTimeoutMs),
-      'grpc.max_receive_message_length': options.receiveBytesMax,
-      'grpc.max_send_message_length': -1,
-      'grpc.initial_reconnect_backoff_ms': 100,
-      // `skipBackoff` checks only one address of a name, so the backoff itself must be short.
-      'grpc.max_reconnect_backoff_ms': 1_000,
-      'grpc.enable_retries': 0,
-      'grpc.use_local_subchannel_pool': 1,
-      ...more,
-    });
+    const hasNoName = endpoint.address.kind === 'unix' || addresses !== undefined;
+    return new grpc.Client(
+      addresses ?? target(endpoint),
+      credentials(endpoint, options.tls, this.#pems),
+      {
+        // For TCP, grpc-js derives the authority from the address, and with it the name that the certificate must have.
+        ...(hasNoName ? { 'grpc.default_authority': endpoint.authority } : {}),
+        ...sniOption(endpoint, options.tls),
+        'grpc.keepalive_time_ms': Math.min(DELAY_MS_MAX, options.keepAliveMs),
+        'grpc.keepalive_timeout_ms': Math.min(DELAY_MS_MAX, options.keepAliveTimeoutMs),
+        'grpc.max_receive_message_length': options.receiveBytesMax,
+        'grpc.max_send_message_length': -1,
+        'grpc.initial_reconnect_backoff_ms': 100,
+        // `skipBackoff` checks only one address of a name, so the backoff itself must be short.
+        'grpc.max_reconnect_backoff_ms': 1_000,
+        'grpc.enable_retries': 0,
+        'grpc.use_local_subchannel_pool': 1,
+      },
+    );
   }
 
   /**
    * Replaces the grpc-js client if the certificate files have changed, so that the next connection uses the new ones.
+   * It also replaces one with fixed addresses, because the name may have others by now.
    */
   #renew(): void {
-    if (!this.endpoint.secure) return;
-    const pems = pemsOf(this.#options.tls);
-    if (pems.every((pem, at) => isSame(pem, this.#pems[at]))) return;
+    const pems = this.endpoint.secure ? pemsOf(this.#options.tls) : this.#pems;
+    const isCurrent = pems.every((pem, at) => isSame(pem, this.#pems[at]));
+    if (isCurrent && !this.#hasFixedAddresses) return;
+    this.#hasFixedAddresses = false;
     this.#client.close();
     this.#pems = pems;
     this.#client = this.#newClient();
@@ -148,10 +153,18 @@ class GrpcJsChannel implements Channel {
   }
 
   reconnect(): void {
-    if (this.#next !== undefined || !this.isReady) return;
-    const next = (this.#next = this.#newClient(SHUFFLED));
+    if (this.#isReconnecting || !this.isReady) return;
+    this.#isReconnecting = true;
+    void rotatedTarget(this.endpoint, ++this.#turn).then((addresses) => {
+      if (!this.#isClosed) this.#moveTo(addresses);
+    });
+  }
+
+  #moveTo(addresses: string | undefined): void {
+    const next = (this.#next = this.#newClient(addresses));
     next.waitForReady(Date.now() + RECONNECT_MS_MAX, (error) => {
       this.#next = undefined;
+      this.#isReconnecting = false;
       if (error !== undefined || this.#isClosed) {
         next.close();
         return;
@@ -159,6 +172,7 @@ class GrpcJsChannel implements Channel {
       // grpc-js lets the open calls of a closed client finish.
       this.#client.close();
       this.#client = next;
+      this.#hasFixedAddresses = addresses !== undefined;
       this.#options.onState?.({ kind: 'connected' });
     });
   }

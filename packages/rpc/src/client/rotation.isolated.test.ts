@@ -1,6 +1,6 @@
 /** Goal: a channel leaves a member that fails for another address of the same name. Method: a fake resolver, and a server on each address. */
 import { once } from 'node:events';
-import { createServer, type ServerHttp2Session } from 'node:http2';
+import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createSocketServer, type AddressInfo, type Socket } from 'node:net';
 import { need, needs } from '@kv/harness';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -37,7 +37,7 @@ async function cluster(...modes: Mode[]): Promise<Cluster> {
   for (const [at, { address }] of addresses.entries()) {
     const http2 = createServer();
     http2.on('session', (session) => found.sessions.push(session));
-    http2.on('stream', (stream) => {
+    http2.on('stream', (stream: ServerHttp2Stream) => {
       stream.on('error', () => undefined);
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, WITH_TRAILERS);
       stream.on('wantTrailers', () => {
