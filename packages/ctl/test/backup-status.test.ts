@@ -73,3 +73,9 @@ it('names a member that keeps no backup, and shows the others', async () => {
     `${endpoints[1]} (it has no continuous backup: start it with --backup-dir)`,
   );
 });
+
+it('asks at the URL of --http-urls', async () => {
+  const [withBackup, without] = endpoints;
+  const result = await ask(`--endpoints=${without}`, `--http-urls=${without}=${withBackup}`);
+  expect(result).toMatchObject({ code: 0, stderr: '' });
+});

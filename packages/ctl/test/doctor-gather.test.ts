@@ -1,8 +1,9 @@
 /** Goal: `doctor` does not mix facts from before and after a repair. Method: the pages of a member whose ID changes after the first sample. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer as createSocketServer, type AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
+import { parseHttpUrls } from '../src/connect/http-urls.js';
 import { gather } from '../src/doctor/gather/gather.js';
 import { diagnose } from '../src/doctor/judge/diagnose.js';
 
@@ -38,4 +39,31 @@ it('examines a member again if its repair ends between the two samples', async (
     [],
   );
   expect(identities).toMatchObject([{ endpoint: url, memberId: 'b' }]);
+});
+
+it('reads the pages at the URL of --http-urls, and names that flag if they are missing', async () => {
+  await using grpcOnly = createSocketServer((socket) => socket.destroy());
+  await using pages = createServer(({ url }, response) => {
+    response.writeHead(url === '/metrics' ? 200 : 404, { connection: 'close' });
+    response.end('etcd_server_id{server_id="a"} 1\n');
+  });
+  for (const server of [grpcOnly, pages]) await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(grpcOnly.address() as AddressInfo).port}`;
+  const metricsWith = async (...entries: readonly string[]): Promise<unknown> => {
+    const { endpoints } = await gather({
+      given: [{ url, isGiven: true, isTls: false }],
+      material: {},
+      httpUrls: parseHttpUrls(entries),
+      connect: () => Promise.reject(new Error('this member has only pages')),
+      roundMs: 60_000,
+      sampleMs: 0,
+    });
+    return endpoints[0]?.now.metrics;
+  };
+  expect(await metricsWith(`:${(pages.address() as AddressInfo).port}`)).toMatchObject({
+    value: { id: 'a' },
+  });
+  expect(await metricsWith()).toMatchObject({
+    failure: { reason: expect.stringMatching(/name that URL with --http-urls$/) as string },
+  });
 });

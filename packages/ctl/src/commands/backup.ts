@@ -67,7 +67,7 @@ export async function backupStatus(context: CommandContext): Promise<ExitCode> {
 
 async function ask(endpoint: ByteString, { config }: Configuration): Promise<Status> {
   const { status, text } = await fetchPage(
-    pageUrl(endpoint, '/backup'),
+    pageUrl(endpoint, '/backup', config),
     config,
     config.commandTimeoutMs,
   );

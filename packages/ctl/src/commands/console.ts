@@ -3,10 +3,11 @@ import { fromText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { authService } from '@kv/proto/auth';
 import { isSecure, type ClientConfig } from '../connect/config.js';
+import { httpUrlOf } from '../connect/http-urls.js';
 import { readTls } from '../connect/tls-files.js';
 import type { CommandContext } from '../context.js';
-import { getPage } from '../doctor/gather/pages.js';
-import { targetOf } from '../doctor/gather/target.js';
+import { explained, getPage } from '../doctor/gather/pages.js';
+import { httpTargetOf, targetOf } from '../doctor/gather/target.js';
 import { badArgs, ExitCode, ExitError } from '../exit.js';
 import { logLine, OutputClosed, type Io } from '../io.js';
 import { noArguments, orFail } from './shared/calls.js';
@@ -36,7 +37,10 @@ export async function webConsole(context: CommandContext): Promise<ExitCode> {
       suspectAfterMs: config.dialTimeoutMs,
       timeoutMs: config.commandTimeoutMs,
       getPage: async (endpoint, path, signal) => {
-        const page = await getPage(targetOf(endpoint, isTls, material), path, signal);
+        const url = httpUrlOf(endpoint, config.httpUrls);
+        const target =
+          url === endpoint ? targetOf(url, isTls, material) : httpTargetOf(url, isTls, material);
+        const page = explained(await getPage(target, path, signal));
         if (page.failure !== undefined) throw new Error(page.failure.reason);
         return page.value;
       },

@@ -7,6 +7,7 @@ import { passwordOfFile, readSecretFile } from '@kv/base/secrets';
 import { fromText, toBytes, toText, type ByteString, type FlagSet } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import type { Io } from '../io.js';
+import type { HttpUrl } from './http-urls.js';
 
 export interface AuthConfig {
   readonly user: ByteString;
@@ -27,6 +28,8 @@ export interface TlsConfig {
 
 export interface ClientConfig {
   readonly endpoints: readonly ByteString[];
+  /** Absent unless `--http-urls` is given. */
+  readonly httpUrls?: readonly HttpUrl[];
   readonly tls: TlsConfig;
   readonly auth: AuthConfig | undefined;
   readonly token: ByteString | undefined;
@@ -54,8 +57,12 @@ export async function clientConfig(
   const endpoints = await endpointsOf(flags, io);
   const tls = tlsOf(flags);
   const { auth, token } = await authOf(flags, io, asksPassword);
+  const httpUrls = endpointsIn(flags.strings('http-urls')).filter((entry) => entry !== '');
   return {
     endpoints,
+    ...(httpUrls.length > 0 && {
+      httpUrls: (await import('./http-urls.js')).parseHttpUrls(httpUrls),
+    }),
     tls,
     auth,
     token,

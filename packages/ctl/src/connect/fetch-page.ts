@@ -4,6 +4,7 @@ import { get as getPlain } from 'node:http';
 import { toText, type ByteString } from '@kv/cli';
 import { httpAgent } from '@kv/rpc/network';
 import { readFile, TIMER_MS_MAX, type ClientConfig } from './config.js';
+import { HTTP_URLS_HINT, httpUrlOf } from './http-urls.js';
 
 /** A page of metrics is some hundred kilobytes. */
 const PAGE_BYTES_MAX = 64 * 1024 * 1024;
@@ -14,8 +15,14 @@ export interface Page {
 }
 
 /** `path` begins with a slash. */
-export const pageUrl = (endpoint: ByteString, path: string): ByteString =>
-  `${/^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`}${path}`;
+export function pageUrl(
+  endpoint: ByteString,
+  path: string,
+  { httpUrls }: Pick<ClientConfig, 'httpUrls'>,
+): ByteString {
+  const url = httpUrlOf(endpoint, httpUrls);
+  return `${/^https?:\/\//.test(url) ? url : `http://${url}`}${path}`;
+}
 
 /** Rejects if there is no response in time. */
 export async function fetchPage(
@@ -49,6 +56,10 @@ export async function fetchPage(
       });
       response.on('error', reject);
     });
-    request.on('error', reject);
+    request.on('error', (error: NodeJS.ErrnoException) => {
+      // A port that serves only gRPC closes the connection, or responds in HTTP/2.
+      if (/^(ECONNRESET|EPIPE|HPE_)/.test(error.code ?? '')) error.message += `; ${HTTP_URLS_HINT}`;
+      reject(error);
+    });
   });
 }

@@ -15,6 +15,13 @@ export const GLOBAL_FLAGS: readonly FlagSpec[] = [
     usage:
       'folder of kvutl cluster, or of one of its users, that gives the endpoints and credentials (or set KVCTL_CLUSTER_DIR)',
   },
+  {
+    name: 'http-urls',
+    type: 'strings',
+    default: [],
+    usage:
+      'where members with --listen-client-http-urls serve HTTP, each as :PORT, URL or ENDPOINT=URL',
+  },
   { name: 'debug', type: 'bool', default: false, usage: 'enable client-side debug logging' },
   {
     name: 'write-out',

@@ -24,6 +24,7 @@ export function commandLine(
     `--${name}=${shellWord(printable(toText(value)))}`;
   const carried = [
     ...PATH_FLAGS.filter(isTyped).map((name) => flag(name, flags.string(name))),
+    ...(isTyped('http-urls') ? [flag('http-urls', flags.strings('http-urls').join(','))] : []),
     ...SWITCHES.filter(isTyped).map((name) => flag(name, String(flags.bool(name)))),
     ...(isTyped('user') ? [flag('user', userName(flags))] : []),
     ...(isTyped('auth-jwt-token') ? ['--auth-jwt-token="${TOKEN:?}"'] : []),

@@ -51,7 +51,14 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
     return clients.connect([fromText(place.url)], { ...config, dialTimeoutMs: roundMs });
   };
   try {
-    const facts = await gather({ given, material, connect, roundMs, sampleMs });
+    const facts = await gather({
+      given,
+      material,
+      httpUrls: config.httpUrls,
+      connect,
+      roundMs,
+      sampleMs,
+    });
     const diagnosis = diagnose(
       { ...facts, hasClusterFolder: folder !== undefined },
       limits,

@@ -20,7 +20,7 @@ async function usageOf(
   config: ClientConfig,
 ): Promise<Usage | string> {
   if (endpoint === '') return 'it has not responded at an endpoint of --follow';
-  const url = pageUrl(fromText(endpoint), '/metrics');
+  const url = pageUrl(fromText(endpoint), '/metrics', config);
   try {
     const { status, text } = await fetchPage(url, config, config.commandTimeoutMs);
     if (status !== 200) return `${endpoint}/metrics has the status ${status}`;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Logger } from '@kv/base';
 import type { TlsOptions } from '@kv/client/raw';
 import type { FlagSet } from '@kv/cli';
-import { autoCertificate, opensslCipher } from '@kv/server/listening';
+import { autoCertificate, judgeCiphers } from '@kv/server/listening';
 import type { TlsSettings } from '@kv/server/listening';
 import { splitHostPort } from '../addresses.js';
 import { ProxyError } from '../errors.js';
@@ -30,10 +30,10 @@ export function listenerTls(flags: FlagSet, logger: Logger): TlsSettings | undef
     ({ certFile, keyFile } = made);
   }
   const cipherSuites = flags.strings('listen-cipher-suites');
-  const unknown = cipherSuites.find((name) => opensslCipher(name) === undefined);
-  if (unknown !== undefined) {
-    throw new ProxyError('tls', `unexpected TLS cipher suite ${JSON.stringify(unknown)}`);
-  }
+  const maxVersion = tlsVersion(flags, 'tls-max-version') ?? 'TLSv1.3';
+  const { errors, warning } = judgeCiphers(cipherSuites, maxVersion === 'TLSv1.3');
+  if (errors[0] !== undefined) throw new ProxyError('tls', errors[0]);
+  if (warning !== undefined) logger.log('warn', warning.message, warning.fields);
   const crlFile = flags.string('client-crl-file');
   logger.log('info', 'gRPC proxy server TLS', {
     'tls-info': `cert = ${certFile}, key = ${keyFile}, client-cert=, client-key=, trusted-ca = ${trustedCaFile}, client-cert-auth = false, crl-file = ${crlFile}`,
@@ -48,7 +48,7 @@ export function listenerTls(flags: FlagSet, logger: Logger): TlsSettings | undef
     allowedCommonNames: [],
     allowedHostnames: [],
     minVersion: tlsVersion(flags, 'tls-min-version') ?? 'TLSv1.2',
-    maxVersion: tlsVersion(flags, 'tls-max-version') ?? 'TLSv1.3',
+    maxVersion,
   };
 }
 

@@ -94,10 +94,14 @@ function discovery({ srvDiscovery, tokenDiscovery }: ConfigFields): Discovery {
   return { type: 'none' };
 }
 
+/** The nanoseconds of `1m`. No store gets so many revisions, so the metrics and `doctor` should show that nothing compacts. */
+const UNREACHABLE_REVISIONS = 60_000_000_000n;
+
 function autoCompaction(settings: Settings): AutoCompaction {
   const mode = settings.text('auto-compaction-mode');
   const retention = parseRetention(mode, settings.text('auto-compaction-retention'));
   if (!retention.ok || retention.value === 0n) return { mode: 'off' };
+  if (mode === 'revision' && retention.value >= UNREACHABLE_REVISIONS) return { mode: 'off' };
   return mode === 'revision'
     ? { mode, retentionRevisions: Number(retention.value) }
     : { mode: 'periodic', retentionMs: toMs(retention.value) };

@@ -5,6 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { fileKeyOf } from './flags/flag-spec.js';
+import { ALL_FLAGS } from './flags/table.js';
 import { parseConfig } from './parse-config.js';
 import type { Problem } from './report.js';
 
@@ -76,6 +78,15 @@ describe('a configuration file', () => {
     expect(problemsOf(Buffer.from(text, 'latin1'))[0]).toMatchObject({
       fields: { file: 'f.yaml', line, hint: expect.stringContaining(hint) as string },
     });
+  });
+
+  it.each(
+    ALL_FLAGS.filter(({ type, isOwn }) => type === 'duration' && isOwn === true).map(fileKeyOf),
+  )('takes our own key %s with a unit, or in nanoseconds', (key) => {
+    const read = (value: string): unknown =>
+      parseConfig(['--config-file=f.yaml'], {}, () => ({ text: `${key}: ${value}` }));
+    expect(read('10m')).toEqual(read('600000000000'));
+    expect(problemsOf(Buffer.from(`${key}: 10x`))[0]).toMatchObject({ fields: { line: 1 } });
   });
 
   it('that has a password without quotes shows it to nobody', () => {

@@ -237,6 +237,8 @@ function textOf(flag: FlagSpec, tree: Tree): string | undefined {
     case 'i64':
       return typeof value === 'bigint' ? value.toString() : undefined;
     case 'duration':
+      // etcd refuses a unit in its own keys, and a file that has only those must keep working with etcd.
+      if (typeof value === 'string' && flag.isOwn === true) return value;
       return typeof value === 'bigint' ? `${value.toString()}ns` : undefined;
     case 'string':
     case 'urls':

@@ -1,9 +1,11 @@
 /** Produces the warnings for settings that are accepted, but are deprecated or have no effect. */
 import { isSecure } from '@kv/base';
+import { judgeCiphers } from '../tls/tls-settings.js';
 import { FEATURE_GATES } from './feature-gates.js';
 import { ALL_FLAGS } from './flags/table.js';
 import type { Note } from './report.js';
 import type { Settings } from './settings.js';
+import { parseRetention } from './validate.js';
 
 const warn = (message: string, fields?: Note['fields']): Note =>
   fields === undefined ? { level: 'warn', message } : { level: 'warn', message, fields };
@@ -41,6 +43,23 @@ export function noteIneffective(settings: Settings, notes: Note[]): void {
     if (reason !== undefined) without('feature-gates', `${name}: ${reason}`);
   }
   noteUnusedTls(settings, notes);
+  const { warning } = judgeCiphers(settings.list('cipher-suites'));
+  if (warning !== undefined) notes.push(warn(warning.message, warning.fields));
+  noteRetention(settings, notes);
+}
+
+function noteRetention(settings: Settings, notes: Note[]): void {
+  const text = settings.text('auto-compaction-retention');
+  if (settings.text('auto-compaction-mode') !== 'revision' || /^\+?\d+$/.test(text)) return;
+  const retention = parseRetention('revision', text);
+  if (!retention.ok || retention.value === 0n) return;
+  notes.push(
+    warn('the retention is a duration, but revision mode reads its nanoseconds as revisions', {
+      'auto-compaction-retention': text,
+      'kept-revisions': retention.value.toString(),
+      hint: `the history may never be compacted: set --auto-compaction-mode=periodic to keep ${text} of it, or give a number of revisions`,
+    }),
+  );
 }
 
 /**

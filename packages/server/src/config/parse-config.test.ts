@@ -333,10 +333,6 @@ describe('checks between settings', () => {
       ['--auto-compaction-retention=-1h'],
       'error parsing CompactionRetention: negative retention "-1h"',
     ],
-    [
-      ['--auto-compaction-mode=revision', '--auto-compaction-retention=1.5h'],
-      'error parsing CompactionRetention: a number of revisions is expected, not the duration "1.5h"',
-    ],
     [['--tls-min-version=x'], 'unexpected TLS version "x" (must be one of: TLS1.2, TLS1.3)'],
     [
       ['--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'],
@@ -526,6 +522,18 @@ describe('checks between settings', () => {
       mode: 'revision',
       retentionRevisions: 1000,
     });
+  });
+
+  it.each([
+    ['1h', '3600000000000', { mode: 'off' }],
+    ['1ms', '1000000', { mode: 'revision', retentionRevisions: 1_000_000 }],
+  ])('revision mode reads %s as etcd does, and warns', (text, kept, autoCompaction) => {
+    const { member, notes } = run(
+      parse(['--auto-compaction-mode=revision', `--auto-compaction-retention=${text}`]),
+    );
+    expect(member.autoCompaction).toEqual(autoCompaction);
+    const note = notes.find(({ fields }) => fields?.['kept-revisions'] === kept);
+    expect(note?.level).toBe('warn');
   });
 
   it('a changed name makes its own initial cluster, a changed address does not', () => {

@@ -21,10 +21,27 @@ function run(...words: readonly string[]): Extract<ParsedConfig, { type: 'run' }
 
 describe('settings of TLS', () => {
   it.each([
+    [',TLS_RSA_WITH_AES_128_GCM_SHA256', /RC4$/],
+    ['', /only TLS 1.3 works$/],
+  ])('3DES and RC4 beside %j cause a warning', (more, message) => {
+    const obsolete = 'TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA,TLS_ECDHE_ECDSA_WITH_RC4_128_SHA';
+    expect(run(...files, `--cipher-suites=${obsolete}${more}`).notes).toContainEqual({
+      level: 'warn',
+      message: expect.stringMatching(message) as string,
+      fields: { 'cipher-suites': obsolete },
+    });
+  });
+
+  it.each([
     [
       'no files',
       [],
       'TLS key/cert (--cert-file, --key-file) must be provided for client url https://127.0.0.1:1 with HTTPS scheme',
+    ],
+    [
+      'only obsolete ciphers, and no TLS 1.3',
+      [...files, '--cipher-suites=TLS_RSA_WITH_RC4_128_SHA', '--tls-max-version=TLS1.2'],
+      'no cipher suite is left for TLS 1.2, because these are not supported: TLS_RSA_WITH_RC4_128_SHA',
     ],
     ['unknown cipher', [...files, '--cipher-suites=foo'], 'unexpected TLS cipher suite "foo"'],
     [

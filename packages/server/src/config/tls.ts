@@ -1,7 +1,7 @@
 /** Validates the TLS flags, and determines which self-signed certificates the daemon must generate. */
 import { join } from 'node:path';
 import { isSecure, quote, type EtcdUrl } from '@kv/base';
-import { opensslCipher } from '../tls/tls-settings.js';
+import { judgeCiphers } from '../tls/tls-settings.js';
 import type { AutoTls } from '../tls/tls-settings.js';
 import { invalid } from './report.js';
 import type { Problem } from './report.js';
@@ -20,10 +20,9 @@ const startProblem = (error: string): Problem => ({
 
 export function checkTls(settings: Settings, problems: Problem[]): void {
   checkVersions(settings, problems);
-  for (const name of settings.list('cipher-suites')) {
-    if (opensslCipher(name) !== undefined) continue;
-    problems.push(startProblem(`unexpected TLS cipher suite ${quote(name)}`));
-  }
+  const allowsTls13 = settings.text('tls-max-version') !== 'TLS1.2';
+  const { errors } = judgeCiphers(settings.list('cipher-suites'), allowsTls13);
+  problems.push(...errors.map(startProblem));
   checkClientMaterial(settings, problems);
   checkPeerMaterial(settings, problems);
 }

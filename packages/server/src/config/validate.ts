@@ -183,7 +183,8 @@ function checkAdvertised(settings: Settings, derived: Derived, problems: Problem
 
 /**
  * Parses `--auto-compaction-retention` to a number of revisions in revision mode, and to nanoseconds otherwise. In
- * periodic mode a number without a unit means hours.
+ * periodic mode a number without a unit means hours. In revision mode a duration counts as its nanoseconds, as in etcd's
+ * `parseCompactionRetention`.
  */
 export function parseRetention(
   mode: string,
@@ -197,13 +198,6 @@ export function parseRetention(
   }
   const duration = parseDuration(text);
   if (!duration.ok) return duration;
-  if (mode === 'revision' && duration.value !== 0n) {
-    // etcd would use the duration's nanoseconds as a number of revisions, and so in effect never compact.
-    return {
-      ok: false,
-      reason: `a number of revisions is expected, not the duration ${quote(text)}`,
-    };
-  }
   if (duration.value < 0n) return { ok: false, reason: `negative retention ${quote(text)}` };
   return duration;
 }

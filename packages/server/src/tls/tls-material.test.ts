@@ -228,6 +228,20 @@ describe('names of ciphers', () => {
       expect(name).toMatch(/^TLS_|^ECDHE-.*(GCM|POLY1305)/);
     expect(cipherList(['TLS_RSA_WITH_AES_128_GCM_SHA256'])).toMatch(/:AES128-GCM-SHA256$/);
   });
+
+  it('that are all obsolete leave TLS 1.3, and not the default suites', async () => {
+    const ciphers = cipherList(['TLS_RSA_WITH_3DES_EDE_CBC_SHA']);
+    const server = createServer({ ...selfSigned('one'), minVersion: 'TLSv1.2', ciphers });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const shake = async (maxVersion: 'TLSv1.2' | 'TLSv1.3'): Promise<void> => {
+      const socket = connect({ host: '127.0.0.1', port, maxVersion, rejectUnauthorized: false });
+      await once(socket, 'secureConnect').finally(() => socket.destroy());
+    };
+    await shake('TLSv1.3');
+    await expect(shake('TLSv1.2')).rejects.toThrow('alert');
+    server.close();
+  });
 });
 
 describe('DER', () => {

@@ -1,5 +1,6 @@
 /** The TLS settings of a listener, and the translation of cipher suite names from Go to OpenSSL. */
 import { createSecureContext } from 'node:tls';
+import { quote } from '@kv/base';
 
 export interface TlsSettings {
   /** The path of the PEM certificate chain, with the leaf certificate first. Empty if not configured. */
@@ -81,7 +82,39 @@ export const defaultCiphers: readonly string[] = [...opensslNames.keys()].slice(
  */
 export const opensslCipher = (goName: string): string | undefined => opensslNames.get(goName);
 
-/** Returns the value of the `ciphers` option of node:tls for these Go cipher suites. */
+/** The suites that etcd accepts, but that Node's OpenSSL no longer offers. Installers such as kubespray have listed them for years. */
+const OBSOLETE: ReadonlySet<string> = new Set([
+  'TLS_RSA_WITH_RC4_128_SHA',
+  'TLS_ECDHE_ECDSA_WITH_RC4_128_SHA',
+  'TLS_ECDHE_RSA_WITH_RC4_128_SHA',
+  'TLS_RSA_WITH_3DES_EDE_CBC_SHA',
+  'TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA',
+]);
+
+export interface CipherVerdict {
+  /** The reasons to refuse the list. */
+  readonly errors: readonly string[];
+  readonly warning?: { readonly message: string; readonly fields: Record<string, string> };
+}
+
+/** Judges a list of Go cipher suites that an operator has given. */
+export function judgeCiphers(goNames: readonly string[], allowsTls13 = true): CipherVerdict {
+  const errors = goNames
+    .filter((name) => !opensslNames.has(name) && !OBSOLETE.has(name))
+    .map((name) => `unexpected TLS cipher suite ${quote(name)}`);
+  const ignored = goNames.filter((name) => OBSOLETE.has(name)).join(',');
+  if (ignored === '') return { errors };
+  const hasTls12 = goNames.some((name) => opensslNames.has(name) && !TLS13.includes(name));
+  if (!hasTls12 && !allowsTls13) {
+    errors.push(`no cipher suite is left for TLS 1.2, because these are not supported: ${ignored}`);
+  }
+  const message = hasTls12
+    ? 'ignoring cipher suites with 3DES or RC4'
+    : 'ignoring cipher suites with 3DES or RC4; no other is listed, so only TLS 1.3 works';
+  return { errors, warning: { message, fields: { 'cipher-suites': ignored } } };
+}
+
+/** Returns the value of the `ciphers` option of node:tls. Only an empty list selects the defaults, and not one whose suites are all obsolete. */
 export function cipherList(goNames: readonly string[]): string {
   const chosen = goNames.length === 0 ? defaultCiphers : goNames;
   const names = chosen.map(opensslCipher).filter((name) => name !== undefined);

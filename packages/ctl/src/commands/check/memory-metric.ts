@@ -20,7 +20,7 @@ export async function residentBytes(config: ClientConfig, io: Io): Promise<numbe
 /** The number of bytes, or what is wrong. */
 async function readMetric(config: ClientConfig): Promise<number | ByteString> {
   const [endpoint = ''] = config.endpoints;
-  const url = pageUrl(endpoint, '/metrics');
+  const url = pageUrl(endpoint, '/metrics', config);
   let page: string;
   try {
     page = (await fetchPage(url, config)).text;

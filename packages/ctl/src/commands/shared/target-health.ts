@@ -11,7 +11,7 @@ const LOOKUP_MS = 1000;
 /** Returns a hint if the member reports that it is not healthy. Never rejects. */
 export async function unhealthyTargetHint(
   client: Pick<RawClient, 'call'>,
-  config: Pick<ClientConfig, 'tls'>,
+  config: Pick<ClientConfig, 'tls' | 'httpUrls'>,
   target: bigint,
 ): Promise<ByteString | undefined> {
   try {
@@ -23,7 +23,7 @@ export async function unhealthyTargetHint(
       .find(({ ID }) => ID === target)
       ?.clientURLs.find((each) => /^https?:/.test(each));
     if (url === undefined) return undefined;
-    const { text } = await fetchPage(pageUrl(fromText(url), '/metrics'), config, LOOKUP_MS);
+    const { text } = await fetchPage(pageUrl(fromText(url), '/metrics', config), config, LOOKUP_MS);
     const state = /^kv_server_health_state\{state="([\w-]+)"\} 1$/m.exec(text)?.[1];
     const cause = /^kv_server_health_cause\{cause="([\w-]+)"\} 1$/m.exec(text)?.[1];
     if (state === undefined || cause === undefined) return undefined;

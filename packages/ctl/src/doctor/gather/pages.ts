@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { httpAgent } from '@kv/rpc/network';
+import { HTTP_URLS_HINT } from '../../connect/http-urls.js';
 import type { Backup, Observed } from '../judge/facts.js';
 import { backupOf, failed, fieldOf, offsetOf, type Page } from './responses.js';
 import { NO_RESPONSE, socketFailure, tlsOptionsOf, type Target } from './target.js';
@@ -39,6 +40,12 @@ export async function getPage(
   } catch (error) {
     return signal.aborted ? failed('unreachable', NO_RESPONSE) : socketFailure(error);
   }
+}
+
+/** Names the likely cause if a port has accepted the connection, but has not responded in HTTP. */
+export function explained(page: Observed<Page>): Observed<Page> {
+  if (page.failure?.kind !== 'other') return page;
+  return failed('other', `${page.failure.reason}; ${HTTP_URLS_HINT}`);
 }
 
 /** Uses `/backup` rather than `/_kv/backup`, which older releases lack. */

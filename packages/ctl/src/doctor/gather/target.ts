@@ -23,6 +23,11 @@ export function targetOf(url: string, isTls: boolean, material: TlsOptions): Tar
   return { where, isTls, name, material };
 }
 
+/** Returns the target for a URL of `--http-urls`, whose own scheme counts if it has one. */
+export function httpTargetOf(url: string, isTls: boolean, material: TlsOptions): Target {
+  return targetOf(url, /^https?:/i.test(url) ? /^https/i.test(url) : isTls, material);
+}
+
 /** Returns options that verify the server as the gRPC client does. */
 export function tlsOptionsOf({ name, material }: Target): VerifiedOptions {
   const { ca, cert, key, insecureSkipVerify } = material;

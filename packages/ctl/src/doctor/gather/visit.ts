@@ -1,5 +1,6 @@
 /** Everything that is asked of one endpoint: a first visit, and a second sample later. Each ends when its signal aborts. */
 import type { RawClient, TlsOptions } from '@kv/client/raw';
+import { httpUrlOf, type HttpUrl } from '../../connect/http-urls.js';
 import { stateOf } from '../judge/cluster.js';
 import type { EndpointFacts, Failed, Observed, Sample, Waiting } from '../judge/facts.js';
 import { addressOf } from '../judge/urls.js';
@@ -13,14 +14,18 @@ import {
 } from './calls.js';
 import { covers, shakeHands, type Handshake } from './certificates.js';
 import { metricsOf, parseMetrics } from './metrics.js';
-import { getBackup, getHealth, getHeartbeatFlagMs, getPage } from './pages.js';
-import { failed, textOf, waitingOf } from './responses.js';
-import { NO_RESPONSE, targetOf, type Target } from './target.js';
+import { explained, getBackup, getHealth, getHeartbeatFlagMs, getPage } from './pages.js';
+import { failed, textOf, waitingOf, type Page } from './responses.js';
+import { NO_RESPONSE, httpTargetOf, targetOf, type Target } from './target.js';
+
+/** A firewall may drop what is sent to a separate HTTP URL. That must leave time to examine the member over gRPC. */
+const SEPARATE_URL_MS = 1_000;
 
 export type Place = Pick<EndpointFacts, 'url' | 'isGiven' | 'isTls'>;
 
 export interface Access {
   readonly material: TlsOptions;
+  readonly httpUrls?: readonly HttpUrl[] | undefined;
   /** Opens a client for this endpoint alone, and logs in if the user gave a name. */
   readonly connect: (place: Place) => Promise<RawClient>;
 }
@@ -30,17 +35,29 @@ export interface Visit {
   readonly facts: EndpointFacts;
   readonly handshake: Handshake | undefined;
   /** Absent if the endpoint was not reached. */
-  readonly link?: { readonly target: Target; readonly client: Observed<RawClient> };
+  readonly link?: { readonly pages: Pages; readonly client: Observed<RawClient> };
+}
+
+/** Where the member serves HTTP. */
+interface Pages extends Target {
+  /** Set if that is a URL of `--http-urls` instead of the endpoint. */
+  readonly separateUrl?: string;
 }
 
 export async function visit(place: Place, access: Access, signal: AbortSignal): Promise<Visit> {
   let target: Target;
+  let pages: Pages;
   try {
     target = targetOf(place.url, place.isTls, access.material);
+    const url = httpUrlOf(place.url, access.httpUrls);
+    pages =
+      url === place.url
+        ? target
+        : { ...httpTargetOf(url, place.isTls, access.material), separateUrl: url };
   } catch (error) {
     return unreached(place, failed('other', (error as Error).message), undefined);
   }
-  const { handshake, obstacle, waiting } = await approach(target, signal);
+  const { handshake, obstacle, waiting } = await approach(target, pages, signal);
   const reported = { ...place, ...(waiting && { waiting }) };
   if (obstacle !== undefined) return unreached(reported, obstacle, handshake);
 
@@ -48,10 +65,10 @@ export async function visit(place: Place, access: Access, signal: AbortSignal): 
   const connecting = observe(access.connect(place), signal).then(explainLogin);
   const [client, before, members, heartbeatFlagMs, backup] = await Promise.all([
     connecting,
-    sample(target, connecting, signal),
+    sample(pages, connecting, signal),
     ask(connecting, getMembers, signal),
-    getHeartbeatFlagMs(target, signal),
-    getBackup(target, signal),
+    getHeartbeatFlagMs(pages, signal),
+    getBackup(pages, signal),
   ]);
   const { following, isOpenCopy } = before.metrics.value ?? {};
   const isCopy = following !== undefined || isOpenCopy !== undefined;
@@ -67,7 +84,7 @@ export async function visit(place: Place, access: Access, signal: AbortSignal): 
     backup,
     ...(heartbeatFlagMs !== undefined && { heartbeatFlagMs }),
   };
-  return { facts, handshake, link: { target, client } };
+  return { facts, handshake, link: { pages, client } };
 }
 
 /** Takes the second sample and tests the quorum. What timed out on the first visit is not waited for again. */
@@ -76,13 +93,13 @@ export async function revisit(first: Visit, signal: AbortSignal): Promise<Visit>
   if (link === undefined || stateOf(facts.before) === undefined) return first;
   const { status } = facts.before;
   const client = Promise.resolve(status.failure === undefined ? link.client : status);
-  const now = await sample(link.target, client, signal, facts.before);
+  const now = await sample(link.pages, client, signal, facts.before);
   const state = stateOf(now);
   let read: Observed<true>;
   if (state?.hasLeader !== true) read = failed('other', 'it knows no leader');
   else if (state.isLearner) read = failed('absent', 'a learner serves no linearizable reads');
   else if (now.status.failure === undefined) read = await ask(client, readLinearizably, signal);
-  else read = await getHealth(link.target, signal);
+  else read = await getHealth(link.pages, signal);
   const metrics = now.metrics.value;
   const features =
     metrics?.hasAutopilot === true && metrics.following === undefined && read.failure === undefined
@@ -93,7 +110,7 @@ export async function revisit(first: Visit, signal: AbortSignal): Promise<Visit>
   }
   // The status is enough. The metrics are a much larger page, and are fetched only where the status is refused.
   const skipped = now.status.failure === undefined ? failed('other', 'not needed') : now.metrics;
-  const after = await sample(link.target, client, signal, { ...now, metrics: skipped });
+  const after = await sample(link.pages, client, signal, { ...now, metrics: skipped });
   const leadsAfterRead = stateOf(after)?.isLeader === true;
   return { ...first, facts: { ...facts, ...features, now, read, leadsAfterRead } };
 }
@@ -112,7 +129,7 @@ interface Approached {
 }
 
 /** Finds out whether the endpoint can be used at all. The gRPC client would retry until its deadline instead of saying why not. */
-async function approach(target: Target, signal: AbortSignal): Promise<Approached> {
+async function approach(target: Target, pages: Pages, signal: AbortSignal): Promise<Approached> {
   let handshake: Handshake | undefined;
   if (target.isTls) {
     const shaken = await shakeHands(target, signal);
@@ -133,8 +150,12 @@ async function approach(target: Target, signal: AbortSignal): Promise<Approached
     }
   }
   // This comes first, because a member that does not serve clients yet leaves every other request waiting.
-  const page = await getPage(target, '/_kv/waiting', signal);
-  if (page.failure !== undefined && page.failure.kind !== 'other') {
+  const isSeparate = pages.separateUrl !== undefined;
+  const limit = isSeparate
+    ? AbortSignal.any([signal, AbortSignal.timeout(SEPARATE_URL_MS)])
+    : signal;
+  const page = await getPage(pages, '/_kv/waiting', limit);
+  if (!isSeparate && page.failure !== undefined && page.failure.kind !== 'other') {
     return { handshake, obstacle: page };
   }
   const waiting = waitingOf(page.value);
@@ -169,7 +190,7 @@ async function ask<T>(
 }
 
 async function sample(
-  target: Target,
+  pages: Pages,
   client: Promise<Observed<RawClient>>,
   signal: AbortSignal,
   earlier?: Sample,
@@ -178,13 +199,22 @@ async function sample(
   const [status, page] = await Promise.all([
     ask(client, getStatus, signal),
     unavailable === undefined
-      ? getPage(target, '/metrics', signal)
+      ? getMetricsPage(pages, signal)
       : failed(unavailable.kind, unavailable.reason),
   ]);
   const text = textOf(page, '/metrics');
-  return {
-    status,
-    metrics: text.failure === undefined ? metricsOf(parseMetrics(text.value)) : text,
-    clock: page.failure === undefined ? page.value.clock : page,
-  };
+  const metrics = text.failure === undefined ? metricsOf(parseMetrics(text.value)) : text;
+  const ids = [status.value?.id, metrics.value?.id];
+  if (pages.separateUrl !== undefined && !ids.includes(undefined) && ids[0] !== ids[1]) {
+    const wrong = failed('other', `${pages.separateUrl} of --http-urls leads to another member`);
+    return { status, metrics: wrong, clock: wrong };
+  }
+  return { status, metrics, clock: page.failure === undefined ? page.value.clock : page };
+}
+
+async function getMetricsPage(pages: Pages, signal: AbortSignal): Promise<Observed<Page>> {
+  const page = await getPage(pages, '/metrics', signal);
+  if (pages.separateUrl === undefined) return explained(page);
+  if (page.failure === undefined) return page;
+  return failed(page.failure.kind, `${pages.separateUrl} of --http-urls: ${page.failure.reason}`);
 }

@@ -207,7 +207,7 @@ export const CLUSTERING_FLAGS = [
     name: 'auto-compaction-retention',
     type: 'string',
     default: '0',
-    text: 'Amount of history that automatic compaction keeps. In periodic mode it is a duration such as 30m, or a number of hours. In revision mode it is a number of revisions. With 0, automatic compaction is off.',
+    text: 'Amount of history that automatic compaction keeps. In periodic mode it is a duration such as 30m, or a number of hours. In revision mode it is a number of revisions; as in etcd, a duration then counts as its nanoseconds, so 1h never compacts, and the member warns. With 0, automatic compaction is off.',
   },
   {
     name: 'auto-compaction-mode',
