@@ -54,8 +54,10 @@ export const startGrpcProxy: StartProxy = async (flags, ports) => {
   const metrics = new PrometheusMetrics({ withProcess: true });
   const limitBytes = ports.budgetBytes ?? DEFAULT_BUDGET_BYTES;
   const clients = openClientBudget({ limitBytes, clock: systemClock, logger, metrics });
+  const opened: Opened[] = [];
   try {
-    const proxy = await serve({ options, flags, tls, logger, metrics, budget: clients.budget });
+    const setup = { options, flags, tls, logger, metrics, budget: clients.budget };
+    const proxy = await serve(setup, opened);
     return {
       async close() {
         await proxy.close();
@@ -63,6 +65,8 @@ export const startGrpcProxy: StartProxy = async (flags, ports) => {
       },
     };
   } catch (error) {
+    // An open listener would keep the process alive, and accept clients that it never serves.
+    for (const each of opened.reverse()) await each?.close().catch(() => undefined);
     clients.close();
     throw error;
   }
@@ -77,9 +81,13 @@ interface Setup {
   readonly budget: MemoryBudget;
 }
 
-async function serve(setup: Setup): Promise<RunningProxy> {
+type Opened = { close(): Promise<void> } | undefined;
+
+/** Adds what it opens to `opened`, so that the caller can close it if a later step fails. */
+async function serve(setup: Setup, opened: Opened[]): Promise<RunningProxy> {
   const { options, flags, tls, logger, metrics, budget } = setup;
   const listener = await openListener(options.listen, tls, logger, budget);
+  opened.push(listener);
   logger.log('info', 'listening for gRPC proxy client requests', { address: options.listen });
   const towards = upstreamTls(flags, logger);
   const clientOptions = {
@@ -97,11 +105,14 @@ async function serve(setup: Setup): Promise<RunningProxy> {
   };
   // The proxy invents no idempotency keys. It repeats a write only under the key of its caller.
   const client = await RawClient.open({ ...clientOptions, exactlyOnce: false });
+  opened.push(client);
   const registry =
     options.resolverPrefix === ''
       ? undefined
       : await ProxyRegistry.open({ ...clientOptions, timeoutMs: REGISTRY_MS_MAX }, options, logger);
+  opened.push(registry);
   const itself = await clientOfItself(options, tls);
+  opened.push(itself);
   const transport = makeTransport(setup, client, registry);
   const handler = proxyPages({
     upstream: client,
