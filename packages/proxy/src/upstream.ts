@@ -10,6 +10,7 @@ import {
   IDEMPOTENCY_SINCE,
   idempotencyService,
 } from '@kv/proto/idempotency';
+import { REPORT_UNUSED_PASSWORD } from '@kv/proto/unused-password';
 import { leaseService } from '@kv/proto/lease';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { Metadata, StreamCall, UnaryCall } from '@kv/rpc';
@@ -27,6 +28,7 @@ const HANDED_ON: readonly string[] = [
   IDEMPOTENCY_KEY,
   IDEMPOTENCY_SINCE,
   IDEMPOTENCY_RETRY,
+  REPORT_UNUSED_PASSWORD,
 ];
 
 const raw: Codec<Uint8Array> = {

@@ -10,6 +10,7 @@ import {
   AuthUserRevokeRoleRequest,
   authService,
 } from '@kv/proto/auth';
+import { changePasswordWithReport, REPORT_UNUSED_PASSWORD } from '@kv/proto/unused-password';
 import { askPassword } from '../connect/config.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
@@ -24,7 +25,7 @@ import {
   orFail,
   twoArguments,
 } from './shared/calls.js';
-import { change } from './shared/change.js';
+import { change, reportedChange } from './shared/change.js';
 
 interface NewUser {
   readonly name: ByteString;
@@ -124,7 +125,20 @@ export async function passwd(context: CommandContext): Promise<ExitCode> {
     name: toText(name),
     password: toText(password),
   });
-  return change(context, authService.userChangePassword, request, 'Password updated');
+  const { isUnused } = await reportedChange(
+    context,
+    changePasswordWithReport,
+    request,
+    'Password updated',
+    [[REPORT_UNUSED_PASSWORD, 'true']],
+  );
+  if (isUnused) {
+    io.stderr(
+      `Warning: user ${name} was created without a password, and still logs in only with a certificate. For a login with a password, ` +
+        'create another user with `kvctl user add`, and grant it the same roles.\n',
+    );
+  }
+  return ExitCode.success;
 }
 
 /** `user grant-role`: gives a role to a user. */

@@ -18,6 +18,7 @@ import {
   type Permission,
   type ResponseHeader,
 } from '@kv/proto';
+import { REPORT_UNUSED_PASSWORD, withUnusedPassword } from '@kv/proto/unused-password';
 import type { UnaryCall, UnaryHandler } from '@kv/rpc';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { AuthField } from '../../requests/auth-codec.js';
@@ -94,11 +95,14 @@ export class AuthService {
     return (call: Call) => {
       const request = readRequest(call, () => read(call.request));
       if (request === undefined) return;
-      const { password, encode } = request;
+      const { password, encode, changedUser } = request;
       const credentials = Credentials.of(call, this.#parts.auth);
       const propose = (hash: Uint8Array | undefined): void => {
         if (this.#failIfRevoked(call, credentials)) return;
-        this.#propose(call, proposer.draft(field, encode(hash), call.caller));
+        const isAsked = call.metadata.get(REPORT_UNUSED_PASSWORD) !== undefined;
+        const respond =
+          isAsked && changedUser !== undefined ? this.#reportOn(changedUser) : this.#respond;
+        this.#propose(call, proposer.draft(field, encode(hash), call.caller), respond);
       };
       // Authorize first: hashing a password is expensive, and a caller without permission must not be able to cause
       // that work.
@@ -136,13 +140,12 @@ export class AuthService {
     });
   }
 
-  #propose(call: Call, draft: Draft): void {
+  #propose(call: Call, draft: Draft, respond: AnswerOutcome = this.#respond): void {
     const problem = problemOf(draft.command);
     const nameBytes = newNameBytesOf(draft.command);
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
     else if (nameBytes > NAME_BYTES_MAX) call.fail(nameTooLong(nameBytes, NAME_BYTES_MAX));
-    else if (!call.cancelled)
-      this.#parts.proposer.propose(draft, new CallWaiter(call, this.#respond));
+    else if (!call.cancelled) this.#parts.proposer.propose(draft, new CallWaiter(call, respond));
   }
 
   /**
@@ -150,10 +153,23 @@ export class AuthService {
    * serves them all.
    */
   readonly #respond: AnswerOutcome = (call, outcome) => {
+    call.reply(this.#responseTo(outcome));
+  };
+
+  /** Like `#respond`, for a client that wants to know whether this user can use a new password. */
+  #reportOn(user: string): AnswerOutcome {
+    return (call, outcome) => {
+      const response = this.#responseTo(outcome);
+      const isUnused = this.#parts.auth.findUser(user)?.noPassword === true;
+      call.reply(isUnused ? withUnusedPassword(response) : response);
+    };
+  }
+
+  #responseTo(outcome: Parameters<AnswerOutcome>[1]): Uint8Array {
     const revision = 'revision' in outcome ? outcome.revision : this.#parts.store.revision;
     const header = this.#parts.headers.message(revision);
-    call.reply(AuthEnableResponse.encode({ header }).finish());
-  };
+    return AuthEnableResponse.encode({ header }).finish();
+  }
 
   #afterReadIndex(call: Call, then: () => void): void {
     const credentials = Credentials.of(call, this.#parts.auth);

@@ -8,6 +8,8 @@ import { AuthUserAddRequest, AuthUserChangePasswordRequest } from '@kv/proto';
 export interface PasswordRequest {
   /** The plain-text password, or undefined if the request has none to hash. */
   readonly password: string | undefined;
+  /** The user whose password the request changes. Absent if it creates a user. */
+  readonly changedUser?: string;
   readonly encode: (hash: Uint8Array | undefined) => Uint8Array;
 }
 
@@ -37,6 +39,7 @@ export function readUserChangePassword(bytes: Uint8Array): PasswordRequest {
   const { name, password, hashedPassword } = AuthUserChangePasswordRequest.decode(bytes);
   return {
     password: password === '' ? undefined : password,
+    changedUser: name,
     encode: (hash) =>
       AuthUserChangePasswordRequest.encode({
         name,
