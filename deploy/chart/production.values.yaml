@@ -5,6 +5,9 @@
 tls:
   certManager: { enabled: true }
 auth: { enabled: true }
+# A cluster that `helm install` founds gets --gateway-cert-auth, and keeps it. For an existing cluster, and with Argo CD or
+# `helm template`, which cannot tell a new cluster from an existing one, set this to true.
+gatewayCertAuth: ifNew
 
 stepAside: true
 compaction: { mode: periodic, retention: 1h }

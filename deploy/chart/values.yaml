@@ -32,6 +32,9 @@ stepAside: false
 revisionTimes: ''
 idempotencyKeys: ''
 
+# Whether a client certificate names its user on the JSON gateway too: true, false, or ifNew, which production.values.yaml has.
+gatewayCertAuth: false
+
 # The user root is created when the cluster is founded. Without existingSecret, the chart generates its password.
 auth:
   enabled: false

@@ -48,12 +48,14 @@ describe("the chart's production values", needs(needHelm()), () => {
     const file = `--values=${join(CHART, 'production.values.yaml')}`;
     const only = '--show-only=templates/statefulset.yaml';
     const text = await textOf(helm('template', 'etcd', CHART, file, only, `--set=${values}`));
-    return text.match(/(?<=- "?)--[^"\n]+/g) ?? [];
+    const flags = text.match(/(?<=- "?)--[^"\n]+/g) ?? [];
+    return text.includes('ETCD_GATEWAY_CERT_AUTH') ? [...flags, '--gateway-cert-auth'] : flags;
   }
 
   it('give the members the recipe', async () => {
+    // Without a cluster, Helm cannot see that this is a new one. tests/chart/gateway-cert-auth.slow.test.ts has a cluster.
     const flags = await flagsWith(
-      `backup.enabled=true,backup.s3Url=${TARGET},backup.recipients={${RECIPIENT}}`,
+      `gatewayCertAuth=true,backup.enabled=true,backup.s3Url=${TARGET},backup.recipients={${RECIPIENT}}`,
     );
     const settings = recipeSettings({
       certFile: 'tls.crt',

@@ -16,6 +16,7 @@ const RECIPIENT = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8
 /** docs/reference/recipe.md gives the reason for each. */
 const EXCEPTIONS = [
   'auto-compaction-retention',
+  'gateway-cert-auth',
   'initial-root-without-password',
   'peer-cert-allowed-cn',
   'step-aside',

@@ -21,7 +21,7 @@ export function recipeFlags(site: Site, machine: Machine): readonly string[] {
   });
 }
 
-/** Root has only a certificate, which does not log in at the JSON gateway. So the campaign's clients get a user with a password. */
+/** The campaign's clients present a certificate without a common name, so they get a user with a password. */
 export async function addClientUser(site: Site): Promise<void> {
   const { name, password } = site.login;
   await site.until('the founders are ready', () => site.fleet.every(({ isReady }) => isReady));

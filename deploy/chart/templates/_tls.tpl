@@ -11,6 +11,22 @@
 {{- toYaml $tls -}}
 {{- end -}}
 
+{{/*
+Not empty if the members take a certificate's user on the JSON gateway. That gives rights to an HTTP proxy with a user's certificate, so
+ifNew never turns it on in an existing cluster. The members' ConfigMap remembers the decision, and stays with the volumes.
+*/}}
+{{- define "etcd.gatewayCertAuth" -}}
+{{- $client := include "etcd.tls" (list . "client") | fromYaml -}}
+{{- $value := toString .Values.gatewayCertAuth -}}
+{{- if not (and $client.enabled $client.requireCertificate) -}}
+{{- else if eq $value "true" -}}
+true
+{{- else if eq $value "ifNew" -}}
+{{- $mayExist := or .Release.IsUpgrade .Values.takeover.enabled (include "etcd.isOffline" .) (include "etcd.hasData" .) -}}
+{{- if or (not $mayExist) (include "etcd.installed" . | fromYaml).gatewayCertAuth }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The volume with the certificate of one port, if it has one. The arguments are the same. */}}
 {{- define "etcd.tlsVolume" -}}
 {{- $tls := include "etcd.tls" . | fromYaml -}}

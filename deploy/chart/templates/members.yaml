@@ -8,6 +8,9 @@ metadata:
 data:
   members: {{ include "etcd.members" . }}
   clientUrls: {{ include "etcd.clientUrls" . }}
+  {{- if include "etcd.gatewayCertAuth" . }}
+  gatewayCertAuth: 'true'
+  {{- end }}
   {{- if .Values.recovery.survivor }}
   forceNewCluster: 'true'
   {{- end }}

@@ -6,6 +6,12 @@
 /** The common name in the certificate of every member. No user may have this name. */
 export const MEMBER_COMMON_NAME = 'etcd-member';
 
+/**
+ * Grows when the recipe gains a setting that changes who may do what. A cluster's folder records the edition with which it was made, so
+ * that a newer `kvutl` does not give it that setting unasked.
+ */
+export const RECIPE_EDITION: number = 2;
+
 /** What a group of settings gives a cluster, in the words of the manual and of `kvctl doctor`. */
 export type RecipePart =
   | 'mutual TLS for clients'
@@ -29,6 +35,8 @@ export interface RecipeInputs {
   readonly rootPasswordFile?: string | undefined;
   /** The default is {@link MEMBER_COMMON_NAME}. */
   readonly memberCommonName?: string | undefined;
+  /** Leaves out the settings of later editions. The default is {@link RECIPE_EDITION}. */
+  readonly edition?: number | undefined;
   /** `target` is a folder or an `s3://` URL, and `recipient` is a public key of age. */
   readonly backup?: { readonly target: string; readonly recipient: string } | undefined;
 }
@@ -90,7 +98,7 @@ export const FIXED_SETTINGS: readonly RecipeSetting[] = [
 
 /** Returns the whole recipe. A member also needs its name, its URLs, the list of members and the cluster's token. */
 export function recipeSettings(inputs: RecipeInputs): RecipeSetting[] {
-  const { certFile, keyFile, caFile, backup } = inputs;
+  const { certFile, keyFile, caFile, backup, edition = RECIPE_EDITION } = inputs;
   return [
     ...partOf(
       'mutual TLS for clients',
@@ -100,6 +108,13 @@ export function recipeSettings(inputs: RecipeInputs): RecipeSetting[] {
       ['trusted-ca-file', caFile, 'Only a client with a certificate from this CA can connect.'],
       ['client-cert-auth', 'true', 'The common name in the certificate of a client is its user.'],
     ),
+    ...(edition < 2
+      ? []
+      : partOf('mutual TLS for clients', 'ours', [
+          'gateway-cert-auth',
+          'true',
+          'The certificate names the user on the JSON gateway too, so one folder works for Patroni, etcd3gw and curl.',
+        ])),
     ...partOf(
       'mutual TLS between members',
       'etcd too',

@@ -1027,6 +1027,7 @@ describe('the recipe', () => {
   const flags = [
     ...FIXED_SETTINGS.map(({ flag }) => flag),
     'client-cert-auth',
+    'gateway-cert-auth',
     'peer-client-cert-auth',
     'peer-cert-allowed-cn',
   ];
@@ -1098,6 +1099,18 @@ describe('the recipe', () => {
   ])('does not repeat %s, even if that is ignored', (id, changes) => {
     expect(idsOf(examine(changes))).toEqual([id]);
     expect(idsOf(diagnose(factsOf(changes), LIMITS, [id]))).toEqual([]);
+  });
+
+  it('asks for --gateway-cert-auth, with a warning, only where it exists and has an effect', () => {
+    expect(examine(all(lacking(['gateway-cert-auth']))).findings[0]?.advice).toContain('proxy');
+    expect(evidenceOf(all(lacking(['client-cert-auth', 'gateway-cert-auth'])))).toEqual([
+      '--client-cert-auth is missing on every member',
+    ]);
+    // Release 0.5.0 does not report the flag, and would exit at it.
+    const recipeFlags = Object.fromEntries(
+      flags.filter((flag) => flag !== 'gateway-cert-auth').map((flag) => [flag, true]),
+    );
+    expect(evidenceOf(all(lacking([], { state: { recipeFlags } })))).toBeUndefined();
   });
 
   it('accepts the compactions of Kubernetes, but not those of one member', () => {

@@ -36,7 +36,12 @@ export interface MemberHandlersOptions {
     DaemonConfig,
     'clientTls' | 'corsOrigins' | 'enableGrpcGateway' | 'enablePprof' | 'hostWhitelist'
   > &
-    Partial<Pick<DaemonConfig, 'listenClientUrls' | 'listenClientHttpUrls' | 'enableConsole'>>;
+    Partial<
+      Pick<
+        DaemonConfig,
+        'listenClientUrls' | 'listenClientHttpUrls' | 'enableConsole' | 'gatewayCertAuth'
+      >
+    >;
   /**
    * The URLs that the member advertises to clients. A loopback listener accepts their host names in the `Host` header.
    */
@@ -72,6 +77,10 @@ type AccessOptions = Pick<
   'daemon' | 'logger' | 'advertisedUrls' | 'isRestricted'
 >;
 
+/** The guard and the gateway must agree on this, or a web page could use its visitor's certificate. */
+const takesCertificateUsers = ({ daemon }: AccessOptions): boolean =>
+  daemon.clientTls.clientCertAuth && daemon.gatewayCertAuth === true;
+
 export function accessOf(options: AccessOptions, isAuthEnabled: () => boolean): Access {
   const { daemon, logger, isRestricted } = options;
   const loopbackNames = loopbackNamesOf(options);
@@ -80,6 +89,7 @@ export function accessOf(options: AccessOptions, isAuthEnabled: () => boolean): 
     corsOrigins: daemon.corsOrigins,
     logger,
     certificatesLogIn: () => daemon.clientTls.clientCertAuth && isAuthEnabled(),
+    gatewayTakesUsers: takesCertificateUsers(options),
     ...(loopbackNames && { loopbackNames }),
     ...(isRestricted && { restriction: { isOn: isRestricted, names: ownNamesOf(options) } }),
   });
@@ -121,6 +131,7 @@ export function handlersWith(
     calls,
     budget,
     verifiesCertificates: daemon.clientTls.clientCertAuth,
+    takesCertificateUsers: takesCertificateUsers(options),
   };
   const gateway = gatewayHandler(gatewayOptions);
   const keys = keysHandler({ calls, valueBytesMax: calls.receiveMessageBytesMax, budget });
@@ -131,7 +142,12 @@ export function handlersWith(
   const webSocket = { gateway, guard, messageBytesMax: jsonBytesMax(calls) };
   return {
     metrics: metricsHandler(parts),
-    client: clientHandler({ ...parts, gateway, keys }),
+    // A WebSocket reports a refusal as a message, because its client must learn that a write had no effect.
+    client: clientHandler({
+      ...parts,
+      gateway: gatewayHandler({ ...gatewayOptions, hangsUpWhenAside: true }),
+      keys,
+    }),
     upgrade: webSocketListener({ ...webSocket, bidiPaths: BIDI_PATHS, logger, budget }),
     webSocket,
   };

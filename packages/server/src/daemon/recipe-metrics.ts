@@ -8,6 +8,8 @@ export function recipeMetrics(metrics: Metrics, member: MemberConfig, daemon: Da
   const { clientTls, peerTls } = daemon;
   const settings = {
     'client-cert-auth': demandsCertificates(clientTls),
+    // Without the gateway, the flag has nothing to change.
+    'gateway-cert-auth': daemon.gatewayCertAuth === true || !daemon.enableGrpcGateway,
     'peer-client-cert-auth': demandsCertificates(peerTls),
     'peer-cert-allowed-cn': peerTls.allowedCommonNames.length + peerTls.allowedHostnames.length > 0,
     'strict-founding': member.strictFounding,

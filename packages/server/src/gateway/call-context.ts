@@ -5,7 +5,7 @@
 import { hostNameOf } from '@kv/base';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { InProcessOptions, Metadata, Peer } from '@kv/rpc';
-import type { HttpRequest } from '../http/exchange.js';
+import { hasCommonName, type HttpRequest } from '../http/exchange.js';
 import { IDEMPOTENCY_HEADERS, idempotencyHeader } from '../http/idempotency.js';
 
 /**
@@ -95,6 +95,24 @@ class HeaderMetadata implements Metadata {
   }
 }
 
+/** The metadata of a request whose certificate names its user, unless the request has a token. */
+class CertifiedMetadata extends HeaderMetadata {
+  readonly #headers: HttpRequest['headers'];
+
+  constructor(request: HttpRequest) {
+    super(request);
+    this.#headers = request.headers;
+  }
+
+  override get(key: string): string | undefined {
+    // By this key, the member recognizes a gateway that presents a certificate of its own, and ignores the certificate.
+    if (key === `${PERMANENT_PREFIX}accept`) return undefined;
+    const isToken = key === 'token' || key === 'authorization';
+    // A token that is not printable must be refused. Treating it as absent would give the request the certificate's rights.
+    return super.get(key) ?? (isToken ? this.#headers[OWN_PREFIX + key] : undefined);
+  }
+}
+
 /**
  * Converts a `grpc-timeout` header into a deadline. Returns undefined if there is no timeout, and throws `RpcError` if
  * the header is malformed.
@@ -114,14 +132,21 @@ function deadlineOf(text: string | undefined): number | undefined {
 export interface CertificateRules {
   /** Whether every TLS connection has presented a verified certificate, as with `--client-cert-auth`. */
   readonly verifiesCertificates?: boolean;
+  /**
+   * Whether a request without a token runs as the user in its certificate's common name, as with `--gateway-cert-auth`. The routes'
+   * guard must then keep the web pages of other origins out.
+   */
+  readonly takesCertificateUsers?: boolean;
 }
 
 /**
- * The common name is deliberately not passed on: in etcd it cannot authenticate a gateway request either, because etcd's
- * gateway connects with its own certificate.
+ * Without `takesCertificateUsers`, the common name is not passed on: in etcd it cannot authenticate a gateway request either, because
+ * etcd's gateway connects with its own certificate.
  */
 function peerOf(request: HttpRequest, rules: CertificateRules): Peer {
-  const { remoteAddress: address, secure, headers } = request;
+  const { remoteAddress: address, secure, headers, commonName = '' } = request;
+  if (rules.takesCertificateUsers === true && hasCommonName(request))
+    return { address, commonName };
   // A browser lends its certificate to any web page, and names that page in `Origin`.
   const isProgram = headers['origin'] === undefined;
   return rules.verifiesCertificates === true && secure && isProgram
@@ -131,9 +156,11 @@ function peerOf(request: HttpRequest, rules: CertificateRules): Peer {
 
 /** Returns the options for the in-process call. */
 export function callOptionsOf(request: HttpRequest, rules: CertificateRules): InProcessOptions {
+  const peer = peerOf(request, rules);
   return {
-    metadata: new HeaderMetadata(request),
-    peer: peerOf(request, rules),
+    metadata:
+      peer.commonName === undefined ? new HeaderMetadata(request) : new CertifiedMetadata(request),
+    peer,
     deadlineMs: deadlineOf(request.headers['grpc-timeout']),
     signal: request.signal,
   };

@@ -11,7 +11,7 @@ import type { Logger } from '@kv/base';
 import type { MemoryBudget } from '@kv/load';
 import type * as Ws from 'ws';
 import { replyText } from '../http/answers.js';
-import type { HttpHandler, HttpRequest } from '../http/exchange.js';
+import { hasCommonName, type HttpHandler, type HttpRequest } from '../http/exchange.js';
 import { HeldBytes } from '../http/held-bytes.js';
 import { requestListener, targetOf } from '../http/http1.js';
 import { abortSocket } from '../http/metered-socket.js';
@@ -187,7 +187,8 @@ export const protocolTokenOf = (headers: HttpRequest['headers']): string | undef
  * may belong to any application on any port of the host. Other metadata comes in the query, under the names of its
  * headers; etcd ignores it there.
  */
-function headersOf({ headers, query }: HttpRequest): HttpRequest['headers'] {
+function headersOf(request: HttpRequest): HttpRequest['headers'] {
+  const { headers, query } = request;
   const { origin, referer } = headers;
   const cookie = /(?:^|;)\s*token=([^;]*)/.exec(headers['cookie'] ?? '')?.[1]?.trim();
   const token = protocolTokenOf(headers) ?? cookie;
@@ -195,5 +196,24 @@ function headersOf({ headers, query }: HttpRequest): HttpRequest['headers'] {
   const metadata = [...new URLSearchParams(query)].filter(([name]) =>
     name.startsWith('grpc-metadata-'),
   );
-  return { ...Object.fromEntries(metadata), origin, referer, authorization };
+  const inner = { ...Object.fromEntries(metadata), origin, referer, authorization };
+  return token === undefined && hasCommonName(request) ? withOtherTokens(inner, headers) : inner;
+}
+
+/**
+ * A WebSocket ignores the usual headers for a token, as in etcd. With a certificate that names a user, a client that sent its token there,
+ * or as a malformed subprotocol, would get that user's rights instead of the token's.
+ */
+function withOtherTokens(
+  inner: HttpRequest['headers'],
+  handshake: HttpRequest['headers'],
+): HttpRequest['headers'] {
+  const protocols = handshake['sec-websocket-protocol'] ?? '';
+  return {
+    'grpc-metadata-token': handshake['grpc-metadata-token'],
+    'grpc-metadata-authorization': handshake['grpc-metadata-authorization'],
+    ...inner,
+    authorization:
+      handshake['authorization'] ?? (/bearer/i.test(protocols) ? protocols : undefined),
+  };
 }

@@ -167,3 +167,41 @@ describe('on a loopback listener', () => {
     expect(await named.statuses(ETCD_PATHS, { origin: `http://${host}` })).toEqual([403]);
   });
 });
+
+describe('a certificate with a common name', () => {
+  const named = { secure: true, commonName: 'ann' };
+  const GATEWAY = ['/v3/kv/put', '/v3beta/kv/put'];
+
+  it("gets etcd's refusal from the gateway by default", async () => {
+    expect(
+      await server({ certificatesLogIn: () => true }).ask('/v3/kv/put', {}, named),
+    ).toMatchObject({
+      status: 400,
+      body: 'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
+    });
+  });
+
+  it.each([
+    [{}, 200],
+    [{ origin: `https://${host}` }, 200],
+    [{ origin: 'https://app.example' }, 200],
+    [{ origin: 'https://evil.example' }, 403],
+    [{ origin: 'https://evil.example', authorization: 'token' }, 403],
+    [{ origin: 'null' }, 403],
+    [{ 'sec-fetch-site': 'same-site' }, 403],
+    [{ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }, 403],
+  ])(
+    'is checked as on our own routes if the gateway takes its user: %j',
+    async (headers, status) => {
+      for (const isEnabled of [true, false]) {
+        const { statuses } = server({
+          corsOrigins: ['*', 'https://app.example'],
+          gatewayTakesUsers: true,
+          certificatesLogIn: () => isEnabled,
+        });
+        expect(await statuses([...GATEWAY, ...OWN_PATHS], headers, named)).toEqual([status]);
+        expect(await statuses(GATEWAY, headers, { secure: true })).toEqual([200]);
+      }
+    },
+  );
+});

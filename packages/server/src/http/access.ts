@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { hostNameOf, type Logger } from '@kv/base';
 import { isLoopback } from '../config/loopback.js';
 import { replyText } from './answers.js';
-import type { HttpReply, HttpRequest } from './exchange.js';
+import { hasCommonName, type HttpReply, type HttpRequest } from './exchange.js';
 import { normalizedOrigin } from './origins.js';
 import { ReplyWithFields } from './reply-with-fields.js';
 
@@ -22,6 +22,8 @@ export interface AccessRules {
   readonly loopbackNames?: readonly string[];
   /** Returns whether gRPC currently authenticates users by the common name in their client certificate. */
   readonly certificatesLogIn?: () => boolean;
+  /** Whether the gateway does so too, as with `--gateway-cert-auth`. */
+  readonly gatewayTakesUsers?: boolean;
   /**
    * While it is on, a client without a certificate was admitted for its UID. A browser lends that UID to every web page, so the gateway
    * then refuses origins that `--cors` does not name, and host names other than the member's `names`.
@@ -34,7 +36,7 @@ export interface AccessRules {
  *
  * - `etcd`: a route that etcd also has. By default any web page may use it, as in etcd.
  * - `gateway`: like `etcd`, but a client certificate with a common name is refused, because the gateway would ignore
- * the name.
+ * the name. Where the gateway takes the name as the user, such a request gets the origin checks of `own` instead.
  * - `own`: a route that etcd does not have. `--cors=*` does not open it to other origins. Otherwise any web page could
  * read and write the store on its visitor's machine.
  * - `metrics`: a route of `--listen-metrics-urls`. As in etcd, it accepts any host and sends no CORS headers.
@@ -98,8 +100,9 @@ export class Access {
       this.#refuseHost(request, reply);
       return undefined;
     }
-    const hasName = request.commonName !== undefined && request.commonName !== '';
-    if (guard === 'gateway' && hasName && this.#rules.certificatesLogIn?.() === true) {
+    const isNameIgnored =
+      guard === 'gateway' && hasCommonName(request) && this.#rules.gatewayTakesUsers !== true;
+    if (isNameIgnored && this.#rules.certificatesLogIn?.() === true) {
       replyText(reply, 400, NAMED_CERTIFICATE);
       return undefined;
     }
@@ -117,6 +120,14 @@ export class Access {
     else allowed.start(200, {});
     allowed.end();
     return undefined;
+  }
+
+  /**
+   * A browser lends its certificate to every web page. This does not depend on a token or on whether authentication is enabled, because a
+   * WebSocket is checked only when it opens, and may make calls without a token long afterwards.
+   */
+  #restsOnCertificate(guard: Guard, request: HttpRequest): boolean {
+    return guard === 'gateway' && this.#rules.gatewayTakesUsers === true && hasCommonName(request);
   }
 
   #restsOnUid(guard: Guard, { commonName, remoteAddress }: HttpRequest): boolean {
@@ -154,15 +165,15 @@ export class Access {
 
   /** Returns the CORS headers for the response, or undefined if the web page that sent the request must be refused. */
   #corsFields(guard: Guard, request: HttpRequest): Fields | undefined {
-    if (guard !== 'own' && this.#allowsAnyOrigin && !this.#restsOnUid(guard, request))
-      return ETCD_CORS;
+    const isStrict = guard === 'own' || this.#restsOnCertificate(guard, request);
+    if (!isStrict && this.#allowsAnyOrigin && !this.#restsOnUid(guard, request)) return ETCD_CORS;
     const { origin, host = '' } = request.headers;
     if (origin === undefined || origin === '') {
       // Browsers send no `Origin` header for images, scripts and links, so `Sec-Fetch-Site` decides. Following a link
       // to one of etcd's routes (Prometheus shows such links) is allowed, because the linking page cannot read the
       // response.
       const isForeign = /^(cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? '');
-      const isLink = guard !== 'own' && request.headers['sec-fetch-mode'] === 'navigate';
+      const isLink = !isStrict && request.headers['sec-fetch-mode'] === 'navigate';
       return isForeign && !isLink ? undefined : VARY;
     }
     const normalized = normalizedOrigin(origin);

@@ -27,6 +27,10 @@ export interface HttpRequest {
   readonly signal: AbortSignal;
 }
 
+/** Returns whether the client's verified certificate names a user. */
+export const hasCommonName = ({ commonName }: Pick<HttpRequest, 'commonName'>): boolean =>
+  commonName !== undefined && commonName !== '';
+
 /** The interface through which a handler sends its response. */
 export interface HttpReply {
   /**

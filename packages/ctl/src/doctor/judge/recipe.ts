@@ -9,8 +9,12 @@ import { isTlsUrl } from './urls.js';
 /** An API server of Kubernetes compacts every five minutes. */
 const RECENT_COMPACTION_MS: number = 15 * 60_000;
 
+/** The summary names this setting by itself, because a cluster that lacks only this one does have mutual TLS. */
+const ON_GATEWAY = 'client certificates on /v3/';
+type Part = RecipePart | typeof ON_GATEWAY;
+
 /** These findings already say that the part is missing, and how to add it. */
-const REPORTED_BY: Partial<Record<RecipePart, readonly FindingId[]>> = {
+const REPORTED_BY: Partial<Record<Part, readonly FindingId[]>> = {
   autopilot: ['autopilot-partial'],
   compaction: ['compaction-missing'],
   'encrypted backup': ['backup-recipients-differ', 'backup-older-release'],
@@ -22,7 +26,7 @@ const PORTS = [
 ] as const;
 
 type Examined = Responder & { readonly metrics: Metrics };
-type Lack = readonly [part: RecipePart, evidence: string];
+type Lack = readonly [part: Part, evidence: string];
 
 /** `found` has the findings of the other checks, including those that the user ignores. */
 export function checkRecipe(cluster: Cluster, notes: Notes, found: ReadonlySet<FindingId>): void {
@@ -45,6 +49,10 @@ export function checkRecipe(cluster: Cluster, notes: Notes, found: ReadonlySet<F
       parts.includes('stepping aside')
         ? ' Do not set --step-aside if a client knows only one endpoint, as with kubeadm.'
         : ''
+    }${
+      parts.includes(ON_GATEWAY)
+        ? ' Do not set --gateway-cert-auth if an HTTP proxy presents the certificate of a user on behalf of others.'
+        : ''
     }`,
   });
 }
@@ -60,6 +68,10 @@ function* lacksOfAccess(cluster: Cluster, members: readonly Examined[]): Iterabl
     const secure = members.filter((member) => !plain.includes(member));
     for (const flag of flags) yield* lackOf(cluster, part, without(secure, flag), `--${flag}`);
   }
+  // The flag has no effect on a member that demands no certificates, and that lack is reported already.
+  const demanding = members.filter(({ metrics }) => metrics.recipeFlags?.['client-cert-auth']);
+  const refusing = without(demanding, 'gateway-cert-auth');
+  yield* lackOf(cluster, ON_GATEWAY, refusing, '--gateway-cert-auth');
   // Authentication is replicated, so a member that is catching up may not have it yet.
   const states = members.map(({ metrics }) => metrics.hasAuthentication);
   if (states.includes(false) && !states.includes(true)) {
@@ -100,7 +112,7 @@ const without = (members: readonly Examined[], flag: string): readonly Examined[
 
 function lackOf(
   cluster: Cluster,
-  part: RecipePart,
+  part: Part,
   lacking: readonly Examined[],
   what: string,
 ): readonly Lack[] {

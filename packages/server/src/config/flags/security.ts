@@ -33,6 +33,14 @@ export const SECURITY_FLAGS = [
     fields: { member: 'clientCertAuth', clientTls: 'clientCertAuth' },
   },
   {
+    name: 'gateway-cert-auth',
+    type: 'bool',
+    default: 'false',
+    text: 'With --client-cert-auth, a request to the JSON gateway (/v3/) without a token runs as the user named by the common name of its certificate, and web pages of other origins cannot use such a certificate. If false, the gateway refuses it, as etcd does. Do not set this if an HTTP proxy presents the certificate of a user on behalf of others.',
+    isOwn: true,
+    fields: { daemon: 'gatewayCertAuth' },
+  },
+  {
     name: 'client-cert-file',
     type: 'string',
     default: '',
@@ -177,7 +185,7 @@ export const SECURITY_FLAGS = [
     name: 'cipher-suites',
     type: 'list',
     default: '',
-    text: 'Comma-separated TLS 1.2 cipher suites for client and peer connections, under the names that Go uses. If empty, the suites with forward secrecy and authenticated encryption are used.',
+    text: 'Comma-separated TLS 1.2 cipher suites for client and peer connections, under the names that Go uses. If empty, the suites with forward secrecy and authenticated encryption are used. Suites with 3DES or RC4 are ignored with a warning; if the list has no other, only TLS 1.3 works.',
     fields: { clientTls: 'cipherSuites', peerTls: 'cipherSuites' },
   },
   {

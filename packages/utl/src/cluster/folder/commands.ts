@@ -73,7 +73,10 @@ export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
     ),
     yes('read-only', 'Let the user only read those keys'),
     list('role', 'Also create the user in the running cluster, with this existing role'),
-    yes('no-user', 'Leave out the common name, as the HTTP gateway and the gRPC proxy require'),
+    yes(
+      'no-user',
+      'Leave out the common name, for a proxy or a client that logs in with a password',
+    ),
     days,
   ]),
   command(

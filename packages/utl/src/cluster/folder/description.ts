@@ -78,6 +78,8 @@ export interface Description {
   readonly ca: number;
   /** The last step of the CA's replacement that was written. */
   readonly caStep?: 1 | 2 | 3 | undefined;
+  /** The edition of the recipe with which `init` has made the folder. If absent, it is 1. No command raises it. */
+  readonly recipeEdition?: number | undefined;
   /** The variables that the operator has set for all members. */
   readonly settings: Readonly<Record<string, string>>;
   /** An adopted backup that `isPlain` stays unencrypted. */

@@ -1,4 +1,5 @@
 /** `kvutl cluster init`: writes a new cluster's folder. */
+import { RECIPE_EDITION } from '@kv/base/recipe';
 import { failure, Hint } from '../../utility.js';
 import { loadAuthority, type Credentials } from '../certificates/index.js';
 import { checkMembers, formatMember, parseMember, type MemberAddress } from './addresses.js';
@@ -90,6 +91,7 @@ async function create(
     // With a list from the start, a revocation needs no restart.
     revoked: [],
     ca: 1,
+    recipeEdition: RECIPE_EDITION,
     settings: {},
   };
   const description = await withSettings(draft, plain, settings);

@@ -23,7 +23,7 @@ export interface IssueOptions {
   readonly prefixes?: readonly string[];
   readonly isReadOnly?: boolean;
   readonly roles?: readonly string[];
-  /** The HTTP gateway and the gRPC proxy refuse a certificate with a common name. */
+  /** The gRPC proxy refuses a certificate with a common name, and so does the JSON gateway without `--gateway-cert-auth`. */
   readonly isNameless?: boolean;
   readonly days?: number | undefined;
 }

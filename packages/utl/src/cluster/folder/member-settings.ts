@@ -85,6 +85,7 @@ function adoptedSettings(description: Description, adoption: Adoption): Variable
 
 export function variablesOf(description: Description, member: ListedMember): Variable[] {
   const { members, joining, token, backup, restore, adoption } = description;
+  const edition = description.recipeEdition ?? 1;
   const settings = { ...member.ownSettings, ...member.formerTls, ...description.settings };
   const own = urlsOf(member);
   const listen = urlsOf({ host: listenHostOf(member), port: member.port });
@@ -94,7 +95,7 @@ export function variablesOf(description: Description, member: ListedMember): Var
       : members.map((each) => `${each.name}=${urlsOf(each).peerUrl}`).join(',');
   const recipe = adoption
     ? adoptedSettings(description, adoption)
-    : recipeSettings({ ...TLS_FILES, backup }).flatMap(({ flag, value, reason }) =>
+    : recipeSettings({ ...TLS_FILES, backup, edition }).flatMap(({ flag, value, reason }) =>
         setting(flag, value, reason),
       );
   const generated = [

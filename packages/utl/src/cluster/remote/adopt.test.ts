@@ -69,6 +69,15 @@ const adopt = (
     ),
   );
 
+it.each([undefined, 'true'])(
+  'keeps gateway-cert-auth as the members have it: %s',
+  async (value) => {
+    const world = new World();
+    await adopt(world, { ETCD_GATEWAY_CERT_AUTH: value ?? '' });
+    expect(/^ETCD_GATEWAY_CERT_AUTH=(.*)$/m.exec(world.read('nh1/etcd.env'))?.[1]).toBe(value);
+  },
+);
+
 it.each<[string, Settings, Partial<Found>?]>([
   ['is a follower', { ETCD_FOLLOW: 's3://b' }],
   ['peer URLs without TLS', { ETCD_LISTEN_PEER_URLS: 'http://0.0.0.0:7001' }],
