@@ -265,8 +265,10 @@ export class Caller {
    */
   #judge(call: Call, lent: Lent, error: unknown): unknown {
     if (error instanceof StatusError) {
+      // Otherwise all clients would open a new connection at each election.
+      const failure = error.message === 'etcdserver: leader changed' ? 'interrupted' : 'lost';
       lent.release(
-        error.grpcCode === RpcCode.unavailable && !error.unprocessed ? 'lost' : 'answered',
+        error.grpcCode === RpcCode.unavailable && !error.unprocessed ? failure : 'answered',
       );
       // The server has the same deadline, and its status or stream reset may arrive before the client's timer fires.
       const isLimit =

@@ -44,6 +44,9 @@ export interface PoolOptions {
   readonly onFirstWait?: () => void;
 }
 
+/** `lost` means that no response arrived. `interrupted` is the same, but says that an election was the cause, and not the member. */
+type Outcome = 'answered' | 'lost' | 'interrupted' | 'abandoned';
+
 /** A connection that is lent for one call. The borrower must call `release`. */
 export interface Lent {
   readonly channel: Channel;
@@ -51,8 +54,8 @@ export interface Lent {
   readonly monitored?: MonitoredCall | undefined;
   /** A second connection to the endpoint, unless responses to other calls have shown that this one is alive. */
   spare(): Spare | undefined;
-  /** Returns the connection to the pool. `lost` means that no response arrived. Only the first call counts. */
-  release(outcome: 'answered' | 'lost' | 'abandoned'): void;
+  /** Returns the connection to the pool. Only the first call counts. */
+  release(outcome: Outcome): void;
 }
 
 class Slot {
@@ -357,7 +360,7 @@ export class Pool {
     };
   }
 
-  #judge(slot: Slot, outcome: 'answered' | 'lost' | 'abandoned'): void {
+  #judge(slot: Slot, outcome: Outcome): void {
     if (outcome === 'abandoned') return;
     if (outcome === 'answered') {
       slot.answerCount += 1;
@@ -370,7 +373,7 @@ export class Pool {
     slot.failureCount += 1;
     slot.avoidUntilMs =
       this.#options.clock.monotonicMs() + forMs * (0.8 + 0.4 * this.#options.random());
-    if (this.#slots.includes(slot)) this.#seekOtherMember(slot);
+    if (outcome === 'lost' && this.#slots.includes(slot)) this.#seekOtherMember(slot);
   }
 
   /** A member without a leader, or a frozen one, keeps its connection open, so the transport would stay with it. */
