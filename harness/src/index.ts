@@ -30,8 +30,11 @@ export {
 export { imitating, REFUSED_BY_WINDOWS } from './imitation/environment.js';
 export { Member, type MemberOptions } from './member.js';
 export { needs, need, type SkipReason, type SkipOptions } from './needs.js';
+export { PacketNetwork } from './packet-network.js';
+export { needPatroni, Patroni, patroniPath, type PatroniOptions } from './patroni.js';
 export { PeerNetwork } from './peer-network.js';
 export { freePort, freePortRange, freePorts } from './ports.js';
+export { needPrivateHost, setHosts, spawnOnPrivateHost } from './private-host.js';
 export {
   PREVIOUS_RELEASE,
   RELEASES,
