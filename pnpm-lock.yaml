@@ -385,6 +385,9 @@ importers:
       '@kv/base':
         specifier: workspace:*
         version: link:../packages/base
+      '@kv/client':
+        specifier: workspace:*
+        version: link:../packages/client
       '@kv/harness':
         specifier: workspace:*
         version: link:../harness

@@ -1,6 +1,7 @@
 /** `pnpm bench`: ours and etcd 3.7.1 side by side in one run, alternating, every workload verified. Usage: options.ts. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { isInstalled } from '@kv/harness';
+import { clientsReport, losingCells } from './clients/table.js';
 import type { LoadGenerator } from './generators.js';
 import { h2loadGenerator, toolGenerator } from './generators.js';
 import { describeMachine } from './machine.js';
@@ -41,6 +42,7 @@ const ownLoad = [
   'sick-member',
   'control-plane-stall',
   'false-alarms',
+  'clients',
 ];
 const usesGenerator =
   options.only.length === 0 || options.only.some((word) => !ownLoad.includes(word));
@@ -64,22 +66,32 @@ for (const [whose, flags] of [
 ] as const) {
   if (flags.length > 0) conditions.push(`further flags of ${whose} members: ${flags.join(' ')}`);
 }
-const run = new Run({ options, reference, generator, h2load, say });
+if (options.program !== undefined) conditions.push(`our program: ${options.program}`);
+const run = new Run({ options, reference, generator, h2load, say, onResult: saveJson });
+
+function facts(): string[] {
+  const minutes = (performance.now() - startedMs) / 60_000;
+  return [...conditions, ...run.notes, `duration: ${minutes.toFixed(1)} minutes`];
+}
+
+function saveJson(): void {
+  if (options.jsonFile === undefined) return;
+  const { faults } = run;
+  const clients = faults.length === 0 ? {} : { clients: { faults, losing: losingCells(faults) } };
+  writeFileSync(options.jsonFile, jsonReport(facts(), run.rows, run.problems, clients));
+}
 
 /** Prints and writes what has been measured. */
 function publish(): void {
-  const minutes = (performance.now() - startedMs) / 60_000;
-  const facts = [...conditions, ...run.notes, `duration: ${minutes.toFixed(1)} minutes`];
-  const report = markdownReport(facts, run.rows, run.problems);
+  const ownTables = run.faults.length === 0 ? [] : [clientsReport(run.faults)];
+  const report = markdownReport(facts(), run.rows, run.problems, ownTables);
   process.stdout.write(report);
   if (options.markdownFile !== undefined) {
     const file = options.markdownFile;
     const document = existsSync(file) ? readFileSync(file, 'utf8') : '';
     writeFileSync(file, withinMarks(document, report, options.members));
   }
-  if (options.jsonFile !== undefined) {
-    writeFileSync(options.jsonFile, jsonReport(facts, run.rows, run.problems));
-  }
+  saveJson();
 }
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {

@@ -16,6 +16,11 @@ test('without words everything is measured', () => {
       voters: 3,
       scenarios: [],
       withoutEtcd: false,
+      clients: [],
+      routes: [],
+      isTogether: false,
+      logFolder: undefined,
+      program: undefined,
       pods: 20_000,
       rate: 1100,
       tls: 'off',
@@ -36,6 +41,19 @@ test('three members have shapes of their own, unless they are given', () => {
   expect(parseOptions(['--members', '3'])).toMatchObject({ options: { shapes: clusterShapes } });
   expect(parseOptions(['--members=3', '--shapes=2x3'])).toMatchObject({
     options: { members: 3, shapes: [{ connections: 2, streams: 3 }] },
+  });
+});
+
+test('the suite clients has faults of its own, and one round unless more are asked for', () => {
+  expect(parseOptions(['--only=clients', '--scenarios=lossy'])).toMatchObject({
+    options: { rounds: 1, scenarios: ['lossy'] },
+  });
+  expect(parseOptions(['--only=clients', '--rounds=3'])).toMatchObject({ options: { rounds: 3 } });
+  expect(parseOptions(['--only=clients', '--scenarios=frozen', '--routes=nginx'])).toEqual({
+    problems: [
+      '--scenarios: no scenario has frozen in its name',
+      '--routes: no route has nginx in its name',
+    ],
   });
 });
 

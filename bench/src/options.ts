@@ -2,6 +2,9 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
+import { FAULTS } from './clients/faults.js';
+import { CLIENTS } from './clients/programs.js';
+import { ROUTES } from './clients/protocol.js';
 import type { Shape } from './shape.js';
 import { allShapes, clusterShapes, parseShape } from './shape.js';
 import { SCENARIOS } from './sick-member/scenarios.js';
@@ -28,6 +31,7 @@ export const SUITE_NAMES = [
   'sick-member',
   'control-plane-stall',
   'false-alarms',
+  'clients',
 ] as const;
 export type SuiteName = (typeof SUITE_NAMES)[number];
 
@@ -48,6 +52,15 @@ export interface Options {
   /** Words that the names of the chosen scenarios contain; empty: all. */
   readonly scenarios: readonly string[];
   readonly withoutEtcd: boolean;
+  /** Like `scenarios`, for the programs and the routes of the suite `clients`. */
+  readonly clients: readonly string[];
+  readonly routes: readonly string[];
+  /** Whether that suite runs both sides at the same time. */
+  readonly isTogether: boolean;
+  /** The folder in which it keeps the logs of members and clients. */
+  readonly logFolder: string | undefined;
+  /** The `etcd` program that is measured as ours, instead of this checkout's. */
+  readonly program: string | undefined;
   /** Pods of the Kubernetes workload. */
   readonly pods: number;
   /** Writes per second in its steady phases. */
@@ -94,6 +107,10 @@ type Values = Partial<
     | 'only'
     | 'shapes'
     | 'scenarios'
+    | 'clients'
+    | 'routes'
+    | 'logs'
+    | 'program'
     | 'markdown'
     | 'json'
     | 'rate'
@@ -104,7 +121,7 @@ type Values = Partial<
     string
   >
 > &
-  Record<keyof typeof DEFAULTS, string> & { readonly withoutEtcd?: true };
+  Record<keyof typeof DEFAULTS, string> & { readonly withoutEtcd?: true; readonly together?: true };
 
 function benchCommand(): Command {
   const suites = SUITE_NAMES.join(', ');
@@ -120,7 +137,7 @@ function benchCommand(): Command {
       `suites (${suites}) or parts of a workload's name, such as put,10x100`,
     )
     .option('--shapes <list>', 'connections x streams, such as 1x1,10x100')
-    .addOption(preset('--rounds <number>', 'rounds', 'alternating rounds, at least 1'))
+    .addOption(preset('--rounds <number>', 'rounds', 'alternating rounds; 1 for clients alone'))
     .addOption(preset('--seconds <number>', 'seconds', 'length of one round'))
     .addOption(preset('--keys <number>', 'keys', 'keys of the big store'))
     .addOption(preset('--gibibytes <number>', 'gibibytes', 'large-values: GiB written in a round'))
@@ -155,10 +172,15 @@ function benchCommand(): Command {
     )
     .option(
       '--scenarios <words>',
-      `sick-member: parts of the names ${Object.keys(SCENARIOS).join(', ')}`,
+      `sick-member: parts of the names ${Object.keys(SCENARIOS).join(', ')}; clients: of ${Object.keys(FAULTS).join(', ')}`,
     )
+    .option('--clients <words>', `clients: parts of the names ${Object.keys(CLIENTS).join(', ')}`)
+    .option('--routes <words>', `clients: parts of the names ${ROUTES.join(', ')}`)
+    .option('--together', 'clients: runs both sides at the same time')
+    .option('--logs <folder>', 'clients: keeps the logs of members and clients there')
+    .option('--program <program>', 'measures this bin/etcd of another build as ours')
     .addOption(preset('--voters <number>', 'voters', 'sick-member, false-alarms: members, 3 to 7'))
-    .option('--without-etcd', 'sick-member, control-plane-stall: measures only this store')
+    .option('--without-etcd', 'sick-member, control-plane-stall, clients: measures only this store')
     .option('--flags <flags>', 'further flags of all members, separated by spaces')
     .option('--our-flags <flags>', 'further flags of our members only')
     .option('--markdown <file>', `writes the report there too: ${markdown}`)
@@ -184,6 +206,9 @@ export function parseOptions(
   }
   const problems: string[] = [];
   const given = { rate: values.members === '3' ? RATES.cluster : RATES.single, ...values };
+  // One round of that suite takes half an hour.
+  if (values.only === 'clients' && command.getOptionValueSource('rounds') === 'default')
+    given.rounds = '1';
   const number = (
     name: keyof typeof DEFAULTS | 'rate',
     min: number,
@@ -209,9 +234,13 @@ export function parseOptions(
   if (commitWindow !== undefined && !/^\d+(\.\d+)?(us|ms|s)$/.test(commitWindow)) {
     problems.push(`--commit-window is ${commitWindow}, not a duration such as 5ms`);
   }
-  const baseline = values.baseline === undefined ? undefined : resolve(values.baseline);
-  if (baseline !== undefined && !existsSync(baseline))
-    problems.push(`--baseline: ${baseline} does not exist`);
+  const [baseline, program] = (['baseline', 'program'] as const).map((name) => {
+    const path = values[name] === undefined ? undefined : resolve(values[name]);
+    if (path !== undefined && !existsSync(path)) problems.push(`--${name}: ${path} does not exist`);
+    return path;
+  });
+  const scenarios = Object.keys(values.only === 'clients' ? FAULTS : SCENARIOS);
+  if (words(values.only).includes('clients')) scenarios.push(...Object.keys(FAULTS));
   const options: Options = {
     only: words(values.only),
     shapes: shapesOf(values.shapes, members === '3', problems),
@@ -221,8 +250,13 @@ export function parseOptions(
     gibibytes: number('gibibytes', 0.001, 1000, false),
     members: members === '3' ? 3 : 1,
     voters: number('voters', 3, 7),
-    scenarios: scenariosOf(values.scenarios, problems),
+    scenarios: partsOf('scenario', values.scenarios, scenarios, problems),
     withoutEtcd: values.withoutEtcd === true,
+    clients: partsOf('client', values.clients, Object.keys(CLIENTS), problems),
+    routes: partsOf('route', values.routes, ROUTES, problems),
+    isTogether: values.together === true,
+    logFolder: values.logs === undefined ? undefined : resolve(values.logs),
+    program,
     pods: number('pods', 1000, 500_000),
     rate: number('rate', 1, 100_000),
     tls: tls ?? 'off',
@@ -245,10 +279,23 @@ const words = (list: string | undefined, separator = ','): string[] =>
     .map((word) => word.trim())
     .filter((word) => word !== '');
 
-function scenariosOf(list: string | undefined, problems: string[]): string[] {
+/** Returns the names that contain one of the parts, or all names if there is no part. */
+export function matching<Name extends string>(
+  names: readonly Name[],
+  parts: readonly string[],
+): Name[] {
+  return names.filter((name) => parts.length === 0 || parts.some((part) => name.includes(part)));
+}
+
+function partsOf(
+  kind: string,
+  list: string | undefined,
+  names: readonly string[],
+  problems: string[],
+): string[] {
   for (const word of words(list)) {
-    if (!Object.keys(SCENARIOS).some((name) => name.includes(word)))
-      problems.push(`--scenarios: no scenario has ${word} in its name`);
+    if (matching(names, [word]).length === 0)
+      problems.push(`--${kind}s: no ${kind} has ${word} in its name`);
   }
   return words(list);
 }

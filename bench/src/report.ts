@@ -70,11 +70,12 @@ function sectionText(title: string, rows: readonly Comparison[]): string {
 
 const LEGEND = `Figures are medians of the rounds. The ratio is our cost divided by theirs; for a rate, the cost is the time per operation. The p99 and the servers' CPU time for each operation are given as ours / theirs. \`~\` marks rounds that lie more than ${String(SPREAD_MAX * 100)} % apart.`;
 
-/** What it ran on, a table for each section in order of appearance, and what went wrong. */
+/** What it ran on, a table for each section in order of appearance, the suites' own tables, and what went wrong. */
 export function markdownReport(
   conditions: readonly string[],
   rows: readonly Comparison[],
   problems: readonly string[],
+  ownTables: readonly string[] = [],
 ): string {
   const sections = [...new Set(rows.map((row) => row.section))];
   const parts = [
@@ -85,7 +86,8 @@ export function markdownReport(
         rows.filter((row) => row.section === section),
       ),
     ),
-    LEGEND,
+    ...(rows.length === 0 && ownTables.length > 0 ? [] : [LEGEND]),
+    ...ownTables,
   ];
   if (problems.length > 0) {
     parts.push(`No result:\n\n${problems.map((problem) => `- ${problem}`).join('\n')}`);
@@ -98,13 +100,14 @@ export function jsonReport(
   conditions: readonly string[],
   rows: readonly Comparison[],
   problems: readonly string[],
+  ownResults: object = {},
 ): string {
   const withRatios = rows.map((row) => ({
     ...row,
     timesBetter: timesBetter(row),
     spread: spreadOf(row),
   }));
-  return `${JSON.stringify({ conditions, rows: withRatios, problems }, null, 2)}\n`;
+  return `${JSON.stringify({ conditions, rows: withRatios, ...ownResults, problems }, null, 2)}\n`;
 }
 
 const openMark = (members: number): string => `<!-- bench: ${String(members)} on each side -->`;

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { BIN, isInstalled, need } from '@kv/harness';
 import { needControlPlane } from '@kv/harness/kubernetes';
+import { faultTable, type FaultResult } from './clients/table.js';
 import type { Comparison } from './comparison.js';
 import { contendersOf } from './contenders.js';
 import type { Contender } from './contenders.js';
@@ -17,6 +18,7 @@ import { SCENARIOS } from './sick-member/scenarios.js';
 import { Side } from './side.js';
 import type { Access } from './side.js';
 import { accessWorkloads } from './suites/access.js';
+import { compareClients, faultsOf, installClients, needClients } from './suites/clients.js';
 import { compareControlPlanes } from './suites/control-plane.js';
 import type { ControlPlaneSetting } from './suites/control-plane.js';
 import { compareStalledControlPlanes } from './suites/control-plane-stall.js';
@@ -48,6 +50,8 @@ export interface RunOptions {
   /** Whether h2load is there: the suites that look into its log need it. */
   readonly h2load: boolean;
   readonly say: (line: string) => void;
+  /** Called when a long suite has a further result, which should survive an end of this process. */
+  readonly onResult?: () => void;
 }
 
 /** Ports that one side takes at most: two for each of three members, with room. */
@@ -58,6 +62,8 @@ const TLS_MODES = { off: [false], on: [true], both: [false, true] };
 
 export class Run {
   readonly rows: Comparison[] = [];
+  /** The results of the suite `clients`, which has a table of its own. */
+  readonly faults: FaultResult[] = [];
   /** Facts for the head of the report. */
   readonly notes: string[] = [];
   /** Workloads without a result, and why. */
@@ -95,6 +101,7 @@ export class Run {
     if (options.only.includes('sick-member')) await this.#sickMember();
     if (options.only.includes('control-plane-stall')) await this.#controlPlaneStall();
     if (options.only.includes('false-alarms')) await this.#falseAlarms();
+    if (options.only.includes('clients')) await this.#clients();
     if (options.only.includes('large-values')) await this.#largeValues();
     if (members > 1) {
       if (options.only.includes('zookeeper'))
@@ -130,7 +137,7 @@ export class Run {
     if (this.isAbandoned()) throw new Error('the run was interrupted');
     const { options, reference } = this.#context;
     const { flags, ourFlags, baseline = '', commitWindow = '' } = options;
-    const executable = join(BIN, 'etcd');
+    const executable = options.program ?? join(BIN, 'etcd');
     return {
       ours: { executable, flags: [...flags, ...ourFlags] },
       window: { executable, flags: [...flags, ...ourFlags, `--commit-window=${commitWindow}`] },
@@ -307,6 +314,28 @@ export class Run {
             );
           });
         }
+      }
+    });
+  }
+
+  #clients(): Promise<void> {
+    const { options, say, onResult } = this.#context;
+    const daemonOf: ControlPlaneSetting['daemonOf'] = (name) => this.#daemonOf(name);
+    return this.#guarded('clients', async () => {
+      const missing = needClients(options);
+      if (missing !== undefined) throw new Error(missing);
+      say('clients: installing the clients that are not in the cache');
+      await installClients(options);
+      this.notes.push(
+        `clients: three members with the production recipe, of which etcd has mutual TLS, users and compaction; the sides ran ${options.isTogether ? 'at the same time' : 'in turn'}`,
+      );
+      for (const fault of faultsOf(options)) {
+        await this.#guarded(fault, async () => {
+          const result = await compareClients(fault, { options, daemonOf, say });
+          this.faults.push(result);
+          say(`\n${faultTable(result)}\n`);
+          onResult?.();
+        });
       }
     });
   }
