@@ -10,5 +10,5 @@ export const GROUPS = {
   kubernetes: ['bitnami', 'helm', 'kubeadm', 'kubernetes', 'namespace', 'tenants'],
   moving: ['embed', 'follow', 'migrate', 'promote', 'upgrade'],
   operating: ['by-hand', 'encrypt-backups', 'monitor', 'troubleshoot', 'tune'],
-  using: ['console', 'proxies', 'tour', 'users'],
+  using: ['connect', 'console', 'proxies', 'tour', 'users'],
 } as const;

@@ -8,8 +8,10 @@ export const NEEDS = [
   'etcd',
   'helm',
   'kube-apiserver',
+  'libraries',
   'moto',
   'promtool',
+  'traefik',
 ] as const;
 export type Need = (typeof NEEDS)[number];
 
@@ -42,6 +44,7 @@ export function parseGuide(page: string): Guide {
   const needs = new Set<Need>();
   let previous: Block | undefined;
   let isNextLeftOut = false;
+  let nextFile: string | undefined;
   let hasVisibleBlock = false;
   for (const { groups = {}, index } of page.matchAll(PART)) {
     const { indent = '', language, code = '', comment } = groups;
@@ -56,6 +59,9 @@ export function parseGuide(page: string): Guide {
       if (isNextLeftOut) {
         previous = undefined;
         isNextLeftOut = false;
+      } else if (nextFile !== undefined) {
+        add(`cat >${nextFile} <<'END_OF_FILE'\n${withoutIndent(code, indent.length)}END_OF_FILE`);
+        nextFile = undefined;
       } else if (language === 'sh') {
         if (/\beventually\b/.test(code.replace(/#.*/g, '')))
           throw mistake('a reader does not have "eventually"');
@@ -65,7 +71,8 @@ export function parseGuide(page: string): Guide {
         throw mistake(`a block of "${language}" would not run: write "sh"`);
       }
     } else if (comment !== undefined) {
-      const [, name, value = ''] = /^(prints|needs|not run): *(\S.*)$/.exec(comment.trim()) ?? [];
+      const [, name, value = ''] =
+        /^(prints|needs|not run|file): *(\S.*)$/.exec(comment.trim()) ?? [];
       if (/^ *test\s/.test(comment)) {
         const column = before.length - before.lastIndexOf('\n') - 1;
         add(withoutIndent(comment.replace(/^ *test\s/, ''), column));
@@ -78,6 +85,8 @@ export function parseGuide(page: string): Guide {
           if (need === undefined) throw mistake(`"${word}" is not one of ${NEEDS.join(', ')}`);
           needs.add(need);
         }
+      } else if (name === 'file') {
+        nextFile = value;
       } else if (name === 'not run') {
         isNextLeftOut = true;
       } else {
@@ -86,6 +95,7 @@ export function parseGuide(page: string): Guide {
     }
   }
   if (isNextLeftOut) throw new Error('no block follows the last "not run" marker');
+  if (nextFile !== undefined) throw new Error('no block follows the last "file" marker');
   if (!hasVisibleBlock) throw new Error('the guide has no visible block that runs');
   return { blocks, needs: [...needs] };
 }

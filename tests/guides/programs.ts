@@ -18,13 +18,14 @@ import {
   tarballsIn,
   type SkipReason,
 } from '@kv/harness';
+import { installLibraries, LIBRARY_TOOLS } from './libraries.js';
 import type { Need } from './page.js';
 
 /** A folder with `bin/`, such as the checkout, that replaces the packed archive. */
 const PROGRAMS = process.env['KV_GUIDE_PROGRAMS'];
 /** A reader may lack these programs, so a guide must not find them by accident. */
 const HIDDEN =
-  /^(age|age-keygen|node|nodejs|npm|npx|jq|etcd|etcdctl|etcdutl|promtool|helm|kube-apiserver|kubectl)$/;
+  /^(age|age-keygen|node|nodejs|npm|npx|jq|etcd|etcdctl|etcdutl|promtool|helm|kube-apiserver|kubectl|traefik)$/;
 
 function find(program: string): string {
   return resolve(
@@ -119,9 +120,17 @@ export const PROVIDERS: Readonly<Record<Need, Provider>> = {
   },
   helm: onPath('helm'),
   'kube-apiserver': onPath('kube-apiserver', 'kubectl'),
+  libraries: {
+    skipReason: () => need.programs(...LIBRARY_TOOLS),
+    provide: async (folder) => ({
+      ...(await installLibraries(folder)),
+      programs: [process.execPath, find('go'), find('java')],
+    }),
+  },
   moto: {
     skipReason: () => need.available('moto', spawnSync(MOTO_SERVER, ['--help']).status === 0),
     provide: () => ({ env: { MOTO_SERVER: find(MOTO_SERVER) } }),
   },
   promtool: onPath('promtool'),
+  traefik: onPath('traefik'),
 };
