@@ -12,7 +12,9 @@ import io.etcd.jetcd.lease.LeaseKeepAliveResponse;
 import io.etcd.jetcd.options.WatchOption;
 import io.grpc.stub.StreamObserver;
 import java.io.File;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -77,9 +79,21 @@ public class Driver {
         .build();
   }
 
+  /** Reads until the round robin has connected to all members, and will choose the wanted one next. */
+  static void turnTo(Client client, Session session) throws Exception {
+    List<Long> members = new ArrayList<>();
+    for (int count = session.urls.size(); ; ) {
+      members.add(client.getKVClient().get(ByteSequence.from(job.watchKey, UTF_8)).get().getHeader().getMemberId());
+      if (members.size() > count) members.remove(0);
+      if (Set.copyOf(members).size() == count && session.accepts(members.get(0))) return;
+    }
+  }
+
   static boolean keepAlive(Client client, Session session, Reporter reporter) throws Exception {
     CompletableFuture<Boolean> isWanted = new CompletableFuture<>();
+    turnTo(client, session);
     long id = client.getLeaseClient().grant(job.leaseSeconds).get().getID();
+    turnTo(client, session);
     client.getLeaseClient().keepAlive(id, new StreamObserver<LeaseKeepAliveResponse>() {
       public void onNext(LeaseKeepAliveResponse response) {
         isWanted.complete(session.accepts(response.getHeader().getMemberId()));

@@ -12,6 +12,8 @@ export const PROBE = 'probe';
 const WATCH_KEY = '/tick';
 const LEASE_SECONDS = 10;
 const INTERVAL_MS = 200;
+/** At the full rate on all three routes, one side would take more than a core. */
+const OTHER_ROUTES_INTERVAL_MS = 1000;
 const PROBE_INTERVAL_MS = 500;
 
 /** One client on one route. */
@@ -77,7 +79,7 @@ export class RunningClients {
     const instances = routes.map((route) => ({
       route,
       urls: this.#site.urlsOf(route),
-      intervalMs: (route === 'endpoints' ? library.intervalMs : undefined) ?? INTERVAL_MS,
+      intervalMs: route === 'endpoints' ? (library.intervalMs ?? INTERVAL_MS) : OTHER_ROUTES_INTERVAL_MS,
       sessions: this.#site.sessionsOf(route),
     }));
     const observers = instances.map(({ route, sessions: { length } }) =>
