@@ -174,6 +174,19 @@ describe('with the flag, nobody gains rights through', { timeout: TEST_MS }, () 
   });
 });
 
+it.each([
+  [[FLAG], '1'],
+  [[], '0'],
+  [['--client-cert-auth=false'], undefined],
+])('a member with %j reports %s to doctor', { timeout: TEST_MS }, async (args, value) => {
+  const metrics = `http://127.0.0.1:${await freePort()}`;
+  await using _cluster = await start([...args, `--listen-metrics-urls=${metrics}`]);
+  const page = await (await fetch(`${metrics}/metrics`)).text();
+  expect(/^kv_server_recipe_setting\{flag="gateway-cert-auth"\} (\d)$/m.exec(page)?.[1]).toBe(
+    value,
+  );
+});
+
 describe('without the flag', { timeout: TEST_MS }, () => {
   const refusal = {
     status: 400,

@@ -8,8 +8,9 @@ export function recipeMetrics(metrics: Metrics, member: MemberConfig, daemon: Da
   const { clientTls, peerTls } = daemon;
   const settings = {
     'client-cert-auth': demandsCertificates(clientTls),
-    // Without the gateway, the flag has nothing to change.
-    'gateway-cert-auth': daemon.gatewayCertAuth === true || !daemon.enableGrpcGateway,
+    // Where the flag would have no effect, it is not reported, so that `doctor` does not ask for it.
+    ...(clientTls.clientCertAuth &&
+      daemon.enableGrpcGateway && { 'gateway-cert-auth': daemon.gatewayCertAuth }),
     'peer-client-cert-auth': demandsCertificates(peerTls),
     'peer-cert-allowed-cn': peerTls.allowedCommonNames.length + peerTls.allowedHostnames.length > 0,
     'strict-founding': member.strictFounding,

@@ -17,7 +17,7 @@ export type Requirement =
   | 'root';
 
 /** A fixed requirement, or a function that derives the requirement from the encoded request and its connection. */
-export type Rule = Requirement | ((request: Uint8Array, peer: Peer) => Requirement);
+export type Rule = Requirement | ((request: Uint8Array, peer?: Peer) => Requirement);
 
 /** Returns the requirement for one encoded request. A function rule throws if the request is malformed. */
 export function requirementOf(rule: Rule, request: Uint8Array, peer: Peer): Requirement {

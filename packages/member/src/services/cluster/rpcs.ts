@@ -50,7 +50,7 @@ const CHANGES_MEMBERSHIP = {
  * Patroni up to 4.1.0 lists the members on the JSON gateway before it logs in. That works with etcd, because a request without an `Accept`
  * header runs there as the user in the member's own certificate. We allow only the list, which names no keys and no users.
  */
-const MAY_LIST: Rule = (_, peer) => (peer.isVerifiedByGateway === true ? 'valid' : 'user');
+const MAY_LIST: Rule = (_, peer) => (peer?.isVerifiedByGateway === true ? 'valid' : 'user');
 
 export const CLUSTER_SERVICE: DeclaredService<Dependencies> = declareService({
   methods: clusterService,

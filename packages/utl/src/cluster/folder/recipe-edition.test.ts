@@ -26,7 +26,7 @@ async function fromBeforeTheSetting(): Promise<World> {
   return world;
 }
 
-it.each(Object.entries({ ...CHORES, init: () => INIT }))(
+it.each(Object.entries<(typeof CHORES)[string]>({ ...CHORES, init: () => INIT }))(
   '%s keeps the setting in a new folder, and out of an older one',
   async (_, prepare) => {
     for (const [world, value] of [
