@@ -31,14 +31,17 @@ export interface Outcome {
   readonly abandonedMs: number | undefined;
 }
 
+/** An error with these words is one of a round that has measured nothing yet, as happens on a busy machine. */
+export const FALSE_START = 'trouble before the fault';
+
 /** Members that have just started, or have paused, judge more patiently for a few seconds. */
 const WARM_UP_MS = 7000;
-const START_MS_MAX = 120_000;
+const START_MS_MAX = 90_000;
 const POLL_MS = 500;
 
-/** How long to wait for clients after the fault. gRPC's back-off can be as long as 0.6 times the outage so far, up to 144 s. */
+/** How long to wait for clients after the fault. TCP backs off after a loss, and gRPC for up to 0.6 times the outage so far. */
 const patienceMs = ({ isClusterWide, seconds }: Fault): number =>
-  isClusterWide === true ? 50_000 + 600 * seconds : 25_000;
+  isClusterWide === true ? 50_000 + 600 * seconds : 45_000;
 
 /** `whenAllAreReady` resolves when the warm-up may begin. */
 export async function playRound(
@@ -58,14 +61,19 @@ export async function playRound(
     site.offer([target, second, bystander]);
     if (plan.routes.includes('haproxy')) clients.logs.set('haproxy', site.startBalancer());
     clients.startProbe(bystander);
-    for (const name of plan.clients) await clients.start(name, plan.routes);
-    await untilWorking(clients);
+    // The start of PostgreSQL takes so much CPU time that the libraries' short leases could expire meanwhile.
+    for (const isLibrary of [false, true]) {
+      const wave = plan.clients.filter((name) => 'command' in (CLIENTS[name] ?? {}) === isLibrary);
+      for (const name of wave) await clients.start(name, plan.routes);
+      await untilWorking(clients);
+    }
     await whenAllAreReady();
     // On a busy machine, the start of the clients may have caused an election.
     await cluster.lead(leader);
     await delay(WARM_UP_MS);
     await untilWorking(clients);
-    if ((await cluster.leader()) !== leader) throw new Error('the leader changed without a fault');
+    if ((await cluster.leader()) !== leader)
+      throw new Error(`${FALSE_START}: the leader has changed`);
 
     const lifetime = await abandonLease(bystander, fault);
     const faultMs = Date.now();
@@ -106,7 +114,11 @@ async function untilWorking(clients: RunningClients): Promise<void> {
       .filter(({ observations, streams }) => !isWorking(observations, streams, Date.now()))
       .map(({ client, route }) => `${client} (${route})`);
     if (idle.length === 0) return;
-    if (late.aborted) throw new Error(`not working before the fault: ${idle.join(', ')}`);
+    const isHopeless = clients.observers.some(({ observations }) =>
+      observations.some(({ kind }) => kind === 'leaseLost' || kind === 'watchEnded'),
+    );
+    if (isHopeless || late.aborted)
+      throw new Error(`${FALSE_START}: ${idle.join(', ')} did not work`);
     await delay(POLL_MS);
   }
 }

@@ -79,7 +79,8 @@ export class RunningClients {
     const instances = routes.map((route) => ({
       route,
       urls: this.#site.urlsOf(route),
-      intervalMs: route === 'endpoints' ? (library.intervalMs ?? INTERVAL_MS) : OTHER_ROUTES_INTERVAL_MS,
+      intervalMs:
+        route === 'endpoints' ? (library.intervalMs ?? INTERVAL_MS) : OTHER_ROUTES_INTERVAL_MS,
       sessions: this.#site.sessionsOf(route),
     }));
     const observers = instances.map(({ route, sessions: { length } }) =>

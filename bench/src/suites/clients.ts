@@ -5,13 +5,15 @@ import { FAULTS } from '../clients/faults.js';
 import { playTogether } from '../clients/private-rounds.js';
 import { CLIENTS } from '../clients/programs.js';
 import { ROUTES, type Route } from '../clients/protocol.js';
-import type { Outcome, Plan } from '../clients/round.js';
+import { FALSE_START, type Outcome, type Plan } from '../clients/round.js';
 import { HAPROXY } from '../clients/site.js';
 import type { FaultResult } from '../clients/table.js';
 import { inOrderOf } from '../contenders.js';
 import { loadAverage } from '../machine.js';
 import { matching, type Options } from '../options.js';
 import type { ControlPlaneSetting } from './control-plane.js';
+
+const STARTS_MAX = 3;
 
 type Side = 'ours' | 'etcd';
 
@@ -35,6 +37,21 @@ export async function installClients(options: Options): Promise<void> {
   for (const name of clientsOf(options)) await CLIENTS[name]?.install();
 }
 
+async function playAfterFalseStarts(
+  plans: readonly Plan[],
+  say: (line: string) => void,
+): Promise<Outcome[]> {
+  for (let start = 1; ; start++) {
+    try {
+      return await playTogether(plans);
+    } catch (error) {
+      const reason = new RegExp(`${FALSE_START}: .*`).exec(String(error))?.[0];
+      if (reason === undefined || start === STARTS_MAX) throw error;
+      say(`clients: starting again after ${reason}`);
+    }
+  }
+}
+
 export async function compareClients(
   fault: string,
   { options, daemonOf, say }: ControlPlaneSetting,
@@ -55,7 +72,7 @@ export async function compareClients(
       say(
         `clients: ${fault}, round ${round + 1}, load average ${loadAverage()}, ${group.join(' and ')}`,
       );
-      const played = await playTogether(group.map(planOf));
+      const played = await playAfterFalseStarts(group.map(planOf), say);
       for (const [n, side] of group.entries()) outcomes[side].push(...played.slice(n, n + 1));
     }
   }
