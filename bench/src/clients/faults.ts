@@ -14,6 +14,8 @@ export interface Fault {
   /** Begins the fault. After `seconds`, the round heals disks and links, and starts the members that do not run. */
   readonly begin: (scene: Scene) => Promise<void> | void;
   readonly seconds: number;
+  /** The fault recurs at this interval. */
+  readonly periodMs?: number;
   /** The role of the target. The default is a follower. */
   readonly hitsLeader?: boolean;
   /** Whether the cluster cannot serve during the fault, so that the time until service counts from its end. */
@@ -49,7 +51,7 @@ function cutAll({ network }: Scene): void {
 
 async function pauseLeaders({ cluster }: Scene): Promise<void> {
   const pauses = Array.from({ length: PAUSES }, async (_, n) => {
-    await delay((n + 0.5) * PAUSE_INTERVAL_MS);
+    await delay(n * PAUSE_INTERVAL_MS);
     const leader = await cluster.leader();
     leader.pause();
     await delay(PAUSE_MS);
@@ -76,6 +78,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   pauses: {
     begin: pauseLeaders,
     seconds: 50,
+    periodMs: PAUSE_INTERVAL_MS,
     hitsLeader: true,
     abandonedSeconds: ABANDONED_SECONDS,
   },

@@ -43,6 +43,10 @@ test('after a fault of the whole cluster, the time counts from its end', () => {
   expect(servedAfterMs(failing([10, 33]), { ...SPAN, originMs: 30_000 })).toBe(4010);
 });
 
+test('with a recurring fault, the time counts from the start of the worst period', () => {
+  expect(servedAfterMs(failing([10, 10], [20, 22]), { ...SPAN, periodMs: 10_000 })).toBe(3010);
+});
+
 test('service has not returned if the last requests may still be open, or if none was reported', () => {
   expect(servedAfterMs(failing([10, 41]))).toBe(Infinity);
   expect(servedAfterMs([])).toBe(Infinity);

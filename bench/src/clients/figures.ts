@@ -7,6 +7,8 @@ export interface Span {
   readonly healedMs: number;
   /** The time until service counts from here. It is one of the two times above. */
   readonly originMs: number;
+  /** If the fault recurs at this interval, the time until service is the longest of all periods. */
+  readonly periodMs?: number | undefined;
   /** The end of the observations. */
   readonly endMs: number;
 }
@@ -60,11 +62,27 @@ function steadyFrom(requests: readonly Observation[]): number {
   return Infinity;
 }
 
-function servedAfterMs(requests: readonly Observation[], originMs: number): number {
+/** Trouble that begins at `untilMs` or later is left out. */
+function servedAfterMs(
+  requests: readonly Observation[],
+  originMs: number,
+  untilMs = Infinity,
+): number {
   // A fault may take a while to affect a client, and the service before that has not returned.
-  const trouble = requests.findIndex((request) => !isPrompt(request));
+  const trouble = requests.findIndex((request) => !isPrompt(request) && request.sentMs < untilMs);
   if (trouble < 0 && requests.length > 0) return 0;
   return steadyFrom(requests.slice(trouble).filter(({ sentMs }) => sentMs >= originMs)) - originMs;
+}
+
+function longestServedAfterMs(requests: readonly Observation[], span: Span): number {
+  const { originMs, healedMs, periodMs } = span;
+  if (periodMs === undefined) return servedAfterMs(requests, originMs);
+  const times: number[] = [];
+  for (let fromMs = originMs; fromMs < healedMs; fromMs += periodMs) {
+    const later = requests.filter(({ sentMs }) => sentMs >= fromMs);
+    times.push(servedAfterMs(later, fromMs, fromMs + periodMs));
+  }
+  return Math.max(...times);
 }
 
 type State = 'alive' | 'over' | 'silent';
@@ -110,7 +128,7 @@ export function figuresOf(all: readonly Observation[], streams: Streams, span: S
     leasesLost: countDead(leasesOf(all, streams.leases, span.healedMs)),
     watchesEnded: countDead(watches),
     watchGapMs: Math.max(0, ...gaps),
-    servedAfterMs: servedAfterMs(requests, span.originMs),
+    servedAfterMs: longestServedAfterMs(requests, span),
   };
 }
 

@@ -12,7 +12,10 @@ if ('problems' in parsed) throw new Error(parsed.problems.join('\n'));
 const { options } = parsed;
 const setting = {
   options,
-  daemonOf: (side: string) => ({ executable: side === 'etcd' ? etcdPath() : join(BIN, 'etcd') }),
+  daemonOf: (side: string) => ({
+    executable: side === 'etcd' ? etcdPath() : join(BIN, 'etcd'),
+    flags: [],
+  }),
   say: () => undefined,
 };
 const needTools = need.programs('go', 'mvn', 'javac', 'python3', 'npm', 'psql');

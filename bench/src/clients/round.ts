@@ -89,7 +89,8 @@ export async function playRound(
       if (member.process.child.killed && !member.isRunning) member.launch();
 
     const originMs = fault.isClusterWide === true ? healedMs : faultMs;
-    span = await untilSettled(clients, { faultMs, healedMs, originMs, endMs: healedMs }, fault);
+    const healed = { faultMs, healedMs, originMs, periodMs: fault.periodMs, endMs: healedMs };
+    span = await untilSettled(clients, healed, fault);
     const gone = cluster.members.find(({ isRunning }) => !isRunning);
     if (gone !== undefined) throw new Error(`${gone.name} has exited:\n${cluster.logs()}`);
     return { cells: cellsOf(clients, span), abandonedMs };
