@@ -171,13 +171,13 @@ describe.each(fixedThenNewSeeds(1, 1))('links, seed %i', (seed) => {
     return ms;
   }
 
-  /** Writes to the members that accept clients. Returns for how many tenths of a second each member had the cause `packet-loss`. */
+  /** Writes to the members that accept clients. Returns for how many tenths of a second each member blamed packet loss. */
   async function run(seconds: number): Promise<Map<MemberId, number>> {
     const tenths = new Map<MemberId, number>();
     for (let n = 0; n < 10 * seconds; n++) {
       for (const member of cluster.members) {
-        const { cause, isAside } = member.member.health();
-        if (cause === 'packet-loss') tenths.set(id(member), (tenths.get(id(member)) ?? 0) + 1);
+        const { losesPackets, isAside } = member.member.health();
+        if (losesPackets === true) tenths.set(id(member), (tenths.get(id(member)) ?? 0) + 1);
         if (!isAside) member.begin(kvService.put, kvService.put.request.encode(put('k', 'v')));
       }
       await cluster.clock.advance(100);

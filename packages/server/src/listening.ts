@@ -6,7 +6,7 @@ export { Listener } from './transport/listener.js';
 export { bindingsOf, listenOn } from './transport/bindings.js';
 export { autoCertificate } from './tls/auto-tls.js';
 export { TlsError } from './tls/tls-error.js';
-export { judgeCiphers } from './tls/tls-settings.js';
+export { judgeCiphers, opensslCipher } from './tls/tls-settings.js';
 export type { TlsSettings } from './tls/tls-settings.js';
 export { grpcMetrics } from './http/grpc-metrics.js';
 export type { HttpHandler, HttpReply } from './http/exchange.js';

@@ -9,7 +9,6 @@ export const HEALTH_CAUSES = [
   'leader-unreachable',
   'no-quorum',
   'isolated',
-  'packet-loss',
 ] as const;
 export type HealthCause = (typeof HEALTH_CAUSES)[number];
 
@@ -17,6 +16,8 @@ export interface MemberHealth {
   readonly state: HealthState;
   /** Undefined for a healthy member. One that is recovering keeps its last cause. */
   readonly cause: HealthCause | undefined;
+  /** Set with the cause `leader-unreachable` if the member's links are not cut, but lose packets. */
+  readonly losesPackets?: true;
   /** An explanation for operators. It is empty for a healthy member. */
   readonly reason: string;
   /** Whether readiness probes should pass. */

@@ -15,7 +15,7 @@ export interface Contact {
   /** The time of the first message since `receivedMs` that calls for a response, or Infinity. */
   awaitedMs: number;
   /** Whether its addresses have refused connections, and it has given no sign of life since. */
-  isRefusing: boolean;
+  isRefusing?: boolean;
 }
 
 export class PeerContact {

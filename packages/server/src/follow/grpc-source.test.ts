@@ -1,7 +1,7 @@
 /** Goal: the hint after a closed connection fits the scheme in --follow, and a member without a leader is left. Method: listeners that fail. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ it('asks for https://, and not for a certificate that is set already', async () 
 it('connects anew after a member without a leader, because the name may lead to others', async () => {
   let sessionCount = 0;
   const server = createHttp2Server().on('session', () => (sessionCount += 1));
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     const status = { 'grpc-status': '14', 'grpc-message': 'etcdserver: no leader' };
     stream.on('error', () => undefined);
     stream.respond({ 'content-type': 'application/grpc', ...status }, { endStream: true });

@@ -7,16 +7,13 @@ import { capitalized } from './text.js';
 const DISK_ADVICE =
   'Look at the device under its data directory and its WAL, at the kernel log, and at other work on that disk. Do not delete its data: it catches up when the disk works again.';
 const NETWORK_ADVICE =
-  'Check that the other members run, and check the network and the firewall between the peer URLs, in both directions.';
-const LOSS_ADVICE =
-  'Look for errors and dropped packets on its network interface (`ip -s link`), its cable and its switch port, and for a limit on its bandwidth that drops packets.';
+  'Check that the other members run, and check the network and the firewall between the peer URLs, in both directions. Its /readyz says whether its links lose packets.';
 
 const CAUSES: ReadonlyMap<string | undefined, string> = new Map([
   ['disk-slow', 'its disk is slow'],
   ['disk-stalled', 'its disk has stalled'],
   ['leader-unreachable', 'it cannot exchange messages with the leader'],
   ['isolated', 'it reaches no other member'],
-  ['packet-loss', 'its links to the other members lose packets'],
   ['no-quorum', 'no member that it reaches has a working leader'],
 ]);
 
@@ -56,7 +53,6 @@ export function checkHealth(cluster: Cluster, responder: Responder, notes: Notes
   if (!isDisk && !health.isAside && !(state.hasLeader && cluster.hasQuorum)) return;
   const waiting =
     pendingSyncMs > 0 ? `, and it has been waiting for its disk for ${pendingSyncMs} ms` : '';
-  const linkAdvice = health.cause === 'packet-loss' ? LOSS_ADVICE : NETWORK_ADVICE;
   const hint =
     health.state === 'sick' && !health.isAside
       ? ' With --step-aside, such a member sends its clients to the others.'
@@ -74,7 +70,7 @@ export function checkHealth(cluster: Cluster, responder: Responder, notes: Notes
         : []),
       clients,
     ],
-    advice: (isDisk ? DISK_ADVICE : linkAdvice) + hint,
+    advice: (isDisk ? DISK_ADVICE : NETWORK_ADVICE) + hint,
   });
 }
 

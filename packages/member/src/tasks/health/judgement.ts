@@ -20,12 +20,14 @@ const REASONS: Readonly<Record<HealthCause, string>> = {
   'leader-unreachable': 'it cannot exchange messages with the leader, although a peer can',
   'no-quorum': 'it has no working leader, and no peer reports one',
   isolated: 'no other member responds',
-  'packet-loss': 'its links to the other members lose packets',
 };
+
+const LOSS_REASON = 'its links to the other members lose packets';
 
 export interface Finding {
   readonly nowMs: number;
   readonly cause: HealthCause | undefined;
+  readonly losesPackets: boolean;
   /** Whether the clients would be better off with the peers. */
   readonly arePeersBetter: boolean;
   /** See `Facts.readMs`. */
@@ -50,9 +52,10 @@ export class Judgement {
   }
 
   update(finding: Finding): void {
-    const { nowMs, cause, arePeersBetter } = finding;
+    const { nowMs, cause, losesPackets, arePeersBetter } = finding;
     const before = this.#health;
-    if (cause !== undefined) this.#enter(arePeersBetter ? 'sick' : 'degraded', cause, nowMs);
+    if (cause !== undefined)
+      this.#enter(arePeersBetter ? 'sick' : 'degraded', cause, nowMs, losesPackets);
     else if (before.isAside && arePeersBetter && !this.#hasRecovered(finding))
       this.#enter('recovering', before.cause, nowMs);
     else this.#enter('healthy', undefined, nowMs);
@@ -72,15 +75,25 @@ export class Judgement {
     return cause === 'isolated' ? 0 : probationMsMin;
   }
 
-  #enter(state: HealthState, cause: HealthCause | undefined, nowMs: number): void {
+  #enter(
+    state: HealthState,
+    cause: HealthCause | undefined,
+    nowMs: number,
+    losesPackets = false,
+  ): void {
     const before = this.#health;
-    if (state === before.state && cause === before.cause) return;
+    const isSameCause = cause === before.cause && losesPackets === (before.losesPackets ?? false);
+    if (state === before.state && isSameCause) return;
     const isAside = this.#acts && (state === 'sick' || state === 'recovering');
     if (isAside && !before.isAside) this.#probationMs = this.#probationAfter(cause, nowMs);
     if (before.isAside && !isAside) this.#returnedMs = nowMs;
     this.#sinceMs = nowMs;
     if (cause === undefined) {
       this.#health = HEALTHY;
+      return;
+    }
+    if (losesPackets) {
+      this.#health = { state, cause, losesPackets, reason: LOSS_REASON, isAside, isReady: false };
       return;
     }
     const reason =

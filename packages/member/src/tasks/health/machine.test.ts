@@ -132,7 +132,7 @@ const FAULTS: [string, Surroundings, number][] = [
   ['disk-stalled', { syncMs: Infinity }, 700],
   ['leader-unreachable', { receives: false, peers: ['gone', {}] }, 1000],
   ['leader-unreachable', { isReceived: false, peers: ['gone', {}] }, 1000],
-  ['packet-loss', { lossy: [A], peers: [{ doubtedPeers: ['1'] }, {}] }, 50 + 50],
+  ['leader-unreachable', { lossy: [A], peers: [{ doubtedPeers: ['1'] }, {}] }, 100],
   ['isolated', ALONE, 1000],
   ['isolated', { ...ALONE, leader: SELF }, 1000],
 ];

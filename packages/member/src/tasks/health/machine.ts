@@ -49,7 +49,7 @@ interface Symptoms {
 }
 
 export const isLinkCause = (cause: HealthCause | undefined): boolean =>
-  cause !== undefined && cause !== 'disk-slow' && cause !== 'disk-stalled';
+  cause === 'isolated' || cause === 'no-quorum' || cause === 'leader-unreachable';
 
 export class HealthMachine {
   readonly #settings: HealthSettings;
@@ -127,12 +127,12 @@ export class HealthMachine {
   }
 
   #decideHandover(facts: Facts, { disk }: Symptoms, mayChangeLeader: boolean): boolean {
-    const { state, cause } = this.#judgement.health;
+    const { state, cause, losesPackets = false } = this.#judgement.health;
     // A leader whose links are cut cannot hand over, and its followers replace it.
     const isUnfit =
       facts.leader === this.#settings.self &&
       state === 'sick' &&
-      (cause === 'packet-loss' || !isLinkCause(cause));
+      (losesPackets || !isLinkCause(cause));
     this.#unfitSinceMs = isUnfit
       ? Math.min(this.#unfitSinceMs, facts.nowMs - disk.waitMs)
       : Infinity;
@@ -267,11 +267,11 @@ export class HealthMachine {
         ? nowMs - this.#lastBetterMs < timeouts * limits.timeoutMs || this.#awaitsReports(facts)
         : nowMs - this.#betterSinceMs >= limits.confirmMs);
     let cause: HealthCause | undefined = symptoms.disk.cause;
-    // Lossy links look cut again and again, so this cause comes first.
-    if (losesPackets) cause = 'packet-loss';
+    // Lossy links look cut again and again, so loss comes first.
+    if (losesPackets) cause = 'leader-unreachable';
     else if (isIsolated) cause = 'isolated';
     else if (isCut) cause = arePeersBetter ? 'leader-unreachable' : (cause ?? 'no-quorum');
-    this.#judgement.update({ nowMs, cause, arePeersBetter, readMs });
+    this.#judgement.update({ nowMs, cause, losesPackets, arePeersBetter, readMs });
   }
 
   #losesPackets(facts: Facts, { hasLossyLink }: Symptoms): boolean {

@@ -142,7 +142,7 @@ export class HealthMonitor {
     }
     if (handsOver && !this.#isHandingOver) this.#actions.inc(1, 'hand-over');
     this.#isHandingOver = handsOver;
-    if (handsOver && health.cause === 'packet-loss') handOverToMostAdvanced(replica);
+    if (handsOver && health.losesPackets === true) handOverToMostAdvanced(replica);
     else if (handsOver) replica.diskHandover.request();
     if (isUrgent) this.#urgent.after(this.#limits.unitMs / URGENT_STEPS, this.#stepBetweenTicks);
     this.#publish(health);
@@ -160,7 +160,7 @@ export class HealthMonitor {
         // A healthy follower neither asks another that has restarted, nor gets a Raft message from it.
         peer.isRefusing &&=
           this.#health !== HEALTHY || ports.peers.connectedSinceMs(id) === undefined;
-        const { receivedMs, awaitedMs, isRefusing } = peer;
+        const { receivedMs, awaitedMs, isRefusing = false } = peer;
         return {
           id,
           hasServed: clientUrls.length > 0,
