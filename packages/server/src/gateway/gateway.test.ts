@@ -168,6 +168,22 @@ describe('a stream', () => {
     expect(await reply.read()).toBeUndefined();
   });
 
+  it('writes a large message in pieces, except to etcd3gw, which parses each chunk by itself', async () => {
+    const events = [{ kv: { value: Buffer.alloc(200_000) } }];
+    const { open } = gateway({
+      watch: (call) => {
+        call.write(encodeMessage(WatchResponse, WatchResponse.create({ events })));
+        call.end();
+      },
+    });
+    const [plain, whole] = [{}, { 'user-agent': 'python-requests/2.32.3' }].map((headers) =>
+      open('/v3/watch', { body: '{}', headers }),
+    );
+    const first = (await plain?.read()) ?? '';
+    expect(first).not.toContain('\n');
+    expect(await whole?.read()).toBe(first + ((await plain?.text()) ?? ''));
+  });
+
   it('holds the service up while the client does not read, and ends with the client', async () => {
     let written = 0;
     const cancelled = deferred();

@@ -37,6 +37,13 @@ const SUCCESS_HEADERS = { ...JSON_HEADERS, 'Grpc-Metadata-Content-Type': 'applic
 /** Without the added header, nginx would hold back the lines of a stream until they fill its buffer. */
 const STREAM_HEADERS = { ...SUCCESS_HEADERS, 'X-Accel-Buffering': 'no' };
 
+/** The largest message of a stream that is held as a whole text, for a client that needs that. */
+const WHOLE_CHUNK_BYTES_MAX = 16 * 1024 * 1024;
+
+/** etcd3gw, which sends the agent of Python's requests, parses each chunk of a watch as one message. */
+const needsWholeChunks = ({ headers }: HttpRequest): boolean =>
+  headers['user-agent']?.startsWith('python-requests/') === true;
+
 export function gatewayHandler(options: GatewayOptions): HttpHandler {
   return (request, reply) => {
     const route = gatewayRoutes.get(request.path);
@@ -153,6 +160,10 @@ class GatewayCall {
       await pacer.step(message.length);
       this.#start();
       await pacer.write(`{"result":${jsonOfMessage(table, message)}}\n`);
+    } else if (message.length <= WHOLE_CHUNK_BYTES_MAX && needsWholeChunks(this.#request)) {
+      const text = await this.#textOf(table, message);
+      this.#start();
+      await pacer.write(`{"result":${text}}\n`);
     } else {
       const json = new JsonOfParts(table, message.length);
       await this.#writePart(json, message, '{"result":');
@@ -160,6 +171,18 @@ class GatewayCall {
       this.#isInMessage = false;
     }
     pacer.holdResponse(0);
+  }
+
+  /** Converts a large message in steps, but keeps all of its text. */
+  async #textOf(table: MessageTable, message: Uint8Array): Promise<string> {
+    const json = new JsonOfParts(table, message.length);
+    let text = '';
+    for (let at = 0; at < message.length; at += STEP_BYTES) {
+      this.#pacer.holdResponse(message.length + text.length);
+      await this.#pacer.step(STEP_BYTES);
+      text += json.add(message.subarray(at, at + STEP_BYTES));
+    }
+    return text + json.end();
   }
 
   async #writePart(json: JsonOfParts, part: Uint8Array, prefix: string): Promise<void> {

@@ -123,3 +123,18 @@ it('what a handler does not read of a request is no obstacle to its reply', asyn
   request.end(Buffer.alloc(100_000));
   expect(await text(await response)).toBe('too much');
 });
+
+it('each write is a chunk of its own, also within one tick', async () => {
+  const { request, response } = await open((_, reply) => {
+    reply.start(200, {});
+    for (const line of ['a\n', 'b\n']) reply.write(line);
+    reply.end();
+  });
+  const received: Buffer[] = [];
+  request.once('socket', (socket) =>
+    socket.prependListener('data', (bytes: Buffer) => received.push(bytes)),
+  );
+  request.end();
+  await text(await response);
+  expect(Buffer.concat(received).toString()).toContain('2\r\na\n\r\n2\r\nb\n\r\n');
+});

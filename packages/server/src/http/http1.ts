@@ -211,6 +211,7 @@ class NodeReply implements CarriedReply {
   write(chunk: Uint8Array | string): boolean {
     if (this.#response.destroyed) return false;
     this.#writeHead();
+    corkUntilNextTick(this.#request.socket);
     const hasRoom = this.#response.write(chunk, this.#flow?.onWritten);
     this.#flow?.count();
     return hasRoom;
@@ -265,6 +266,18 @@ class NodeReply implements CarriedReply {
     this.#response.writeHead(this.#status, this.#fields);
     this.#fields = undefined;
   }
+}
+
+/**
+ * Otherwise Node corks the response, and merges the writes of one tick into one chunk. etcd sends each message of a stream as a chunk,
+ * and etcd3gw depends on that: its watch ends silently at a chunk with two messages. A corked socket still needs only one system call.
+ */
+function corkUntilNextTick(socket: Socket): void {
+  if (socket.writableCorked > 0) return;
+  socket.cork();
+  process.nextTick(() => {
+    socket.uncork();
+  });
 }
 
 const isContentLength = (text: string, at: number): boolean =>
