@@ -9,14 +9,15 @@
  * With `--autopilot`, the member repairs itself instead of exiting, and `repairs.ts` follows that.
  *
  * Two kinds of damage can break promises until they are found, which `docs/guarantees.md` states. The simulation leaves that window out.
- * A member that runs Raft on a rolled-back or wiped disk reaches only the peers that have seen a later state of it, and no client. A member with an altered
- * store reaches no client, and counts as lost if it sends a snapshot.
+ * A member that runs Raft on a rolled-back or wiped disk reaches only the peers that have seen a later state of it, and no client. It counts as lost
+ * if it restarts after a campaign of its own. A member with an altered store reaches no client, and counts as lost if it sends a snapshot or the count of a quota.
  */
-import type { LogFields } from '@kv/base';
+import { bufferOver, type LogFields } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import type { Message } from '@kv/raft';
 import { WalError } from '@kv/wal';
 import { MemberError, type MemberId } from '@kv/member';
+import { COUNT_QUOTA, decodeCommand } from '@kv/member/internals';
 import { Actor } from '@kv/member/testing';
 import type { Chance } from './chance.js';
 import type { LogChecker } from './checkers/log-checker.js';
@@ -51,6 +52,8 @@ export interface Damage extends Change {
   process?: Process;
   /** For a rollback, the processes that have seen a later state than the disk holds. */
   readonly witnesses: readonly Process[];
+  /** For a rollback, set once the member has raised its own term. After a restart, no witness has then seen a later state. */
+  hasCampaigned?: boolean;
   /** When the running process logged its finding. */
   foundMs?: number | undefined;
   /** Set once the member has exited with its finding on disk. */
@@ -242,16 +245,25 @@ export class DiskDamage implements NetworkObserver {
     if (damage.isRecorded === true) this.#fail('state-hash', `${name} starts despite its finding`);
     // The bit was in a part of the file that holds no record.
     else if (damage.kind === 'logFlip') machine.damage = undefined;
+    else if (damage.hasCampaigned === true)
+      this.#discardSoon(machine, 'its own campaign has hidden its rollback');
   }
 
   sent(process: Process, message: Message): void {
     const { damage, name } = process.machine;
     // A process whose directory was deleted under it has forgotten nothing.
     if (damage?.process !== process) return;
+    if (damage.kind === 'rollback' && message.type === 'MsgVote') damage.hasCampaigned = true;
     const vouches = message.type === 'MsgAppResp' || message.type === 'MsgVoteResp';
     if (damage.kind === 'rollback' && vouches && !message.reject) {
       this.#fail('state-hash', `${name} sends ${message.type} from a rolled-back disk`);
     }
+  }
+
+  withholds({ machine }: Process, message: Message): boolean {
+    if (machine.damage?.kind !== 'alteration' || !carriesQuotaCount(message)) return false;
+    this.#discardSoon(machine, 'it spreads a count of its altered store');
+    return true;
   }
 
   received(process: Process, message: Message): void {
@@ -267,14 +279,10 @@ export class DiskDamage implements NetworkObserver {
   }
 
   passesSnapshot(from: MemberId): boolean {
-    const { fleet, timeline } = this.#parts;
-    const machine = fleet.find(from);
+    const machine = this.#parts.fleet.find(from);
     if (machine?.damage?.kind !== 'alteration')
       return machine?.member !== undefined || !this.#altered.has(from);
-    timeline.after(0, this.#actor, () => {
-      if (machine.damage?.kind === 'alteration')
-        this.#discard(machine, 'it spreads its altered store');
-    });
+    this.#discardSoon(machine, 'it spreads its altered store');
     return false;
   }
 
@@ -361,6 +369,14 @@ export class DiskDamage implements NetworkObserver {
     throw new Violation('correctness', 'state-hash', text);
   }
 
+  /** For callers that run inside the member's process, which must not be killed under them. */
+  #discardSoon(machine: Machine, why: string): void {
+    const { damage } = machine;
+    this.#parts.timeline.after(0, this.#actor, () => {
+      if (machine.damage === damage) this.#discard(machine, why);
+    });
+  }
+
   #discard(machine: Machine, why: string): void {
     const { fleet, repairs } = this.#parts;
     machine.kill(why);
@@ -384,6 +400,15 @@ function foundedAt({ all }: Fleet): LogPosition {
 
 function isLater(a: LogPosition, b: LogPosition | undefined): boolean {
   return b === undefined || a.term > b.term || (a.term === b.term && a.index > b.index);
+}
+
+function carriesQuotaCount(message: Message): boolean {
+  if (message.type !== 'MsgApp') return false;
+  return message.entries.some(({ type, data }) => {
+    if (type !== 'normal' || data.length === 0) return false;
+    const command = decodeCommand(bufferOver(data));
+    return command.type === 'featureEntry' && command.entry === COUNT_QUOTA;
+  });
 }
 
 function isServing(process: Process): boolean {

@@ -51,6 +51,8 @@ export interface NetworkObserver {
   /** Called when a process joins the network as the member `id`. */
   started(process: Process, id: MemberId): void;
   sent(process: Process, message: Message): void;
+  /** Whether a message that a process has sent is lost, whatever the faults are. */
+  withholds?(process: Process, message: Message): boolean;
   received(process: Process, message: Message): void;
   /** Whether a snapshot from this member may arrive intact. */
   passesSnapshot(from: MemberId): boolean;
@@ -190,7 +192,9 @@ export class Network {
       send: (messages) => {
         if (!process.actor.hasEnded)
           for (const each of messages) this.observer?.sent(process, each);
-        transport.send(messages);
+        transport.send(
+          messages.filter((each) => this.observer?.withholds?.(process, each) !== true),
+        );
       },
       start: (local, receiver) => {
         if (!process.actor.hasEnded) this.started(process, local.memberId);

@@ -29,6 +29,15 @@ describe('clusters under all faults together', () => {
   );
 });
 
+// With this seed, a rolled-back member campaigns and restarts, and an altered leader counts a quota.
+it.each<FaultKind>(['rollback', 'alteration'])(
+  'a member whose %s would break a promise within its stated limits counts as lost',
+  async (fault) => {
+    const { violation, lines } = await simulate(114_802_572, { always: new Map([[fault, 1000]]) });
+    expect(violation, lines.join('\n')).toBeUndefined();
+  },
+);
+
 /**
  * Goal: the guarantees hold under frequent membership changes. Method: separate seeds that all have churn. The test
  * counts each kind of change, so that it fails if the simulated operator stops making one.
