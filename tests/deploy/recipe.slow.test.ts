@@ -53,7 +53,7 @@ describe("the chart's production values", needs(needHelm()), () => {
   }
 
   it('give the members the recipe', async () => {
-    // Without a cluster, Helm cannot see that this is a new one. tests/chart/gateway-cert-auth.slow.test.ts has a cluster.
+    // Without a cluster, Helm cannot see that this is a new one. tests/chart/gateway-cert-auth.release.test.ts has a cluster.
     const flags = await flagsWith(
       `gatewayCertAuth=true,backup.enabled=true,backup.s3Url=${TARGET},backup.recipients={${RECIPIENT}}`,
     );
