@@ -106,6 +106,9 @@ it.each(['covered by a mark', 'lost in a crash'])(
   },
 );
 
+/** A crash can leave a gap in the log. A full backup follows each gap, and after several the oldest expires. */
+const rightRefusals = /cannot tell|was never backed up|is not in the backup/;
+
 it.each(fixedThenNewSeeds(1, 4))('seed %i: exact or refused', async (seed) => {
   const random = seededRandom(seed);
   const site = await open();
@@ -125,13 +128,14 @@ it.each(fixedThenNewSeeds(1, 4))('seed %i: exact or refused', async (seed) => {
       site.startBackup();
     } else if (fault === 1) {
       // A wrong clock can only be noticed if there are time marks from the correct clock before and after the wrong
-      // ones.
+      // ones. After a small jump ahead, that takes until the correct clock has passed the wrong dates.
       await site.wait(INTERVAL_MS);
-      site.skewMs = [farAheadMs, 8000, -8000][random(3)] ?? 0;
+      const skewMs = [farAheadMs, 8000, -8000][random(3)] ?? 0;
+      site.skewMs = skewMs;
       await write();
       await write();
       site.skewMs = 0;
-      await site.wait(INTERVAL_MS);
+      await site.wait(INTERVAL_MS + (skewMs === 8000 ? skewMs : 0));
     } else await write();
   }
   await site.wait(3 * INTERVAL_MS);
@@ -142,7 +146,7 @@ it.each(fixedThenNewSeeds(1, 4))('seed %i: exact or refused', async (seed) => {
     const oldest = writes.findLastIndex((each) => each.timeMs < timeMs - 1000);
     const allowed = writes.slice(oldest).filter((each) => each.timeMs <= timeMs);
     const state = await stateAt(site, timeMs).catch((error: unknown) => {
-      if (error instanceof BackupError && error.message.includes('cannot tell')) return undefined;
+      if (error instanceof BackupError && rightRefusals.test(error.message)) return undefined;
       throw error;
     });
     if (state === undefined) continue;
