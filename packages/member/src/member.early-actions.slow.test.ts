@@ -91,11 +91,12 @@ describe('an abandoned lease', () => {
   }
 
   async function stall({ disk, ...leader }: MemoryMember, ms: number): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<undefined>();
-    disk.delaySyncs(() => promise);
+    let release = (): void => undefined;
+    const synced = new Promise<void>((resolve) => (release = resolve));
+    disk.delaySyncs(() => synced);
     (await cluster.leader()).begin(kvService.put, kvService.put.request.encode(put('k', 'v')));
     await leader.clock.advance(ms);
-    resolve(undefined);
+    release();
   }
 
   /** Returns the lifetime of the lease, in TTLs, while the leader of the moment has a hiccup in each. */

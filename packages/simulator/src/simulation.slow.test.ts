@@ -30,7 +30,7 @@ describe('clusters under all faults together', () => {
 });
 
 // With this seed, a rolled-back member campaigns and restarts, and an altered leader counts a quota.
-it.each<FaultKind>(['rollback', 'alteration'])(
+it.each(['rollback', 'alteration'] as const)(
   'a member whose %s would break a promise within its stated limits counts as lost',
   async (fault) => {
     const { violation, lines } = await simulate(114_802_572, { always: new Map([[fault, 1000]]) });
