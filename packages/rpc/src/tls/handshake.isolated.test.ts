@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { duplexPair, type Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { createSecureContext, type TLSSocket } from 'node:tls';
+import { createSecureContext, TLSSocket } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { selfSigned, signedBy } from '../testing/self-signed.js';
 import { connectVerified, type VerifiedOptions } from './connect.js';
-import { acceptUnverified } from './handshake.js';
+import { acceptProblem, acceptUnverified } from './handshake.js';
 import { presentedChain } from './presented.js';
 
 const [namesake, root] = [selfSigned('root'), selfSigned('root')];
@@ -103,6 +103,29 @@ it.each(['closes', 'keeps sending'])(
     await expect(once(server, 'secure')).rejects.toThrow(/signature|verify/);
   },
 );
+
+describe("if the private parts of Node's TLS socket change", () => {
+  it.each([
+    ['OpenSSL', { ca }, /signature|verify/],
+    ['our verifier', { ca: root.cert, admit: () => new Error('not admitted') }, /not admitted/],
+  ])('a client refuses a server that only %s refuses', async (_name, options, message) => {
+    const { client } = link(options);
+    // The only listener that precedes Node's own is the one that replaces the verdict.
+    const [replacing] = client.listeners('secure');
+    client.off('secure', replacing as () => void);
+    expect(String(await once(client, 'error'))).toMatch(message);
+  });
+
+  it('a server says so', () => {
+    expect(acceptProblem()).toBeUndefined();
+    const original = Object.getOwnPropertyDescriptors(TLSSocket.prototype);
+    onTestFinished(() => {
+      Object.defineProperties(TLSSocket.prototype, original);
+    });
+    Reflect.deleteProperty(TLSSocket.prototype, '_releaseControl');
+    expect(acceptProblem()).toContain('cannot serve TLS on Node');
+  });
+});
 
 it('a server cannot renegotiate', async () => {
   const { server, client } = link({ maxVersion: 'TLSv1.2' });

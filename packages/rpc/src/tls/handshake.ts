@@ -1,5 +1,5 @@
 /** Takes the verdict on a peer's certificates away from OpenSSL. This is the only file that uses undocumented parts of Node's TLS sockets. */
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { TLSSocket, type TLSSocketOptions } from 'node:tls';
 
 interface Internals {
@@ -13,16 +13,30 @@ interface Internals {
  * connection, and before any application data pass in either direction.
  *
  * Node has no public option for this. The alternative, `rejectUnauthorized: false`, would announce unverified connections to every
- * listener. If a version of Node stops calling the method that is replaced
- * here, OpenSSL's verdict applies, so verification is never off.
+ * listener. If a version of Node stops calling the method that is replaced here, OpenSSL's verdict applies. The caller must also pass
+ * `verdict` as `checkServerIdentity`, so that the server then needs both.
  */
 export function replaceVerdict(socket: TLSSocket, verdict: () => Error | undefined): void {
   let handshakes = 0;
   socket.prependListener('secure', () => {
     handshakes += 1;
     const error = handshakes === 1 ? verdict() : new Error('tls: no renegotiation');
-    (socket as unknown as Internals)._handle.verifyError = () => error ?? null;
+    const { _handle: handle } = socket as unknown as Partial<Internals>;
+    if (handle !== undefined) handle.verifyError = () => error ?? null;
   });
+}
+
+/** Returns an error message if this Node lacks the parts that {@link acceptUnverified} needs. A server must then refuse to start with TLS. */
+export function acceptProblem(): string | undefined {
+  const probe = new TLSSocket(new Socket(), { isServer: true });
+  const internals = probe as unknown as Partial<Internals>;
+  const isKnown =
+    typeof internals._handle?.onerror === 'function' &&
+    typeof internals._releaseControl === 'function' &&
+    typeof internals.secureConnecting === 'boolean';
+  probe.destroy();
+  if (isKnown) return undefined;
+  return `cannot serve TLS on Node ${process.versions.node}, whose TLS sockets differ from those of the tested versions; use Node 26, which the archive contains`;
 }
 
 /**

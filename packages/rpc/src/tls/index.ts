@@ -5,7 +5,7 @@ export type { CertificateBlock } from './certificate-blocks.js';
 export { commonNameOf } from './common-name.js';
 export { CertificateError, connectVerified } from './connect.js';
 export type { VerifiedOptions } from './connect.js';
-export { acceptUnverified } from './handshake.js';
+export { acceptProblem, acceptUnverified } from './handshake.js';
 export { presentedCertificates, presentedChain } from './presented.js';
 export { hasHostName } from './host-names.js';
 export { pemOf, readPem, scanPem } from './pem.js';

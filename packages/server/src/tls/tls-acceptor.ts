@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import type { SecureContext, TLSSocket } from 'node:tls';
 import { systemClock, type Logger } from '@kv/base';
-import { acceptUnverified, presentedCertificates } from '@kv/rpc/tls';
+import { acceptProblem, acceptUnverified, presentedCertificates } from '@kv/rpc/tls';
 import { refusalOf } from './client-identity.js';
 import { addressProblem } from './remote-address.js';
 import { RevocationGuard } from './revocation-guard.js';
@@ -74,6 +74,8 @@ export class TlsAcceptor {
   /** Throws a `TlsError` if the certificate, key, CA or revocation files are unusable. */
   constructor(options: TlsAcceptorOptions) {
     const { settings, logger } = options;
+    const unsupported = acceptProblem();
+    if (unsupported !== undefined) throw new Error(unsupported);
     this.#options = options;
     this.#material = new TlsMaterial(settings, logger);
     const lists = this.#material.revocations;
