@@ -22,6 +22,7 @@ if (word === 'gateway' || word === 'grpc-proxy') {
   const { printVersion } = await import('./version.js');
   printVersion();
 } else {
+  await import('./node-modules.js');
   // The heap flags need their own import. Node loads all modules of an import graph, which fills the heap, before it
   // runs any of them.
   await import('./heap.js');
