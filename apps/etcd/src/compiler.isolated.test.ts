@@ -1,11 +1,11 @@
 // Goal: V8 optimizes code early, but not while the clients that waited for the start are served. Method: record which
 // V8 flags are set, and when.
 import { execFileSync } from 'node:child_process';
-import { setFlagsFromString } from 'node:v8';
+import v8 from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
 
-vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
+const setFlagsFromString = vi.spyOn(v8, 'setFlagsFromString').mockReturnValue();
 afterEach(() => {
   vi.useRealTimers();
 });

@@ -1,6 +1,6 @@
 /** Tunes when V8 optimizes the daemon's code, and prevents events that would make V8 discard optimized code. */
 import { createHook } from 'node:async_hooks';
-import { setFlagsFromString } from 'node:v8';
+import { mayTuneV8, setV8Flag } from '@kv/base/v8-flags';
 
 /**
  * The delay before eager optimization begins. By then the clients that waited for the start have been served; compiling
@@ -33,11 +33,12 @@ function keepShapeOfTicks(): void {
 
 /** Call this before V8 has optimized any code. */
 export function prepareCompiler(): void {
+  if (!mayTuneV8()) return;
   // V8's optimized code assumes that no ArrayBuffer has ever been detached, until one is, for example by the key index
   // or for a large message. V8 would then discard nearly all optimized code under load, and need a second to recompile
   // it. So detach one now.
   new ArrayBuffer(1).transfer(0);
-  if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_QUIET_HOOKS) keepShapeOfTicks();
+  if (mayTuneV8(NODE_WITH_QUIET_HOOKS)) keepShapeOfTicks();
   // Node defines these globals as getters, which optimized code calls at each use. V8 treats plain properties as constants.
   for (const name of ['Buffer', 'performance'] as const) {
     Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
@@ -50,8 +51,8 @@ export function prepareCompiler(): void {
  */
 export function optimizeEarly(): void {
   setTimeout(() => {
-    setFlagsFromString('--invocation-count-for-maglev=100');
-    setFlagsFromString('--invocation-count-for-turbofan=1000');
-    setFlagsFromString('--minimum-invocations-after-ic-update=100');
+    setV8Flag('invocation-count-for-maglev', 100);
+    setV8Flag('invocation-count-for-turbofan', 1000);
+    setV8Flag('minimum-invocations-after-ic-update', 100);
   }, OPTIMIZE_DELAY_MS).unref();
 }

@@ -1,16 +1,12 @@
 // Goal: a small heap does not get a full collection all the time, and a large one is left to V8. Method: record which
 // V8 flags are set.
-import * as v8 from 'node:v8';
+import v8 from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, vi } from 'vitest';
 import { countBuffers, letHeapGrow, postponeReducer, restoreReducerDelaysLater } from './heap.js';
 import { floodMeter, memoryGauge } from './memory.js';
 
-vi.mock('node:v8', async (original) => {
-  const real = await original<typeof v8>();
-  return { ...real, setFlagsFromString: vi.fn(real.setFlagsFromString) };
-});
-const given = vi.mocked(v8.setFlagsFromString);
+const given = vi.spyOn(v8, 'setFlagsFromString');
 const MIB = 1024 * 1024;
 
 it('lets a small heap grow, from the start on', async () => {

@@ -2,15 +2,16 @@
  * Tunes V8's garbage collector for the daemon. Importing this file sets the flags, so it is imported before the
  * member's modules.
  */
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { Script } from 'node:vm';
+import { setV8Flag } from '@kv/base/v8-flags';
 
 /**
  * Turns off pretenuring. If most objects from one allocation site survive a young collection, V8 permanently allocates
  * that site's objects in the old generation. Under load that happens to requests, which live for a few milliseconds and
  * so survive a collection or two. Each request then becomes garbage that only a full collection frees.
  */
-setFlagsFromString('--no-allocation-site-pretenuring');
+setV8Flag('allocation-site-pretenuring', false);
 
 /** A heap of up to this size may grow to three times its size before the next full collection. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
@@ -30,15 +31,10 @@ const LITTLE_GROWTH_PERCENT = 25;
  */
 export function letHeapGrow(heapBytes: number): void {
   const percent = heapBytes <= SMALL_HEAP_BYTES ? 200 : 0;
-  setFlagsFromString(
-    `--heap-growing-percent=${HAS_LITTLE_MEMORY ? LITTLE_GROWTH_PERCENT : percent}`,
-  );
+  setV8Flag('heap-growing-percent', HAS_LITTLE_MEMORY ? LITTLE_GROWTH_PERCENT : percent);
 }
 
 letHeapGrow(0);
-
-/** The first Node version whose V8 has all the flags below. An older V8 would print an error for an unknown flag. */
-const NODE_WITH_FLAGS = 26;
 
 /**
  * The total size of buffers up to which they count as part of the heap. A member with several hundred thousand keys
@@ -53,9 +49,7 @@ const FEW_BUFFERS_BYTES = 192 * 1024 * 1024;
  * buffers.
  */
 export function countBuffers(bufferBytes: number): void {
-  if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
-  const no = bufferBytes <= FEW_BUFFERS_BYTES ? '' : 'no-';
-  setFlagsFromString(`--${no}external-memory-accounted-in-global-limit`);
+  setV8Flag('external-memory-accounted-in-global-limit', bufferBytes <= FEW_BUFFERS_BYTES);
 }
 
 countBuffers(0);
@@ -65,9 +59,7 @@ countBuffers(0);
  * count towards no limit. After a flood of small requests that is up to 100 MiB, which buffers cannot use. With a
  * timeout of 0, V8 returns the pages to the system at once.
  */
-if (HAS_LITTLE_MEMORY && Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
-  setFlagsFromString('--memory-pool-timeout=0');
-}
+if (HAS_LITTLE_MEMORY) setV8Flag('memory-pool-timeout', 0);
 
 /**
  * Limits on the size of both semi-spaces together. V8 would let them grow to 64 MiB, whatever the limit of the old generation, and already
@@ -77,7 +69,7 @@ const CALM_YOUNG_BYTES = 8 * 1024 * 1024;
 const LITTLE_YOUNG_BYTES = 16 * 1024 * 1024;
 let youngBytesMax = CALM_YOUNG_BYTES;
 let mayYoungGrow = false;
-setFlagsFromString('--semi-space-growth-factor=1');
+setV8Flag('semi-space-growth-factor', 1);
 
 /** Stops the young generation from growing beyond its limit, which V8 does not let us set after the start. Call it after each collection. */
 export function limitYoungGeneration(): void {
@@ -88,7 +80,7 @@ export function limitYoungGeneration(): void {
     const capacity = (young?.space_used_size ?? 0) + (young?.space_available_size ?? 0);
     mayGrow = capacity < 0.4 * youngBytesMax;
   }
-  if (mayGrow !== mayYoungGrow) setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
+  if (mayGrow !== mayYoungGrow) setV8Flag('semi-space-growth-factor', mayGrow ? 2 : 1);
   mayYoungGrow = mayGrow;
 }
 
@@ -112,23 +104,24 @@ let hasStarted = false;
  * between later checks.
  */
 function setReducerDelays(firstMs: number, nextMs: number): void {
-  setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${firstMs}`);
-  setFlagsFromString(`--memory-reducer-delay-ms=${nextMs}`);
+  setV8Flag('gc-memory-reducer-start-delay-ms', firstMs);
+  setV8Flag('memory-reducer-delay-ms', nextMs);
 }
 
 /**
  * The start leaves 30 MiB of garbage and unused young-generation space. V8's memory reducer releases them once the
  * process is idle, but with its default delays only after a minute or two. So the delays are short at first.
  */
-if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
-  setReducerDelays(1000, 1000);
-  // Free finished compilation jobs on the main thread. On the compiler's background threads they would wait behind new
-  // jobs, and the allocator would keep up to 40 MiB of their memory.
-  setFlagsFromString('--no-maglev-destroy-on-background');
-  // V8 never considers a process idle that has not allocated on its C++ heap (cppgc). Creating a script makes such an
-  // allocation.
-  new Script('');
-}
+setReducerDelays(1000, 1000);
+// V8 never considers a process idle that has not allocated on its C++ heap (cppgc). Creating a script makes such an
+// allocation.
+new Script('');
+
+/**
+ * Frees finished compilation jobs on the main thread. On the compiler's background threads they would wait behind new
+ * jobs, and the allocator would keep up to 40 MiB of their memory.
+ */
+setV8Flag('maglev-destroy-on-background', false);
 
 /**
  * Restores the memory reducer's default delays a little later, because a pause between two bursts of requests is no
@@ -136,7 +129,6 @@ if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
  * before its end.
  */
 export function restoreReducerDelaysLater(): void {
-  if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
   setTimeout(() => {
     hasStarted = true;
     // Leave --memory-reducer-gc-count alone: V8 aborts if it is lowered while the reducer runs its second collection.
@@ -149,7 +141,6 @@ export function restoreReducerDelaysLater(): void {
  * a busy process, and under a low CPU limit they take seconds. A delay that has begun is not shortened, so this one is finite.
  */
 export function postponeReducer(isStarved: boolean): void {
-  if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
   isReducerPostponed = isStarved;
   // The garbage of the start is released even then, or a member on a busy machine would keep it for minutes.
   if (!hasStarted) return;

@@ -1,9 +1,9 @@
 // Goal: V8 compiles less only while the process is quiet or starved. Method: feed the meter with times, and record the V8 flags that are set.
-import { setFlagsFromString } from 'node:v8';
+import v8 from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
 import { SAMPLE_MS, paceCompilers } from './starvation.js';
 
-vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
+const setFlagsFromString = vi.spyOn(v8, 'setFlagsFromString').mockReturnValue();
 const changed = vi.fn();
 afterEach(() => {
   vi.useRealTimers();

@@ -2,7 +2,7 @@
  * Holds V8's optimizing compilers back while the process has little to do, and further while it is starved of CPU time. At a low request
  * rate, they take a third of the CPU time of a member that is only minutes old, and that work pays off only much later.
  */
-import { setFlagsFromString } from 'node:v8';
+import { mayTuneV8, setV8Flag, V8_FLAGS } from '@kv/base/v8-flags';
 
 /** It is no multiple of 100 ms, the usual period of a CPU limit. Otherwise each sample would fall at the same point of that period. */
 export const SAMPLE_MS = 330;
@@ -20,8 +20,6 @@ const SAMPLE_WEIGHT = 1 / 8;
 /** The calls after which a function is optimized even in a starved process, and V8's default for the same flag. */
 const STARVED_CALLS = 20_000;
 const USUAL_CALLS = 2;
-/** The first Node version that is known to have the flag. V8 prints an error for an unknown one. */
-const NODE_WITH_FLAG = 26;
 
 /**
  * A process that is not busy may use TurboFan during one of this many samples. V8 considers a function again after every thousand calls, so on average it
@@ -70,7 +68,7 @@ export function paceCompilers(
   changed: (load: Load) => void,
   times: () => ProcessTimes = ownTimes,
 ): void {
-  if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAG) return;
+  if (!mayTuneV8(V8_FLAGS['battery-saver-mode'])) return;
   const sample = loadMeter(times());
   let lastLoad: Load = 'quiet';
   let hadTurbofan = true;
@@ -79,8 +77,7 @@ export function paceCompilers(
     const load = sample(times());
     const hasTurbofan = load === 'busy' || ++samples % QUIET_SAMPLES_PER_CHANCE === 0;
     // Unlike a higher number of calls, this mode leaves no trace in the functions, so they are optimized as soon as the load rises.
-    if (hasTurbofan !== hadTurbofan)
-      setFlagsFromString(`--${hasTurbofan ? 'no-' : ''}battery-saver-mode`);
+    if (hasTurbofan !== hadTurbofan) setV8Flag('battery-saver-mode', !hasTurbofan);
     hadTurbofan = hasTurbofan;
     if (load === lastLoad) return;
     const wasStarved = lastLoad === 'starved';
@@ -91,6 +88,6 @@ export function paceCompilers(
     // V8 reads this flag just before it compiles a function, so it also holds back those that are nearly due. Turning the compilers off
     // instead would be unsafe, because a thread that starts meanwhile would be set up without them.
     const calls = isStarved ? STARVED_CALLS : USUAL_CALLS;
-    setFlagsFromString(`--minimum-invocations-before-optimization=${calls}`);
+    setV8Flag('minimum-invocations-before-optimization', calls);
   }, SAMPLE_MS).unref();
 }

@@ -75,10 +75,9 @@ export async function save(context: CommandContext): Promise<ExitCode> {
 /** An empty `--recipient` is refused, because an unset shell variable must not give a plain snapshot. */
 async function encrypterOf({ flags }: CommandContext): Promise<Encrypter | undefined> {
   if (!flags.isSet('recipient')) return undefined;
-  // By default the cipher's buffers can make V8 run a full collection every few MiB. Older Node versions lack the flag.
-  if (Number.parseInt(process.versions.node, 10) >= 26) {
-    (await import('node:v8')).setFlagsFromString('--external-memory-accounted-in-global-limit');
-  }
+  // By default the cipher's buffers can make V8 run a full collection every few MiB.
+  const { setV8Flag } = await import('@kv/base/v8-flags');
+  setV8Flag('external-memory-accounted-in-global-limit', true);
   const age = await import('@kv/age');
   try {
     const recipients = await age.parseRecipients(flags.strings('recipient'));

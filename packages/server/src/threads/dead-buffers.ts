@@ -5,6 +5,7 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { provokeCollection } from '../daemon/memory-limits.js';
 
 type CollectionType = 'minor' | 'major';
 
@@ -41,18 +42,28 @@ export interface Heap {
   collect(type: CollectionType): void;
 }
 
-let gc: ((options: { readonly type: CollectionType }) => void) | undefined;
+type Collector = (options: { readonly type: CollectionType }) => void;
+let gc: Collector | undefined;
+
+/** Forced collections protect the memory limit, so they stay when the tuning of V8 is off. */
+function findCollector(): Collector {
+  // `--expose-gc` applies to the whole process and is left set. Clearing it could hide `gc` from another thread
+  // that is about to fetch it.
+  setFlagsFromString('--expose-gc');
+  const exposed = runInNewContext('globalThis.gc') as Collector | undefined;
+  return exposed ?? collectWithoutFlag;
+}
+
+/** The fallback for a V8 that ignores the flag. It cannot collect the young generation alone. */
+const collectWithoutFlag: Collector = ({ type }) => {
+  if (type === 'major') provokeCollection();
+};
 
 const OWN_HEAP: Heap = {
   bufferBytes: () => getHeapStatistics().external_memory,
   residentBytes: () => process.memoryUsage.rss(),
   collect: (type) => {
-    if (gc === undefined) {
-      // `--expose-gc` applies to the whole process and is left set. Clearing it could hide `gc` from another thread
-      // that is about to fetch it.
-      setFlagsFromString('--expose-gc');
-      gc = runInNewContext('gc') as NonNullable<typeof gc>;
-    }
+    gc ??= findCollector();
     gc({ type });
   },
 };
