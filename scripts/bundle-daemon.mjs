@@ -7,6 +7,7 @@ import { createRequire, isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { rolldown } from 'rolldown';
+import { asAscii, licencesOf, slashed } from './bundles.mjs';
 
 const HELD = 'globalThis[Symbol.for("kv.held-code")]';
 const HEADER_BYTES = 64;
@@ -14,7 +15,6 @@ const HEADER_BYTES = 64;
 const LOCATED = ['etcd', 'server', 'engine', 'mvcc'];
 const ABSENT = '\0absent';
 
-const slashed = (path) => path.replaceAll('\\', '/');
 const dist = realpathSync(process.argv[2]);
 const inWorkspace = (path) => slashed(relative(join(dist, '../../..'), path));
 /** Returns, for example, `mvcc/dist/store.js`. */
@@ -110,19 +110,10 @@ function holdModules(onEntry) {
   };
 }
 
-function finished(code) {
-  return (
-    code
-      .replace(/(?<![\w.$'"`])import\((?=(?:"([^"]*)")?)/g, (whole, specifier = '') =>
-        isBuiltin(specifier) ? whole : `${HELD}.import(import.meta.url, `,
-      )
-      // V8 keeps the text of a module in memory, with two bytes for every character if one of them is not Latin-1.
-      .replace(
-        /[\u0080-\uffff]/g,
-        (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-      )
+const finished = (code) =>
+  asAscii(code).replace(/(?<![\w.$'"`])import\((?=(?:"([^"]*)")?)/g, (whole, specifier = '') =>
+    isBuiltin(specifier) ? whole : `${HELD}.import(import.meta.url, `,
   );
-}
 
 async function chunksOf(input, onEntry, outputOptions) {
   const build = await rolldown({
@@ -188,23 +179,6 @@ function archiveOf(files) {
   return Buffer.concat([Buffer.from(header), ...parts]);
 }
 
-/** Returns the licences of the third-party packages whose code is in the chunks. */
-function licencesOf(chunks) {
-  const paths = chunks
-    .flatMap(({ moduleIds }) => moduleIds)
-    .filter((path) => !path.startsWith('\0') && isThirdParty(path));
-  const folders = new Set(
-    paths.map((path) => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(slashed(path))[0]),
-  );
-  const sections = [...folders].map((folder) => {
-    const read = (file) => readFileSync(join(folder, file), 'utf8');
-    const { name, version, license } = JSON.parse(read('package.json'));
-    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
-    return [`## ${name} - ${version} (${license})`, ...files.map(read)].join('\n\n');
-  });
-  return sections.sort().join('\n\n');
-}
-
 const entries = new Set();
 const main = await chunksOf(join(dist, 'serve.js'), (path) => entries.add(path), {
   chunkFileNames: '[name].js',
@@ -229,4 +203,4 @@ for (const { fileName, code } of chunks) {
   else held.push([fileName, code]);
 }
 writeFileSync(join(target, 'held-code.bin'), archiveOf(held));
-writeFileSync(join(target, 'licenses.txt'), licencesOf(chunks));
+writeFileSync(join(target, 'licenses.txt'), licencesOf(chunks, isThirdParty));

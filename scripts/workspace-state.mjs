@@ -8,6 +8,8 @@ import { slashed } from './platforms.mjs';
 const SHARED_INPUTS = [
   'tsconfig.base.json',
   'scripts/bundle-daemon.mjs',
+  'scripts/bundle-kvctl.mjs',
+  'scripts/bundles.mjs',
   'scripts/commonjs.mjs',
   'scripts/re-export.mjs',
 ];

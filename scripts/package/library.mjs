@@ -12,9 +12,9 @@ import { DRIVER, vendorSqlite } from './sqlite.mjs';
 const ENGINES = ['@kv/engine-leveldb', '@kv/engine-rocksdb'];
 /** Its built files are for browsers, and import nothing, so they are packed as they are. */
 const CONSOLE = '@kv/console';
-const DAEMON = '@kv/etcd';
 /** What is packed: the programs, the client library, the embedded store, the storage engines, and the packages below them. */
-const ALL = [DAEMON, '@kv/etcdctl', '@kv/etcdutl', '@kv/client', '@kv/embedded', ...ENGINES];
+const BUNDLED = ['@kv/etcd', '@kv/etcdctl'];
+const ALL = [...BUNDLED, '@kv/etcdutl', '@kv/client', '@kv/embedded', ...ENGINES];
 
 function readManifest(dir) {
   return JSON.parse(readFileSync(join(root, dir, 'package.json'), 'utf8'));
@@ -117,7 +117,7 @@ export function writeLibrary(target, { isForNpm, tops = ALL, external = [] }) {
     }
     for (const file of readdirSync(dist, { recursive: true }).map(slashed)) {
       if (file === 'commit.txt') cpSync(join(dist, file), join(folder, 'dist', file));
-      // The entry points `./sim` re-export the simulator, which is not packed. The daemon's bundle is copied as it is.
+      // The entry points `./sim` re-export the simulator, which is not packed. A bundle is copied as it is, below.
       if (!wanted.test(file) || /^(sim|bundle)\//.test(file)) continue;
       const path = `${shortName(name)}/dist/${file}`;
       const text = relocate(readFileSync(join(dist, file), 'utf8'), path, packages, external);
@@ -130,9 +130,9 @@ export function writeLibrary(target, { isForNpm, tops = ALL, external = [] }) {
     vendorSqlite(join(target, 'mvcc'));
     delete needed[DRIVER];
   }
-  if (packages.has(DAEMON)) {
+  for (const name of BUNDLED.filter((each) => packages.has(each))) {
     const bundle = join('dist', 'bundle');
-    cpSync(join(root, packages.get(DAEMON).dir, bundle), join(target, shortName(DAEMON), bundle), {
+    cpSync(join(root, packages.get(name).dir, bundle), join(target, shortName(name), bundle), {
       recursive: true,
     });
   }

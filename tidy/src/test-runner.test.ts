@@ -122,7 +122,12 @@ describe('the build before a test', () => {
     using workspace = mkdtempDisposableSync(join(tmpdir(), 'kv-fingerprint-'));
     write(workspace.path, 'package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'turbo.json');
     write(workspace.path, 'tsconfig.base.json', 'scripts/commonjs.mjs', 'scripts/re-export.mjs');
-    write(workspace.path, 'scripts/bundle-daemon.mjs');
+    write(
+      workspace.path,
+      'scripts/bundle-daemon.mjs',
+      'scripts/bundle-kvctl.mjs',
+      'scripts/bundles.mjs',
+    );
     write(workspace.path, 'packages/a/package.json');
     const before = fingerprintOf(workspace.path, 'build');
     write(workspace.path, `packages/a/${path}`);

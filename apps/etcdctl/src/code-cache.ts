@@ -1,0 +1,111 @@
+/**
+ * Keeps V8's compiled code of a script in the user's cache folder. V8 runs such code unchecked, and compares only the length of the source. So
+ * a cache is read only if no other user could have written it, and if one checksum matches both it and the source. Any problem costs only time.
+ */
+import type { Stats } from 'node:fs';
+
+const fs = process.getBuiltinModule('node:fs');
+const { homedir } = process.getBuiltinModule('node:os');
+const { dirname, join } = process.getBuiltinModule('node:path');
+const { crc32 } = process.getBuiltinModule('node:zlib');
+
+/** A file has the checksum, the length of the code, the code, and then the imports as JSON. V8 wants the code aligned to eight bytes. */
+const CHECKSUM_BYTES = 4;
+const HEADER_BYTES = 8;
+const WRITABLE_BY_OTHERS = 0o022;
+
+export interface CachedCode {
+  readonly code: Buffer;
+  /** The dynamic imports of the runs after which the code was taken. */
+  readonly imported: readonly string[];
+}
+
+/** Windows has no user ids. There the cache is always in the user's profile, which is private. */
+const user = process.geteuid?.();
+const isPrivate = ({ uid, mode }: Stats): boolean =>
+  user === undefined || (uid === user && (mode & WRITABLE_BY_OTHERS) === 0);
+
+function folderOfUser(): string {
+  const { NODE_COMPILE_CACHE = '', XDG_CACHE_HOME = '' } = user === undefined ? {} : process.env;
+  if (NODE_COMPILE_CACHE !== '') return join(NODE_COMPILE_CACHE, `kvctl-${user}`);
+  return join(XDG_CACHE_HOME === '' ? join(homedir(), '.cache') : XDG_CACHE_HOME, 'kvctl', 'code');
+}
+
+/** Makes the folders one by one, because Node's recursive attempt never ends in a place like /proc. */
+function makeFolder(path: string, parentsMax: number): void {
+  if (fs.existsSync(path)) return;
+  if (parentsMax > 0) makeFolder(dirname(path), parentsMax - 1);
+  // Under sudo, HOME may be that of another user, who could not remove what root leaves there.
+  if (user === 0 && fs.statSync(dirname(path)).uid !== 0) return;
+  fs.mkdirSync(path, 0o700);
+}
+
+export class CodeCache {
+  readonly #path: string;
+  readonly #sourceChecksum: number;
+
+  private constructor(path: string, source: Uint8Array) {
+    this.#path = path;
+    this.#sourceChecksum = crc32(source, crc32(`${process.version} ${process.arch}`));
+  }
+
+  /** Returns undefined if this user has no private folder for it. Each installation has one file, which the next version replaces. */
+  static open(scriptPath: string, source: Uint8Array): CodeCache | undefined {
+    if (process.env['NODE_DISABLE_COMPILE_CACHE'] !== undefined) return undefined;
+    try {
+      // This throws if HOME is not set and the user id has no entry in /etc/passwd, which is common in containers.
+      const folder = folderOfUser();
+      makeFolder(folder, 2);
+      if (!isPrivate(fs.lstatSync(folder))) return undefined;
+      return new CodeCache(join(folder, crc32(scriptPath).toString(16)), source);
+    } catch {
+      return undefined;
+    }
+  }
+
+  read(): CachedCode | undefined {
+    try {
+      const bytes = readPrivateFile(this.#path);
+      if (bytes === undefined) return undefined;
+      if (bytes.readUInt32LE(0) !== this.#checksumOf(bytes)) return undefined;
+      const codeEnd = HEADER_BYTES + bytes.readUInt32LE(CHECKSUM_BYTES);
+      const imported = JSON.parse(bytes.toString('utf8', codeEnd)) as readonly string[];
+      return { code: bytes.subarray(HEADER_BYTES, codeEnd), imported };
+    } catch {
+      return undefined;
+    }
+  }
+
+  /**
+   * Writes the file in place, so that a killed command leaves no temporary file. The checksum rejects what is torn by that, by a full disk, or by
+   * two commands that write at once, and the next run then replaces it.
+   */
+  write({ code, imported }: CachedCode): void {
+    const header = Buffer.alloc(HEADER_BYTES);
+    header.writeUInt32LE(code.length, CHECKSUM_BYTES);
+    const bytes = Buffer.concat([header, code, Buffer.from(JSON.stringify(imported))]);
+    bytes.writeUInt32LE(this.#checksumOf(bytes));
+    try {
+      fs.rmSync(this.#path, { force: true });
+      fs.writeFileSync(this.#path, bytes, { flag: 'wx', mode: 0o600 });
+    } catch {
+      // The command has succeeded, and the next one compiles its code again.
+    }
+  }
+
+  #checksumOf(file: Buffer): number {
+    return crc32(file.subarray(CHECKSUM_BYTES), this.#sourceChecksum);
+  }
+}
+
+/** Examines the open file, because its path could be replaced in between. */
+function readPrivateFile(path: string): Buffer | undefined {
+  const { O_RDONLY, O_NONBLOCK } = fs.constants;
+  const descriptor = fs.openSync(path, O_RDONLY | O_NONBLOCK);
+  try {
+    const stats = fs.fstatSync(descriptor);
+    return stats.isFile() && isPrivate(stats) ? fs.readFileSync(descriptor) : undefined;
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}

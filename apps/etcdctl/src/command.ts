@@ -1,0 +1,19 @@
+/** Runs this process's command line. This module is the entry of the bundle. */
+import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
+import type { ServeConsole } from '@kv/ctl';
+
+/** Returns the exit code. */
+export async function runCommand(serveConsole?: ServeConsole): Promise<number> {
+  ignoreStraySignals();
+  await exitOnSignalsAsProcessOne();
+  // Only the container image sets this variable, so other installations do not load the module.
+  if (process.env['KV_WORKING_DIRECTORIES'] !== undefined) {
+    const problem = (await import('@kv/cli/working-directory')).enterDirectoryOfCommand();
+    if (problem !== undefined) {
+      process.stderr.write(`Error: ${problem}\n`);
+      return 1;
+    }
+  }
+  const { run, processArguments, processEnvironment, processIo } = await import('@kv/ctl');
+  return run(processArguments(), processEnvironment(), processIo(), serveConsole);
+}
