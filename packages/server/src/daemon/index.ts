@@ -3,13 +3,8 @@ export { consoleUrl } from '../config/console.js';
 export { confirmingGauge } from './confirming-gauge.js';
 export { Daemon } from './daemon.js';
 export type { DaemonOptions } from './daemon.js';
-export {
-  budgetBytes,
-  heapLimit,
-  MEMORY_BYTES_MIN,
-  nearestLimit,
-  provokeCollection,
-} from './memory-limits.js';
+export { budgetBytes, heapLimit, MEMORY_BYTES_MIN, nearestLimit } from './memory-limits.js';
+export { provokeCollection } from '../threads/provoke-collection.js';
 export { processMemoryLimit } from './process-memory.js';
 export { codesOf, hintFor, StartError } from './start-error.js';
 export { StoreReplaced } from './store-replaced.js';

@@ -9,8 +9,6 @@ const MIB = 1024 * 1024;
 const YOUNG_BYTES_MAX = 96 * MIB;
 /** An estimate of the memory that V8 does not report: code, stacks, and the caches of the database. */
 const OTHER_BYTES = 64 * MIB;
-/** Allocating a buffer of this size makes V8 start an incremental full collection. */
-const PROVOKING_BYTES = 256 * MIB;
 
 /** An empty member takes about 100 MiB and refuses data at 80 % of its limit, so a lower limit leaves almost no room for keys. */
 export const MEMORY_BYTES_MIN: number = 256 * 1024 * 1024;
@@ -45,18 +43,6 @@ export function heapLimit(nodeOptions: string, limitOfAll: number): number {
   const configured = /--max[-_]old[-_]space[-_]size=(\d+)/.exec(nodeOptions)?.[1];
   if (configured !== undefined) return Number(configured) * MIB;
   return Math.max(limitOfAll - YOUNG_BYTES_MAX, limitOfAll / 2);
-}
-
-/**
- * Makes V8 start an incremental full collection. The buffer is released without being touched, so it never becomes
- * resident.
- */
-export function provokeCollection(): void {
-  try {
-    new ArrayBuffer(PROVOKING_BYTES).transfer(0);
-  } catch {
-    // The allocation can fail if the address space is limited. V8 then collects on its own schedule.
-  }
 }
 
 /** The part of the heap that is reserved for the member's own use. */

@@ -5,7 +5,7 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { provokeCollection } from '../daemon/memory-limits.js';
+import { provokeCollection } from './provoke-collection.js';
 
 type CollectionType = 'minor' | 'major';
 
