@@ -64,6 +64,8 @@ it('reads the pages at the URL of --http-urls, and names that flag if they are m
     value: { id: 'a' },
   });
   expect(await metricsWith()).toMatchObject({
-    failure: { reason: expect.stringMatching(/name that URL with --http-urls$/) as string },
+    failure: {
+      reason: expect.stringMatching(/name that URL, with its scheme, in --http-urls$/) as string,
+    },
   });
 });

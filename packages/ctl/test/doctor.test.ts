@@ -1023,6 +1023,23 @@ it('reports each certificate once, with the members and flags that use it', () =
   ]);
 });
 
+describe('leader changes', () => {
+  const seen = (leaderChanges: number, uptimeMs = 600_000): Change => ({
+    state: { leaderChanges, startedAtMs: NOW_MS - uptimeMs },
+  });
+
+  const found = (changes: readonly Change[]) => idsOf(diagnose(factsOf(changes), LIMITS, []));
+
+  it('that only a follower has counted are faults of its link', () => {
+    expect(found([seen(10), seen(10), seen(10)])).toContain('frequent-elections');
+    expect(found([seen(1), seen(1), seen(10)])).not.toContain('frequent-elections');
+  });
+
+  it('count although a leader that has restarted has not seen them', () => {
+    expect(found([seen(1, 5000), seen(10), seen(10)])).toContain('frequent-elections');
+  });
+});
+
 describe('the recipe', () => {
   const flags = [
     ...FIXED_SETTINGS.map(({ flag }) => flag),
@@ -1110,7 +1127,11 @@ describe('the recipe', () => {
     const recipeFlags = Object.fromEntries(
       flags.filter((flag) => flag !== 'gateway-cert-auth').map((flag) => [flag, true]),
     );
-    expect(evidenceOf(all(lacking([], { state: { recipeFlags } })))).toBeUndefined();
+    const older = lacking([], { state: { recipeFlags } });
+    expect(evidenceOf(all(older))).toBeUndefined();
+    expect(evidenceOf([whole, whole, older])).toEqual([
+      expect.stringMatching(/^--gateway-cert-auth is missing on member /),
+    ]);
   });
 
   it('accepts the compactions of Kubernetes, but not those of one member', () => {

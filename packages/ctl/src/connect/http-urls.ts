@@ -15,7 +15,7 @@ export interface HttpUrl {
 
 /** What to add to the error of a port that has accepted a connection, but does not speak HTTP/1.1. */
 export const HTTP_URLS_HINT =
-  'if the member has --listen-client-http-urls, name that URL with --http-urls';
+  'if the member has --listen-client-http-urls, name that URL, with its scheme, in --http-urls';
 
 const ENTRY = /^(?:(.+)=)?(https?:\/\/)?(\[[^\]]+\]|[^:/@=]*):(\d{1,5})\/?$/;
 

@@ -70,7 +70,12 @@ function* lacksOfAccess(cluster: Cluster, members: readonly Examined[]): Iterabl
   }
   // The flag has no effect on a member that demands no certificates, and that lack is reported already.
   const demanding = members.filter(({ metrics }) => metrics.recipeFlags?.['client-cert-auth']);
-  const refusing = without(demanding, 'gateway-cert-auth');
+  const accepting = demanding.filter(({ metrics }) => metrics.recipeFlags?.['gateway-cert-auth']);
+  // Release 0.5.0 would exit at the flag, so it is named only beside a member that has it. Gateway clients then fail now and then.
+  const refusing =
+    accepting.length > 0
+      ? demanding.filter((member) => !accepting.includes(member))
+      : without(demanding, 'gateway-cert-auth');
   yield* lackOf(cluster, ON_GATEWAY, refusing, '--gateway-cert-auth');
   // Authentication is replicated, so a member that is catching up may not have it yet.
   const states = members.map(({ metrics }) => metrics.hasAuthentication);

@@ -18,6 +18,19 @@ const PROPOSED_HEARTBEAT_MS_MAX = 1100;
 const STALL_ADVICE =
   'Check the device and the kernel log. Longer timeouts do not help while a disk is stalled.';
 
+/** The leader counts as a witness of a member's whole life if it was started at most this much later. */
+const SAME_START_MS = 10_000;
+
+/**
+ * Returns the most leader changes that can have happened since `startedAtMs`. As in etcd, a member also counts a change when it finds its leader
+ * again after a fault of its own link. The leader has not counted those.
+ */
+function changesSeenByLeader({ leader }: Cluster, startedAtMs: number): number {
+  const { leaderChanges = Infinity, startedAtMs: leaderStartedAtMs = Infinity } =
+    leader?.endpoint.now.metrics.value ?? {};
+  return leaderStartedAtMs <= startedAtMs + SAME_START_MS ? leaderChanges : Infinity;
+}
+
 export function checkElections(cluster: Cluster, notes: Notes): void {
   const evidence: string[] = [];
   for (const member of everyMetrics(cluster, notes)) {
@@ -26,7 +39,7 @@ export function checkElections(cluster: Cluster, notes: Notes): void {
       notes.gap(`${member.label} does not report its leader changes and its start time`);
       continue;
     }
-    const changes = leaderChanges - 1;
+    const changes = Math.min(leaderChanges, changesSeenByLeader(cluster, startedAtMs)) - 1;
     const uptimeMs = Math.max(0, memberTimeMs(cluster, member) - startedAtMs);
     if (changes <= ELECTIONS_PER_HOUR_MAX * Math.max(1, uptimeMs / HOUR_MS)) continue;
     evidence.push(
