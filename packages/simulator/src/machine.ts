@@ -174,6 +174,8 @@ export class Machine {
   /** The range of a sync's duration in milliseconds, with both ends inclusive. */
   syncMs: readonly [number, number] = [1, 3];
   readonly #parts: MachineParts;
+  /** The process that ran when the last disk fault ended. */
+  #survivorOfDiskFault: Process | undefined;
   /** For each error that carries a granted repair, the withdrawn process that has asked for it. */
   readonly #grantees = new WeakMap<Error, Process>();
   readonly #hindrances = new Set<{ readonly syncMs: number }>();
@@ -397,9 +399,16 @@ export class Machine {
       await timeline.wait(HINDERED_POLL_MS, actor);
   }
 
+  /** An engine reports a failed write with its next transaction, which may come after the fault has ended. */
+  isDiskToBlame(error: Error): boolean {
+    const hasSurvived = this.process !== undefined && this.process === this.#survivorOfDiskFault;
+    return this.diskIsFaulty || (hasSurvived && error.message.includes(': simulated, '));
+  }
+
   /** Cancels all disk faults and scheduled power failures. */
   forgive(): void {
     this.disk.forgiveAll();
+    if (this.diskIsFaulty) this.#survivorOfDiskFault = this.process;
     this.diskIsFaulty = false;
     this.disk.crashAt(Number.POSITIVE_INFINITY);
     this.#backendOperationsLeft = undefined;

@@ -521,7 +521,7 @@ class Simulation {
     // A join can fail because the membership has changed or the peers do not respond. Restart the member with the
     // current member list.
     else if (isJoining && code === 'bootstrap_failed') this.#restart(machine, error);
-    else if (machine.diskIsFaulty) {
+    else if (machine.isDiskToBlame(error)) {
       this.#statistics.diskFailures += 1;
       this.#restart(machine, error);
     } else {
