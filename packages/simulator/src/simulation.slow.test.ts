@@ -29,6 +29,11 @@ describe('clusters under all faults together', () => {
   );
 });
 
+it('a quorum that needs a snapshot serves again soon after a disk was full', async () => {
+  const { violation, lines } = await simulate(1_802_462_927);
+  expect(violation, lines.join('\n')).toBeUndefined();
+});
+
 // With this seed, a rolled-back member campaigns and restarts, and an altered leader counts a quota.
 it.each(['rollback', 'alteration'] as const)(
   'a member whose %s would break a promise within its stated limits counts as lost',

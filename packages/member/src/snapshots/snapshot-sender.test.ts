@@ -91,12 +91,14 @@ it.each([
     "the other member's disk is full",
     () => (there = new PeerError('refused', 'no', { reason: 'diskFull' })),
   ],
-])('when %s, one is tried every 30 s, and logged once', async (_, fill) => {
+])('when %s, the wait doubles from 1 s to 30 s, and it is logged once', async (_, fill) => {
   fill();
-  await heartbeats(290);
-  expect([copies, lines, reports.length]).toEqual([1, ['failed to send database snapshot'], 290]);
-  await heartbeats(600);
-  expect([copies, lines.length]).toEqual([3, 1]);
+  await heartbeats(15);
+  expect(copies).toBe(2);
+  await heartbeats(275);
+  expect([copies, lines, reports.length]).toEqual([5, ['failed to send database snapshot'], 290]);
+  await heartbeats(700);
+  expect([copies, lines.length]).toEqual([8, 1]);
   expect(new Set(reports)).toEqual(new Set(['failed']));
   here = undefined;
   there = undefined;

@@ -25,9 +25,11 @@ import type { SnapshotMetrics } from './snapshot-metrics.js';
 const HELD_AFTER_MS = 30_000;
 /**
  * How long to wait before retrying after the sender's or the receiver's disk was full. The disk would still be full at
- * the next heartbeat, and every attempt copies the whole store.
+ * the next heartbeat, and every attempt copies the whole store. The wait starts short and doubles, because the quorum may
+ * need the receiver.
  */
-const RETRY_FULL_MS = 30_000;
+const RETRY_FULL_MS_MIN = 1000;
+const RETRY_FULL_MS_MAX = 30_000;
 
 export interface SnapshotSenderParts {
   readonly store: Pick<MvccStore, 'exportImage' | 'format'>;
@@ -54,10 +56,10 @@ export class SnapshotSender {
   readonly #closing = new AbortController();
   readonly #holds = new Set<Hold>();
   /**
-   * The earliest retry time for each member whose last snapshot failed because a disk was full. An entry is removed
+   * The current wait of each member whose last snapshot failed because a disk was full. An entry is removed
    * when a snapshot succeeds or fails for another reason.
    */
-  readonly #fullUntilMs = new Map<MemberId, number>();
+  readonly #fullDisks = new Map<MemberId, { readonly waitMs: number; readonly untilMs: number }>();
   #running: Promise<void> | undefined;
 
   constructor(parts: SnapshotSenderParts) {
@@ -80,7 +82,7 @@ export class SnapshotSender {
   send(message: MsgSnap): void {
     const { peers, report, clock } = this.#parts;
     const takes = peers.takesSnapshots(message.to) === true || this.#isEtcdMember(message.to);
-    const isFull = (this.#fullUntilMs.get(message.to) ?? -Infinity) > clock.monotonicMs();
+    const isFull = (this.#fullDisks.get(message.to)?.untilMs ?? -Infinity) > clock.monotonicMs();
     if (!takes || isFull || this.#running !== undefined || this.#closing.signal.aborted) {
       report(message.to, 'failed');
       return;
@@ -115,7 +117,7 @@ export class SnapshotSender {
       hold.timer = clock.after(HELD_AFTER_MS, () => {
         this.#holds.delete(hold);
       });
-      this.#fullUntilMs.delete(message.to);
+      this.#fullDisks.delete(message.to);
       watch.ended('success');
       logger.log('info', 'sent database snapshot', {
         ...fields,
@@ -136,16 +138,19 @@ export class SnapshotSender {
   #logFailure(to: MemberId, error: unknown): void {
     const { clock, logger } = this.#parts;
     const fields = { 'remote-peer-id': to, error: errorOf(error).message };
-    const wasFull = this.#fullUntilMs.delete(to);
+    const previous = this.#fullDisks.get(to);
+    this.#fullDisks.delete(to);
     if (!isSpaceProblem(error)) {
       logger.log('warn', 'failed to send database snapshot', fields);
       return;
     }
-    this.#fullUntilMs.set(to, clock.monotonicMs() + RETRY_FULL_MS);
-    if (wasFull) return;
+    const waitMs =
+      previous === undefined ? RETRY_FULL_MS_MIN : Math.min(2 * previous.waitMs, RETRY_FULL_MS_MAX);
+    this.#fullDisks.set(to, { waitMs, untilMs: clock.monotonicMs() + waitMs });
+    if (previous !== undefined) return;
     logger.log('warn', 'failed to send database snapshot', {
       ...fields,
-      'retry-interval-ms': RETRY_FULL_MS,
+      'retry-interval-ms': waitMs,
     });
   }
 
