@@ -163,6 +163,8 @@ export class Patroni implements AsyncDisposable {
         // With `hosts` alone, Patroni begins with a random member. Beside `url`, it takes the hosts as URLs, and the user from `url`.
         url: `${protocol}//${user ? `${user.name}:${user.password}@` : ''}${host}`,
         hosts: urls,
+        // When it reloads its configuration, it keeps only a user that has these keys.
+        ...(user && { username: user.name, password: user.password }),
         use_proxies: usesProxies,
         ...(tls && {
           cacert: this.#write('ca.pem', readFileSync(tls.authorityFile)),
