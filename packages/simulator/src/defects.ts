@@ -163,18 +163,18 @@ const partitions: Partial<SimulationOptions> = {
 
 /**
  * Options under which a member with a slow disk lags behind acknowledged writes, and messages are delayed, duplicated
- * and reordered.
+ * and reordered. Many clients keep a read waiting whenever the copy of an earlier response arrives.
  */
 const lateAnswers: Partial<SimulationOptions> = {
   machines: 3,
-  clients: 6,
-  thinkMs: 10,
+  clients: 14,
+  thinkMs: 1,
   syncMs: [1, 3],
   network: {
     ...CALM_NETWORK,
-    delayMs: [0.5, 5],
-    duplication: 0.5,
-    straggling: 0.1,
+    delayMs: [0.5, 10],
+    duplication: 1,
+    straggling: 0.02,
     reordering: true,
   },
   faultEveryMs: new Map([['slowDisk', 500]]),
@@ -312,7 +312,7 @@ export const defects: readonly Defect[] = [
     row: 5,
     caughtBy: ['linearizability'],
     seedsMax: 40,
-    foundBySeed: 10,
+    foundBySeed: 4,
     overrides: lateAnswers,
     install: () => ({ remove: reusedReadIds() }),
   },
