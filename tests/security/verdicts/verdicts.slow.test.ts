@@ -20,7 +20,9 @@ const BATCH = 200;
 const etcd: Programs = { daemon: etcdPath(), ctl: etcdPath('etcdctl') };
 const ours = (...nodeArgs: string[]): Programs => ({ daemon: DAEMON, ctl: KVCTL, nodeArgs });
 
-const ACCEPT_EVERYTHING = `process.getBuiltinModule('node:module').registerHooks({
+/** A hook does not see kvctl's bundle, which is no module. */
+const ACCEPT_EVERYTHING = `if (process.argv[1]?.includes('etcdctl')) process.env.KV_BUNDLE = 'off';
+process.getBuiltinModule('node:module').registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
     const head = 'function verifyChain(question) {';
