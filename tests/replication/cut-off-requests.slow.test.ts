@@ -15,9 +15,11 @@ const PUT = { key: btoa('key'), value: btoa('late') };
 const post = ({ clientUrl }: Member, path: string, body: object, more: RequestInit = {}) =>
   fetch(clientUrl + path, { method: 'POST', body: JSON.stringify(body), ...more });
 
+/** Keeps no connection. A member that steps aside closes those, and the next request might already be on its way there. */
 const expectMetric = ({ clientUrl }: Member, line: string) =>
   eventually(async () => {
-    expect(await (await fetch(`${clientUrl}/metrics`)).text()).toContain(`\n${line}\n`);
+    const response = await fetch(`${clientUrl}/metrics`, { headers: { connection: 'close' } });
+    expect(await response.text()).toContain(`\n${line}\n`);
   });
 
 test('requests that have ended are not carried out later, with or without I/O threads', async () => {
