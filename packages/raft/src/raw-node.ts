@@ -21,10 +21,10 @@ import { RaftError } from './errors.js';
 import type { Observer } from './events.js';
 import { checkFounder, checkMessage } from './gateway.js';
 import { applyConfChange, switchConfiguration } from './membership.js';
-import { isResponse, type Message } from './message.js';
+import { isResponse, type Message, type MsgReadIndex } from './message.js';
 import { propose, type ProposeResult } from './proposal.js';
 import { allVoters } from './quorum/joint.js';
-import { handleReadIndex } from './read-index.js';
+import { answerWithRequester, handleReadIndex } from './read-index.js';
 import { ReadyBuilder } from './ready-builder.js';
 import type { Ready, Role, StorageResponse } from './ready.js';
 import type { Draft } from './replication.js';
@@ -267,6 +267,16 @@ export class RawNode {
   readIndex(context: Uint8Array): void {
     checkBytes(context, 'context');
     handleReadIndex(this.#core, { from: this.#core.id, context: copyBytes(context) });
+  }
+
+  /**
+   * Answers a follower's request for a read index at once if that follower and this leader are a quorum. If it returns false, nothing
+   * has changed, and the message must go to `step`. Throws `RaftError` for a message that `step` would refuse.
+   */
+  answerRead(message: MsgReadIndex): boolean {
+    checkMessageFields(message);
+    checkMessage(this.#core, message);
+    return answerWithRequester(this.#core, message);
   }
 
   /**

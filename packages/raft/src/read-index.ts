@@ -1,7 +1,8 @@
 /** Determines the index at which a linearizable read may be served, without writing to the log (thesis §6.4). */
 import type { Core } from './core.js';
 import { broadcastHeartbeat } from './heartbeat.js';
-import type { MsgHeartbeatResp } from './message.js';
+import type { MsgHeartbeatResp, MsgReadIndex } from './message.js';
+import { jointVote } from './quorum/joint.js';
 import type { PendingRead, ReadRequest } from './read-queue.js';
 import { NONE, NO_TERM } from './types.js';
 
@@ -18,6 +19,20 @@ export function handleReadIndex(core: Core, request: ReadRequest): void {
   } else {
     core.observe({ type: 'readIndexDropped', at: core.id, term: core.term });
   }
+}
+
+/**
+ * Answers a follower's request without heartbeats if the follower and this leader are a quorum, and returns whether it did.
+ *
+ * A heartbeat response would prove that the follower had no higher term at some time after its read began. The request proves the same.
+ * A member sends or forwards it only to the leader of its own term, and terms never fall, so the follower's term was at most ours.
+ * No later leader can therefore have committed an entry before the read began.
+ */
+export function answerWithRequester(core: Core, { from, context }: MsgReadIndex): boolean {
+  if (core.role !== 'leader' || from === core.id || !core.hasCommittedInTerm()) return false;
+  if (jointVote(core.tracker.config, (id) => id === core.id || id === from) !== 'won') return false;
+  answer(core, { from, context, index: core.log.committed });
+  return true;
 }
 
 /** Returns whether the request waits for the responses to a heartbeat, which the caller must send. */

@@ -38,6 +38,7 @@ import { CommitHistory } from './conflict/commit-history.js';
 import { DeferredCommitIndex } from './deferred-commit-index.js';
 import type { DiskWaits, LoopListener, LoopParts } from './loop-parts.js';
 import { deliver, LogWriter, type EndedSync } from './log-writer.js';
+import { isRelaxedRead } from './relaxed-reads.js';
 import { RepeatedAcks } from './repeated-acks.js';
 import { NOT_STARTED, type StateFollower } from './state-follower.js';
 
@@ -438,7 +439,8 @@ export class ReplicaLoop implements DiskWaits {
     }
     this.#repeatedAcks.received(message, this.#parts.node.commit);
     try {
-      this.#parts.node.step(message);
+      const { node } = this.#parts;
+      if (!isRelaxedRead(message) || !node.answerRead(message)) node.step(message);
     } catch (error) {
       // A peer can send an invalid message. Raft rejects it without changing its state, so it is enough to log it.
       const refused =

@@ -1,10 +1,11 @@
 /**
  * Linearizable reads that may take a heartbeat interval longer, and in return travel with the periodic heartbeats. A follower sends its
  * request with its response to a heartbeat, and the leader confirms all such requests with the heartbeat of its next tick.
+ * Of three voters, the follower and the leader are a quorum, so that tick carries the response instead.
  *
- * This only delays messages, which Raft tolerates. A leader that does not know these reads, such as etcd, confirms them at once.
+ * Raft tolerates the delay. A leader that does not know these reads, such as etcd, confirms them at once.
  */
-import type { LogIndex, Message, RawNode } from '@kv/raft';
+import type { LogIndex, Message, MsgReadIndex, RawNode } from '@kv/raft';
 import type { ReadIndexRounds } from './read-index-rounds.js';
 
 /** With longer heartbeat intervals, the delay would be too long for the time marks of a backup. */
@@ -15,6 +16,9 @@ const CONTEXT_BYTES = 9;
 
 export const relaxedContextOf = (context: Uint8Array): Uint8Array =>
   Buffer.concat([context], CONTEXT_BYTES);
+
+export const isRelaxedRead = (message: Message): message is MsgReadIndex =>
+  message.type === 'MsgReadIndex' && message.context.length === CONTEXT_BYTES;
 
 export class RelaxedReads {
   /** These rounds are separate from those of the clients, whose reads would otherwise wait behind them. */
@@ -37,8 +41,7 @@ export class RelaxedReads {
   /** Call this for each message before Raft gets it. If it returns true, the message is held until `takeHeld`. */
   holds(message: Message, role: RawNode['role']): boolean {
     if (message.type === 'MsgHeartbeat') this.#hasHeartbeat = this.#hadHeartbeatSinceTick = true;
-    const isRelaxed = message.type === 'MsgReadIndex' && message.context.length === CONTEXT_BYTES;
-    if (!isRelaxed || role !== 'leader') return false;
+    if (!isRelaxedRead(message) || role !== 'leader') return false;
     this.#held.set(message.from, message);
     return true;
   }

@@ -293,6 +293,54 @@ describe('thesis §6.4 linearizable reads', () => {
     expect(leader.readStates).toEqual([]);
   });
 
+  describe("a follower's request as its confirmation", () => {
+    const requestOf = (cluster: TestCluster, number: number) => {
+      cluster.member(number).node.readIndex(context('r1'));
+      const request = cluster.member(number).work().at(-1);
+      cluster.member(number).outbox = [];
+      return request?.type === 'MsgReadIndex' ? request : fail();
+    };
+
+    it('is enough among three voters, and needs no heartbeat', () => {
+      const cluster = new TestCluster(3);
+      const leader = cluster.elect(1);
+      expect(leader.node.answerRead(requestOf(cluster, 2))).toBe(true);
+      expect(leader.work().map(({ type }) => type)).toEqual(['MsgReadIndexResp']);
+      cluster.settle();
+      expect(cluster.member(2).readStates).toEqual([{ index: 1, context: context('r1') }]);
+    });
+
+    it.each([
+      ['one of four voters', 4, confOf(1, 2, 3, 4)],
+      ['a learner', 3, { ...confOf(1, 3), learners: [id(2)] }],
+      [
+        'a voter of half a joint configuration',
+        4,
+        { ...confOf(1, 2, 3), votersOutgoing: [1, 3, 4].map(id) },
+      ],
+    ])('is not enough from %s', (_, count, confState) => {
+      const cluster = new TestCluster(count, { confState });
+      const leader = cluster.elect(1);
+      expect(leader.node.answerRead(requestOf(cluster, 2))).toBe(false);
+      expect(leader.work()).toEqual([]);
+    });
+
+    it('is not enough before the leader has committed in its term', () => {
+      const cluster = new TestCluster(3);
+      cluster.member(1).node.campaign();
+      cluster.settle(({ type }) => type === 'MsgAppResp');
+      expect(cluster.member(1).node.answerRead(requestOf(cluster, 2))).toBe(false);
+    });
+
+    it('is not answered by a former leader', () => {
+      const cluster = new TestCluster(3);
+      const former = cluster.elect(1);
+      const request = requestOf(cluster, 2);
+      cluster.elect(3);
+      expect(former.node.answerRead(request)).toBe(false);
+    });
+  });
+
   it('a heartbeat is another chance for a read whose confirmation was lost', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
