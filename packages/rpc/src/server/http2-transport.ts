@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { systemClock, type Timer } from '@kv/base';
 import { InputPacer, MemoryBudget } from '@kv/load';
 import { commonNameOf } from '../tls/common-name.js';
 import type { Peer } from './handler.js';
@@ -43,7 +44,7 @@ export class Http2Transport implements Transport {
   /** Counts the bytes in transit of all sessions. */
   readonly #budget: MemoryBudget;
   readonly #waitingMethods: ReadonlySet<string> | undefined;
-  readonly #ticker: NodeJS.Timeout;
+  readonly #ticker: Timer;
   #deadlineTimer: NodeJS.Timeout | undefined;
   #stopping: Promise<void> | undefined;
   #allClosed: (() => void) | undefined;
@@ -55,11 +56,12 @@ export class Http2Transport implements Transport {
     const { budget, waitingMethods } = options;
     this.#budget = budget ?? new MemoryBudget({ limitBytes: this.#limits.waitingBytesTotalMax });
     this.#waitingMethods = waitingMethods && new Set(waitingMethods);
-    this.#ticker = setInterval(() => {
+    // This clock's timers share their wake-ups with those of the member.
+    this.#ticker = systemClock.every(TICK_MS, () => {
       if (budget === undefined) this.#budget.tick();
       const nowMs = performance.now();
       for (const session of this.#sessions) session.tick(nowMs);
-    }, TICK_MS).unref();
+    });
   }
 
   get answersWeb(): boolean {
@@ -147,7 +149,7 @@ export class Http2Transport implements Transport {
 
   #settle(): void {
     if (this.#stopping === undefined || this.#sessions.size > 0) return;
-    clearInterval(this.#ticker);
+    this.#ticker.cancel();
     clearTimeout(this.#deadlineTimer);
     this.#allClosed?.();
   }

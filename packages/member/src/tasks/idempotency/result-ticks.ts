@@ -10,7 +10,10 @@ import type { Proposer } from '../../replication/proposer.js';
 import { encodeResultsTick, RESULTS_TICK_FIELD } from '../../requests/features/idempotency-keys.js';
 import type { KeptResults } from '../../state/kept-results.js';
 
-const CHECK_INTERVAL_MS = 100;
+/** A leader with results checks often, because each tick evicts only a part of what is overdue. */
+const BUSY_CHECK_MS = 100;
+/** An idle member wakes at this interval anyway. A member that sees the clock late only lets the results live longer. */
+const IDLE_CHECK_MS = 500;
 const TICKS_PER_RETENTION = 10;
 const OVERDUE_MS = 5 * 60_000;
 /** The retention of a restored cluster whose leader has no `--idempotency-keys`. */
@@ -39,6 +42,7 @@ export class ResultTicks {
   readonly #task: PeriodicTask;
   readonly #deadline: TaskDeadline;
   #isProposing = false;
+  #periodMs = 0;
   /** The epoch and the time of the results, and the monotonic time at which this member first saw them. */
   #seen = { epoch: 0, timeMs: 0, atMs: 0 };
 
@@ -59,16 +63,15 @@ export class ResultTicks {
   /** Proposes a tick if one is due. Call it when the feature may have been turned on; it then repeats itself until the feature is off. */
   check(): void {
     const { results, leaderTerm } = this.#parts;
-    this.#task.stop();
     if (this.#task.isClosed || !results.isOn) {
+      this.#task.stop();
       this.#deadline.clear();
       return;
     }
-    this.#task.after(CHECK_INTERVAL_MS, () => {
-      this.check();
-    });
     const elapsedMs = this.#observe();
     const term = leaderTerm();
+    const hasWork = term !== undefined && (results.size > 0 || results.since === undefined);
+    this.#repeatEvery(hasWork ? BUSY_CHECK_MS : IDLE_CHECK_MS);
     if (term === undefined || this.#isProposing) return;
     const { retentionMs, bytesMax } = this.#limits();
     const isDue =
@@ -86,6 +89,14 @@ export class ResultTicks {
       encodeResultsTick({ epoch: this.#newEpoch(), timeMs, retentionMs, bytesMax }),
       term,
     );
+  }
+
+  #repeatEvery(periodMs: number): void {
+    if (this.#task.isScheduled && periodMs === this.#periodMs) return;
+    this.#periodMs = periodMs;
+    this.#task.every(periodMs, () => {
+      this.check();
+    });
   }
 
   /** Notes the clock of the results, and returns for how many milliseconds this member has seen it unchanged while results were kept. */
