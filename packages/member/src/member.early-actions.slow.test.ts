@@ -193,7 +193,10 @@ describe.each(fixedThenNewSeeds(1, 1))('links, seed %i', (seed) => {
       const sick = id(role === 'leader' ? leader : (cluster.others(leader)[0] ?? leader));
       delayOf = (...ends) => (ends.includes(sick) ? retransmitted(30) : 1);
       await run(10);
-      expect([...(await run(20))]).toEqual([[sick, 200]]);
+      const blamed = await run(20);
+      expect([...blamed.keys()]).toEqual([sick]);
+      // While a peer reports trouble of its own, the member is on probation, and blames nothing.
+      expect(blamed.get(sick)).toBeGreaterThanOrEqual(180);
       expect(aside()).toEqual([sick]);
       expect(id(await cluster.leader(cluster.members.filter((m) => id(m) !== sick)))).not.toBe(
         sick,

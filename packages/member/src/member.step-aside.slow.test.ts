@@ -107,6 +107,47 @@ describe.each([3, 5])('%i members', (size) => {
   });
 });
 
+describe.each([0, 130, 260, 390])('followers that have been idle for %i ms more', (extraMs) => {
+  async function openIdle(): Promise<void> {
+    await open(3);
+    await cluster.clock.advance(10_000);
+    using steps = vi.spyOn(HealthMachine.prototype, 'step');
+    await cluster.clock.advance(1000);
+    // The leader judges ten times a second, and each follower twice.
+    expect(steps).toHaveBeenCalledTimes(14);
+    await cluster.clock.advance(extraMs);
+  }
+
+  it('replace a silent leader within 0.4 s', async () => {
+    await openIdle();
+    const before = term();
+    isolate(leader);
+    await cluster.clock.advance(240);
+    expect(term()).toBe(before);
+    await cluster.clock.advance(160);
+    expect(term()).toBe(before + 1);
+  });
+
+  it('hold a write once the one before it is overdue', async () => {
+    await openIdle();
+    cutFromLeader(follower);
+    const passedOn = beginPut(follower, 'first');
+    await cluster.clock.advance(160);
+    const held = beginPut(follower, 'second');
+    await cluster.until(() => aside().length === 1, 'it steps aside');
+    expect(passedOn.end).toBeUndefined();
+    expect(held.end).toMatchObject(unavailable('there is no connection available'));
+  });
+
+  it('judge a stalled disk after a second', async () => {
+    await openIdle();
+    stall(follower);
+    beginPut(leader, 'k');
+    await cluster.clock.advance(1120);
+    expect(follower.member.health().cause).toBe('disk-stalled');
+  });
+});
+
 it('an idle follower notices that its leader does not receive from it', async () => {
   await open(3);
   mute(follower);

@@ -377,6 +377,7 @@ export class Member implements MemberHandle, RevisionSource {
         this.#tick(lateMs);
       },
       isQuiet: () => this.#housekeeping.isQuiet && this.#parts.health.isQuiet,
+      deadlineMs: () => this.#parts.health.deadlineMs,
     });
   }
 

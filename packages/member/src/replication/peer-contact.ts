@@ -3,6 +3,7 @@ import type { Clock } from '@kv/base';
 import type { Message } from '@kv/raft';
 import type { MemberId } from '../ports/ids.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
+import { isRelaxedRead } from './relaxed-reads.js';
 
 type Sender = Pick<PeerTransport, 'send'>;
 
@@ -17,6 +18,8 @@ export interface Contact {
   /** Whether its addresses have refused connections, and it has given no sign of life since. */
   isRefusing?: boolean;
 }
+
+const isRequest = ({ type }: Message): boolean => type === 'MsgProp' || type === 'MsgReadIndex';
 
 export class PeerContact {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -84,11 +87,13 @@ export class PeerContact {
     return gapMs;
   }
 
-  wrap(peers: Sender): Sender {
+  /** `requested` is called after this member has sent a request to its leader. */
+  wrap(peers: Sender, requested: () => void): Sender {
     return {
       send: (messages) => {
         for (const message of messages) this.#sending(message);
         peers.send(messages);
+        if (messages.some(isRequest)) requested();
       },
     };
   }
@@ -108,10 +113,12 @@ export class PeerContact {
   }
 
   #sending(message: Message): void {
-    const isRequest = message.type === 'MsgProp' || message.type === 'MsgReadIndex';
-    if (!isRequest && (message.type !== 'MsgApp' || message.entries.length === 0)) return;
+    const asks = isRequest(message);
+    if (!asks && (message.type !== 'MsgApp' || message.entries.length === 0)) return;
+    if (asks && this.askedMs === Infinity) this.askedMs = this.#clock.monotonicMs();
+    // The leader holds a relaxed read until its next tick, so its silence until then shows nothing.
+    if (isRelaxedRead(message)) return;
     const contact = this.of(message.to);
     if (contact.awaitedMs === Infinity) contact.awaitedMs = this.#clock.monotonicMs();
-    if (isRequest && this.askedMs === Infinity) this.askedMs = this.#clock.monotonicMs();
   }
 }

@@ -24,6 +24,11 @@ export class PlannedChange {
   readonly #parts: PlannedChangeParts;
   /** The monotonic time until which the latest transfer that this member knows of counts as recent. */
   #untilMs = -Infinity;
+  /**
+   * Until this monotonic time, a leader also holds proposals between two attempts to transfer. Otherwise each attempt would begin with new
+   * entries, and a successor behind a lossy link might never catch up within an election timeout.
+   */
+  persistsUntilMs: number | undefined;
   #held: MsgProp[] = [];
   #heldBytes = 0;
   /** The terms that began with a transfer, each with the time at which the proposals from before it are given up. */
@@ -36,7 +41,9 @@ export class PlannedChange {
   /** Whether Raft would drop a proposal only because of a transfer. */
   get isUnderWay(): boolean {
     const { node } = this.#parts;
-    return node.transferee !== 0n || (node.leader === 0n && this.#isRecent());
+    if (node.transferee !== 0n || (node.leader === 0n && this.#isRecent())) return true;
+    if (this.persistsUntilMs === undefined || node.leader !== node.id) return false;
+    return this.#parts.clock.monotonicMs() < this.persistsUntilMs;
   }
 
   /** Call this for each message before Raft gets it. If it returns true, the message is held until `release`. */

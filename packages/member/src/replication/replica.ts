@@ -239,7 +239,10 @@ export class Replica {
     const lastIndex = (): LogIndex => this.#node.lastIndex;
     this.#spareHeartbeats = new SpareHeartbeats({ ...timing, lastIndex });
     this.contact = new PeerContact(clock, config.electionTimeoutMs);
-    const transport = this.#spareHeartbeats.wrap(this.contact.wrap(this.#snapshots));
+    const recorded = this.contact.wrap(this.#snapshots, () => {
+      this.ticker.watchDeadline();
+    });
+    const transport = this.#spareHeartbeats.wrap(recorded);
     this.busyWindow = new BusyWindow(clock);
     this.plannedChange = new PlannedChange({
       node: this.#node,
@@ -551,8 +554,8 @@ export class Replica {
         if (message.type === 'MsgVote' && !this.#preVote) this.#tellTermToNewVoter(message);
         this.#spareHeartbeats.received(message);
         const isFromLeader = this.#resetsElectionTimeout(message);
-        if (isFromLeader) this.ticker.receivedFromLeader();
         this.contact.received(message, isFromLeader);
+        if (isFromLeader) this.ticker.receivedFromLeader();
         this.#loop.receive(message);
         this.diskHandover.received(message.from);
       },

@@ -3,14 +3,28 @@ import { describe, expect, it } from 'vitest';
 import { Ticker } from './ticker.js';
 
 /** A clock in whole milliseconds. Timers that became due during a stall run once, like Node's. */
-function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
+function setUp({ intervalMs = 100, electionTicks = 10, silenceMs = Infinity } = {}) {
   const timers = new Set<{ periodMs: number; dueMs: number; callback: () => void }>();
   const soon: (() => void)[] = [];
-  const state = { nowMs: 0, isCalm: true, isQuiet: true, ticks: 0, elapsed: 0, lateMs: 0 };
+  let heardMs = 0;
+  const state = {
+    nowMs: 0,
+    isCalm: true,
+    isQuiet: true,
+    ticks: 0,
+    elapsed: 0,
+    lateMs: 0,
+    deadlineMs: Infinity,
+  };
   const ticker = new Ticker({
     clock: {
       monotonicMs: () => state.nowMs,
       soon: (callback) => void soon.push(callback),
+      after(delayMs, callback) {
+        const timer = { periodMs: Infinity, dueMs: state.nowMs + delayMs, callback };
+        timers.add(timer);
+        return { cancel: () => void timers.delete(timer) };
+      },
       every(periodMs, callback) {
         const timer = { periodMs, dueMs: state.nowMs + periodMs, callback };
         timers.add(timer);
@@ -24,6 +38,7 @@ function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
   });
   ticker.start({
     isQuiet: () => state.isQuiet,
+    deadlineMs: () => Math.min(heardMs + silenceMs, state.deadlineMs),
     tick(lateMs) {
       state.ticks++;
       state.elapsed++;
@@ -32,6 +47,7 @@ function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
   });
   const hear = (): void => {
     state.elapsed = 0;
+    heardMs = state.nowMs;
     ticker.receivedFromLeader();
   };
   const step = (ms: number, hears: boolean): void => {
@@ -39,6 +55,7 @@ function setUp({ intervalMs = 100, electionTicks = 10 } = {}) {
     for (const timer of timers) {
       if (timer.dueMs > state.nowMs) continue;
       timer.dueMs = state.nowMs + timer.periodMs;
+      if (timer.periodMs === Infinity) timers.delete(timer);
       timer.callback();
     }
     if (hears) hear();
@@ -76,6 +93,37 @@ describe('a ticker', () => {
         expect(state.nowMs).toBe((heardTicks - 1 + electionTicks) * intervalMs);
       }
     }
+  });
+
+  it('stays idle while messages move the deadline, and ticks exactly at one that is reached', () => {
+    for (let heardMs = 5031; heardMs < 6000; heardMs += 100) {
+      const { run, state } = setUp({ silenceMs: 250 });
+      run(heardMs - 4000, 30);
+      expect(run(4000, 30)).toBe(8);
+      run(248);
+      expect(run(1)).toBe(1);
+      expect(run(400)).toBeGreaterThanOrEqual(4);
+      while (state.elapsed < 10) run(1);
+      expect(state.nowMs - (heardMs - 1)).toBeGreaterThanOrEqual(900);
+      expect(state.nowMs - (heardMs - 1)).toBeLessThanOrEqual(1100);
+      expect(state.lateMs).toBe(0);
+    }
+  });
+
+  it('follows a deadline that has moved closer', () => {
+    const { run, state, ticker } = setUp({ silenceMs: 250 });
+    run(2050, 30);
+    state.deadlineMs = 2100;
+    ticker.watchDeadline();
+    expect([run(49), run(1)]).toEqual([0, 1]);
+  });
+
+  it('reports a stall that delays a deadline', () => {
+    const { run, step, state } = setUp({ silenceMs: 250 });
+    run(2050, 30);
+    step(400, false);
+    expect(state.lateMs).toBeGreaterThanOrEqual(170);
+    expect(state.elapsed).toBe(1);
   });
 
   it('counts its own stall as one tick', () => {
@@ -117,7 +165,7 @@ describe('a ticker', () => {
   });
 
   it('leaves no timer when it is closed, and starts none', () => {
-    const { run, ticker, timers } = setUp();
+    const { run, ticker, timers } = setUp({ silenceMs: 250 });
     run(2000, 30);
     ticker.close();
     ticker.wake();

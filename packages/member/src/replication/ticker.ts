@@ -4,6 +4,7 @@
  *
  * An idle follower ticks twice a second. If its leader's messages stop, it makes up for the ticks that it has skipped since the last
  * one. That happens before the shortest election timeout has passed, so elections begin neither earlier nor later.
+ * A listener that must notice the silence sooner names a deadline, at which all ticks resume.
  */
 import type { Clock, Timer } from '@kv/base';
 
@@ -15,7 +16,7 @@ const SILENT_INTERVALS = 2.5;
 const ELECTION_TICKS_MIN = 10;
 
 export interface TickerParts {
-  readonly clock: Pick<Clock, 'monotonicMs' | 'every' | 'soon'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'after' | 'every' | 'soon'>;
   readonly intervalMs: number;
   readonly electionTicks: number;
   /** Whether the member follows a leader, and its Raft loop has little to do. */
@@ -29,6 +30,8 @@ export interface TickListener {
   readonly tick: (lateMs: number) => void;
   /** Whether the listener can do with fewer ticks. */
   readonly isQuiet: () => boolean;
+  /** The monotonic time from which the listener needs all ticks, or Infinity. If it moves closer, call `watchDeadline`. */
+  readonly deadlineMs: () => number;
 }
 
 export class Ticker {
@@ -38,6 +41,7 @@ export class Ticker {
   /** It runs at each interval, and is undefined while the follower is idle. */
   #timer: Timer | undefined;
   #idleTimer: Timer | undefined;
+  #deadline: { readonly atMs: number; readonly timer: Timer } | undefined;
   #expectedMs = 0;
   #receivedMs = -Infinity;
   #ticksSinceMessage = 0;
@@ -69,6 +73,7 @@ export class Ticker {
   wake(): void {
     if (this.#timer !== undefined || this.#listener === undefined) return;
     const { clock, intervalMs } = this.#parts;
+    this.#clearDeadline();
     // The clock may lengthen a timer's first period.
     this.#expectedMs = clock.monotonicMs() + 1.5 * intervalMs;
     this.#timer = clock.every(intervalMs, () => {
@@ -76,10 +81,31 @@ export class Ticker {
     });
   }
 
+  /** Makes sure that an idle follower wakes by the listener's deadline. A timer that is too early stays, because most messages move the deadline. */
+  watchDeadline(): void {
+    if (this.#timer !== undefined || this.#listener === undefined) return;
+    const atMs = this.#listener.deadlineMs();
+    if (atMs >= (this.#deadline?.atMs ?? Infinity)) return;
+    const { clock } = this.#parts;
+    this.#clearDeadline();
+    const timer = clock.after(Math.max(0, Math.ceil(atMs - clock.monotonicMs())), () => {
+      this.#deadline = undefined;
+      if ((this.#listener?.deadlineMs() ?? Infinity) > atMs) this.watchDeadline();
+      else this.#tickIdle(atMs, 'deadline');
+    });
+    this.#deadline = { atMs, timer };
+  }
+
   close(): void {
     this.#listener = undefined;
+    this.#clearDeadline();
     this.#timer?.cancel();
     this.#idleTimer?.cancel();
+  }
+
+  #clearDeadline(): void {
+    this.#deadline?.timer.cancel();
+    this.#deadline = undefined;
   }
 
   #isIdle(): boolean {
@@ -95,14 +121,24 @@ export class Ticker {
       this.#timer.cancel();
       this.#timer = undefined;
       this.#expectedMs = nowMs + this.#idlePeriodMs;
+      this.watchDeadline();
       return;
     }
+    this.#tickIdle(this.#expectedMs, isIdle ? 'idle' : 'active');
+  }
+
+  /** Gives an idle follower the tick that was due at `dueMs`, and resumes all ticks unless it stays idle. */
+  #tickIdle(dueMs: number, occasion: 'idle' | 'active' | 'deadline'): void {
+    const { clock, intervalMs } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    this.#expectedMs = Math.min(dueMs, this.#expectedMs, this.#deadline?.atMs ?? Infinity);
     // A member that was stalled itself counts that time as a single tick, as it does when it is not idle.
     const wasStalled = nowMs - this.#expectedMs > intervalMs;
     this.#tick(this.#idlePeriodMs);
-    if (isIdle) return;
+    if (occasion === 'idle' && this.#isIdle()) return;
     this.wake();
-    if (!wasStalled) this.#makeUp(nowMs);
+    // A deadline falls between two ticks, so the skipped ones are rounded, and not rounded up.
+    if (!wasStalled) this.#makeUp(occasion === 'deadline' ? nowMs - intervalMs / 2 : nowMs);
   }
 
   /** Messages that are waiting in the sockets are read first. If the leader's is among them, nothing is owed. */

@@ -61,4 +61,6 @@ export interface Verdict {
   readonly handsOver: boolean;
   /** Whether a threshold is near, so that the next step should not wait for a whole heartbeat interval. */
   readonly isUrgent: boolean;
+  /** Whether nothing is suspected, so that the next step can wait until a message is overdue. */
+  readonly isCalm: boolean;
 }

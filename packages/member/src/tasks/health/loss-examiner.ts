@@ -43,6 +43,11 @@ export class LossExaminer {
     this.#rounds = new PeriodicTask(parts.clock);
   }
 
+  /** Whether no message is overdue and no link is being probed. */
+  get isIdle(): boolean {
+    return this.#overdue.size === 0 && this.#examinations.size === 0;
+  }
+
   lossTo(id: MemberId): Loss {
     return this.#examinations.get(id)?.samples.loss ?? 'none';
   }

@@ -114,16 +114,24 @@ export class HealthMachine {
       this.#replacedAfterMs = this.#contactMs;
       this.#restraint.attempted(facts, troubleMs);
     }
+    const holdsWrites =
+      stepAside && (this.#isOverdue(facts, symptoms) || unansweredMs >= limits.replaceMs);
     return {
       health,
       // A leader that has only paused responds when it resumes, which shows that the election was needless.
       ask: replacesLeader && ask.length === 0 ? [facts.leader] : ask,
-      holdsWrites:
-        stepAside && (this.#isOverdue(facts, symptoms) || unansweredMs >= limits.replaceMs),
+      holdsWrites,
       replacesLeader,
       handsOver: this.#decideHandover(facts, symptoms, mayChangeLeader),
       isUrgent,
+      isCalm: !holdsWrites && !isUrgent && this.#suspectsNothing(facts, symptoms),
     };
+  }
+
+  /** A member that pauses needs all its ticks, because their delays are what measures the pauses. */
+  #suspectsNothing(facts: Facts, { extraMs }: Symptoms): boolean {
+    if (this.#askingSinceMs !== Infinity || extraMs > 0 || this.#restraint.isJudging) return false;
+    return !wasLastSyncSlow(facts, this.#settings.limits);
   }
 
   #decideHandover(facts: Facts, { disk }: Symptoms, mayChangeLeader: boolean): boolean {

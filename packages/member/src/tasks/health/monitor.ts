@@ -17,6 +17,12 @@ const NO_BODY = new Uint8Array(0);
 const NO_READ: Reader = { ready: () => undefined, failed: () => undefined };
 /** While a threshold is near, the machine runs this often in each interval. Followers then give up a leader at nearly the same time. */
 const URGENT_STEPS = 5;
+/**
+ * An idle follower resumes its ticks when the leader has sent nothing for this many intervals after a request, or for that many at all.
+ * Both lie between what a healthy leader takes and the first thresholds at which the machine acts.
+ */
+const AWAITED_INTERVALS = 1.5;
+const SILENT_INTERVALS = 2.5;
 /** The machine does not judge a member that is starting, but the metrics must not call it healthy. */
 const WITHOUT_LEADER = { state: 'degraded', cause: 'no-quorum', isAside: false } as const;
 
@@ -37,6 +43,7 @@ export class HealthMonitor {
   #testedLinkMs = -Infinity;
   #readMs = -Infinity;
   #isCatchingUp = false;
+  #isCalm = false;
   #steppedMs = Infinity;
   /** Whether the last step found no other voter. */
   #isAlone = false;
@@ -70,7 +77,23 @@ export class HealthMonitor {
 
   /** Whether the monitor can do with the few ticks of an idle follower. */
   get isQuiet(): boolean {
-    return this.#context.config.stepAside !== true && this.#health === HEALTHY;
+    const { config, ports } = this.#context;
+    if (this.#health !== HEALTHY) return false;
+    if (config.stepAside !== true) return true;
+    return this.#isCalm && this.#examiner.isIdle && ports.clock.monotonicMs() < this.deadlineMs;
+  }
+
+  /** The time from which an idle follower needs all its ticks, unless a message from the leader comes first. */
+  get deadlineMs(): number {
+    const { config, replica } = this.#context;
+    const { contact, leadership } = replica;
+    if (config.stepAside !== true || leadership.leaderId === 0n) return Infinity;
+    const intervalMs = config.heartbeatIntervalMs;
+    const dueMs = Math.min(
+      Math.min(contact.fromLeaderMs, contact.askedMs) + SILENT_INTERVALS * intervalMs,
+      contact.of(leadership.leaderId).awaitedMs + AWAITED_INTERVALS * intervalMs,
+    );
+    return dueMs + 2 * contact.roundTripMs;
   }
 
   /** Returns a function that removes the listener. */
@@ -127,9 +150,10 @@ export class HealthMonitor {
     if (this.#urgent.isClosed) return;
     const { replica, config } = this.#context;
     const facts = this.#facts(pausedMs, replica.contact.takeLongestGapMs());
-    const { health, ask, holdsWrites, replacesLeader, handsOver, isUrgent } =
+    const { health, ask, holdsWrites, replacesLeader, handsOver, isUrgent, isCalm } =
       this.#machine.step(facts);
     this.#steppedMs = facts.nowMs;
+    this.#isCalm = isCalm;
     this.#isAlone = facts.peers.length === 0;
     for (const id of ask) void this.#ask(id, facts.nowMs);
     if (config.stepAside === true) this.#examiner.observe(facts);
@@ -142,11 +166,23 @@ export class HealthMonitor {
     }
     if (handsOver && !this.#isHandingOver) this.#actions.inc(1, 'hand-over');
     this.#isHandingOver = handsOver;
-    if (handsOver && health.losesPackets === true) handOverToMostAdvanced(replica);
-    else if (handsOver) replica.diskHandover.request();
+    const isForLoss = handsOver && health.losesPackets === true;
+    if (isForLoss) this.#handOverDespiteLoss(facts.nowMs);
+    else replica.plannedChange.persistsUntilMs = undefined;
+    if (handsOver && !isForLoss) replica.diskHandover.request();
     if (isUrgent) this.#urgent.after(this.#limits.unitMs / URGENT_STEPS, this.#stepBetweenTicks);
     this.#publish(health);
     if (health.state === 'recovering') this.#catchUp();
+  }
+
+  /** If no successor catches up for long, the held writes get two election timeouts to pass before the leader holds them again. */
+  #handOverDespiteLoss(nowMs: number): void {
+    const { replica } = this.#context;
+    const { plannedChange } = replica;
+    const { linkReportMs, electionMsMax } = this.#limits;
+    if (nowMs >= (plannedChange.persistsUntilMs ?? -Infinity) + electionMsMax)
+      plannedChange.persistsUntilMs = nowMs + linkReportMs;
+    handOverToMostAdvanced(replica);
   }
 
   #facts(pausedMs: number, endedSilenceMs: number): Facts {
@@ -251,8 +287,10 @@ export class HealthMonitor {
     if (leadership.isLeader || leadership.leaderId === 0n || contact.askedMs !== Infinity) return;
     // On a stalled disk, the reads would pile up while they wait for the applied index.
     if (this.#health.cause === 'disk-stalled') return;
-    if (this.#steppedMs - Math.max(contact.provenMs, this.#testedLinkMs) < this.#limits.timeoutMs)
-      return;
+    // An idle follower ticks up to half an election timeout after this, so its link is still tested once in each.
+    const { suspectMs, unitMs } = this.#limits;
+    const untestedMs = this.#steppedMs - Math.max(contact.provenMs, this.#testedLinkMs);
+    if (untestedMs < suspectMs + unitMs) return;
     this.#testedLinkMs = this.#steppedMs;
     readIndex.join(NO_READ);
   }

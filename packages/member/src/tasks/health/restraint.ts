@@ -31,6 +31,11 @@ export class Restraint {
     this.#limits = limits;
   }
 
+  /** Whether it is still unknown if the last early change was needed. */
+  get isJudging(): boolean {
+    return this.#attempt !== undefined;
+  }
+
   /** Whether trouble that has lasted for `troubleMs` must not lead to a change of leader yet. */
   forbids({ nowMs, longestTtlMs }: Facts, troubleMs: number): boolean {
     if (this.needlessMs === -Infinity || troubleMs >= this.#limits.electionMsMax) return false;
