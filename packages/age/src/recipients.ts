@@ -70,7 +70,11 @@ async function newHeader(keys: readonly string[], label?: string): Promise<Heade
       return label === undefined ? [] : [new age.Stanza([LABEL_STANZA, label], new Uint8Array())];
     },
   });
-  const emptyFile = await encrypter.encrypt(new Uint8Array());
+  // Given bytes instead of a stream, the library would load Node's `fetch`, which adds 60 ms to a member's start.
+  const pieces: Uint8Array[] = [];
+  for await (const piece of await encrypter.encrypt(ReadableStream.from<Uint8Array>([])))
+    pieces.push(piece);
+  const emptyFile = Buffer.concat(pieces);
   const [fileKey] = kept;
   const length = headerLength(emptyFile);
   invariant(fileKey !== undefined && length !== undefined, 'the library made a header');

@@ -84,7 +84,12 @@ export async function awaitReady(
   const { logger } = running.options;
   // The warm-up uses only the time in which the member waits for its cluster. Clients gain less from the rest than it would delay them.
   let isReady = false;
-  const warm = running.options.warmsUp ? warmUp(logger, () => isReady) : undefined;
+  // Once a voter has a leader, the warm-up would only delay its first commits, for which all clients wait after a lost quorum.
+  const isInTheWay = (): boolean => {
+    const { leaderId, isLearner } = member.view();
+    return isReady || (leaderId !== 0n && !isLearner);
+  };
+  const warm = running.options.warmsUp ? warmUp(logger, isInTheWay) : undefined;
   const ready = plan.isStandalone
     ? readyAlone(member, config.dataDir).then(() =>
         resumeLeaseTimes(member, config.dataDir, logger),
