@@ -6,13 +6,6 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { Script } from 'node:vm';
 import { setV8Flag } from '@kv/base/v8-flags';
 
-/**
- * Turns off pretenuring. If most objects from one allocation site survive a young collection, V8 permanently allocates
- * that site's objects in the old generation. Under load that happens to requests, which live for a few milliseconds and
- * so survive a collection or two. Each request then becomes garbage that only a full collection frees.
- */
-setV8Flag('allocation-site-pretenuring', false);
-
 /** A heap of up to this size may grow to three times its size before the next full collection. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
 

@@ -8,7 +8,6 @@ const TESTED_NODES: readonly number[] = [22, 24, 26];
 
 /** The flags that we set, each with the first tested version of Node that has it. An older V8 would print an error. */
 export const V8_FLAGS = {
-  'allocation-site-pretenuring': 22,
   'battery-saver-mode': 26,
   'external-memory-accounted-in-global-limit': 26,
   'gc-memory-reducer-start-delay-ms': 26,
