@@ -6,8 +6,8 @@ import { loadAverage } from './machine.js';
 import type { Options } from './options.js';
 import { figure } from './report.js';
 
-/** `window` is this store with `--commit-window`, and `baseline` is another build of it. */
-export type Contender = 'ours' | 'etcd' | 'window' | 'baseline';
+/** `window` is this store with `--commit-window`, `bare` is this store with only the features that etcd has, and `baseline` is another build. */
+export type Contender = 'ours' | 'etcd' | 'window' | 'bare' | 'baseline';
 
 export function contendersOf({ commitWindow, baseline }: Partial<Options>): Contender[] {
   const contenders: Contender[] = ['ours', 'etcd'];
@@ -33,6 +33,7 @@ export interface Contest<Name extends string> {
   readonly options: Pick<Options, 'rounds'> & Partial<Pick<Options, 'commitWindow' | 'baseline'>>;
   /** Leaves etcd out, whose column then has no figures. */
   readonly withoutEtcd?: boolean;
+  readonly withBare?: boolean;
   readonly say: (line: string) => void;
   /** Starts the contender on a new store, measures it, and stops it. */
   readonly measure: (
@@ -50,11 +51,14 @@ export async function runContest<Name extends string>(
     ours: [],
     etcd: [],
     window: [],
+    bare: [],
     baseline: [],
   };
   const [, title = '', unit = ''] = rows.find(([name]) => name === headline) ?? [];
+  const contenders = contendersOf(options);
+  if (contest.withBare === true) contenders.push('bare');
   for (let round = 0; round < options.rounds; round += 1) {
-    for (const contender of inOrderOf(round, contendersOf(options))) {
+    for (const contender of inOrderOf(round, contenders)) {
       if (contender === 'etcd' && contest.withoutEtcd === true) continue;
       const load = loadAverage();
       const figures = await contest.measure(contender, round).catch((cause: unknown) => {
@@ -67,11 +71,12 @@ export async function runContest<Name extends string>(
       );
     }
   }
-  const { ours, etcd, window, baseline } = measured;
+  const { ours, etcd, window, bare, baseline } = measured;
   const withWindow = `${section}, with --commit-window=${options.commitWindow ?? ''}`;
   return [
     { section, ours, theirs: etcd },
     { section: withWindow, ours: window, theirs: etcd },
+    { section: `${section}, with only etcd's features`, ours: bare, theirs: etcd },
     { ...besideBaseline(section), ours, theirs: baseline },
   ]
     .filter(

@@ -26,6 +26,7 @@ export const SUITE_NAMES = [
   'snapshot',
   'large-values',
   'kubernetes',
+  'restart',
   'control-plane',
   'zookeeper',
   'sick-member',
@@ -128,7 +129,7 @@ function benchCommand(): Command {
   const preset = (flags: string, name: keyof typeof DEFAULTS, description: string): Option =>
     new Option(flags, description).default(DEFAULTS[name], DEFAULTS[name]);
   const cluster =
-    'three local members on each side, for shapes, new-shapes, kubernetes and control-plane';
+    'three local members on each side, for shapes, new-shapes, kubernetes, restart and control-plane';
   const markdown = 'between the marks of an existing page, or as a new file';
   return new Command('npm run bench --')
     .description('Measures this store and etcd 3.7.1 side by side, in one run.')
@@ -142,10 +143,12 @@ function benchCommand(): Command {
     .addOption(preset('--keys <number>', 'keys', 'keys of the big store'))
     .addOption(preset('--gibibytes <number>', 'gibibytes', 'large-values: GiB written in a round'))
     .addOption(preset('--members <1|3>', 'members', `3: ${cluster}`))
-    .addOption(preset('--pods <number>', 'pods', 'kubernetes: pods in the store, 1000 to 500000'))
+    .addOption(
+      preset('--pods <number>', 'pods', 'kubernetes, restart: pods in the store, 1000 to 500000'),
+    )
     .option(
       '--rate <number>',
-      `kubernetes: writes/s of the steady phases (default: ${RATES.single}, or ${RATES.cluster} with three members)`,
+      `kubernetes, restart: writes/s of the steady phases (default: ${RATES.single}, or ${RATES.cluster} with three members)`,
     )
     .addOption(
       preset(
@@ -168,7 +171,7 @@ function benchCommand(): Command {
     )
     .option(
       '--baseline <program>',
-      'shapes, new-shapes, ready, idle, store, snapshot, large-values, kubernetes, control-plane: also measures this bin/etcd of another build',
+      'shapes, new-shapes, ready, idle, store, snapshot, large-values, kubernetes, restart, control-plane: also measures this bin/etcd of another build',
     )
     .option(
       '--scenarios <words>',

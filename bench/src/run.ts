@@ -32,6 +32,7 @@ import { compareKubernetes } from './suites/kubernetes.js';
 import { compareLargeValues } from './suites/large-values.js';
 import { compareReadiness } from './suites/ready.js';
 import { requestWorkloads } from './suites/requests.js';
+import { compareRestarts } from './suites/restart.js';
 import { compareOnNewProcesses, shapeWorkloads, warmUp } from './suites/shapes.js';
 import { compareSickMembers } from './suites/sick-member.js';
 import { compareSnapshots } from './suites/snapshot.js';
@@ -56,8 +57,8 @@ export interface RunOptions {
 
 /** Ports that one side takes at most: two for each of three members, with room. */
 const PORTS_PER_SIDE = 8;
-/** Ours with a commit window takes our ports, because the two never run at the same time. */
-const PORT_RANGES = { ours: 0, window: 0, etcd: 1, baseline: 2 };
+/** The variants of ours take our ports, because they never run at the same time. */
+const PORT_RANGES = { ours: 0, window: 0, bare: 0, etcd: 1, baseline: 2 };
 const TLS_MODES = { off: [false], on: [true], both: [false, true] };
 
 export class Run {
@@ -98,6 +99,7 @@ export class Run {
     // This suite always has three members, so a run on one member includes it only by name.
     if (members > 1 || options.only.includes('control-plane')) await this.#controlPlane();
     // These suites take long and have clusters of their own, so they run only by name.
+    if (options.only.includes('restart')) await this.#restart();
     if (options.only.includes('sick-member')) await this.#sickMember();
     if (options.only.includes('control-plane-stall')) await this.#controlPlaneStall();
     if (options.only.includes('false-alarms')) await this.#falseAlarms();
@@ -141,6 +143,7 @@ export class Run {
     return {
       ours: { executable, flags: [...flags, ...ourFlags] },
       window: { executable, flags: [...flags, ...ourFlags, `--commit-window=${commitWindow}`] },
+      bare: { executable, flags: [...flags, ...ourFlags] },
       etcd: { executable: reference.etcd, flags },
       baseline: { executable: baseline, flags },
     }[name];
@@ -436,6 +439,16 @@ export class Run {
         );
       }
     }
+  }
+
+  #restart(): Promise<void> {
+    const { options, say } = this.#context;
+    return this.#guarded('restart', async () => {
+      if (options.members === 1) throw new Error('the suite needs --members 3');
+      const open = (name: Contender, flags: readonly string[]): Side =>
+        this.#openSide(name, 'tls', flags);
+      this.rows.push(...(await compareRestarts(options, open, say)));
+    });
   }
 
   async #zooKeeper(): Promise<void> {

@@ -6,6 +6,7 @@ import {
   AuthUserAddRequest,
   AuthUserGrantRoleRequest,
   AuthenticateRequest,
+  MoveLeaderRequest,
   RangeRequest,
   StatusRequest,
   authService,
@@ -66,6 +67,22 @@ export class Side {
   get leader(): Member {
     if (this.#leader === undefined) throw new Error(`${this.name} does not run`);
     return this.#leader;
+  }
+
+  /** Hands the leadership to this member. */
+  async lead(member: Member): Promise<void> {
+    const client = new RpcClient(member.clientUrl);
+    try {
+      const { header } = await client.unary(maintenanceService.status, StatusRequest.create());
+      const request = MoveLeaderRequest.create({ targetID: header?.memberId ?? 0n });
+      await this.client.unary(maintenanceService.moveLeader, request);
+    } finally {
+      client.close();
+    }
+    this.client.close();
+    this.#leader = member;
+    this.#client = new RpcClient(this.url);
+    this.#client.metadata = this.#metadata;
   }
 
   get endpoint(): string {

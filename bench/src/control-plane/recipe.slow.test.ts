@@ -2,7 +2,7 @@
 import { argumentOf, recipeSettings } from '@kv/base/recipe';
 import { DAEMON, etcdPath, need, needs, run } from '@kv/harness';
 import { expect, test } from 'vitest';
-import { recipeFlags } from './recipe.js';
+import { etcdFlags, recipeFlags } from './recipe.js';
 
 const tls = { certFile: 'cert', keyFile: 'key', authorityFile: 'ca' };
 const RECIPE = recipeSettings({
@@ -25,5 +25,7 @@ test('our members get the whole recipe', async () => {
 test('etcd gets the settings that it has', needs(need.etcd()), async () => {
   const { help, flags } = await setUp(etcdPath());
   expect(flags).toEqual(RECIPE.filter(({ flag }) => help.includes(`--${flag} `)).map(argumentOf));
+  const { help: ours } = await setUp(DAEMON);
+  expect(await etcdFlags({ help: ours, tls, backupDir: 'backup' })).toEqual(flags);
   expect(flags).toContain('--auto-compaction-retention=1h');
 });

@@ -15,3 +15,7 @@ export async function recipeFlags({ help, tls, backupDir }: MemberSetup): Promis
     .filter(({ flag, isInEtcd }) => isInEtcd || known.has(flag))
     .map(argumentOf);
 }
+
+/** The part of the recipe that etcd has too. */
+export const etcdFlags = (setup: MemberSetup): Promise<string[]> =>
+  recipeFlags({ ...setup, help: '' });

@@ -2,6 +2,7 @@
 import { needs } from '@kv/harness';
 import { needControlPlane, PATIENT_FLAGS } from '@kv/harness/kubernetes';
 import { expect, test } from 'vitest';
+import { recipeFlags } from './recipe.js';
 import { runRound } from './round.js';
 
 test(
@@ -9,7 +10,7 @@ test(
   { ...needs(needControlPlane()), timeout: 1_200_000 },
   async () => {
     const plan = { nodes: 2, pods: 5, idleSeconds: 0.5, tailSeconds: 0, warmUpRollouts: 0 };
-    const figures = await runRound(plan, { memberFlags: PATIENT_FLAGS });
+    const figures = await runRound(plan, { memberFlags: PATIENT_FLAGS, recipe: recipeFlags });
     // Half a second may pass without a write, and without a tick of CPU time.
     const { idleCpuSeconds, idleWrites, failedStarts, ...others } = figures;
     expect(Math.min(idleCpuSeconds, idleWrites, failedStarts)).toBeGreaterThanOrEqual(0);

@@ -10,7 +10,6 @@ import {
   type ControlPlaneOptions,
 } from '@kv/harness/kubernetes';
 import { anonymousBytesOf, familyAnonymousBytesOf, familyMicrosOf } from '../proc.js';
-import { recipeFlags } from './recipe.js';
 
 export interface Plan {
   readonly nodes: number;
@@ -144,13 +143,12 @@ class Round {
 /** Rejects unless every deployment has converged and the members agree at the end. */
 export async function runRound(
   plan: Plan,
-  side: Pick<ControlPlaneOptions, 'ports' | 'program' | 'memberFlags'>,
+  side: Pick<ControlPlaneOptions, 'ports' | 'program' | 'memberFlags' | 'recipe'>,
 ): Promise<Figures> {
   // The API server's own compaction would fall into a different phase in every round.
   const apiServerFlags = ['--etcd-compaction-interval=0'];
   await using plane = await ControlPlane.start({
     ...side,
-    recipe: recipeFlags,
     nodes: plan.nodes,
     apiServerFlags,
   });

@@ -1,4 +1,5 @@
 /** The requests of one kube-apiserver, as its etcd storage layer makes them. What the store responds goes into the ledger. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import {
   CompactionRequest,
@@ -83,40 +84,53 @@ export interface ApiserverOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
+interface WatchStream {
+  readonly cutter: FieldCutter;
+  readonly send: (message: Uint8Array) => void;
+}
+
 export class Apiserver {
   readonly logs: WatchLog[] = [];
-  readonly connection: Connection;
+  url: string;
+  connection: Connection;
   readonly #options: ApiserverOptions;
-  readonly #watchStreams: ((message: Uint8Array) => void)[] = [];
+  #watchStreams: WatchStream[] = [];
   #lease: SharedLease | undefined;
   #writes = 0;
 
   constructor(options: ApiserverOptions) {
     this.#options = options;
+    this.url = options.url;
     this.connection = new Connection(options.url, options.onFailure);
   }
 
   /** Watches every resource from the revision after the given one, each on a stream of its own. */
   watch(revision: number): void {
-    const { path, request } = watchService.watch;
     for (const resource of RESOURCES) {
       const name = `the watcher of ${resource} of ${this.#options.name}`;
-      const log = new WatchLog(name, resource, revision, () => performance.now());
-      const startRevision = BigInt(revision + 1);
-      const value = { ...rangeOf(resource), startRevision, prevKv: true, progressNotify: true };
-      const create = WatchRequest.create({ requestUnion: { $case: 'createRequest', value } });
-      const receiver = receiverOf(new FieldCutter(log), (trailers) => {
-        throw new Error(`the server ended the stream of ${name}: ${errorTextOf(trailers)}`);
-      });
-      this.logs.push(log);
-      this.#watchStreams.push(
-        this.connection.open(path, request.encode(create), receiver, ['hasleader', 'true']),
-      );
+      this.logs.push(new WatchLog(name, resource, revision, () => performance.now()));
     }
+    this.#watchStreams = this.logs.map((log) => this.#openWatch(log));
+  }
+
+  /** Sends all further requests to another member. The watchers resume there once the requests in flight have ended. */
+  async moveTo(url: string, signal: AbortSignal): Promise<void> {
+    const former = this.connection;
+    this.url = url;
+    this.connection = new Connection(url, this.#options.onFailure);
+    const isAtRest = (): boolean =>
+      former.callOlderThan(Infinity) === undefined &&
+      this.#watchStreams.every(({ cutter }) => cutter.isBetweenMessages);
+    try {
+      while (!isAtRest()) await delay(1, undefined, { signal });
+    } finally {
+      former.close();
+    }
+    this.#watchStreams = this.logs.map((log) => this.#openWatch(log));
   }
 
   requestProgress(): void {
-    for (const send of this.#watchStreams) send(progressRequest);
+    for (const { send } of this.#watchStreams) send(progressRequest);
   }
 
   /** Calls `onDone` with the revision once the write is acknowledged. */
@@ -185,6 +199,19 @@ export class Apiserver {
   async revision(): Promise<number> {
     const read = RangeRequest.create({ key: Buffer.from(COMPACTION_KEY) });
     return Number((await this.#unary(kvService.range, read)).header?.revision);
+  }
+
+  #openWatch(log: WatchLog): WatchStream {
+    const { path, request } = watchService.watch;
+    const startRevision = BigInt(log.reached + 1);
+    const value = { ...rangeOf(log.resource), startRevision, prevKv: true, progressNotify: true };
+    const create = WatchRequest.create({ requestUnion: { $case: 'createRequest', value } });
+    const cutter = new FieldCutter(log);
+    const receiver = receiverOf(cutter, (trailers) => {
+      throw new Error(`the server ended the stream of ${log.name}: ${errorTextOf(trailers)}`);
+    });
+    const field = ['hasleader', 'true'] as const;
+    return { cutter, send: this.connection.open(path, request.encode(create), receiver, field) };
   }
 
   #transact(

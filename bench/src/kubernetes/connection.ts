@@ -94,6 +94,7 @@ export class Connection implements FrameSink {
   /** Frames that need no window. */
   #control: Uint8Array[] = preface();
   #isFlushScheduled = false;
+  #isClosed = false;
   #nextStream = 1;
   #sendWindow = INITIAL_WINDOW_BYTES;
   #owedBytes = 0;
@@ -120,7 +121,7 @@ export class Connection implements FrameSink {
     this.#socket.setNoDelay(true);
     this.#socket.on('error', onFailure);
     this.#socket.once('close', () => {
-      onFailure(new Error(`the connection to ${url} was closed`));
+      if (!this.#isClosed) onFailure(new Error(`the connection to ${url} was closed`));
     });
   }
 
@@ -153,6 +154,7 @@ export class Connection implements FrameSink {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#socket.destroy();
   }
 

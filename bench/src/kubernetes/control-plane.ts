@@ -93,6 +93,17 @@ export class ControlPlane {
     await this.#watch(revision);
   }
 
+  /** Moves the apiservers of one member to another, while they write. */
+  async move(fromUrl: string, toUrl: string): Promise<{ undo(): Promise<void> }> {
+    const moving = this.#apiservers.filter(({ url }) => url === fromUrl);
+    const moveTo = async (url: string): Promise<void> => {
+      const moves = moving.map((apiserver) => apiserver.moveTo(url, this.#failure.signal));
+      await this.#unlessFailed(Promise.all(moves));
+    };
+    await moveTo(toUrl);
+    return { undo: () => moveTo(fromUrl) };
+  }
+
   /** Makes a number of writes as fast as the store takes them. Resolves when every watcher has received their events. */
   async saturate(writes: number): Promise<void> {
     await this.#write({ dueMs: (number) => (number < writes ? 0 : undefined) });

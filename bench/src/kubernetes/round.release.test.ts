@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { BIN } from '@kv/harness';
 import { kvService, watchService } from '@kv/proto';
@@ -16,6 +17,7 @@ import { Side } from '../side.js';
 import type { Access } from '../side.js';
 import { ControlPlane } from './control-plane.js';
 import type { Timing } from './control-plane.js';
+import { runRestartRound } from './restart-round.js';
 import { compactionShare, p99Within, runRound } from './round.js';
 import type { Plan } from './round.js';
 
@@ -73,6 +75,18 @@ test(
     expect(checked.expired).toBeGreaterThan(80);
     expect(checked.events).toBeGreaterThan(3 * (500 + checked.expired));
     expect(checked.listed).toBeGreaterThanOrEqual(7 * (PODS - 5) + 600);
+  },
+);
+
+test(
+  'a rolling restart replaces each process once, and the watchers that move miss no event',
+  { timeout: TIMEOUT_MS },
+  async () => {
+    await using side = new Side({ name: 'ours', executable: join(BIN, 'etcd'), members: 3 });
+    const { newFreeCores, ...others } = await runRestartRound(side, PLAN, 1);
+    expect(side.members.map(({ processes }) => processes.length)).toEqual([2, 2, 2]);
+    expect(newFreeCores).toBeLessThan(availableParallelism());
+    for (const [name, value] of Object.entries(others)) expect(value, name).toBeGreaterThan(0);
   },
 );
 

@@ -3,6 +3,7 @@ import { portsFrom } from '@kv/harness/kubernetes';
 import type { Comparison } from '../comparison.js';
 import { runContest } from '../contenders.js';
 import type { Contender } from '../contenders.js';
+import { etcdFlags, recipeFlags } from '../control-plane/recipe.js';
 import { runRound } from '../control-plane/round.js';
 import type { Figures, Plan } from '../control-plane/round.js';
 import type { FigureRow } from '../figures.js';
@@ -59,6 +60,7 @@ export function compareControlPlanes({
     rows: rowsFor(plan),
     headline: 'idleCpuSeconds',
     options,
+    withBare: true,
     say,
     measure: (contender) => {
       const { executable, flags } = daemonOf(contender);
@@ -66,6 +68,7 @@ export function compareControlPlanes({
         ports: portsFrom(options.firstPort),
         program: executable,
         memberFlags: flags,
+        recipe: contender === 'bare' ? etcdFlags : recipeFlags,
       });
     },
   });
