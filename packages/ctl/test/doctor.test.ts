@@ -487,6 +487,15 @@ describe('the judgement', () => {
     expect(checks.filter((check) => check.status !== 'passed')).toEqual([]);
   });
 
+  it('does not pass the quorum while a member that the leader still reaches refuses connections', () => {
+    const failure = { kind: 'unreachable', reason: 'the connection was refused' } as const;
+    const { findings, checks } = judge({}, { endpoint: { ...silent.endpoint, failure } });
+    expect(findings.map(({ id }) => id)).toEqual(['member-unreachable']);
+    expect(findings[0]?.advice).toContain('do not restart any other member');
+    expect(checks.find(({ name }) => name === 'quorum')?.status).toBe('incomplete');
+    expect(judge({}, silent).checks.find(({ name }) => name === 'quorum')?.status).toBe('passed');
+  });
+
   it.each<[string, ...Change[]]>([
     ['member-lagging', {}, { state: { appliedIndex: 3000 } }],
     ['member-unreachable', {}, silent],

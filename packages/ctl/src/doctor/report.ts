@@ -53,7 +53,12 @@ function gapLines(checks: readonly CheckResult[]): readonly string[] {
 }
 
 function summaryLines({ status, examined, findings, checks }: Diagnosis): readonly string[] {
-  const passed = checks.filter((check) => check.status === 'passed').map(({ name }) => name);
+  // A check that has only made a note counts as passed, but the report would contradict itself by listing it.
+  const passed = checks
+    .filter(
+      ({ name, status }) => status === 'passed' && !findings.some(({ check }) => check === name),
+    )
+    .map(({ name }) => name);
   const count = (severity: string): number =>
     findings.filter((each) => each.severity === severity).length;
   const incomplete = checks.filter(({ notChecked }) => notChecked.length > 0).length;

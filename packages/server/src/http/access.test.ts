@@ -204,4 +204,19 @@ describe('a certificate with a common name', () => {
       }
     },
   );
+
+  it.each([true, false])(
+    'may be sent by a named origin only with the setting: %s',
+    async (isSet) => {
+      const origin = 'https://app.example';
+      const { ask } = server({ corsOrigins: [origin], gatewayTakesUsers: isSet });
+      for (const path of [...GATEWAY, ...OWN_PATHS]) {
+        const allows = async (more: Parameters<typeof ask>[2]) =>
+          (await ask(path, { origin }, more)).headers['access-control-allow-credentials'];
+        expect(await allows(named)).toBe(isSet ? 'true' : undefined);
+        expect(await allows({ ...named, method: 'OPTIONS' })).toBe(isSet ? 'true' : undefined);
+        expect(await allows({ secure: true })).toBeUndefined();
+      }
+    },
+  );
 });

@@ -179,7 +179,11 @@ export class Access {
     const normalized = normalizedOrigin(origin);
     if (this.#origins.has(normalized)) {
       const cors = guard === 'own' ? OWN_CORS : ETCD_CORS;
-      return { ...cors, ...VARY, 'Access-Control-Allow-Origin': origin };
+      // A browser counts its certificate as a credential, and hides the response from a page that sends one unless this header allows it.
+      const lendsUser =
+        isStrict && this.#rules.gatewayTakesUsers === true && hasCommonName(request);
+      const credentials = lendsUser ? { 'Access-Control-Allow-Credentials': 'true' } : {};
+      return { ...cors, ...VARY, ...credentials, 'Access-Control-Allow-Origin': origin };
     }
     const own = normalizedOrigin(`${request.secure ? 'https' : 'http'}://${host}`);
     return normalized === own && !this.#mayBeRebound(request) ? VARY : undefined;

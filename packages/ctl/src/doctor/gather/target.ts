@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { parseEndpoint, type TlsOptions } from '@kv/client/raw';
 import type { VerifiedOptions } from '@kv/rpc/tls';
-import type { Failed } from '../judge/facts.js';
+import { CONNECTION_REFUSED, type Failed } from '../judge/facts.js';
 import { failed } from './responses.js';
 
 export interface Target {
@@ -49,7 +49,7 @@ export function socketFailure(error: unknown): Failed {
   const { code = '', message } = error as NodeJS.ErrnoException;
   const text = `${code} ${message}`;
   if (code === 'ABORT_ERR') return failed('unreachable', NO_RESPONSE);
-  if (code === 'ECONNREFUSED') return failed('unreachable', 'the connection was refused');
+  if (code === 'ECONNREFUSED') return failed('unreachable', CONNECTION_REFUSED);
   if (/^(ENOTFOUND|EAI_|ENOENT|ETIMEDOUT|E(HOST|NET)UNREACH)/.test(code)) {
     return failed('unreachable', message === '' ? code : message);
   }

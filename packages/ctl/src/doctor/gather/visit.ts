@@ -206,7 +206,10 @@ async function sample(
   const metrics = text.failure === undefined ? metricsOf(parseMetrics(text.value)) : text;
   const ids = [status.value?.id, metrics.value?.id];
   if (pages.separateUrl !== undefined && !ids.includes(undefined) && ids[0] !== ids[1]) {
-    const wrong = failed('other', `${pages.separateUrl} of --http-urls leads to another member`);
+    const wrong = failed(
+      'other',
+      `${pages.separateUrl} of --http-urls leads to another member. If members share a host, give each as ENDPOINT=URL`,
+    );
     return { status, metrics: wrong, clock: wrong };
   }
   return { status, metrics, clock: page.failure === undefined ? page.value.clock : page };

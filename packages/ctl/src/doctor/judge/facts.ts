@@ -12,6 +12,8 @@ export interface Failed {
   readonly failure: Failure;
 }
 
+export const CONNECTION_REFUSED = 'the connection was refused';
+
 export interface Failure {
   readonly kind:
     | 'unreachable'

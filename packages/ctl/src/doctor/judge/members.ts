@@ -17,12 +17,15 @@ import { remedyInFolder } from './folder-advice.js';
 import { checkHealth, ownJudgement } from './health.js';
 import { mustBeReplaced } from './integrity.js';
 import { checkLinks } from './links.js';
-import { isConnectedToLeader } from './quorum.js';
+import { isConnectedToLeader, mayBeStopping } from './quorum.js';
 import { capitalized } from './text.js';
 import { findWaiting } from './waiting.js';
 
 /** A member lags if, at the second sample, it still lacks more than this many of the entries that were committed at the first. */
 const LAG_ENTRIES_MAX = 1000;
+
+const IF_STOPPING =
+  'If it was told to stop, it may be waiting for a stalled disk, as its log would say. It then no longer counts towards the quorum, so do not restart any other member.';
 
 export function checkMembers(cluster: Cluster, notes: Notes): void {
   listedMembers(cluster, notes);
@@ -89,8 +92,7 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
     id: 'member-unreachable',
     summary: `${capitalized(label)} cannot be reached from this machine.`,
     evidence: isConnected === true ? [...evidence, 'the leader is connected to it'] : evidence,
-    advice:
-      'Check that it runs, and check its --advertise-client-urls, its certificate and the firewall. If this machine reaches it by another address, add that to --endpoints.',
+    advice: `${mayBeStopping(cluster, member) ? `${IF_STOPPING} ` : ''}Check that it runs, and check its --advertise-client-urls, its certificate and the firewall. If this machine reaches it by another address, add that to --endpoints.`,
   });
 }
 

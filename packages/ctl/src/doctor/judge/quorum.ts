@@ -1,6 +1,7 @@
 /** Checks that the cluster has a quorum, and how many more voters may fail. */
 import {
   conflictReporters,
+  endpointsOf,
   isWaiting,
   labelOf,
   listedMembers,
@@ -8,7 +9,7 @@ import {
   type Cluster,
   type Waiter,
 } from './cluster.js';
-import type { Member } from './facts.js';
+import { CONNECTION_REFUSED, type Member } from './facts.js';
 import type { Notes } from './finding.js';
 import { GROW_IN_FOLDER } from './folder-advice.js';
 import { ownJudgement } from './health.js';
@@ -31,6 +32,13 @@ function isWorking(cluster: Cluster, member: Member): boolean | undefined {
   const responder = cluster.responders.find(({ state }) => state.id === member.id);
   if (responder !== undefined) return takesPart(responder);
   return member.name !== '' && isConnectedToLeader(cluster, member);
+}
+
+/** A member that stops closes its client port first, and stays connected to the leader for as long as it waits for its disk. */
+export function mayBeStopping(cluster: Cluster, member: Member): boolean {
+  if (!cluster.absent.includes(member) || isConnectedToLeader(cluster, member) !== true)
+    return false;
+  return endpointsOf(cluster, member).some(({ failure }) => failure?.reason === CONNECTION_REFUSED);
 }
 
 export function checkQuorum(cluster: Cluster, notes: Notes): void {
@@ -106,6 +114,8 @@ function checkTolerance(
   const failed = voters.filter((voter) => isWorking(cluster, voter) === false);
   const unknown = voters.filter((voter) => isWorking(cluster, voter) === undefined);
   for (const voter of unknown) notes.gap(`${labelOf(voter)} could not be examined`);
+  for (const voter of voters.filter((each) => mayBeStopping(cluster, each)))
+    notes.gap(`${labelOf(voter)} refuses connections, so it may be stopping`);
   const size = `a quorum is ${majority} of ${counted(voters.length, 'voter')}`;
   // etcd has no --join.
   const growByHand =

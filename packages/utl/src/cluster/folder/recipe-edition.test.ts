@@ -48,3 +48,16 @@ it('an older folder gets the setting when the operator asks for it, and can drop
     expect(valuesIn(world)).toEqual([value]);
   }
 });
+
+it('warns only when the setting is turned off', async () => {
+  const world = await applied();
+  const warnings: boolean[] = [];
+  for (const value of ['true', 'false', 'false', undefined]) {
+    await world.run(async (draft) => {
+      const report = await set(draft, { [VARIABLE]: value });
+      warnings.push(report.some((line) => line.includes('Patroni demotes its primary')));
+      return report;
+    });
+  }
+  expect(warnings).toEqual([false, true, false, false]);
+});

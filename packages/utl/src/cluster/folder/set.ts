@@ -113,6 +113,20 @@ function isSet(draft: Draft, { members, settings }: Description, variable: strin
   );
 }
 
+/** Programs on the JSON gateway that log in with an issued folder lose all access without this setting. */
+function gatewayWarning(before: Description, after: Description): readonly string[] {
+  const takesUsers = (description: Description): boolean =>
+    description.members.some((member) =>
+      variablesOf(description, member).some(
+        ({ name, value }) => name === 'ETCD_GATEWAY_CERT_AUTH' && /^(1|t|true)$/i.test(value),
+      ),
+    );
+  if (!takesUsers(before) || takesUsers(after)) return [];
+  return [
+    "Warning: once this is applied, /v3/ refuses every certificate with a user's name. Programs that use one there, such as Patroni and etcd3gw, lose their access, and Patroni demotes its primary.",
+  ];
+}
+
 export async function set(draft: Draft, changes: Settings): Promise<Report> {
   const overrides = Object.keys(changes);
   if (overrides.length === 0)
@@ -127,6 +141,7 @@ export async function set(draft: Draft, changes: Settings): Promise<Report> {
   draft.write();
   return [
     `The settings are written: ${overrides.map((name) => (changes[name] === undefined ? `${name} is unset` : name)).join(', ')}.`,
+    ...gatewayWarning(description, next),
     ...('ETCD_BACKUP_DIR' in changes ? backupSteps(draft, next) : []),
     ...installSteps(draft, next.members),
   ];

@@ -24,6 +24,7 @@ import { forceNewCluster } from './force-new-cluster.js';
 import { requireQuorumWithout, requireStillListed } from './guards.js';
 import { installMember, startAndAwait } from './install-member.js';
 import { applyPlan, ensureStarted, isRestartDue, lockMachine } from './install.js';
+import { explainingSlowStop } from './slow-stop.js';
 import { readInstalled } from './installed.js';
 import { isPracticeCluster, machinesFolder, practiceMachine } from './laptop/machines.js';
 import type { Machine, Print } from './machine.js';
@@ -244,7 +245,7 @@ export async function stop(utility: Utility): Promise<void> {
   for (const { name, machine } of foldersOf(utility).map((each) =>
     installedMember(each, utility),
   )) {
-    await machine.service.stop();
+    await explainingSlowStop(name, machine.service.stop(), print);
     print(`${name} has stopped.`);
   }
 }

@@ -6,8 +6,9 @@ import { failure } from '../../utility.js';
 import { applyPlan, ensureStarted, lockMachine, markForRestart } from './install.js';
 import type { Machine, Print } from './machine.js';
 import type { MemberCopy } from './member-copy.js';
-import { awaitMember } from './readiness.js';
+import { awaitMember, requireInstalled } from './readiness.js';
 import { forgetPreviousSettings, restorePreviousSettings } from './roll-back.js';
+import { explainingSlowStop } from './slow-stop.js';
 import { planInstall, type Plan } from './survey.js';
 import { takeTurn } from './turn.js';
 
@@ -31,7 +32,8 @@ export async function startAndAwait(
   print: Print,
   expectsAll: boolean = false,
 ): Promise<boolean> {
-  await ensureStarted(machine);
+  const { name } = requireInstalled(machine).manifest;
+  await explainingSlowStop(name, ensureStarted(machine), print);
   const isReady = await awaitMember(machine, { waitMs, isExpected: () => expectsAll }, print);
   if (isReady) forgetPreviousSettings(machine.places);
   return isReady;
@@ -52,12 +54,12 @@ async function rollBack(
   }
   print(`${summary.name} does not start with its new flags, and gets its previous ones back.`);
   const outcome = await startAndAwait(machine, waitMs, print).then(
-    (isReady) => (isReady ? 'is ready again' : 'waits for the other members'),
-    (error: unknown) => `has failed too: ${errorOf(error).message}`,
+    (isReady) =>
+      `${isReady ? 'is ready again' : 'waits for the other members'}. The folder still has the new ones, so correct it before you go on`,
+    (error: unknown) =>
+      `has failed too: ${errorOf(error).message}\nThe cause is therefore probably not the new flags, which the folder still has. Remove the cause, and repeat the command`,
   );
-  throw failure(
-    `${errorOf(cause).message}\nWith its previous flags, ${summary.name} ${outcome}. The folder still has the new ones, so correct it before you go on`,
-  );
+  throw failure(`${errorOf(cause).message}\nWith its previous flags, ${summary.name} ${outcome}`);
 }
 
 /** Resolves with whether the member is ready. It does not start a member for which no service is available. */

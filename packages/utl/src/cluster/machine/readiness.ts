@@ -77,7 +77,13 @@ export async function awaitMember(
         condition.hint === undefined
           ? '. Repeat the command to wait longer'
           : `; ${condition.hint}`;
-      throw failure(`${name} keeps running, but is not ready yet: ${condition.reason}${advice}`);
+      const ifHung =
+        condition.state === 'silent'
+          ? '. If it stays silent, its process hangs: stop it with "kvutl cluster stop", and start it again'
+          : '';
+      throw failure(
+        `${name} keeps running, but is not ready yet: ${condition.reason}${advice}${ifHung}`,
+      );
     }
     progress.report(condition, world.nowMs());
     if (condition.state === 'silent' || world.nowMs() < peersDueMs) continue;
