@@ -58,6 +58,8 @@ const installNpm = (): Promise<void> =>
 
 const python = (script: string): Library => ({
   command: [join(CACHE, 'python/bin/python'), '-B', join(DRIVERS, 'python', script)],
+  // The cluster's name is in /etc/hosts, of which gRPC's own resolver takes only the first line. A name server would give it all addresses.
+  env: { GRPC_DNS_RESOLVER: 'native' },
   install: () =>
     cached('python', ['requirements.txt'], async (folder) => {
       await succeed('python3', ['-m', 'venv', folder]);
