@@ -79,7 +79,7 @@ export async function awaitMember(
           : `; ${condition.hint}`;
       const ifHung =
         condition.state === 'silent'
-          ? '. If it stays silent, its process hangs: stop it with "kvutl cluster stop", and start it again'
+          ? '. If it stays silent, its process hangs, or it is stopping and waits for a stalled disk. Its log says which'
           : '';
       throw failure(
         `${name} keeps running, but is not ready yet: ${condition.reason}${advice}${ifHung}`,
