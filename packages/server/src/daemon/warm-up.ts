@@ -2,7 +2,8 @@
  * Runs synthetic requests before the daemon is ready, so that V8 has compiled the request path when the first clients
  * arrive. docs/benchmarks.md has the gain and the cost.
  */
-import type { Logger } from '@kv/base';
+import { systemClock, type Logger } from '@kv/base';
+import type { Member } from '@kv/member';
 import { warmUpMember } from '../warm-up.js';
 
 /** This many requests trigger V8's first optimizing compiler. Twice as many brought no further gain. */
@@ -11,10 +12,47 @@ const CALLS = 2000;
 const DURATION_MS_MAX = 1000;
 
 /**
- * Ends early when `isInTheWay` returns true. Never rejects, because without the warm-up the member is only slower at
- * first.
+ * A restarted member first gets this long to reach its peers and take part in an election. After a lost quorum, all clients wait for that,
+ * and even the shortest warm-up would delay it by a few tenths of a second.
  */
-export async function warmUp(logger: Logger, isInTheWay: () => boolean): Promise<void> {
+const HEAD_START_MS = 400;
+
+export interface WarmUpParts {
+  readonly member: Pick<Member, 'view'>;
+  readonly logger: Logger;
+  readonly isRestart: boolean;
+}
+
+/**
+ * Uses the time in which the member waits for its cluster, because clients gain less from a longer warm-up than it would delay them. Once
+ * `waiting` has resolved, or a voter has a leader, only the first few requests are made. If it yields an error, none are.
+ *
+ * Never rejects, because without the warm-up the member is only slower at first.
+ */
+export async function warmUpWhile(
+  waiting: Promise<unknown>,
+  { member, logger, isRestart }: WarmUpParts,
+): Promise<void> {
+  let state = 'waiting' as 'waiting' | 'over' | 'failed';
+  const ended = waiting.then(
+    (outcome) => void (state = outcome instanceof Error ? 'failed' : 'over'),
+    () => void (state = 'failed'),
+  );
+  if (isRestart) {
+    await new Promise<void>((resolve) => {
+      const timer = systemClock.after(HEAD_START_MS, resolve);
+      void ended.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+  if (state === 'failed') return;
+  const isInTheWay = (): boolean => {
+    if (state !== 'waiting') return true;
+    const { leaderId, isLearner } = member.view();
+    return leaderId !== 0n && !isLearner;
+  };
   try {
     const calls = await warmUpMember({ calls: CALLS, durationMsMax: DURATION_MS_MAX, isInTheWay });
     logger.log('debug', 'warmed up', { calls });

@@ -13,7 +13,7 @@ import { refusingServices } from '../../transport/restriction.js';
 import { writeHolder } from '../data-dir.js';
 import { resumeLeaseTimes } from '../lease-times.js';
 import { readyAlone, withoutNewMembers } from '../standalone.js';
-import { warmUp } from '../warm-up.js';
+import { warmUpWhile } from '../warm-up.js';
 import type { Plan } from './decide.js';
 import type { Running } from './open.js';
 import type { Prepared } from './prepare.js';
@@ -82,14 +82,6 @@ export async function awaitReady(
 ): Promise<'ready' | 'withdrawn'> {
   const { member, withdrawn } = running;
   const { logger } = running.options;
-  // The warm-up uses only the time in which the member waits for its cluster. Clients gain less from the rest than it would delay them.
-  let isReady = false;
-  // Once a voter has a leader, the warm-up would only delay its first commits, for which all clients wait after a lost quorum.
-  const isInTheWay = (): boolean => {
-    const { leaderId, isLearner } = member.view();
-    return isReady || (leaderId !== 0n && !isLearner);
-  };
-  const warm = running.options.warmsUp ? warmUp(logger, isInTheWay) : undefined;
   const ready = plan.isStandalone
     ? readyAlone(member, config.dataDir).then(() =>
         resumeLeaseTimes(member, config.dataDir, logger),
@@ -100,9 +92,13 @@ export async function awaitReady(
     .then(() => ready)
     .then(() => repair.noteReady());
   // A member that withdraws never becomes ready, but it must serve the client that saves its data.
-  const outcome = await Promise.race([running.failed, promoted, withdrawn]);
+  const waiting = Promise.race([running.failed, promoted, withdrawn]);
+  const isRestart = plan.phase === 'starting';
+  const warm = running.options.warmsUp
+    ? warmUpWhile(waiting, { member, logger, isRestart })
+    : undefined;
+  const outcome = await waiting;
   if (outcome instanceof Error) throw outcome;
-  isReady = true;
   const lateFailure = await Promise.race([running.failed, warm]);
   if (lateFailure instanceof Error) throw lateFailure;
   return outcome === undefined ? 'ready' : 'withdrawn';
