@@ -18,7 +18,7 @@ test('the commit window is compared with etcd, and ours with the baseline', asyn
     measure: (contender, round) => {
       order.push(contender);
       return Promise.resolve({
-        cost: { ours: 10, etcd: 20, window: 30, baseline: 40 }[contender] + round,
+        cost: { ours: 10, etcd: 20, window: 30, baseline: 40, bare: 50 }[contender] + round,
       });
     },
   });

@@ -88,12 +88,12 @@ export class PeerContact {
   }
 
   /** `requested` is called after this member has sent a request to its leader. */
-  wrap(peers: Sender, requested: () => void): Sender {
+  wrap(peers: Sender, requested?: () => void): Sender {
     return {
       send: (messages) => {
         for (const message of messages) this.#sending(message);
         peers.send(messages);
-        if (messages.some(isRequest)) requested();
+        if (messages.some(isRequest)) requested?.();
       },
     };
   }
