@@ -33,6 +33,21 @@ async function nextLeaderMs(): Promise<number> {
   return cluster.clock.monotonicMs() - startedMs;
 }
 
+it.each([1, 2, 3, 4, 5, 6])(
+  `a lost quorum has a leader within ${FAILOVER_MS} ms of the return of one member (seed %i)`,
+  async (seed) => {
+    cluster = await MemoryCluster.open(3, {}, seed);
+    const leader = await cluster.leader();
+    const [follower] = cluster.others(leader);
+    if (follower === undefined) throw new Error('there are three');
+    await cluster.clock.advance(500);
+    for (const member of [follower, leader]) await cluster.kill(member);
+    await cluster.clock.advance(10_000 + 170 * seed);
+    await follower.start();
+    expect(await nextLeaderMs()).toBeLessThan(FAILOVER_MS);
+  },
+);
+
 describe('the process of the leader is gone', () => {
   it.each([1, 2, 3, 4, 5])(
     `another one leads within ${FAILOVER_MS} ms, with all that was acknowledged (seed %i)`,

@@ -11,6 +11,9 @@
  * Each member campaigns a second time, for peers that noticed just after its first attempt. A member that receives a
  * pre-vote request waits another heartbeat interval, so that the vote is not split.
  *
+ * A member that has lost its quorum does the same when the process of a peer is back. That peer has missed its pre-vote requests, and
+ * clients would otherwise wait for the next election timeout.
+ *
  * This is safe even if the leader is alive. Forgetting changes neither the term nor the vote. Members that still
  * receive heartbeats refuse the pre-vote (Raft thesis §9.6, §4.2.3), and a member that has forgotten the leader follows
  * it again at its next message. See `ForgetLeader` in node.go of etcd-io/raft.
@@ -72,6 +75,10 @@ export class FastFailover {
   readonly #parts: FastFailoverParts;
   /** The peers that were reported as gone since the last call of `run`, each with the message to log. */
   readonly #gone = new Map<MemberId, string>();
+  /** The peers that have refused connections, and have not connected since. */
+  readonly #down = new Set<MemberId>();
+  /** One of those peers, if it has connected since the last call of `run`. */
+  #returned: MemberId | undefined;
   #candidacy: Candidacy | undefined;
   /**
    * Whether the Raft loop must call `run` in its next iteration. This is a plain field because the loop checks it in
@@ -88,7 +95,15 @@ export class FastFailover {
    * `PeerReceiver.peerRefused`.
    */
   peerRefused(id: MemberId): void {
+    this.#down.add(id);
     this.#add(id, LOST_LEADER);
+  }
+
+  /** Reports a connection with a peer. Only the first one after `peerRefused` has an effect. */
+  peerConnected(id: MemberId): void {
+    if (!this.#down.delete(id) || !this.#parts.preVote) return;
+    this.#returned = id;
+    this.#wake();
   }
 
   /**
@@ -96,6 +111,7 @@ export class FastFailover {
    * forwarded to it from now on would be lost.
    */
   peerRemoved(id: MemberId): void {
+    this.#down.delete(id);
     this.#add(id, REMOVED_LEADER);
   }
 
@@ -114,6 +130,9 @@ export class FastFailover {
       if (node.role === 'follower' && node.leader === id) this.#forget(node, id, why);
     }
     this.#gone.clear();
+    if (this.#returned !== undefined && node.role === 'preCandidate')
+      this.#plan(node, rankOf(node, this.#returned), CAMPAIGNS_MAX);
+    this.#returned = undefined;
     const candidacy = this.#candidacy;
     if (candidacy !== undefined && candidacy.wait === undefined) this.#campaign(node, candidacy);
   }
@@ -150,12 +169,16 @@ export class FastFailover {
       ...(waitMs === undefined ? {} : { 'campaigns-after': `${waitMs}ms` }),
     });
     node.forgetLeader();
+    this.#plan(node, rank, why === SILENT_LEADER ? SILENT_CAMPAIGNS_MAX : CAMPAIGNS_MAX);
+  }
+
+  /** Replaces the planned campaign. A member without a rank is no voter, and plans none. */
+  #plan(node: ForgettingNode, rank: number | undefined, campaignsMax: number): void {
     this.#candidacy?.wait?.cancel();
     this.#candidacy = undefined;
-    if (rank === undefined || waitMs === undefined) return;
-    const campaignsMax = why === SILENT_LEADER ? SILENT_CAMPAIGNS_MAX : CAMPAIGNS_MAX;
+    if (rank === undefined) return;
     this.#candidacy = { term: node.term, rank, campaignsMax, campaigns: 0, wait: undefined };
-    if (waitMs > 0) this.#wait(this.#candidacy, waitMs);
+    if (rank > 0) this.#wait(this.#candidacy, rank * this.#parts.heartbeatIntervalMs);
   }
 
   /**
@@ -188,7 +211,7 @@ export class FastFailover {
 }
 
 /**
- * Returns this member's position among the voters other than the lost leader, ordered by id. Returns undefined if this
+ * Returns this member's position among the voters other than `leader`, ordered by id. Returns undefined if this
  * member is not a voter.
  */
 function rankOf(node: ForgettingNode, leader: MemberId): number | undefined {

@@ -563,6 +563,7 @@ export class Replica {
         if (!this.startingState.admits(id, fingerprint)) return false;
         if (!this.identityGuard.admits(id, identity)) return false;
         this.rollback.met(id, seen);
+        this.#fastFailover.peerConnected(id);
         return true;
       },
       receiveSnapshot: (message, ...rest) => {
