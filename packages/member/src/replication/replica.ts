@@ -20,7 +20,6 @@ import { removedError } from '../ports/errors.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { MemberId } from '../ports/ids.js';
 import type { MemberConfig } from '../ports/member-config.js';
-import { PeerError } from '../ports/peer-errors.js';
 import type { LocalMember, PeerTransport } from '../ports/peer-transport.js';
 import type { StartProgress } from '../ports/start-progress.js';
 import { electionTicksOf } from '../state/replicated-state.js';
@@ -566,13 +565,10 @@ export class Replica {
         this.#fastFailover.peerConnected(id);
         return true;
       },
-      receiveSnapshot: (message, ...rest) => {
-        if (!this.conflicts.receiving(message)) {
-          const reason = 'the snapshot could overwrite committed entries that it lacks';
-          return Promise.reject(new PeerError('refused', reason));
-        }
+      receiveSnapshot: (message, chunks, ...rest) => {
         this.startingState.receiving(message);
-        return this.#snapshots.inbox.receive(message, ...rest);
+        const guarded = this.conflicts.guardSnapshot(message, chunks);
+        return this.#snapshots.inbox.receive(message, guarded, ...rest);
       },
       unreachable: (id) => {
         this.#loop.withNode((node) => {

@@ -8,6 +8,7 @@
 import { hexOf, textOf, type Clock, type Logger } from '@kv/base';
 import type { Message, MsgApp, MsgAppResp, MsgSnap } from '@kv/raft';
 import type { MemberId } from '../../ports/ids.js';
+import { PeerError } from '../../ports/peer-errors.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import { PEERS_MAX } from '../rollback/peer-states.js';
 import { CommitHistory } from './commit-history.js';
@@ -18,6 +19,9 @@ const DECIDING_ELECTIONS = 5;
 const COMPARED_MARKS_MAX = 16;
 /** A few such rejections can be old messages that were overtaken. */
 const REJECTIONS_TO_WARN = 20;
+
+const refusedSnapshot = (): PeerError =>
+  new PeerError('refused', 'the snapshot could overwrite committed entries that it lacks');
 
 export interface ConflictGuardParts {
   readonly self: MemberId;
@@ -89,7 +93,7 @@ export class ConflictGuard {
     return this.#conflicting.has(peer);
   }
 
-  /** Returns whether Raft may see the message. Call it for a snapshot before its store is received. */
+  /** Returns whether Raft may see the message. A snapshot goes through `guardSnapshot` instead. */
   receiving(message: Message): boolean {
     const { type, from } = message;
     if (this.#conflicting.size > 0 && this.#conflicting.has(from)) return false;
@@ -107,6 +111,19 @@ export class ConflictGuard {
     if (index === undefined || !this.#parts.isComparable(from)) return true;
     this.#conflict(from, index);
     return false;
+  }
+
+  /**
+   * Passes on the store of a snapshot, and throws a PeerError at its end if Raft may not see the snapshot. The digest at the end also covers
+   * the message. Until it is verified, a bit that has flipped on the way could look like a conflict, and have a healthy member reported.
+   */
+  async *guardSnapshot(
+    message: MsgSnap,
+    chunks: AsyncIterable<Uint8Array>,
+  ): AsyncGenerator<Uint8Array> {
+    if (this.#conflicting.has(message.from)) throw refusedSnapshot();
+    yield* chunks;
+    if (!this.receiving(message)) throw refusedSnapshot();
   }
 
   /** Wraps the transport, so that the guard can hold outgoing messages back. */
