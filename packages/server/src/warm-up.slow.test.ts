@@ -39,8 +39,8 @@ it('ends when its time is over', async () => {
 
 it('ends when it is in the way, after it has called each method', async () => {
   const options = { calls: 2000, durationMsMax: 100_000 };
-  // Seven connections make eight calls each.
-  expect(await warmUpMember({ ...options, isInTheWay: () => true })).toBe(56);
+  // Each of the three methods gets a connection, which makes eight calls.
+  expect(await warmUpMember({ ...options, isInTheWay: () => true })).toBe(24);
   let asked = 0;
-  expect(await warmUpMember({ ...options, isInTheWay: () => ++asked > 3 })).toBe(80);
+  expect(await warmUpMember({ ...options, isInTheWay: () => ++asked > 3 })).toBe(48);
 });

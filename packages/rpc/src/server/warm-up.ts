@@ -70,9 +70,11 @@ export async function warmUp(options: WarmUpOptions): Promise<number> {
   const { calls, durationMsMax, target: { transport, methods } = emptyTarget() } = options;
   const endMs = performance.now() + durationMsMax;
   let [made, answered] = [0, 0];
+  const uncalled = new Set(methods);
   for (let n = 0; made < calls && performance.now() < endMs; n++) {
     const method = methods[n % methods.length];
-    if (method === undefined || (n >= methods.length && options.isInTheWay?.() === true)) break;
+    if (method === undefined || (uncalled.size === 0 && options.isInTheWay?.() === true)) break;
+    uncalled.delete(method);
     const client = new WarmUpClient(method.path, n % 2 === 1);
     transport.acceptRead(client, WarmUpClient.greeting);
     for (const length of GROUPS) {
