@@ -64,6 +64,21 @@ test.each([
   expect(fs.readFileSync(cacheFile()).equals(damaged)).toBe(false);
 });
 
+test('leaves no part of a file that it cannot write whole', needs(need.posix()), () => {
+  const limited = ['-c', 'ulimit -f 8; exec "$@"', 'sh', process.execPath, KVCTL, 'version'];
+  const output = execFileSync('/bin/sh', limited, { env: { XDG_CACHE_HOME: home } });
+  expect(output.toString()).toContain('kvctl version');
+  expect(fs.readdirSync(join(home, 'kvctl/code'))).toEqual([]);
+});
+
+test.each([{ HOME: '' }, { HOME: '.', XDG_CACHE_HOME: 'caches' }])(
+  'is not written into the working directory with %j',
+  (env) => {
+    execFileSync(process.execPath, [KVCTL, 'version'], { cwd: home, env });
+    expect(fs.readdirSync(home)).toEqual([]);
+  },
+);
+
 const isRead = (): boolean => CodeCache.open(BUNDLE, fs.readFileSync(BUNDLE))?.read() !== undefined;
 
 test('is not read if it belongs to another source of the same length', () => {

@@ -6,7 +6,7 @@ import type { Stats } from 'node:fs';
 
 const fs = process.getBuiltinModule('node:fs');
 const { homedir } = process.getBuiltinModule('node:os');
-const { dirname, join } = process.getBuiltinModule('node:path');
+const { dirname, isAbsolute, join } = process.getBuiltinModule('node:path');
 const { crc32 } = process.getBuiltinModule('node:zlib');
 
 /** A file has the checksum, the length of the code, the code, and then the imports as JSON. V8 wants the code aligned to eight bytes. */
@@ -25,10 +25,12 @@ const user = process.geteuid?.();
 const isPrivate = ({ uid, mode }: Stats): boolean =>
   user === undefined || (uid === user && (mode & WRITABLE_BY_OTHERS) === 0);
 
-function folderOfUser(): string {
+/** An empty or relative `HOME` gives no folder, because the cache would be left in every working directory. */
+function folderOfUser(): string | undefined {
   const { NODE_COMPILE_CACHE = '', XDG_CACHE_HOME = '' } = user === undefined ? {} : process.env;
   if (NODE_COMPILE_CACHE !== '') return join(NODE_COMPILE_CACHE, `kvctl-${user}`);
-  return join(XDG_CACHE_HOME === '' ? join(homedir(), '.cache') : XDG_CACHE_HOME, 'kvctl', 'code');
+  const caches = isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : join(homedir(), '.cache');
+  return isAbsolute(caches) ? join(caches, 'kvctl', 'code') : undefined;
 }
 
 /** Makes the folders one by one, because Node's recursive attempt never ends in a place like /proc. */
@@ -55,6 +57,7 @@ export class CodeCache {
     try {
       // This throws if HOME is not set and the user id has no entry in /etc/passwd, which is common in containers.
       const folder = folderOfUser();
+      if (folder === undefined) return undefined;
       makeFolder(folder, 2);
       if (!isPrivate(fs.lstatSync(folder))) return undefined;
       return new CodeCache(join(folder, crc32(scriptPath).toString(16)), source);
@@ -77,7 +80,7 @@ export class CodeCache {
   }
 
   /**
-   * Writes the file in place, so that a killed command leaves no temporary file. The checksum rejects what is torn by that, by a full disk, or by
+   * Writes the file in place, so that a killed command leaves no temporary file. The checksum rejects what is torn by that, or by
    * two commands that write at once, and the next run then replaces it.
    */
   write({ code, imported }: CachedCode): void {
@@ -86,8 +89,7 @@ export class CodeCache {
     const bytes = Buffer.concat([header, code, Buffer.from(JSON.stringify(imported))]);
     bytes.writeUInt32LE(this.#checksumOf(bytes));
     try {
-      fs.rmSync(this.#path, { force: true });
-      fs.writeFileSync(this.#path, bytes, { flag: 'wx', mode: 0o600 });
+      replaceFile(this.#path, bytes);
     } catch {
       // The command has succeeded, and the next one compiles its code again.
     }
@@ -95,6 +97,20 @@ export class CodeCache {
 
   #checksumOf(file: Buffer): number {
     return crc32(file.subarray(CHECKSUM_BYTES), this.#sourceChecksum);
+  }
+}
+
+function replaceFile(path: string, bytes: Buffer): void {
+  fs.rmSync(path, { force: true });
+  const descriptor = fs.openSync(path, 'wx', 0o600);
+  try {
+    fs.writeFileSync(descriptor, bytes);
+  } catch (error) {
+    // The part that was written would keep the last free space of a full disk.
+    fs.rmSync(path, { force: true });
+    throw error;
+  } finally {
+    fs.closeSync(descriptor);
   }
 }
 
