@@ -239,4 +239,17 @@ describe('the warm-up', () => {
     await daemon.ready();
     expect(daemon.lines.map(({ msg }) => msg)).not.toContain('warmed up');
   });
+
+  it('is not left out with another value, and the member warns of that', async () => {
+    const args = memberArgs(join(folder, 'data'), '--log-level=debug');
+    const env = { KV_WARM_UP: 'false', KV_V8_TUNING: '0', KV_BUNDLE: 'on' };
+    await using daemon = new DaemonProcess({ args, warmsUp: true, env });
+    await daemon.ready();
+    expect(daemon.lines.map(({ msg }) => msg)).toContain('warmed up');
+    const warnings = daemon.lines.filter(({ msg }) => String(msg).startsWith('ignored an env'));
+    expect(warnings.map((line) => line['environment-variable'])).toEqual([
+      'KV_V8_TUNING=0',
+      'KV_WARM_UP=false',
+    ]);
+  });
 });

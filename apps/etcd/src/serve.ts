@@ -32,6 +32,7 @@ import { nodeProblem } from './node-version.js';
 import { notifyServiceManager } from './notify.js';
 import { loadConfig } from './relative-paths.js';
 import { paceCompilers } from './starvation.js';
+import { warnOfIgnoredSwitches } from './switches.js';
 import { builtCommit, printVersion } from './version.js';
 
 const { env } = process;
@@ -103,6 +104,7 @@ async function run(
     logger.log('warn', "'data-dir' was empty; using default", fields);
   }
   warnOfLowMemory(processMemoryLimit(), logger);
+  warnOfIgnoredSwitches(env, logger);
   prepareCompiler();
   const keepSpareMemory = HAS_LITTLE_MEMORY ? undefined : await spareMemorySwitch(env);
   let isStarved = false;

@@ -40,9 +40,9 @@ export interface Steps extends Continuity {
 
 function shown(name: string, value: string | undefined): string {
   if (value === undefined) return 'unset';
-  // Only of the daemon's own flags do we know what they hold.
+  // Only of the daemon's own flags and switches do we know what they hold.
   const isSecret =
-    !name.startsWith('ETCD_') ||
+    !/^ETCD_|^KV_(BUNDLE|V8_TUNING|WARM_UP)$/.test(name) ||
     isSecretName(name) ||
     name.endsWith('_USER') ||
     /AGE-(SECRET|PLUGIN)/i.test(value);
