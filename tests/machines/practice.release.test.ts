@@ -1,7 +1,14 @@
 /** The practice cluster of `kvutl cluster run`, as its user sees it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
@@ -13,6 +20,7 @@ import {
   KVUTL,
   need,
   needs,
+  releasePath,
   succeed,
   temporaryDirectory,
   withCompileCache,
@@ -232,6 +240,34 @@ test(
     expect(await user.cluster('start m1 m2 --adopt-data --wait=60s')).toContain('m2 is ready.');
     expect(await user.kvctl(`--endpoints=https://127.0.0.1:${user.port} get greeting`)).toContain(
       'hello',
+    );
+    await user.cluster('stop cluster');
+  },
+);
+
+test(
+  'is not reported as upgraded while the kvutl of another installation runs it',
+  { ...options, ...needs(need.posix(), need.release('17cb2b41')) },
+  async () => {
+    using user = await laptop();
+    const older = ['cluster', 'run', '--background', `--port=${user.port}`];
+    await succeed(releasePath('kvutl', '17cb2b41'), older, { cwd: user.path });
+    await user.kvctl('put greeting hello');
+    await expect(user.cluster('apply cluster')).rejects.toThrow(
+      /kvutl 0\.5\.0 runs the member.*end the cluster with "kvutl cluster stop"/,
+    );
+
+    // Later releases name their daemon.
+    writeFileSync(join(user.path, 'cluster/machines/.keep-running'), '/other/main.js');
+    for (const command of ['apply cluster', 'run --background'])
+      await expect(user.cluster(command)).rejects.toThrow('would start /other/main.js');
+
+    await user.cluster('stop cluster');
+    await user.cluster('run --background');
+    expect(await user.kvctl('get greeting')).toContain('hello');
+    await user.cluster('set cluster KV_V8_TUNING=off');
+    expect(await user.cluster('apply cluster --dry-run')).toContain(
+      'KV_V8_TUNING changes from unset to off',
     );
     await user.cluster('stop cluster');
   },

@@ -32,6 +32,7 @@ import {
 import type { Account, Machine, Places, Print } from './machine.js';
 import { votersOf } from './probes.js';
 import { keepPreviousSettings } from './roll-back.js';
+import { requireOwnSupervisor } from './supervisor/other-programs.js';
 import type { Plan } from './survey.js';
 
 /** This file exists from before the settings change until the member has been restarted, so an interruption cannot lose the restart. */
@@ -70,6 +71,7 @@ export async function applyPlan(plan: Plan, print: Print): Promise<void> {
   if (!isDeepStrictEqual(readInstalled(places), installed)) {
     throw failure('another command has changed this member meanwhile. Repeat this one');
   }
+  if (installed?.manifest.programs !== programs) requireOwnSupervisor(machine, print);
   const cost = await presentCost(plan);
   if (cost !== undefined) throw failure(cost.message);
   const account = preparation.provide();

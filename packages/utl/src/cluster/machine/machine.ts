@@ -42,6 +42,8 @@ export interface Service {
   stop(): Promise<void>;
   /** Says why the member last exited, and where its log is. */
   describeExit(): string;
+  /** Returns the entry module of the daemon that a supervisor starts, or undefined if no supervisor runs. */
+  daemon?(): string | undefined;
 }
 
 /** What a machine has to do for a member beyond installing its files. */

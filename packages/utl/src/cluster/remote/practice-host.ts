@@ -5,6 +5,7 @@ import { installMember, startAndAwait, type InstallOptions } from '../machine/in
 import { practiceMachine } from '../machine/laptop/machines.js';
 import { readMemberCopy } from '../machine/member-copy.js';
 import { quoted } from '../machine/quoting.js';
+import { requireOwnSupervisor } from '../machine/supervisor/other-programs.js';
 import { planInstall, surveyInstall } from '../machine/survey.js';
 import type { Host } from './host.js';
 
@@ -21,7 +22,10 @@ export function practiceHost(dir: string, name: string, options: InstallOptions)
               `the practice cluster is not running. "kvutl cluster run ${quoted(dir)}" starts it with the present folder`,
             ),
           ),
-    plan: async () => (await surveyInstall(copy(), machine, options.setsAside)).summary,
+    async plan() {
+      requireOwnSupervisor(machine);
+      return (await surveyInstall(copy(), machine, options.setsAside)).summary;
+    },
     install: async (print) =>
       installMember(await planInstall(copy(), machine, options.setsAside), options, print),
     start: (print) => startAndAwait(machine, options.waitMs, print),

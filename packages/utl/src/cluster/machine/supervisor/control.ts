@@ -31,7 +31,7 @@ const STATUS = 'status.json';
 
 /** `home` is the folder of a supervisor, which may run the members of several machines. */
 export const lockPath = (home: string): string => join(home, '.supervisor.lock');
-/** The supervisor ends when this file is deleted, alone or with the whole cluster. */
+/** The supervisor ends when this file is deleted, alone or with the whole cluster. It holds the path of the supervisor's daemon. */
 export const keepRunningPath = (home: string): string => join(home, '.keep-running');
 
 export const isSupervised = (home: string): boolean => isLocked(lockPath(home));
@@ -98,5 +98,7 @@ export function supervisedService(home: string, places: Places, log: string): Se
     forceNewCluster: () => ask('force-new-cluster'),
     stop: () => ask('stop'),
     describeExit: () => `Its log is ${log}.\n${status('exitReason') ?? ''}`.trim(),
+    daemon: () =>
+      isSupervised(home) ? readIfPresent(keepRunningPath(home))?.toString() : undefined,
   };
 }

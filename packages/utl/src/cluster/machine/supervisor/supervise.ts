@@ -5,6 +5,7 @@ import { withSignalListener } from '@kv/base/signals';
 import { failure } from '../../../utility.js';
 import { tryLock } from '../files.js';
 import { pause, type Print } from '../machine.js';
+import { findDaemon } from '../programs.js';
 import { clearControl, keepRunningPath, lockPath } from './control.js';
 import { keepMember } from './keep-member.js';
 import type { Launch } from './member-process.js';
@@ -44,7 +45,7 @@ export async function supervise({ home, launches, begin, print }: Supervision): 
   let begun: Promise<void> | undefined;
   await withSignalListener(onSignal, async () => {
     using _lock = await lockHome(home);
-    writeFileSync(keepRunningPath(home), '');
+    writeFileSync(keepRunningPath(home), findDaemon());
     for (const { places } of launches()) clearControl(places);
     begun = Promise.resolve().then(begin).catch(fail);
     const kept = new Map<string, Promise<void>>();
