@@ -6,12 +6,18 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { freePort, packedFolder, ROOT, tarballsIn } from '@kv/harness';
+import { freePort, need, needs, packedFolder, ROOT, succeed, tarballsIn } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MANAGERS, newProject, prepareMachine, type Machine, type Project } from './managers.ts';
 
 const TEST_MS_MAX = 20 * 60_000;
 const CORE = ['raft', 'wal', 'mvcc', 'lease', 'watch', 'server', 'ctl'];
+
+/** Before pnpm builds a repository, it verifies the signature of the pnpm that the repository names. Many mirrors serve no signatures. */
+const signatures = await succeed('npm', ['view', 'pnpm', 'dist.signatures']);
+const withSignatures = needs(
+  need.that(signatures.trim() !== '', "needs a registry that serves npm's signatures"),
+);
 
 const readme = (name: string): string =>
   readFileSync(join(ROOT, 'packages', name, 'README.md'), 'utf8');
@@ -125,7 +131,8 @@ describe.each(MANAGERS)('$name', { timeout: TEST_MS_MAX }, (manager) => {
 
   // Yarn 4 cannot build any repository that uses pnpm.
   if (manager.name !== 'yarn 4') {
-    test('installs the last commit from git', async () => {
+    const options = manager.name === 'pnpm' ? withSignatures : {};
+    test('installs the last commit from git', options, async () => {
       const address = `git+${pathToFileURL(ROOT).href}`;
       const allow = manager.name === 'pnpm' ? [`--allow-build=kv@${address}`] : [];
       await checkWhole(await install([...allow, address]));
