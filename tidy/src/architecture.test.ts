@@ -390,6 +390,16 @@ const packageName = (specifier: string): string =>
     .slice(0, specifier.startsWith('@') ? 2 : 1)
     .join('/');
 
+/** What a folder may import beside the arrows of its package. The server's timers use the member's clock, which clients need not load. */
+const arrowsOfFolders: Readonly<Record<string, string>> = {
+  'packages/rpc/src/server/': '@kv/base',
+};
+
+const isArrowOfFolder = (path: string, specifier: string): boolean =>
+  Object.entries(arrowsOfFolders).some(
+    ([folder, arrow]) => path.startsWith(folder) && arrow === specifier,
+  );
+
 describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
   const sources = readSources(dir);
   const shipped = sources.filter((file) => !file.isTest);
@@ -400,7 +410,7 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
     const wrong = shipped.flatMap((file) =>
       importsOf(file)
         .filter((s) => s.startsWith('@kv/') && packageName(s) !== manifest.name)
-        .filter((s) => packageName(s) !== bottom)
+        .filter((s) => packageName(s) !== bottom && !isArrowOfFolder(file.path, s))
         .filter((s) => !(allowed ?? []).some((arrow) => arrow === s || arrow === packageName(s)))
         .map((s) => `${file.path} imports ${s}`),
     );
