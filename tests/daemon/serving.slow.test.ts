@@ -246,7 +246,7 @@ describe('the warm-up', () => {
     await using daemon = new DaemonProcess({ args, warmsUp: true, env });
     await daemon.ready();
     expect(daemon.lines.map(({ msg }) => msg)).toContain('warmed up');
-    const warnings = daemon.lines.filter(({ msg }) => String(msg).startsWith('ignored an env'));
+    const warnings = daemon.lines.filter(({ msg }) => msg.startsWith('ignored an env'));
     expect(warnings.map((line) => line['environment-variable'])).toEqual([
       'KV_V8_TUNING=0',
       'KV_WARM_UP=false',
