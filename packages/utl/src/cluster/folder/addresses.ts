@@ -119,7 +119,12 @@ export function checkMembers(members: readonly MemberAddress[]): void {
 }
 
 /** Checks only the form, because the workstation need not reach the backup. */
-export async function checkBackupTarget(target: string): Promise<void> {
+export async function checkBackupTarget(
+  target: string,
+  members: readonly { readonly host: string }[],
+): Promise<void> {
+  // Several members on one machine are a practice cluster, which has its own data directories. In the image, its folder is below /var/lib/etcd.
+  const isPractice = members.length > 1 && members.every(({ host }) => isLoopback(host));
   if (target.startsWith('s3://')) {
     if (/:\/\/([^/?]*|[^/?:]*:[^?]*)@/.test(target)) {
       throw failure(
@@ -132,7 +137,7 @@ export async function checkBackupTarget(target: string): Promise<void> {
     throw failure(
       `the backup ${JSON.stringify(target)} is neither s3://bucket/prefix nor the absolute path of a folder that all members share`,
     );
-  } else if (/^\/var\/lib\/(private\/)?etcd(\/|$)/.test(posix.normalize(target))) {
+  } else if (!isPractice && /^\/var\/lib\/(private\/)?etcd(\/|$)/.test(posix.normalize(target))) {
     throw failure(`the backup ${target} is inside the data directory, and would be lost with it`);
   }
 }

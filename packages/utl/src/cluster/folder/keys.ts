@@ -65,7 +65,7 @@ export async function withBackupTarget(
   description: Description,
   target: string,
 ): Promise<Description> {
-  await checkBackupTarget(target);
+  await checkBackupTarget(target, description.members);
   if (description.backup?.target === target) return description;
   const recipient = description.backup?.recipient ?? (await ensureBackupKey(draft));
   return { ...description, backup: { target, recipient } };

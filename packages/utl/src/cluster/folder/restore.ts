@@ -137,7 +137,7 @@ async function fromBackup(
   options: RestoreOptions,
 ): Promise<Prepared> {
   const from = sourceOf(description, options);
-  await checkBackupTarget(from);
+  await checkBackupTarget(from, next.members);
   const [formerTarget, target] = [description.backup?.target, next.backup?.target];
   // Only the restored cluster's own backup keeps the members from repeating the restore after another loss.
   if (target === undefined)
