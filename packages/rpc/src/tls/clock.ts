@@ -1,2 +1,2 @@
-/** The clock against which outgoing connections check certificates. This package cannot import the one of `@kv/base`. */
+/** The clock against which outgoing connections check certificates. Clients load this module, so it does not import the one of `@kv/base`. */
 export const wallMs = (): number => Date.now();
