@@ -852,6 +852,9 @@ importers:
       '@kv/engine':
         specifier: workspace:*
         version: link:../engine
+      '@kv/wire':
+        specifier: workspace:*
+        version: link:../wire
       classic-level:
         specifier: 'catalog:'
         version: 3.0.0
@@ -868,6 +871,9 @@ importers:
       '@typescript/native':
         specifier: 'catalog:'
         version: typescript@7.1.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { ClassicLevel } from 'classic-level';
 import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
 import { openKeepingLogs } from './keep-logs.js';
+import { verifyTables } from './verify-tables.js';
 
 /** What one part of a listing has at most. */
 const PART_PAIRS_MAX = 256;
@@ -17,6 +18,7 @@ export async function open(path: string): Promise<StorageEngine> {
   const createIfMissing = !readdirSync(path).includes('CURRENT');
   const create = (): ClassicLevel<Uint8Array, Uint8Array> =>
     new ClassicLevel(path, { ...encodings, createIfMissing });
+  await verifyTables(path);
   return new LevelEngine(await openKeepingLogs(path, create));
 }
 
