@@ -59,6 +59,8 @@ class LevelEngine implements StorageEngine {
 
   async compact([from, to]: readonly [Uint8Array, Uint8Array] = ALL_KEYS): Promise<void> {
     await this.#database.compactRange(from, to);
+    // LevelDB reports a failed compaction only to the next write. The store never uses this key.
+    await this.write([{ key: ALL_KEYS[1], value: undefined }]);
   }
 
   fileBytes(): number {

@@ -14,10 +14,10 @@ import {
 import { join } from 'node:path';
 import { openEngineBackend } from '@kv/engine';
 import { temporaryDirectory } from '@kv/harness';
-import { runSeed, scaled } from '@kv/harness/campaign';
+import { effort, runSeed, scaled } from '@kv/harness/campaign';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { liveTables } from './files/manifest.js';
+import { parseManifest } from './files/manifest.js';
 import * as engine from './index.js';
 
 const KEYS = 600;
@@ -125,7 +125,7 @@ it('refuses or survives every kind of damage', { timeout: 600_000 }, async () =>
         change(tablesIn(folder)[table], (bytes) => DAMAGE[kind](bytes, place % bytes.length));
       }
       await useEverything(folder).catch((error: unknown) => {
-        expect(String(error)).toMatch(/the table \d+\.ldb is corrupt/);
+        expect(String(error)).toMatch(/the file \d+\.ldb is corrupt/);
       });
     }),
     { seed: runSeed, numRuns: scaled(100, 400) },
@@ -140,7 +140,7 @@ it('reports a damaged key as damage of the store, and changes no file', async ()
   const before = contents();
   await expect(openEngineBackend(join(folder, '..'), 'leveldb', engine)).rejects.toMatchObject({
     code: 'corrupt',
-    message: expect.stringMatching(/the table \d+\.ldb is corrupt/) as unknown,
+    message: expect.stringMatching(/the file \d+\.ldb is corrupt/) as unknown,
   });
   expect(contents()).toEqual(before);
 });
@@ -174,8 +174,56 @@ it('finds the tables that LevelDB keeps, in a manifest of several blocks', async
   const manifest = readFileSync(filesIn(folder, /^MANIFEST/)[0] ?? '');
   expect(manifest.length).toBeGreaterThan(2 * 32_768);
   expect(
-    liveTables(manifest)
-      .toSorted((a, b) => a.number - b.number)
+    parseManifest(manifest)
+      .tables.toSorted((a, b) => a.number - b.number)
       .map(({ bytes }) => bytes),
   ).toEqual(tablesIn(folder).map((path) => statSync(path).size));
 });
+
+it('refuses a table with a damaged footer', async () => {
+  const folder = copy();
+  change(tablesIn(folder)[0], (bytes) => DAMAGE.flip(bytes, bytes.length - 3));
+  await expect(engine.open(folder)).rejects.toThrow(/the file \d+\.ldb is corrupt/);
+});
+
+it('reports a compaction that has failed', async () => {
+  const folder = copy();
+  // The first block then claims another length than it decompresses to.
+  change(tablesIn(folder)[0], (bytes) => DAMAGE.flip(bytes, 0));
+  const opened = await engine.open(folder);
+  await expect(opened.compact()).rejects.toThrow('Corruption');
+  await opened.close();
+});
+
+it.each(['cut', 'flip'] as const)(
+  'loses no table to a manifest with a %s anywhere',
+  async (kind) => {
+    const folder = copy();
+    const writer = await engine.open(folder);
+    // Each of these writes fills the memtable, so the next one turns it into a table.
+    for (let n = 1; n <= 3; n++) await writer.write([{ key: keyOf(n), value: Buffer.alloc(5e6) }]);
+    await writer.close();
+    const [manifest = ''] = filesIn(folder, /^MANIFEST/);
+    const [intact, tables] = [readFileSync(manifest), tablesIn(folder)];
+    const work = join(scratch.path, 'work');
+    let refused = 0;
+    for (let at = 0; at < intact.length; at += effort > 0 ? 1 : 7) {
+      writeFileSync(manifest, DAMAGE[kind](Buffer.from(intact), at));
+      rmSync(work, { recursive: true, force: true });
+      cpSync(folder, work, { recursive: true });
+      const opened = await engine.open(work).catch(() => undefined);
+      if (opened === undefined) {
+        refused += 1;
+        expect(tablesIn(work).length, `at ${at}`).toBeGreaterThanOrEqual(tables.length);
+        continue;
+      }
+      expect(
+        [1, 2, 3].map((n) => opened.get(keyOf(n))?.length),
+        `at ${at}`,
+      ).toEqual([5e6, 5e6, 5e6]);
+      await opened.close();
+    }
+    expect(refused).toBeGreaterThan(0);
+  },
+  120_000,
+);

@@ -9,17 +9,24 @@ export interface Table {
   readonly lastKey: Uint8Array;
 }
 
+export interface Manifest {
+  /** The tables that belong to the database. Its folder may hold others, which a crash has left unfinished. */
+  readonly tables: readonly Table[];
+  /** The number of the oldest write-ahead log whose writes are not in those tables. */
+  readonly log: number;
+}
+
 const BLOCK_BYTES = 32_768;
 /** A fragment begins with its checksum, its length and its type. */
 const [LENGTH_AT, TYPE_AT, HEADER_BYTES] = [4, 6, 7];
 const [WHOLE_RECORD, LAST_FRAGMENT] = [1, 4];
-/** The tags of the fields that are more than one number. */
-const [COMPARATOR, COMPACTION_POINTER, DELETED_TABLE, NEW_TABLE] = [1, 5, 6, 7];
+/** The tags of fields. Each of the others has one number. */
+const [COMPARATOR, LOG, COMPACTION_POINTER, DELETED_TABLE, NEW_TABLE] = [1, 2, 5, 6, 7];
 
-/** Returns the tables that belong to the database. Its folder may hold others, which a crash has left unfinished. */
-export function liveTables(manifest: Buffer): readonly Table[] {
+export function parseManifest(file: Buffer): Manifest {
   const tables = new Map<number, Table>();
-  for (const record of recordsOf(manifest)) {
+  let log = 0;
+  for (const record of recordsOf(file)) {
     const reader = new WireReader(record);
     while (!reader.done) {
       const tag = reader.uint32();
@@ -28,7 +35,8 @@ export function liveTables(manifest: Buffer): readonly Table[] {
         continue;
       }
       // This is the field's only number, or else a level.
-      reader.uint64();
+      const first = reader.uint64();
+      if (tag === LOG) log = Number(first);
       if (tag === COMPACTION_POINTER) reader.bytes();
       // A table that moves to another level is deleted first, and then added.
       if (tag === DELETED_TABLE) tables.delete(reader.counter());
@@ -38,10 +46,10 @@ export function liveTables(manifest: Buffer): readonly Table[] {
       }
     }
   }
-  return [...tables.values()];
+  return { tables: [...tables.values()], log };
 }
 
-/** Stops at a torn or damaged record. LevelDB tells the two apart itself, because it does verify its manifest. */
+/** Stops at a torn or damaged record. */
 function* recordsOf(log: Buffer): Generator<Buffer> {
   const fragments: Buffer[] = [];
   for (let at = 0; at + HEADER_BYTES <= log.length;) {

@@ -5,6 +5,8 @@ import type { Table } from './manifest.js';
 import { decompress } from './snappy.js';
 
 const FOOTER_BYTES = 48;
+/** The last eight bytes of every table. */
+const MAGIC = 0xdb47_7524_8b80_fb57n;
 /** A block is followed by one byte for its compression, and by a checksum of both. */
 const [UNCOMPRESSED, SNAPPY] = [0, 1];
 /** A key ends with its type and its sequence number. */
@@ -26,6 +28,7 @@ interface Entry {
  */
 export function verifyTable(file: Buffer, table: Table): void {
   if (file.length < table.bytes) throw new Error(`it has ${file.length} of ${table.bytes} bytes`);
+  if (file.readBigUInt64LE(table.bytes - 8) !== MAGIC) throw new Error('its footer is damaged');
   const footer = new WireReader(file, table.bytes - FOOTER_BYTES, table.bytes);
   indexAt(file, readExtent(footer, file));
   let previous: Uint8Array | undefined;
