@@ -125,8 +125,8 @@ function assertComplete(
   if (!found.equals(state.records) || position.after >= state.nextSeq) {
     throw corruptError(
       core.backend.name,
-      `it holds ${found.count} records up to number ${position.after} where ${state.records.count} below ` +
-        `${state.nextSeq} were written, or other ones`,
+      `its records are not those that were written (${found.count} found up to number ${position.after}, ` +
+        `${state.records.count} written below ${state.nextSeq})`,
     );
   }
 }

@@ -68,7 +68,7 @@ export function verifyBuckets(
   if (found.equals(state.rows)) return digests;
   throw corruptError(
     source.name,
-    `the buckets hold ${found.count} rows where ${state.rows.count} were written, or other ones`,
+    `its rows are not those that were written (${found.count} found, ${state.rows.count} written)`,
   );
 }
 
@@ -129,7 +129,7 @@ export function* verifyTimes(
   if (found.equals(state.times)) return newest;
   throw corruptError(
     name,
-    `there are ${found.count} revision times, but ${state.times.count} were written, or other ones`,
+    `its revision times are not those that were written (${found.count} found, ${state.times.count} written)`,
   );
 }
 
@@ -210,6 +210,6 @@ export function compareRecords(found: Digest, records: Digest, where: string): v
   if (found.equals(records)) return;
   throw corruptError(
     where,
-    `it holds ${found.count} records where ${records.count} were written, or other ones`,
+    `its records are not those that were written (${found.count} found, ${records.count} written)`,
   );
 }

@@ -306,7 +306,7 @@ describe('a flipped bit in the database', () => {
       plain.close();
       await expect(openStore(database)).rejects.toMatchObject({
         code: 'corrupt',
-        message: expect.stringContaining('were written, or other ones') as string,
+        message: expect.stringContaining('are not those that were written') as string,
       });
     }
   });
