@@ -79,6 +79,21 @@ describe('no connection', { timeout: 120_000 }, () => {
     expect(said).toMatch(new RegExp(`^Hint: still waiting .*${dead}: .*ECONNREFUSED`));
   });
 
+  test('the member is frozen, and the command has no time limit', async () => {
+    await against(
+      createServer((socket) => socket.on('error', () => undefined).resume()),
+      async (address) => {
+        const watch = spawn(process.execPath, [KVCTL, `--endpoints=${address}`, 'watch', 'a']);
+        let said = '';
+        for await (const text of watch.stderr.setEncoding('utf8')) {
+          said += String(text);
+          watch.kill();
+        }
+        expect(said).toMatch(new RegExp(`^Hint: still waiting .*${address}: no response`));
+      },
+    );
+  });
+
   test('the port of members', async () => {
     const hangsUp = createServer((socket) => socket.once('data', () => socket.destroy()));
     await against(hangsUp, async (address) => {

@@ -53,7 +53,7 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
 const OWN_LIMIT =
   'Split the request, or raise the limit of kvctl with --max-request-bytes; members have a separate flag of the same name.';
 const NO_CONNECTION =
-  'No connection was made: check --endpoints. Use the client port of a member, usually 2379, and not its peer port. A member that has just started accepts clients only once its cluster has a leader. If the endpoint is right, the member may be down, frozen or unreachable.';
+  'No connection was made: check --endpoints, and whether the member is down, frozen or unreachable. Use its client port, usually 2379, and not its peer port. A member that has just started accepts clients only once its cluster has a leader.';
 const CERTIFICATE_REFUSED =
   "The member may have refused --cert, because it is revoked or from another CA: the member's log has the reason. Also check that this is its client port.";
 const MEMBER_CHANGE_UNKNOWN =

@@ -3,7 +3,7 @@
  * silently.
  */
 import { fromText } from '@kv/cli';
-import type { KvError, RawClient } from '@kv/client/raw';
+import { RawClient, type KvError } from '@kv/client/raw';
 import type { Io } from './io.js';
 
 /**
@@ -16,10 +16,7 @@ const LOOK_MS = 3_000;
  * Prints one line for each period without a connection. It does not keep the process alive, and stops when the client
  * closes.
  */
-export function explainWaiting(
-  client: Pick<RawClient, 'isClosed' | 'problem' | 'firstContact'>,
-  io: Io,
-): void {
+export function explainWaiting(client: RawClient, io: Io): void {
   let looks = 0;
   const timer = setInterval(() => {
     if (client.isClosed) {
@@ -31,9 +28,10 @@ export function explainWaiting(
     if (cause !== undefined && looks === 2) void tell(cause, io);
   }, LOOK_MS);
   timer.unref();
-  // This covers failures without an error code, such as a port that accepts connections and closes them.
+  // This covers failures without an error code, such as a frozen member, or a port that accepts connections and closes them.
+  RawClient.warnEarly(client);
   client.firstContact.onMissing = (text) => {
-    if (looks < 2) io.stderr(`Hint: ${fromText(text)}\n`);
+    if (client.problem.cause === undefined) io.stderr(`Hint: ${fromText(text)}\n`);
   };
 }
 
