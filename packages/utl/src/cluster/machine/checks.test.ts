@@ -11,6 +11,7 @@ import { createAuthority, issueMember, loadAuthority } from '../certificates/ind
 import { parseEnv } from '../folder/env-file.js';
 import { requireOwnAddress } from './addresses.js';
 import { checkTlsFiles } from './check-settings.js';
+import { localSettings } from './installed.js';
 import { practiceMachine } from './laptop/machines.js';
 import { peersOf } from './probes.js';
 import { rolledBack } from './roll-back.js';
@@ -99,4 +100,15 @@ it('takes flags back, but neither a revocation nor a CA', () => {
     parseEnv(`ETCD_LOG_LEVEL=info\n${kept}`),
   );
   expect(rolledBack(previous, `ETCD_LOG_LEVEL=info\n${kept}`)).toBeUndefined();
+});
+
+it('keeps the backup of a practice cluster below /var/lib/etcd out of its data directories', () => {
+  const { places } = practiceMachine('/var/lib/etcd/cluster', 'm1');
+  const backup = '/var/lib/etcd/cluster/backup';
+  const paths = { ETCD_BACKUP_DIR: backup, ETCD_INITIAL_RESTORE_FROM: backup };
+  const settings = new Map(Object.entries({ ...paths, ETCD_WAL_DIR: '/var/lib/etcd/wal' }));
+  expect(Object.fromEntries(localSettings(settings, places))).toEqual({
+    ...paths,
+    ETCD_WAL_DIR: `${places.data}/wal`,
+  });
 });

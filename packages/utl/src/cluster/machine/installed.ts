@@ -33,6 +33,9 @@ const RECORD = /^# installed: (\w+) (\{.*\})\r?$/m;
 
 const DATA_PATH = new RegExp(`(?<=^|,)${DEFAULT_DATA_DIR}(?=/|$)`, 'g');
 
+/** A backup must outlive the data. Its path is a real one, also for a practice cluster whose folder is below /var/lib/etcd, as in the image. */
+const BACKUP_SETTINGS = ['ETCD_BACKUP_DIR', 'ETCD_INITIAL_RESTORE_FROM'];
+
 const digestOf = (settings: Settings): string =>
   createHash('sha256')
     .update(JSON.stringify([...settings].sort()))
@@ -58,7 +61,12 @@ export function localSettings(settings: Settings, places: Places): Settings {
     value
       .replace(DATA_PATH, () => places.data)
       .replace(INSTALLED_PATH, (_, name: string) => join(places.files, name));
-  return new Map([...settings].map(([name, value]) => [name, local(value)]));
+  return new Map(
+    [...settings].map(([name, value]) => [
+      name,
+      BACKUP_SETTINGS.includes(name) ? value : local(value),
+    ]),
+  );
 }
 
 /** Returns undefined if the machine has no settings, or some that we have not installed. */
