@@ -254,7 +254,7 @@ test(
     await succeed(releasePath('kvutl', '17cb2b41'), older, { cwd: user.path });
     await user.kvctl('put greeting hello');
     await expect(user.cluster('apply cluster')).rejects.toThrow(
-      /kvutl 0\.5\.0 runs the member.*end the cluster with "kvutl cluster stop"/,
+      /kvutl 0\.5\.0 runs the member.*end the cluster with "kvutl cluster stop \S+cluster"/,
     );
 
     // Later releases name their daemon.
