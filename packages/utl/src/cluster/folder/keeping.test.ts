@@ -95,6 +95,8 @@ it.each([
   ['ETCD_QUOTA_BACKEND_BYTES', '8', 'stop all writes'],
   ['ETCD_QUOTA_BACKEND_BYTES', '-1', 'no harm'],
   ['ETCD_CONFIG_FILE', '/etc/etcd.yml', 'ignore all its other settings'],
+  ['KV_WARM_UP', 'false', 'neither "on" nor "off"'],
+  ['KV_WARM_UP', 'off', 'no harm'],
 ])('says of %s=%s: %s', (name, value, text) => {
   expect(harmOf(new Map([[name, value]]), new Map()) ?? 'no harm').toContain(text);
 });

@@ -11,6 +11,9 @@ const CHECK_MS_MAX = 300_000;
 /** An empty store already takes a part of this. A smaller number was meant in another unit. */
 const QUOTA_BYTES_MIN: number = 1024 * 1024;
 
+/** The variables that turn a part of the daemon off. */
+export const SWITCHES: readonly string[] = ['KV_BUNDLE', 'KV_V8_TUNING', 'KV_WARM_UP'];
+
 /** Runs the daemon so that it exits after it has read its settings. Rejects with its message if they are invalid. */
 export async function askDaemon(
   args: readonly string[],
@@ -44,6 +47,11 @@ export function harmOf(settings: Settings, before: Settings): string | undefined
   const bytes = Number(quota);
   if (quota !== before.get('ETCD_QUOTA_BACKEND_BYTES') && bytes > 0 && bytes < QUOTA_BYTES_MIN) {
     return `a quota of ${bytes} bytes would stop all writes. The unit of quota-backend-bytes is bytes, so 8 GiB is 8589934592`;
+  }
+  for (const name of SWITCHES) {
+    const value = settings.get(name) ?? '';
+    if (value !== before.get(name) && !['', 'on', 'off'].includes(value))
+      return `the member would ignore ${name}=${value}, because the value is neither "on" nor "off"`;
   }
   return undefined;
 }

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { isSecretName, redactUrls } from '@kv/wire';
 import { REVOKED_FILE } from '../folder/member-folder.js';
+import { SWITCHES } from '../folder/settings-check.js';
 import { LABEL_VARIABLE } from '../machine/data.js';
 import { differInEffect, localSettings } from '../machine/installed.js';
 import type { Settings } from '../machine/machine.js';
@@ -40,9 +41,10 @@ export interface Steps extends Continuity {
 
 function shown(name: string, value: string | undefined): string {
   if (value === undefined) return 'unset';
+  if (value === '') return 'empty';
   // Only of the daemon's own flags and switches do we know what they hold.
   const isSecret =
-    !/^ETCD_|^KV_(BUNDLE|V8_TUNING|WARM_UP)$/.test(name) ||
+    !(name.startsWith('ETCD_') || SWITCHES.includes(name)) ||
     isSecretName(name) ||
     name.endsWith('_USER') ||
     /AGE-(SECRET|PLUGIN)/i.test(value);
