@@ -23,7 +23,12 @@ it('systemd takes the unit', needs(need.programs('systemd-analyze')), async () =
   expect(code, output).toBe(0);
 });
 
-it('Docker Compose takes its file', needs(need.programs('docker-compose')), async () => {
+// Debian 12 still has version 1, which cannot print JSON.
+const compose = await run('docker-compose', ['version', '--short']);
+const hasCompose = compose.code === 0 && !compose.stdout.startsWith('1.');
+const withCompose = needs(need.available('docker-compose 2 or newer', hasCompose));
+
+it('Docker Compose takes its file', withCompose, async () => {
   const args = ['--file', join(deploy, 'compose.yaml'), 'config', '--format=json'];
   const { code, stdout, stderr } = await run('docker-compose', args);
   expect(code, stdout + stderr).toBe(0);

@@ -162,7 +162,7 @@ describe('one member', { ...needs(need.etcd()), timeout: 120_000 }, () => {
       return stdout.split('\n').flatMap((proposal) => proposal.split('\t')[0] ?? []);
     };
     expect(await complete('mem')).toEqual(['member', '']);
-    expect(await complete('member p')).toEqual(['promote', '']);
+    expect(await complete('member p')).toEqual(['promote', 'prune', '']);
     expect(await complete('get --order=')).toEqual(['--order=ASCEND', '--order=DESCEND', '']);
     expect(await complete('get --order D')).toEqual(['DESCEND', '']);
   });
