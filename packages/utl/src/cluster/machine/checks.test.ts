@@ -112,3 +112,9 @@ it('keeps the backup of a practice cluster below /var/lib/etcd out of its data d
     ETCD_WAL_DIR: `${places.data}/wal`,
   });
 });
+
+it('finds the snapshot file of a restore among the installed files of a practice member', () => {
+  const { places } = practiceMachine('/home/me/cluster', 'm1');
+  const settings = new Map([['ETCD_INITIAL_RESTORE_FROM', '/etc/etcd/restore.db']]);
+  expect([...localSettings(settings, places).values()]).toEqual([join(places.files, 'restore.db')]);
+});

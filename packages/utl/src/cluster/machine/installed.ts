@@ -57,16 +57,11 @@ export function recordOf(
 
 /** Replaces a server's paths with this machine's, so that the same settings work in the practice cluster. */
 export function localSettings(settings: Settings, places: Places): Settings {
-  const local = (value: string): string =>
+  const local = (name: string, value: string): string =>
     value
-      .replace(DATA_PATH, () => places.data)
-      .replace(INSTALLED_PATH, (_, name: string) => join(places.files, name));
-  return new Map(
-    [...settings].map(([name, value]) => [
-      name,
-      BACKUP_SETTINGS.includes(name) ? value : local(value),
-    ]),
-  );
+      .replace(DATA_PATH, (path) => (BACKUP_SETTINGS.includes(name) ? path : places.data))
+      .replace(INSTALLED_PATH, (_, file: string) => join(places.files, file));
+  return new Map([...settings].map(([name, value]) => [name, local(name, value)]));
 }
 
 /** Returns undefined if the machine has no settings, or some that we have not installed. */
