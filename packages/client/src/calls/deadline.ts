@@ -15,7 +15,7 @@ export class ClientClosing extends Error {
 export class CallScope implements Disposable {
   readonly #controller = new AbortController();
   readonly #sources: readonly (AbortSignal | undefined)[];
-  readonly #endsAtMs: number;
+  #endsAtMs: number;
   readonly #clock: Clock;
   #timer: Timer | undefined;
   readonly #onAbort = (event: Event): void => {
@@ -41,6 +41,13 @@ export class CallScope implements Disposable {
   /** Milliseconds left; Infinity without a limit, never negative. */
   get remainingMs(): number {
     return Math.max(0, this.#endsAtMs - this.#clock.monotonicMs());
+  }
+
+  /** Replaces the time limit with one that counts from now. */
+  resetLimit(timeoutMs: number): void {
+    this.#timer?.cancel();
+    this.#endsAtMs = this.#clock.monotonicMs() + timeoutMs;
+    this.#arm();
   }
 
   /** Removes the time limit. From now on only the source signals abort this one. */

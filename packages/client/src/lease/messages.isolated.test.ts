@@ -1,8 +1,9 @@
 /**
- * Goal: lease renewals survive broken connections and certificate renewals. Method: scripted streams, on a clock that
- * stands still.
+ * Goal: lease renewals survive broken connections and certificate renewals. Method: scripted streams, on a manual
+ * clock.
  */
 import { expect, test, vi } from 'vitest';
+import { ManualClock } from '../../test/manual-clock.js';
 import { KvError } from '../calls/errors.js';
 import type { StreamClient } from '../calls/raw.js';
 import { keepAliveMessages, renewOnce } from './messages.js';
@@ -36,7 +37,7 @@ function clientOf(...streams: readonly (typeof stream | typeof broken | KvError)
     return first instanceof Error ? Promise.reject(first) : Promise.resolve(first);
   };
   const client = {
-    clock: { monotonicMs: () => 0 },
+    clock: new ManualClock(),
     pause: vi.fn(() => Promise.resolve()),
     renewAfter: () => Promise.resolve(false),
     stream: next,
@@ -70,4 +71,54 @@ test('so is a stream of renewals, from each answer on', async () => {
   for (let n = 0; n < 3; n++) await renewals.next();
   const periodMs = 1000;
   expect(pausesOf(client)).toEqual([periodMs, 25, 50, 100, periodMs, 25]);
+});
+
+const untilAborted = (signal?: AbortSignal): Promise<never> =>
+  new Promise((_, reject) =>
+    signal?.addEventListener('abort', () => reject(signal.reason as Error)),
+  );
+
+/** Renews once, and then never responds: on the open stream, or to the next attempt to connect. */
+function silentAfterOne(fault: 'frozen' | 'down') {
+  const clock = new ManualClock();
+  let opened = 0;
+  const open = (_: unknown, { signal }: { signal?: AbortSignal }) => {
+    if (opened++ > 0) return untilAborted(signal);
+    if (fault === 'down') return Promise.resolve(stream);
+    return Promise.resolve({
+      ...stream,
+      async *[Symbol.asyncIterator]() {
+        yield { ID: 7n, TTL: 3n };
+        await untilAborted(signal);
+      },
+    });
+  };
+  return { clock, client: { ...clientOf(), clock, stream: open } as unknown as StreamClient };
+}
+
+test.each(['frozen', 'down'] as const)(
+  'renewals end after one TTL if the member is %s',
+  async (fault) => {
+    const { clock, client } = silentAfterOne(fault);
+    const renewals = keepAliveMessages(client, 7n);
+    await renewals.next();
+    const onEnd = vi.fn();
+    void renewals.next().then(onEnd);
+    await clock.advance(2999);
+    expect(onEnd).not.toHaveBeenCalled();
+    await clock.advance(1);
+    expect(onEnd).toHaveBeenCalledWith({ done: true, value: undefined });
+  },
+);
+
+test("the caller's signal still rejects, and no timer is left", async () => {
+  const { clock, client } = silentAfterOne('frozen');
+  const stop = new AbortController();
+  const renewals = keepAliveMessages(client, 7n, { signal: stop.signal });
+  await renewals.next();
+  const next = renewals.next();
+  await clock.advance(1);
+  stop.abort(new Error('enough'));
+  await expect(next).rejects.toThrow('enough');
+  expect(clock.timerCount).toBe(0);
 });

@@ -2,6 +2,7 @@
 import { LeaseKeepAliveRequest, leaseService, type LeaseKeepAliveResponse } from '@kv/proto/lease';
 import { KvError } from '../calls/errors.js';
 import type { MessageStream, StreamClient } from '../calls/raw.js';
+import { CallScope, DeadlineReached } from '../calls/deadline.js';
 import { isMistakenSetting, isPassing } from '../calls/troubles.js';
 
 const REOPEN_FIRST_MS = 25;
@@ -43,41 +44,58 @@ export async function renewOnce(
   }
 }
 
-/** Yields renewals until the lease is gone. It reconnects for as long as the lease can still be alive. */
+/** Yields renewals until the lease is gone, or until a TTL has passed since the last one. Until then, it reconnects. */
 export async function* keepAliveMessages(
   raw: StreamClient,
   id: bigint,
   settings: { readonly signal?: AbortSignal } = {},
 ): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
+  // The limit must interrupt every wait: a frozen member never responds, and no connection fails while the store is down.
+  const scope = new CallScope(raw.clock, Infinity, settings.signal);
+  try {
+    yield* renewals(raw, id, scope);
+  } catch (error) {
+    if (!(scope.signal.reason instanceof DeadlineReached)) throw error;
+  } finally {
+    scope[Symbol.dispose]();
+  }
+}
+
+/** Moves the time limit of `scope` to the expiry of the lease with each renewal. */
+async function* renewals(
+  raw: StreamClient,
+  id: bigint,
+  scope: CallScope,
+): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
   const nowMs = (): number => raw.clock.monotonicMs();
-  let aliveUntilMs = Infinity;
-  for (let failures = 0; nowMs() < aliveUntilMs; failures++) {
+  const { signal } = scope;
+  for (let failures = 0; scope.remainingMs > 0; failures++) {
     let stream: MessageStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> | undefined;
     try {
-      stream = await raw.stream(leaseService.leaseKeepAlive, settings);
+      stream = await raw.stream(leaseService.leaseKeepAlive, { signal });
       stream.send(LeaseKeepAliveRequest.create({ ID: id }));
       for await (const answer of stream) {
         if (answer.TTL <= 0n) return;
         failures = 0;
         const ttlMs = Number(answer.TTL) * 1_000;
-        aliveUntilMs = nowMs() + ttlMs;
+        scope.resetLimit(ttlMs);
         const nextAtMs = nowMs() + ttlMs / 3;
         yield answer;
-        await raw.pause(nextAtMs - nowMs(), settings.signal);
+        await raw.pause(nextAtMs - nowMs(), signal);
         stream.send(LeaseKeepAliveRequest.create({ ID: id }));
       }
     } catch (error) {
       // Before the first renewal, a configuration error is reported as for any call. Later, an operator may fix it
       // before the lease expires.
-      const mayBeMended = aliveUntilMs !== Infinity && isMistakenSetting(error);
+      const mayBeMended = scope.remainingMs !== Infinity && isMistakenSetting(error);
       const mayGoOn =
         mayBeMended ||
         (stream !== undefined &&
-          (isPassing(error) || (await raw.renewAfter(error, settings.signal, stream))));
+          (isPassing(error) || (await raw.renewAfter(error, signal, stream))));
       if (!mayGoOn) throw error;
     } finally {
       stream?.cancel();
     }
-    await raw.pause(reopenMs(failures), settings.signal);
+    await raw.pause(reopenMs(failures), signal);
   }
 }

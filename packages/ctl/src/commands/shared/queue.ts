@@ -157,14 +157,23 @@ export async function openLeaseSession(
   timeoutMs: number,
 ): Promise<LeaseSession> {
   const request = LeaseGrantRequest.create({ TTL: ttlSeconds });
-  const { ID } = await client.call(leaseService.leaseGrant, request, { timeoutMs });
-  return { leaseId: ID, ended: renew(client, ID) };
+  const { ID, TTL } = await client.call(leaseService.leaseGrant, request, { timeoutMs });
+  return { leaseId: ID, ended: renew(client, ID, Number(TTL) * 1000) };
 }
 
-async function renew(client: RawClient, id: bigint): Promise<void> {
+async function renew(client: RawClient, id: bigint, ttlMs: number): Promise<void> {
+  // `keepAliveMessages` learns the TTL only from the first renewal, and would wait for that without a limit.
+  const expiry = new AbortController();
+  const timer = client.clock.after(ttlMs, () => {
+    expiry.abort();
+  });
   try {
-    for await (const renewal of keepAliveMessages(client, id)) if (renewal.TTL <= 0n) return;
+    for await (const renewal of keepAliveMessages(client, id, { signal: expiry.signal })) {
+      timer.cancel();
+      if (renewal.TTL <= 0n) return;
+    }
   } catch {
     // The renewals have failed permanently, so the lease will expire, whatever the reason was.
   }
+  timer.cancel();
 }
