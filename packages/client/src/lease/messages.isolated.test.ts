@@ -75,7 +75,9 @@ test('so is a stream of renewals, from each answer on', async () => {
 
 const untilAborted = (signal?: AbortSignal): Promise<never> =>
   new Promise((_, reject) =>
-    signal?.addEventListener('abort', () => reject(signal.reason as Error)),
+    signal?.addEventListener('abort', () => {
+      reject(signal.reason as Error);
+    }),
   );
 
 /** Renews once, and then never responds: on the open stream, or to the next attempt to connect. */
