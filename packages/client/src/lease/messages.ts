@@ -78,10 +78,12 @@ async function* renewals(
         if (answer.TTL <= 0n) return;
         failures = 0;
         const ttlMs = Number(answer.TTL) * 1_000;
-        scope.resetLimit(ttlMs);
-        const nextAtMs = nowMs() + ttlMs / 3;
+        const renewedMs = nowMs();
+        // The caller may never resume the generator, and the timer would then keep the process alive.
+        scope.liftLimit();
         yield answer;
-        await raw.pause(nextAtMs - nowMs(), signal);
+        scope.resetLimit(renewedMs + ttlMs - nowMs());
+        await raw.pause(renewedMs + ttlMs / 3 - nowMs(), signal);
         stream.send(LeaseKeepAliveRequest.create({ ID: id }));
       }
     } catch (error) {
