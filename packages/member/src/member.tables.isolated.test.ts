@@ -239,7 +239,7 @@ it('puts the table into a backup, restores it, and replays later entries onto it
 
 it.each([
   ['changed', /checksum of row 61 of bucket table\/notes/],
-  ['lost', /the buckets hold \d+ rows where \d+ were written/],
+  ['lost', /its rows are not those that were written/],
 ])('finds a %s row at the start and when it copies the store', async (damage, message) => {
   const member = await openAlone();
   await propose(member, ADD_NOTE, 'a');

@@ -13,7 +13,7 @@ import { demandCause, kvutl, leavingAlone, runOffline, takeOver } from './comman
 import type { Scene, Step } from './scene.js';
 import { writeSome } from './traffic.js';
 
-const DAMAGE = /damaged|corrupt|checksum|crc|rows where|no state row/i;
+const DAMAGE = /damaged|corrupt|checksum|crc|rows are not those|no state row/i;
 const ROWS_MAX = 100;
 /** Inside the ids of the member and the cluster, which follow the checksum record at the start of each segment. */
 const WAL_METADATA_POSITION = 44;
