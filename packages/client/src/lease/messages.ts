@@ -50,7 +50,7 @@ export async function* keepAliveMessages(
   id: bigint,
   settings: { readonly signal?: AbortSignal } = {},
 ): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
-  // The limit must interrupt every wait: a frozen member never responds, and no connection fails while the store is down.
+  // The time limit must interrupt every wait: a frozen member never responds, and while the store is down, `raw.stream` waits for a connection.
   const scope = new CallScope(raw.clock, Infinity, settings.signal);
   try {
     yield* renewals(raw, id, scope);

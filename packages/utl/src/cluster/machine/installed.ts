@@ -33,7 +33,7 @@ const RECORD = /^# installed: (\w+) (\{.*\})\r?$/m;
 
 const DATA_PATH = new RegExp(`(?<=^|,)${DEFAULT_DATA_DIR}(?=/|$)`, 'g');
 
-/** A backup must outlive the data. Its path is a real one, also for a practice cluster whose folder is below /var/lib/etcd, as in the image. */
+/** In these settings, /var/lib/etcd does not stand for the data directory. A practice cluster's folder may be there, and its backup must outlive the data. */
 const BACKUP_SETTINGS = ['ETCD_BACKUP_DIR', 'ETCD_INITIAL_RESTORE_FROM'];
 
 const digestOf = (settings: Settings): string =>
