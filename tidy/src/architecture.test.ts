@@ -99,6 +99,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/secrets',
     '@kv/base/build',
     '@kv/base/sizes',
+    '@kv/base/urls',
     '@kv/base/terminal',
     '@kv/base/preflight',
     '@kv/base/process-one',

@@ -40,5 +40,6 @@ export { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, SteadyClock } from './steady-clock
 export type { ClockReading } from './steady-clock.js';
 export { TaskDeadline } from './task-deadline.js';
 export type { OverdueCause, TaskName } from './task-names.js';
-export { isSecure, parseEtcdUrl, parseGoUrl, parseUrlList } from './url-list.js';
+export { parseGoUrl } from './go-url.js';
+export { isSecure, parseEtcdUrl, parseUrlList } from './url-list.js';
 export type { EtcdUrl, UrlScheme } from './url-list.js';

@@ -20,11 +20,35 @@ describe('URL lists', () => {
     ]);
   });
 
+  it.each(['http://[127.0.0.1]:1', 'http://u:p{@a:1', 'http://[fe80::1%10]:1'])(
+    'keeps accepting %s, which Go refuses',
+    (url) => {
+      expect(read(url)).toBe(url);
+    },
+  );
+
+  it.each(['#', '/', '?', '%', '\n'])('does not repeat a password that contains %j', (char) => {
+    expect(read(`http://user:sec${char}ret@a:1`)).toBe(
+      'parse "http://***@a:1": the user or password needs percent escapes',
+    );
+    expect(read(`http://user:sec${char}ret@a:b`)).toBe(
+      'parse "http://***@a:b": invalid port ":b" after host',
+    );
+  });
+
   // Each expected text is what etcd 3.7.1 printed for that value.
   it.each([
     ['127.0.0.1:2379', 'parse "127.0.0.1:2379": first path segment in URL cannot contain colon'],
     ['%?', 'parse "%?": invalid URL escape "%"'],
     [':1', 'parse ":1": missing protocol scheme'],
+    [':#', 'parse ":": missing protocol scheme'],
+    ['http://a:b#c', 'parse "http://a:b": invalid port ":b" after host'],
+    ['x:#%', 'parse "x:#%": invalid URL escape "%"'],
+    ['%/a', 'parse "%/a": invalid URL escape "%/a"'],
+    ['//%/a', 'parse "//%/a": invalid URL escape "%"'],
+    ['http://a[:1', 'parse "http://a[:1": invalid IP-literal'],
+    ['http://[::1]x', 'parse "http://[::1]x": invalid port "x" after host'],
+    ['unix://a:b:1', 'unix://a:b:1'],
     ['http://[::1', `parse "http://[::1": missing ']' in host`],
     ['http://a b:1', 'parse "http://a b:1": invalid character " " in host name'],
     ['http://a:b', 'parse "http://a:b": invalid port ":b" after host'],

@@ -102,7 +102,9 @@ test.each([
   ['http://a:1,', 'URL scheme must be http, https, unix, or unixs: '],
   ['http://a:1/', 'URL must not contain a path: http://a:1/'],
   ['http:a:1', 'URL address does not have the form "host:port": http:a:1'],
-  ['http://a:b:1', 'URL address does not have the form "host:port": http://a:b:1'],
+  ['http://a:b:1', 'parse "http://a:b:1": invalid port ":b:1" after host'],
+  ['http://a b:1', 'parse "http://a b:1": invalid character " " in host name'],
+  [':#', 'parse ":": missing protocol scheme'],
 ])('peer URL %j is none', (url, message) => {
   expect(() => splitPeerUrls(url)).toThrow(message);
 });

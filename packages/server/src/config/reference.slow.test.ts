@@ -87,6 +87,22 @@ const harmless = (name: string): boolean => !['config-file', 'help', 'h'].includ
 const isOriginWithoutPort = (name: string, value: string): boolean =>
   name === 'cors' && value === 'http://a';
 
+/**
+ * Random strings rarely get past a URL's scheme, so these consist of the pieces that its parser looks for. They have no `@`, because
+ * we hide credentials in messages and etcd does not.
+ */
+const urls = fc
+  .tuple(
+    fc.constantFrom('', '//', 'http:', 'http://', 'https://', 'unix:', 'unix://', 'x://'),
+    fc.array(fc.constantFrom(...':/#?%[]"<|\\ az1'.split(''), '[::1]', ':2379', '%25', '%c3'), {
+      maxLength: 6,
+    }),
+  )
+  .map(([start, pieces]) => start + pieces.join(''));
+
+/** Matches the faults of a URL that we overlook on purpose. docs/differences.md lists them. */
+const OVERLOOKED = /invalid host:|invalid URL escape "%[0-7][0-9a-f]"/;
+
 describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () => {
   it('random flags with random values are refused with the same text', () => {
     fc.assert(
@@ -103,6 +119,18 @@ describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () =>
         },
       ),
       { numRuns: 250 },
+    );
+  });
+
+  it('random URLs are refused with the same text', () => {
+    fc.assert(
+      fc.property(urls, (url) => {
+        const words = [`--listen-client-urls=${url}`, 'stray'];
+        const said = reference(words);
+        fc.pre(!OVERLOOKED.test(said));
+        expect(ours(words)).toBe(said);
+      }),
+      { numRuns: 150 },
     );
   });
 
