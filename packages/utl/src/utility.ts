@@ -37,9 +37,10 @@ export function logTo(
   fields: Readonly<Record<string, unknown>> = {},
 ): void {
   const time = new Date().toISOString().replace(/\.\d+Z$/, 'Z');
+  const redact = (_: string, value: unknown): unknown =>
+    typeof value === 'string' ? redactUrls(value) : value;
   const pairs = Object.entries(fields).map(
-    ([name, value]) =>
-      `${JSON.stringify(name)}: ${JSON.stringify(typeof value === 'string' ? redactUrls(value) : value)}`,
+    ([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value, redact)}`,
   );
   const columns = [
     time,
