@@ -199,6 +199,17 @@ describe('a start that fails', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
+  it.each([
+    ['in a missing directory', 'missing/c.sock', 'directory must exist'],
+    ['with too long a path', 'c'.repeat(150), 'choose a shorter one'],
+    ['in the place of a directory', '', 'another kind of file'],
+  ])('a socket %s gets a hint about sockets', async (_, name, hint) => {
+    const url = `unix://${join(folder, name)}`;
+    const daemon = await ended({ args: memberArgs(dataDir, `--listen-client-urls=${url}`) });
+    expect(daemon.code).toBe(1);
+    expect((await daemon.line('discovery failed'))['hint']).toContain(hint);
+  });
+
   it('a member that is not in its own cluster', async () => {
     const daemon = await ended({ args: memberArgs(dataDir, '--name=other') });
     expect(daemon.code).toBe(1);

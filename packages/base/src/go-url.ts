@@ -14,12 +14,12 @@ interface GoUrl {
 }
 
 /**
- * Unlike Go, it accepts a name or an IPv4 address in brackets, unescaped characters in `user:password`, and escapes of ASCII in a host.
+ * Parses one URL. Unlike Go, it accepts a name or an IPv4 address in brackets, unescaped characters in `user:password`, and escapes of ASCII in a host.
  * Released versions accept these, and a member must still start with its settings.
  */
 export function parseGoUrl(text: string): Parsed<GoUrl> {
   const url = parseWhole(text);
-  const masked = text.replace(/:\/\/.*@/s, '://***@');
+  const masked = text.replace(/:\/\/(?!\/).*@/s, '://***@');
   if (url.ok || masked === text) return url;
   // Go's message quotes the faulty piece, which may be part of a password. So the fault is looked for again without the password.
   const again = parseWhole(masked);
@@ -75,7 +75,7 @@ function hostProblem(scheme: string, host: string): string | undefined {
   return escapeProblem(host.startsWith('[') ? name : host);
 }
 
-/** Returns the name without its brackets, and what follows it. Only a URL of HTTP may not have colons in a name without brackets. */
+/** Returns the name without its brackets, and what follows it. Without brackets, the port begins at the first colon in an HTTP URL, and otherwise at the last. */
 function splitHost(scheme: string, host: string): readonly [string, string] {
   if (host.startsWith('[')) {
     const bracket = host.lastIndexOf(']');

@@ -48,6 +48,7 @@ describe('URL lists', () => {
     ['//%/a', 'parse "//%/a": invalid URL escape "%"'],
     ['http://a[:1', 'parse "http://a[:1": invalid IP-literal'],
     ['http://[::1]x', 'parse "http://[::1]x": invalid port "x" after host'],
+    ['unix:///a@b/%', 'parse "unix:///a@b/%": invalid URL escape "%"'],
     ['unix://a:b:1', 'unix://a:b:1'],
     ['http://[::1', `parse "http://[::1": missing ']' in host`],
     ['http://a b:1', 'parse "http://a b:1": invalid character " " in host name'],

@@ -53,9 +53,10 @@ function pairsThatDiffer(
 const quoted = (urls: readonly string[]): string =>
   urls.map((url) => JSON.stringify(url)).join(' ');
 
-/** Normalizes the spelling of a URL's IP address and port. For example, `[0::1]:02380` becomes `[::1]:2380`. */
+/** Drops a URL's credentials, and normalizes its IP address and port. For example, `[0::1]:02380` becomes `[::1]:2380`. */
 function withPlainAddress(url: string): string {
-  const [, head = '', host = '', port = ''] = /^(https?:\/\/)(.*):(\d+)$/i.exec(url) ?? [];
+  const [, head = '', host = '', port = ''] =
+    /^(https?:\/\/)(?:[^/]*@)?(.*):(\d+)$/i.exec(url) ?? [];
   if (head === '') return url;
   return `${head}${plainHost(host)}:${String(Number(port))}`;
 }

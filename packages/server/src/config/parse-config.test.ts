@@ -344,6 +344,10 @@ describe('checks between settings', () => {
     ],
     [['--name='], '--name must not be empty'],
     [
+      ['--listen-peer-urls=unix:p.sock'],
+      '--listen-peer-urls names no socket: write unix://NAME or unix:///PATH',
+    ],
+    [
       ['--feature-gates=LeaseCheckpointPersist=true'],
       'enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint',
     ],
@@ -748,4 +752,12 @@ describe('users', () => {
     expect(run(found).daemon.bcryptCost).toBe(10);
     expect(notes(found)).toContain('use default bcrypt cost instead of the invalid given cost');
   });
+});
+
+it('an advertised peer URL needs a host, unless it is the path of a socket', () => {
+  const errorsOf = (url: string) => errors(parse([`--initial-advertise-peer-urls=${url}`]));
+  expect(errorsOf('unix:///run/peer.sock')).toEqual([]);
+  expect(errorsOf('http://:2380')).toEqual([
+    '--initial-advertise-peer-urls "http://:2380" must be "host:port" (unexpected empty host (http://:2380))',
+  ]);
 });

@@ -78,6 +78,7 @@ function minimumError(flag: FlagSpec, settings: Settings): string | undefined {
 
 const listed = (urls: readonly EtcdUrl[]): string => urls.map((url) => url.text).join(',');
 const isSocket = (url: EtcdUrl): boolean => url.scheme === 'unix' || url.scheme === 'unixs';
+const lacksHost = (url: EtcdUrl): boolean => url.host === '' && !isSocket(url);
 
 function checkUrls(settings: Settings, derived: Derived, { problems, notes }: Findings): void {
   const httpUrls = settings.urls('listen-client-http-urls');
@@ -88,6 +89,9 @@ function checkUrls(settings: Settings, derived: Derived, { problems, notes }: Fi
     'listen-metrics-urls',
   ] as const) {
     for (const url of settings.urls(name)) {
+      if (isSocket(url) && url.socketPath === '') {
+        problems.push(invalid(`--${name} names no socket: write unix://NAME or unix:///PATH`));
+      }
       if (isSocket(url) || url.host === 'localhost' || isIP(url.host) !== 0) continue;
       problems.push(invalid(`expected IP in URL for binding (${url.text})`));
     }
@@ -100,12 +104,12 @@ function checkUrls(settings: Settings, derived: Derived, { problems, notes }: Fi
     });
   }
   const peers = settings.urls('initial-advertise-peer-urls');
-  for (const url of peers.filter((candidate) => candidate.host === '')) {
+  for (const url of peers.filter(lacksHost)) {
     const what = `--initial-advertise-peer-urls ${quote(listed(peers))} must be "host:port"`;
     problems.push(invalid(`${what} (unexpected empty host (${url.text}))`));
   }
   const clients = derived.advertiseClientUrls;
-  for (const url of clients.filter((candidate) => candidate.host === '' && !isSocket(candidate))) {
+  for (const url of clients.filter(lacksHost)) {
     const form = '"host:port", "unix:/path/to/socket" or "unixs:/path/to/socket"';
     const what = `--advertise-client-urls ${quote(listed(clients))} must be in the format ${form}`;
     problems.push(invalid(`${what} (unexpected empty host (${url.text}))`));

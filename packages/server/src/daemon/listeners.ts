@@ -64,11 +64,19 @@ function connectionsMax(): number {
 const addressText = (url: EtcdUrl): string =>
   url.port === undefined ? url.socketPath : joinHostPort(url.host, url.port);
 
-const BUSY_HINTS: Readonly<Record<string, string>> = {
+const PORT_HINTS: Readonly<Record<string, string>> = {
   EADDRINUSE:
     'another program, perhaps another etcd, listens on this port or uses it for a connection: find it with "ss -tanp", stop it, or choose another port',
   EACCES: 'ports below 1024 need root privileges: choose another port',
   EADDRNOTAVAIL: 'that is not an address of this machine',
+};
+
+const SOCKET_HINTS: Readonly<Record<string, string>> = {
+  EADDRINUSE:
+    'another program listens on this socket, or another kind of file has its name: look with "ss -xlp", or choose another path',
+  // Node reports a missing directory with this code too.
+  EACCES: "the socket's directory must exist, and be writable for this user",
+  EINVAL: 'the path of a socket may have only about 100 bytes: choose a shorter one',
 };
 
 function listenHint({ host, port }: EtcdUrl, code = ''): string | undefined {
@@ -78,7 +86,7 @@ function listenHint({ host, port }: EtcdUrl, code = ''): string | undefined {
     return 'Node cannot share a port on this system: remove --socket-reuse-port';
   if (code === 'EADDRNOTAVAIL' && host.startsWith('127.'))
     return `the loopback interface lacks that address. On macOS, add it with "sudo ifconfig lo0 alias ${host}"`;
-  return BUSY_HINTS[code];
+  return (port === undefined ? SOCKET_HINTS : PORT_HINTS)[code];
 }
 
 type Common = Omit<ListenerOptions, 'address' | 'tls'>;

@@ -12,6 +12,7 @@ export const isTlsUrl = (url: string): boolean => /^(https|unixs):/i.test(url);
 /** Returns the host without the brackets of an IPv6 address. */
 export function hostOf(url: string): string {
   return addressOf(url)
+    .replace(/^[^/]*@/, '')
     .replace(/:\d+$/, '')
     .replace(/^\[(.*)\]$/, '$1');
 }

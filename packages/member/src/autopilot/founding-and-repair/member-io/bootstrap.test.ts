@@ -186,6 +186,7 @@ describe('a founder', () => {
     ['http://[fd00::3]:2380', 'http://[FD00:0:0:0:0:0:0:3]:02380'],
     ['http://[::ffff:10.0.0.3]:2380', C],
     [C, C.replace(':2380', ':0002380')],
+    [C, C.replace('//', '//user:password@')],
   ])('may write %s as %s', async (advertised, listed) => {
     const initialCluster = [{ name: 'c', peerUrls: [listed] }];
     const config = { initialAdvertisePeerUrls: [advertised], initialCluster };
