@@ -1,8 +1,11 @@
 // Runs an offline operation for each message from its parent, so that strace can be attached to a process that has loaded its modules.
+import { flushCompileCache } from 'node:module';
 import { defaultMemberConfig, takeOver } from '@kv/member';
 import { run } from '@kv/utl';
 
 for (const name of ['restore', 'export', 'convert']) await import(`../../dist/commands/${name}.js`);
+// Node writes the cache when it exits, but this process is always killed.
+flushCompileCache();
 
 async function answer(args) {
   const written = { stdout: '', stderr: '' };
