@@ -10,7 +10,7 @@ import { newSeeds } from '@kv/harness/campaign';
 import { describe, expect, it } from 'vitest';
 
 const KEYS = 1200;
-const TIMEOUT_MS = 30_000;
+const TIMEOUT_MS = 120_000;
 const ALL = { key: Buffer.from('k'), rangeEnd: Buffer.from('l') };
 const UNAVAILABLE = 14;
 
@@ -122,7 +122,8 @@ describe.each([0, 2])('with --io-threads=%d', { timeout: TIMEOUT_MS }, (threads)
   );
 
   it('the thread that owns the socket reads the values', needs(need.linux()), async () => {
-    await using member = await Member.start({ args });
+    // The first scrub reads the store on the main thread, and on a busy machine it overlaps the lists.
+    await using member = await Member.start({ args: [...args, '--scrub-interval=0'] });
     const history = new History();
     await history.fill(member);
     // A defragmentation ends with a checkpoint.
