@@ -36,6 +36,23 @@ export const otherScripts: readonly Script[] = [
     },
   },
   {
+    name: 'hash of the keys when one transaction deletes a key and puts it again',
+    async run(s) {
+      // etcd's check for duplicate keys misses a range without an upper bound.
+      const remove = opDelete('a', { rangeEnd: bytes('\0') });
+      await s.txn({ success: [opPut('a', '1'), opPut('b', '1')] });
+      await s.put({ key: bytes('b'), value: bytes('2') });
+      await s.compact({ revision: 3n, physical: true });
+      // First the only key is one that was put again. Then it is a new key, and then both kinds exist.
+      await s.txn({ success: [remove, opPut('a', '3')] });
+      await s.txn({ success: [remove, opPut('c', '4')] });
+      await s.txn({ success: [remove, opPut('a', '5'), opPut('c', '5')] });
+      for (let revision = 4n; revision <= 6n; revision += 1n) {
+        await s.call('hashKv', maintenance.hashKV, { revision });
+      }
+    },
+  },
+  {
     name: 'alarms',
     async run(s) {
       await s.call('alarm', maintenance.alarm, {});

@@ -98,7 +98,7 @@ export class KvHashBuilder {
   }
 
   finish({ revision, scheduledCompactRevision: compactRevision }: StorePosition): void {
-    const hidden = this.#findHidden(compactRevision);
+    const hidden = this.#findHidden(revision, compactRevision);
     let hash = FIRST_CHECKSUM;
     const isHidden = (record: number): boolean => record < hidden.length && hidden[record] === 1;
     for (let record = 0; record < this.#count;) {
@@ -131,9 +131,10 @@ export class KvHashBuilder {
   /**
    * Returns a flag for each record at or below the compact revision, which is 1 if HashKV leaves the record out. HashKV
    * includes such a record only if it is still the current value of its key. If no key exists at all, it includes the
-   * records that were current at the compact revision.
+   * records that were current at the compact revision. As in etcd, a key that was deleted and put again in `revision`
+   * does not count as existing.
    */
-  #findHidden(compactRevision: number): Uint8Array {
+  #findHidden(revision: number, compactRevision: number): Uint8Array {
     let compacted = 0;
     while (compacted < this.#count && this.#mainOf(compacted) <= compactRevision) compacted++;
     const hidden = new Uint8Array(compacted);
@@ -144,6 +145,7 @@ export class KvHashBuilder {
     const bits = Math.ceil(Math.log2(1.5 * Math.min(this.#count, 2 * repeated.repeats) + 2));
     const slots = new Int32Array(2 << bits);
     const supersededLater: number[] = [];
+    const slotsPutAgain = new Set<number>();
     let liveKeys = 0;
     for (let record = 0; record < this.#count; record++) {
       const low = this.#field(record, KEY_LOW);
@@ -161,9 +163,12 @@ export class KvHashBuilder {
       slots[slot + 1] = record + 1;
       if (before < 0) continue;
       if (this.#field(before, BYTES) > 0) liveKeys--;
+      else if (this.#mainOf(before) === revision) slotsPutAgain.add(slot);
       if (record < compacted) hidden[before] = 1;
       else if (before < compacted) supersededLater.push(before);
     }
+    for (const slot of slotsPutAgain)
+      if (this.#field((slots[slot + 1] as number) - 1, BYTES) > 0) liveKeys--;
     if (liveKeys > 0) for (const record of supersededLater) hidden[record] = 1;
     return hidden;
   }

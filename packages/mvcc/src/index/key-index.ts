@@ -108,11 +108,22 @@ export class KeyIndex {
 
   /** Like `seqAt`, but for the state just before the record with sequence number `below` was written. */
   seqBelow(entry: number, below: number): number {
-    let seq = this.#entries.signedSeq(entry);
-    if (Math.abs(seq) >= below) {
-      seq = this.#histories.signedSeqBelow(this.#entries.history(entry), below);
-    }
+    const seq = this.#signedSeqBelow(entry, below);
     return seq > 0 ? seq : 0;
+  }
+
+  #signedSeqBelow(entry: number, below: number): number {
+    const seq = this.#entries.signedSeq(entry);
+    if (Math.abs(seq) < below) return seq;
+    return this.#histories.signedSeqBelow(this.#entries.history(entry), below);
+  }
+
+  /** Whether the key has a tombstone in the revision `at`, even if the same transaction put it again. `at - 1` must not be compacted. */
+  isDeletedIn(entry: number, at: number): boolean {
+    const earlier = Math.abs(this.signedSeqAt(entry, at - 1));
+    let seq = this.signedSeqAt(entry, at);
+    while (seq > earlier) seq = this.#signedSeqBelow(entry, seq);
+    return -seq > earlier;
   }
 
   /**

@@ -167,6 +167,26 @@ export function foreignHashTask(core: StoreCore, hash: ForeignHash): SlicedTask<
   return new GeneratorTask(steps, core.pin(hash.compactRevision));
 }
 
+/** Visits the entries of the index in key order, until `visit` returns false. */
+function* walkInSteps(
+  core: StoreCore,
+  visit: (entry: number) => boolean,
+): Generator<undefined, void> {
+  const { index } = core;
+  for (let start = '' as Key | undefined; start !== undefined;) {
+    const from = start;
+    let visits = 0;
+    start = undefined;
+    index.walk(from, undefined, (entry) => {
+      if (visits++ < STEP_RECORDS_MAX) return visit(entry);
+      start = index.key(entry);
+      return false;
+    });
+    yield undefined;
+    core.guard();
+  }
+}
+
 /**
  * Hashes those records up to `compactRevision` that a read at `keepAt` would return, and returns the sequence number after which the
  * later records begin. A follower has hours of history before the compact revision of its source, and hashes after each compaction
@@ -182,25 +202,14 @@ function* feedKept(
   // The sequence numbers are sorted in groups, because one sort of all would block the event loop.
   const groups = new Map<number, number[]>();
   let last = 0;
-  for (let start = '' as Key | undefined; start !== undefined;) {
-    const from = start;
-    let visits = 0;
-    start = undefined;
-    index.walk(from, undefined, (entry) => {
-      if (visits++ === STEP_RECORDS_MAX) {
-        start = index.key(entry);
-        return false;
-      }
-      const seq = index.signedSeqAt(entry, compactRevision);
-      last = Math.max(last, Math.abs(seq));
-      if (seq <= 0 || index.seqAt(entry, keepAt) !== seq) return true;
-      const group = Math.floor(seq / SORTED_SEQS_MAX);
-      if (groups.get(group)?.push(seq) === undefined) groups.set(group, [seq]);
-      return true;
-    });
-    yield undefined;
-    core.guard();
-  }
+  yield* walkInSteps(core, (entry) => {
+    const seq = index.signedSeqAt(entry, compactRevision);
+    last = Math.max(last, Math.abs(seq));
+    if (seq <= 0 || index.seqAt(entry, keepAt) !== seq) return true;
+    const group = Math.floor(seq / SORTED_SEQS_MAX);
+    if (groups.get(group)?.push(seq) === undefined) groups.set(group, [seq]);
+    return true;
+  });
   for (const [, seqs] of [...groups].sort(([a], [b]) => a - b)) {
     seqs.sort((a, b) => a - b);
     for (let at = 0; at < seqs.length;) {
@@ -236,8 +245,11 @@ function* hashKvSteps(
   // at `revision` would retain. If that set is empty, etcd skips nothing, and so hashes all that the compaction at
   // `compactRevision` has left. We hash those same records, whether or not our removal has finished.
   const keepsAny = foreign?.isOfCompaction === true || bumpedAt !== undefined;
-  const keepAt =
-    compactRevision >= 0 && (keepsAny || anyKeyAt(core, revision)) ? revision : compactRevision;
+  const isFiltered =
+    compactRevision >= 0 &&
+    revision > compactRevision &&
+    (keepsAny || (yield* hasKeepSet(core, revision)));
+  const keepAt = isFiltered ? revision : compactRevision;
   const hasOlder = foreign !== undefined && compactRevision > 0;
   for (let after = hasOlder ? yield* feedKept(core, hasher, compactRevision, keepAt) : 0; ;) {
     const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
@@ -275,13 +287,17 @@ function keeps(core: StoreCore, bytes: Uint8Array, run: RecordRun, at: number): 
 }
 
 /**
- * Whether any key exists at `revision`. The search stops at the first one, so it takes O(n) only if nearly all keys are
- * deleted.
+ * Whether etcd's keep set at `revision` has a record. It has one for each key that exists, except for a key that a transaction
+ * deleted and put again in that very revision: etcd looks only as far as the tombstone.
  */
-function anyKeyAt(core: StoreCore, revision: number): boolean {
-  const matches = { seqs: [], slots: [] };
-  core.index.collect('' as Key, undefined, revision, 1, Infinity, matches);
-  return matches.seqs.length > 0;
+function* hasKeepSet(core: StoreCore, revision: number): Generator<undefined, boolean> {
+  const { index } = core;
+  let isFound = false;
+  yield* walkInSteps(core, (entry) => {
+    isFound = index.seqAt(entry, revision) > 0 && !index.isDeletedIn(entry, revision);
+    return !isFound;
+  });
+  return isFound;
 }
 
 /**

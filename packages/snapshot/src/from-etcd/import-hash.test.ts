@@ -31,13 +31,19 @@ function writeHistory(seed: number): readonly string[] {
     }
     const live = new Map<number, { readonly created: number; readonly version: number }>();
     for (let main = 2; name === RECORD_BUCKET && main <= last; main += 1) {
-      const key = 0x61 + below(1 + (seed % 3));
-      const { created, version } = live.get(key) ?? { created: main, version: 0 };
-      const isTombstone = version > 0 && below(2) === 0;
-      if (isTombstone) live.delete(key);
-      else live.set(key, { created, version: version + 1 });
-      const rest = isTombstone ? [] : [0x10, created, 0x18, main, 0x20, version + 1, 0x2a, 1, main];
-      writer.put(revisionKey(main, 0, isTombstone), Uint8Array.of(0x0a, 1, key, ...rest));
+      // A transaction can change one key several times in a revision.
+      const changes = main > compacted ? 1 + below(3) : 1;
+      for (let sub = 0; sub < changes; sub += 1) {
+        const key = 0x61 + below(1 + (seed % 3));
+        const { created, version } = live.get(key) ?? { created: main, version: 0 };
+        const isTombstone = version > 0 && below(2) === 0;
+        if (isTombstone) live.delete(key);
+        else live.set(key, { created, version: version + 1 });
+        const rest = isTombstone
+          ? []
+          : [0x10, created, 0x18, main, 0x20, version + 1, 0x2a, 1, main];
+        writer.put(revisionKey(main, sub, isTombstone), Uint8Array.of(0x0a, 1, key, ...rest));
+      }
     }
     if (name === RECORD_BUCKET) keys = [...live.keys()].map((key) => String.fromCharCode(key));
     writer.closeBucket();
@@ -48,7 +54,7 @@ function writeHistory(seed: number): readonly string[] {
 }
 
 it('agrees with the store, with and without a compaction or a bumped revision', async () => {
-  for (let seed = 1; seed <= scaled(20, 100); seed += 1) {
+  for (let seed = 1; seed <= scaled(60, 100); seed += 1) {
     writeHistory(seed);
     const bumpRevision = seed % 5 === 0 ? 100 : 0;
     const source = new FileSource(path);
