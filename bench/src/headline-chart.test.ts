@@ -21,7 +21,7 @@ test('the picture in the README shows its table, with the loss', () => {
   const picture = fileOf('docs/speed.svg');
   const chart = headlineChart(headlines);
   if (process.env['KV_UPDATE_DOCS'] === '1') writeFileSync(picture, chart);
-  expect(chart.match(/<rect /g)).toHaveLength(9);
+  expect(chart.match(/<rect /g)).toHaveLength(10);
   expect(chart).toContain('worse');
   expect(readFileSync(picture, 'utf8'), 'run this test with KV_UPDATE_DOCS=1').toBe(chart);
 });
