@@ -10,6 +10,7 @@ import { delimiter, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from '../toolchain.mjs';
 import { checkOptions } from './options.mjs';
+import { BILL } from './program-folder.mjs';
 import {
   expect,
   freePort,
@@ -151,6 +152,8 @@ async function checkArchive({ folder, from, bucket }) {
   run('tar', ['-xf', join(from, `${name}.tar.gz`), '-C', folder]);
   for (const path of ['deploy/etcd.service', 'docs/guides/install.md'])
     accessSync(join(folder, name, path));
+  const { component } = JSON.parse(readFileSync(join(folder, name, 'lib', BILL), 'utf8')).metadata;
+  expect(`${component.name} ${component.version}`, `kv ${version}`);
   const installation = {
     command: (program) => [join(folder, name, 'bin', program)],
     options: { cwd: folder, env: { ...AWS_ENV, PATH: '/nonexistent' } },

@@ -101,6 +101,8 @@ function billOfMaterials(work, bindings, libraries, arch) {
   const bill = JSON.parse(run('npm', ['sbom', ...how], { cwd: work }));
   delete bill.serialNumber;
   delete bill.metadata.timestamp;
+  // npm 11 names the product after the folder in which it runs.
+  bill.metadata.component.name = name;
   const others = libraries.map((library) => ({
     type: 'library',
     ...library,
