@@ -8,7 +8,7 @@ import tseslint from 'typescript-eslint';
 // its own project, so that linting one package loads no other.
 const PROJECTS = globSync(
   [
-    '{proto,bench,examples,tests,tests/harness,packages/*,apps/*}/tsconfig.test.json',
+    '{proto,bench,examples,tests,tests/harness,tests/simulator,packages/*,apps/*}/tsconfig.test.json',
     'tests/tidy/tsconfig.json',
   ],
   { cwd: import.meta.dirname },

@@ -320,28 +320,6 @@ importers:
 
   apps/etcdutl:
     dependencies:
-      '@kv/cli':
-        specifier: workspace:*
-        version: link:../../packages/cli
-      '@kv/ctl':
-        specifier: workspace:*
-        version: link:../../packages/ctl
-      '@kv/utl':
-        specifier: workspace:*
-        version: link:../../packages/utl
-    devDependencies:
-      '@types/node':
-        specifier: 'catalog:'
-        version: 26.6.6
-      '@typescript/native':
-        specifier: 'catalog:'
-        version: typescript@7.1.2
-      vitest:
-        specifier: 'catalog:'
-        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
-
-  apps/sim:
-    dependencies:
       '@kv/age':
         specifier: workspace:*
         version: link:../../packages/age
@@ -351,9 +329,18 @@ importers:
       '@kv/base':
         specifier: workspace:*
         version: link:../../packages/base
+      '@kv/bolt':
+        specifier: workspace:*
+        version: link:../../packages/bolt
+      '@kv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
       '@kv/client':
         specifier: workspace:*
         version: link:../../packages/client
+      '@kv/ctl':
+        specifier: workspace:*
+        version: link:../../packages/ctl
       '@kv/engine':
         specifier: workspace:*
         version: link:../../packages/engine
@@ -366,24 +353,30 @@ importers:
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
-      '@kv/raft':
+      '@kv/rpc':
         specifier: workspace:*
-        version: link:../../packages/raft
-      '@kv/simulator':
+        version: link:../../packages/rpc
+      '@kv/snapshot':
         specifier: workspace:*
-        version: link:../../packages/simulator
-      '@kv/utl':
+        version: link:../../packages/snapshot
+      '@kv/threads':
         specifier: workspace:*
-        version: link:../../packages/utl
+        version: link:../../packages/threads
       '@kv/wal':
         specifier: workspace:*
         version: link:../../packages/wal
       '@kv/wire':
         specifier: workspace:*
         version: link:../../packages/wire
-      commander:
+      '@peculiar/asn1-schema':
         specifier: 'catalog:'
-        version: 15.1.0
+        version: 3.3.0(asn1js@4.1.0)
+      '@peculiar/asn1-x509':
+        specifier: 'catalog:'
+        version: 3.3.0(@peculiar/asn1-schema@3.3.0(asn1js@4.1.0))(asn1js@4.1.0)
+      asn1js:
+        specifier: 'catalog:'
+        version: 4.1.0
     devDependencies:
       '@kv/harness':
         specifier: workspace:*
@@ -997,9 +990,6 @@ importers:
       '@kv/rpc':
         specifier: workspace:*
         version: link:../rpc
-      '@kv/simulator':
-        specifier: workspace:*
-        version: link:../simulator
       '@kv/snapshot':
         specifier: workspace:*
         version: link:../snapshot
@@ -1246,49 +1236,6 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
 
-  packages/simulator:
-    dependencies:
-      '@kv/auth':
-        specifier: workspace:*
-        version: link:../auth
-      '@kv/base':
-        specifier: workspace:*
-        version: link:../base
-      '@kv/member':
-        specifier: workspace:*
-        version: link:../member
-      '@kv/mvcc':
-        specifier: workspace:*
-        version: link:../mvcc
-      '@kv/proto':
-        specifier: workspace:*
-        version: link:../../proto
-      '@kv/raft':
-        specifier: workspace:*
-        version: link:../raft
-      '@kv/rpc':
-        specifier: workspace:*
-        version: link:../rpc
-      '@kv/wal':
-        specifier: workspace:*
-        version: link:../wal
-      '@kv/wire':
-        specifier: workspace:*
-        version: link:../wire
-    devDependencies:
-      '@kv/harness':
-        specifier: workspace:*
-        version: link:../../tests/harness
-      '@types/node':
-        specifier: 'catalog:'
-        version: 26.6.6
-      '@typescript/native':
-        specifier: 'catalog:'
-        version: typescript@7.1.2
-      vitest:
-        specifier: 'catalog:'
-        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
-
   packages/snapshot:
     dependencies:
       '@kv/bolt':
@@ -1372,76 +1319,6 @@ importers:
         specifier: workspace:*
         version: link:../wire
     devDependencies:
-      '@types/node':
-        specifier: 'catalog:'
-        version: 26.6.6
-      '@typescript/native':
-        specifier: 'catalog:'
-        version: typescript@7.1.2
-      vitest:
-        specifier: 'catalog:'
-        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
-
-  packages/utl:
-    dependencies:
-      '@kv/age':
-        specifier: workspace:*
-        version: link:../age
-      '@kv/backup':
-        specifier: workspace:*
-        version: link:../backup
-      '@kv/base':
-        specifier: workspace:*
-        version: link:../base
-      '@kv/bolt':
-        specifier: workspace:*
-        version: link:../bolt
-      '@kv/client':
-        specifier: workspace:*
-        version: link:../client
-      '@kv/ctl':
-        specifier: workspace:*
-        version: link:../ctl
-      '@kv/engine':
-        specifier: workspace:*
-        version: link:../engine
-      '@kv/member':
-        specifier: workspace:*
-        version: link:../member
-      '@kv/mvcc':
-        specifier: workspace:*
-        version: link:../mvcc
-      '@kv/proto':
-        specifier: workspace:*
-        version: link:../../proto
-      '@kv/rpc':
-        specifier: workspace:*
-        version: link:../rpc
-      '@kv/snapshot':
-        specifier: workspace:*
-        version: link:../snapshot
-      '@kv/threads':
-        specifier: workspace:*
-        version: link:../threads
-      '@kv/wal':
-        specifier: workspace:*
-        version: link:../wal
-      '@kv/wire':
-        specifier: workspace:*
-        version: link:../wire
-      '@peculiar/asn1-schema':
-        specifier: 'catalog:'
-        version: 3.3.0(asn1js@4.1.0)
-      '@peculiar/asn1-x509':
-        specifier: 'catalog:'
-        version: 3.3.0(@peculiar/asn1-schema@3.3.0(asn1js@4.1.0))(asn1js@4.1.0)
-      asn1js:
-        specifier: 'catalog:'
-        version: 4.1.0
-    devDependencies:
-      '@kv/harness':
-        specifier: workspace:*
-        version: link:../../tests/harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -1632,6 +1509,67 @@ importers:
         specifier: 'catalog:'
         version: 4.1.0
     devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      '@typescript/native':
+        specifier: 'catalog:'
+        version: typescript@7.1.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+
+  tests/simulator:
+    dependencies:
+      '@kv/age':
+        specifier: workspace:*
+        version: link:../../packages/age
+      '@kv/auth':
+        specifier: workspace:*
+        version: link:../../packages/auth
+      '@kv/backup':
+        specifier: workspace:*
+        version: link:../../packages/backup
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../../packages/base
+      '@kv/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@kv/engine':
+        specifier: workspace:*
+        version: link:../../packages/engine
+      '@kv/etcdutl':
+        specifier: workspace:*
+        version: link:../../apps/etcdutl
+      '@kv/member':
+        specifier: workspace:*
+        version: link:../../packages/member
+      '@kv/mvcc':
+        specifier: workspace:*
+        version: link:../../packages/mvcc
+      '@kv/proto':
+        specifier: workspace:*
+        version: link:../../proto
+      '@kv/raft':
+        specifier: workspace:*
+        version: link:../../packages/raft
+      '@kv/rpc':
+        specifier: workspace:*
+        version: link:../../packages/rpc
+      '@kv/wal':
+        specifier: workspace:*
+        version: link:../../packages/wal
+      '@kv/wire':
+        specifier: workspace:*
+        version: link:../../packages/wire
+      commander:
+        specifier: 'catalog:'
+        version: 15.1.0
+    devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6

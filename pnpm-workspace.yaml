@@ -5,6 +5,7 @@ packages:
   - bench
   - examples
   - tests/harness
+  - tests/simulator
   - tests
   - tests/tidy
 
@@ -80,9 +81,6 @@ allowBuilds:
 
 # The toolchain (scripts/toolchain.mjs) installs the one version that `packageManager` names; pnpm need not look for it.
 pmOnFail: ignore
-
-# @kv/member has @kv/simulator as an optional peer dependency, only to keep `@kv/member/sim` working. The build order ignores peers.
-ignoreWorkspaceCycles: true
 
 minimumReleaseAgeExclude:
   - zod@4.7.2

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The packages that print a version. */
-const PACKAGES = ['apps/etcd', 'packages/ctl', 'packages/utl'];
+const PACKAGES = ['apps/etcd', 'packages/ctl', 'apps/etcdutl'];
 /** Git's own abbreviation depends on the clone, and two builds of one commit must give the same bytes. */
 const DIGITS = 8;
 

@@ -11,12 +11,11 @@ const SHARED_INPUTS = [
   'scripts/bundle-kvctl.mjs',
   'scripts/bundles.mjs',
   'scripts/commonjs.mjs',
-  'scripts/re-export.mjs',
 ];
 const RESULT_FOLDERS = new Set(['node_modules', 'dist', 'test-results', '.turbo']);
 
 /** These packages lie inside the package `tests`, and their files do not belong to it. */
-export const NESTED_PACKAGES = ['tests/harness', 'tests/tidy'];
+export const NESTED_PACKAGES = ['tests/harness', 'tests/simulator', 'tests/tidy'];
 
 /** Yields the absolute paths of the files in a folder, without those that are installed or built, or belong to a package inside it. */
 export function* filesBelow(dir) {

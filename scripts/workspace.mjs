@@ -86,7 +86,7 @@ const COMMANDS = {
   test: script('scripts/test/main.mjs', () => ensureToolchain()),
   build: () => build(),
   bench: script('bench/dist/main.js', built()),
-  sim: script('apps/sim/dist/main.js', built()),
+  sim: script('tests/simulator/dist/command/main.js', built()),
   operator: script('tests/operator/main.ts', built()),
   soak: script('tests/soak/main.ts', built()),
   package: script('scripts/package/main.mjs', built(packageOptions)),

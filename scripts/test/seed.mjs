@@ -6,7 +6,7 @@ import { join } from 'node:path';
 const SEED_MAX = 100_000_000;
 const EFFORT_OF_ALL = 3;
 const SOURCES = ['{apps,packages}/*/src/**/*.{ts,tsx}', 'proto/{etcd,grpc}/**/*.proto'];
-const NOT_PRODUCT = /\.test\.tsx?$|\/src\/(.*\/)?testing\/|^(apps\/sim|packages\/simulator)\//;
+const NOT_PRODUCT = /\.test\.tsx?$|\/src\/(.*\/)?testing\//;
 
 /** Returns a seed that changes with the product's source, and with nothing else. So a change of tests or of the manual repeats the last run. */
 export function seedOfSource(root) {

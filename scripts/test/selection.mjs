@@ -13,7 +13,6 @@ export const PROJECTS = { quick: ['quick', 'isolated'], slow: ['slow'], all: [] 
  * run beside compilers, and before the other programs are installed.
  */
 const SIMULATIONS = [
-  'apps/sim/',
   'bench/src/kubernetes/workload.',
   'packages/backup/src/continuous-backup.',
   'packages/client/test/docs/reference.',
@@ -22,15 +21,15 @@ const SIMULATIONS = [
   'packages/mvcc/src/',
   'packages/proxy/src/grpc/memory.',
   'packages/server/src/threads/large-responses.',
-  'packages/simulator/',
+  'tests/simulator/',
   'packages/snapshot/src/early-copy.',
   'packages/snapshot/src/large-store.',
   'packages/testing/test/models/models.',
   'packages/testing/test/models/stalls/',
-  'packages/utl/src/cluster/folder/model.',
-  'packages/utl/src/interruptions.',
-  'packages/utl/src/places.',
-  'packages/utl/src/takeover.',
+  'apps/etcdutl/src/cluster/folder/model.',
+  'apps/etcdutl/src/interruptions.',
+  'apps/etcdutl/src/places.',
+  'apps/etcdutl/src/takeover.',
 ];
 
 const filesByDir = new Map();

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** kvutl: from the process to `@kv/utl` and back. */
+/** kvutl: connects the process to the commands. */
 import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
 
 ignoreStraySignals();
@@ -34,5 +34,5 @@ if (process.env['KV_WORKING_DIRECTORIES'] !== undefined) {
 }
 
 const { processArguments, processIo } = await import('@kv/ctl');
-const { run } = await import('@kv/utl');
+const { run } = await import('./run.js');
 process.exitCode = await run(processArguments(), processIo());

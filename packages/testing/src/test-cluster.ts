@@ -2,7 +2,7 @@
 import type { Client } from '@kv/client';
 import { StatusError } from '@kv/client/transport';
 import { RpcCode } from '@kv/rpc';
-import { seededRandom } from '@kv/server/testing';
+import { seededRandom } from '@kv/member/testing';
 import type { CrashPolicy } from '@kv/wal/testing';
 import { describeMembers, findLeader } from './agreement.js';
 import { VirtualClock } from './clock/virtual-clock.js';

@@ -43,16 +43,6 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/rpc',
     '@kv/proto',
   ],
-  '@kv/simulator': [
-    '@kv/base',
-    '@kv/auth',
-    '@kv/member',
-    '@kv/mvcc',
-    '@kv/proto',
-    '@kv/raft',
-    '@kv/rpc',
-    '@kv/wal',
-  ],
   '@kv/backup': [
     '@kv/age',
     '@kv/base',
@@ -130,7 +120,9 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/server/listening',
     '@kv/server/gateway',
   ],
-  '@kv/utl': [
+  '@kv/etcdutl': [
+    '@kv/cli/signals',
+    '@kv/cli/working-directory',
     '@kv/age',
     '@kv/base',
     '@kv/threads',
@@ -172,7 +164,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/ctl',
     '@kv/proxy/console',
   ],
-  '@kv/sim': [
+  '@kv/simulator': [
     '@kv/age',
     '@kv/base',
     '@kv/backup',
@@ -182,11 +174,11 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/mvcc',
     '@kv/proto',
     '@kv/raft',
-    '@kv/simulator',
-    '@kv/utl',
+    '@kv/auth',
+    '@kv/rpc',
+    '@kv/etcdutl',
     '@kv/wal',
   ],
-  '@kv/etcdutl': ['@kv/cli/signals', '@kv/cli/working-directory', '@kv/ctl', '@kv/utl'],
 };
 
 /** Which packages may use a library from outside: the ports stay ports. */
@@ -199,12 +191,12 @@ const outside: Readonly<Record<string, readonly string[]>> = {
   croner: ['@kv/client'],
   'prom-client': ['@kv/server'],
   'age-encryption': ['@kv/age'],
-  '@peculiar/asn1-schema': ['@kv/utl'],
-  '@peculiar/asn1-x509': ['@kv/utl'],
+  '@peculiar/asn1-schema': ['@kv/etcdutl'],
+  '@peculiar/asn1-x509': ['@kv/etcdutl'],
   jose: ['@kv/server'],
   '@node-rs/bcrypt': ['@kv/server'],
   bcryptjs: ['@kv/server', '@kv/member'],
-  commander: ['@kv/sim', '@kv/bench'],
+  commander: ['@kv/simulator', '@kv/bench'],
   yaml: ['@kv/server', '@kv/ctl'],
   ws: ['@kv/server'],
 };
@@ -377,7 +369,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'index.ts',
     ],
   ],
-  '@kv/utl/cluster': [
+  '@kv/etcdutl/cluster': [
     ...['flags.ts', 'installation.ts', 'certificates', 'model', 'plan', 'folder', 'machine'],
     ...['remote', 'member-commands.ts', 'commands.ts'],
   ],
@@ -512,7 +504,7 @@ describe.each(Object.entries(folderOrders))('the folders of %s', (name, order) =
 describe.each(['model', 'plan'])('the %s of kvutl cluster', (folder) => {
   it('imports nothing that reaches a disk, a process or the network', () => {
     const doesIo = /^node:(fs|child_process|http|tls|timers)|^@kv\/(client|mvcc)|installation\.js$/;
-    const wrong = readSources(`packages/utl/src/cluster/${folder}/`)
+    const wrong = readSources(`apps/etcdutl/src/cluster/${folder}/`)
       .filter((file) => !file.isTest)
       .flatMap((file) =>
         importsOf(file)

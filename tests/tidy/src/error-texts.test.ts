@@ -10,7 +10,7 @@ import { placeOf, readPackages, readSources, walk, type SourceFile } from './wor
 const TABLE = /^proto\/src\/(errors|quota-errors|idempotency|go-error-text)\.ts$/;
 
 /** The simulator is a test. It reads what the product prints, as a user would. */
-const SIMULATOR = ['packages/simulator', 'apps/sim'];
+const SIMULATOR = ['tests/simulator'];
 
 /** The files that may match a text, and whose text it is. */
 const ALLOWED: Readonly<Record<string, string>> = {
@@ -29,19 +29,19 @@ const ALLOWED: Readonly<Record<string, string>> = {
   'packages/server/src/peers/certificate-refusal.ts': 'OpenSSL',
   'packages/server/src/tls/tls-acceptor.ts': 'OpenSSL',
   'packages/server/src/transport/grpc-js-status.ts': 'grpc-js',
-  'packages/utl/src/cluster/machine/check-settings.ts': 'the AWS SDK',
-  'packages/utl/src/cluster/machine/server/folders.ts': 'a child process of Node',
-  'packages/utl/src/cluster/model/description.ts': 'JSON.parse',
-  'packages/utl/src/cluster/remote/programs.ts': 'tar and gzip',
-  'packages/utl/src/cluster/remote/ssh.ts': 'sudo',
-  'packages/utl/src/unpack.ts': 'zlib',
+  'apps/etcdutl/src/cluster/machine/check-settings.ts': 'the AWS SDK',
+  'apps/etcdutl/src/cluster/machine/server/folders.ts': 'a child process of Node',
+  'apps/etcdutl/src/cluster/model/description.ts': 'JSON.parse',
+  'apps/etcdutl/src/cluster/remote/programs.ts': 'tar and gzip',
+  'apps/etcdutl/src/cluster/remote/ssh.ts': 'sudo',
+  'apps/etcdutl/src/unpack.ts': 'zlib',
   // These texts are etcd's or ours.
   'packages/embedded/src/host/transport.ts':
     "etcd's `no leader`; the package does not depend on @kv/proto",
   'packages/server/src/peers/link-failure.ts':
     "Go's words for TLS, by the constants that their writers use",
   'packages/server/src/tls/revocation-guard.ts': "etcd's text, which the same file writes",
-  'packages/utl/src/cluster/remote/older-programs.ts': 'the output of kvutl up to 0.6.0',
+  'apps/etcdutl/src/cluster/remote/older-programs.ts': 'the output of kvutl up to 0.6.0',
   'packages/ctl/src/namespace/report.ts':
     'the grammar of a sentence, which it puts into the plural',
 };

@@ -271,11 +271,6 @@ describe('a release', { ...withTools, timeout: STEP_MS_MAX }, () => {
       putAndGet(member);
       expect(await evaluate(APPLICATION, member.client)).toBe('hello\nhello\n');
     });
-
-    const useSimulator = "console.log((await import('@kv/server/sim')).simulate.name)";
-    await expect(evaluate(useSimulator)).rejects.toThrow('the optional package @kv/simulator');
-    await install('simulator');
-    expect(await evaluate(useSimulator)).toBe('simulate\n');
   });
 
   it('has an archive and an image that serve', async () => {

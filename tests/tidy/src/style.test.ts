@@ -18,7 +18,8 @@ const impure: readonly { readonly call: RegExp; readonly allowed: RegExp }[] = [
   { call: /^console\.\w+$/, allowed: /\/platform-browser\.ts$/ },
   {
     call: /^process\.exit$/,
-    allowed: /^apps\/|\/main\.ts$|\/testing\/|^packages\/base\/src\/(signals|process-one)\.ts$/,
+    allowed:
+      /^apps\/|\/search\/worker\.ts$|\/main\.ts$|\/testing\/|^packages\/base\/src\/(signals|process-one)\.ts$/,
   },
 ];
 

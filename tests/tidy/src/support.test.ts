@@ -1,7 +1,5 @@
 /** Goal: what docs/support.md promises is true. Method: compare the page with the manifests, the READMEs and the built entry points. */
-import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempDisposableSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { pages } from './documents.js';
@@ -50,33 +48,4 @@ it('no page installs or runs a package of the public registry that only has our 
     (text.match(pattern) ?? []).map((command) => `${path}: ${command}`),
   );
   expect(found).toEqual([]);
-});
-
-describe.each([
-  ['import', 'index.js', (name: string) => `await import('${name}')`],
-  [
-    'require',
-    'index.cjs',
-    (name: string) => `module.createRequire(process.cwd() + '/')('${name}')`,
-  ],
-])('the entry points `sim`, loaded with %s,', (_, file, load) => {
-  const evaluate = (code: string, cwd: string): { stdout: string; stderr: string } => {
-    // pnpm's NODE_PATH would let `require` find every package of the workspace.
-    const options = { cwd, env: {}, encoding: 'utf8' } as const;
-    return spawnSync(process.execPath, ['--input-type=module', '--eval', code], options);
-  };
-
-  it('give the simulator', () => {
-    const code = `for (const sim of [${load('@kv/member/sim')}, ${load('@kv/server/sim')}])
-      console.log(sim.simulate.name, Object.values(sim).includes(undefined));`;
-    const { stdout, stderr } = evaluate(code, join(root, 'packages', 'server'));
-    expect(stdout, stderr).toBe('simulate false\nsimulate false\n');
-  });
-
-  it('say what to install if the simulator is missing', () => {
-    using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-sim-'));
-    cpSync(join(root, 'packages/member/dist/sim'), folder.path, { recursive: true });
-    const code = `try { ${load(`./${file}`)} } catch ({ message }) { console.log(message) }`;
-    expect(evaluate(code, folder.path).stdout).toContain('need the optional package @kv/simulator');
-  });
 });

@@ -115,7 +115,7 @@ describe('a run of CI', () => {
 
 it('the simulations start no member and need no other program', () => {
   const { simulations } = workOf(['slow', 'release']);
-  expect(simulations.map(pathOf)).toContain('packages/simulator/src/simulation.slow.test.ts');
+  expect(simulations.map(pathOf)).toContain('tests/simulator/src/simulation.slow.test.ts');
   const REAL =
     /\bneed\.(available|etcd|programs|release)\(|import \{[^}]*\b(Cluster|Member|DAEMON|DaemonProcess)\b[^}]*\} from '@kv\/harness'/;
   expect(simulations.filter((path) => REAL.test(readFileSync(path, 'utf8')))).toEqual([]);

@@ -121,7 +121,7 @@ describe('the build before a test', () => {
   ])('depends on %s: %s', (path, isInput) => {
     using workspace = mkdtempDisposableSync(join(tmpdir(), 'kv-fingerprint-'));
     write(workspace.path, 'package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'turbo.json');
-    write(workspace.path, 'tsconfig.base.json', 'scripts/commonjs.mjs', 'scripts/re-export.mjs');
+    write(workspace.path, 'tsconfig.base.json', 'scripts/commonjs.mjs');
     write(
       workspace.path,
       'scripts/bundle-daemon.mjs',

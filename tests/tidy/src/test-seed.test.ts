@@ -13,7 +13,7 @@ it.each([
   ['packages/raft/src/log.slow.test.ts', false],
   ['packages/raft/src/testing/script.ts', false],
   ['packages/raft/src/DESIGN.md', false],
-  ['packages/simulator/src/faults.ts', false],
+  ['tests/simulator/src/faults.ts', false],
   ['docs/testing.md', false],
 ])('a change of %s changes the seed: %s', (path, changes) => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-seed-'));

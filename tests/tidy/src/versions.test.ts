@@ -98,7 +98,7 @@ const LOADED_ON_DEMAND = [
 
 it('depends on what the packed packages take from others, also for backups in S3 and for tracing', () => {
   // The bindings of the storage engines are installed by whoever chooses them.
-  const packed = readPackages().filter(({ dir }) => !/testing|sim$|engine-/.test(dir));
+  const packed = readPackages().filter(({ dir }) => !/testing|simulator|engine-/.test(dir));
   const needed = packed
     .flatMap(({ manifest: { dependencies = {} } }) => Object.keys(dependencies))
     // SQLite's driver is inside the tarball.

@@ -51,12 +51,12 @@ function* pathsBelow(dir: string): Generator<string> {
   }
 }
 
-/** Returns the product's packages, and those in the folders `more`. */
+/** Returns the product's packages, the simulator, and those in the folders `more`. */
 export function readPackages(more: readonly string[] = []): WorkspacePackage[] {
   const groups = ['packages', 'apps'].flatMap((group) =>
     readdirSync(join(root, group)).map((name) => `${group}/${name}`),
   );
-  return ['proto', ...groups, ...more]
+  return ['proto', ...groups, 'tests/simulator', ...more]
     .filter((dir) => existsSync(join(root, dir, 'package.json')))
     .map((dir) => ({
       dir,

@@ -9,7 +9,9 @@ import { newFolder, removeFolders } from '../../test/memory-backup.js';
 import type { FoundingRestore } from './restore-for-founding.js';
 import { snapshotForFounding } from './snapshot-for-founding.js';
 
-const SNAPSHOT = fileURLToPath(new URL('../../../utl/testdata/backup.db', import.meta.url));
+const SNAPSHOT = fileURLToPath(
+  new URL('../../../../apps/etcdutl/testdata/backup.db', import.meta.url),
+);
 const initialCluster = ['a', 'b'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
 const settings = { initialCluster, initialClusterToken: 'same' };
 afterAll(removeFolders);

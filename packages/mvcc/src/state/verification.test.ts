@@ -1,6 +1,6 @@
 /**
  * Goal: no copy of a store contains damage. Method: a seed chooses how to damage a store, through its backend or in its
- * file. Each way of copying it must then either fail or give exactly the undamaged contents. `@kv/utl` repeats this on
+ * file. Each way of copying it must then either fail or give exactly the undamaged contents. `@kv/etcdutl` repeats this on
  * every storage engine and with its commands.
  * Promise: verified
  */

@@ -1,4 +1,4 @@
-/** Goal: SQLITE_CORRUPT counts as damage only if a second read confirms it. `@kv/utl` has the tests in which real reads fail. */
+/** Goal: SQLITE_CORRUPT counts as damage only if a second read confirms it. `@kv/etcdutl` has the tests in which real reads fail. */
 import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
