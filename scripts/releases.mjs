@@ -6,6 +6,7 @@ export const RELEASES = [
   'ba411b50', // 0.4.0, whose programs print 0.3.0
   '17cb2b41', // 0.5.0, whose programs print 0.4.0
   'c8125d6b', // 0.6.0
+  '3b2a4621', // 0.7.0
 ];
 
 /** The release from which most users upgrade. A test names another one only for a feature or format that depends on it. */
