@@ -13,9 +13,10 @@ import {
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { installInto, installNode } from './npm.mjs';
-import { isWindows, nodeFileName } from './platforms.mjs';
+import { isWindows, nodeFileName, ownPlatform, PLATFORMS } from './platforms.mjs';
 
-export const NODE_VERSION = '26.10.0';
+/** On a platform without a binary of Node, this version appears only in stamps and messages. */
+export const NODE_VERSION = ownPlatform()?.nodeVersion ?? PLATFORMS[0].nodeVersion;
 export const PNPM_VERSION = '12.21.0';
 
 export const root = join(dirname(fileURLToPath(import.meta.url)), '..');
