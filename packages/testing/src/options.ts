@@ -1,4 +1,5 @@
 /** Checks the options of a test cluster, and derives the configuration of each member. */
+import { types } from 'node:util';
 import {
   defaultMemberConfig,
   type Logger,
@@ -30,6 +31,11 @@ export interface TestClusterOptions {
    * - `manual`: a client's call never advances time. Use `advance`, `waitFor` or `leader`.
    */
   readonly time?: 'onDemand' | 'manual';
+  /**
+   * The date at which the wall clock of the members and clients starts. Default 2026-01-01T00:00:00Z. Pass `new Date()`
+   * if the code under test computes times, such as a job's `runAt`, from the real date.
+   */
+  readonly startDate?: Date;
   /** Settings for every member, named after etcd's flags. Paths refer to the member's in-memory disk. */
   readonly config?: Partial<MemberConfig>;
   /** Returns the logger for a member. By default the members log nothing. */
@@ -49,11 +55,12 @@ export interface MemberPlan {
 export interface ClusterPlan {
   readonly members: readonly MemberPlan[];
   readonly time: 'onDemand' | 'manual';
+  readonly wallStartMs: number | undefined;
 }
 
 /** Throws `TestClusterError` of code `invalidOption`. */
 export function planOf(options: TestClusterOptions): ClusterPlan {
-  const { members = 1, seed = 1, time = 'onDemand' } = options;
+  const { members = 1, seed = 1, time = 'onDemand', startDate } = options;
   if (!Number.isSafeInteger(members) || members < 1 || members > NAMES.length) {
     throw invalid('members', members, `give a whole number from 1 to ${NAMES.length}`);
   }
@@ -61,10 +68,15 @@ export function planOf(options: TestClusterOptions): ClusterPlan {
   if (!['onDemand', 'manual'].includes(time)) {
     throw invalid('time', time, `give 'onDemand' or 'manual'`);
   }
+  // Not `instanceof`: test environments such as jest have a Date of their own.
+  if (startDate !== undefined && !(types.isDate(startDate) && startDate.getTime() >= 0)) {
+    throw invalid('startDate', startDate, 'give a valid Date, from 1970 on');
+  }
   const chosen = NAMES.slice(0, members);
   const initialCluster = chosen.map((name) => ({ name, peerUrls: [peerUrl(name)] }));
   return {
     time,
+    wallStartMs: startDate?.getTime(),
     members: chosen.map((name, n) => ({
       name,
       endpoint: `${name}:2379`,

@@ -68,8 +68,8 @@ export class TestCluster implements AsyncDisposable {
    */
   readonly endpoints: readonly string[];
   readonly #plan: ClusterPlan;
-  readonly #clock = new VirtualClock();
-  readonly #network = new TestNetwork(this.#clock);
+  readonly #clock: VirtualClock;
+  readonly #network: TestNetwork;
   readonly #members: readonly TestMember[];
   readonly #clients: ClusterClients;
   readonly #loopbacks = new Map<TestMember, Loopback>();
@@ -87,6 +87,8 @@ export class TestCluster implements AsyncDisposable {
 
   private constructor(plan: ClusterPlan) {
     this.#plan = plan;
+    this.#clock = new VirtualClock(plan.wallStartMs);
+    this.#network = new TestNetwork(this.#clock);
     this.members = plan.members.map(({ name }) => name);
     this.endpoints = plan.members.map(({ endpoint }) => endpoint);
     const ground = { clock: this.#clock, network: this.#network };
@@ -100,6 +102,11 @@ export class TestCluster implements AsyncDisposable {
   /** The milliseconds of virtual time since the cluster was created. */
   get nowMs(): number {
     return this.#clock.nowMs;
+  }
+
+  /** The date that the members and clients see now. It starts at `startDate`, and advances with virtual time. */
+  get date(): Date {
+    return new Date(this.#clock.wallMs);
   }
 
   // Clients.

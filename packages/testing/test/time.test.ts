@@ -24,3 +24,22 @@ test('time stands still: calls take none of it', async () => {
   for (let n = 0; n < 20; n++) await client.kv.put(`key/${n}`, 'value');
   expect(cluster.nowMs).toBe(beganMs);
 });
+
+test('a job runs when the virtual date reaches its `runAt`', async () => {
+  const startDate = new Date('2031-05-04T10:00:00Z');
+  await using cluster = await createTestCluster({ startDate });
+  expect(cluster.date.getTime()).toBe(startDate.getTime() + cluster.nowMs);
+  const queue = (await cluster.client()).queue('mail');
+  const runAt = new Date('2031-05-04T10:02:00Z');
+  await queue.add('reminder', { runAt });
+  const job = await cluster.waitFor(queue.take(), '3m');
+  expect(job.text()).toBe('reminder');
+  expect(cluster.date.toISOString().slice(0, 19)).toBe('2031-05-04T10:02:00');
+});
+
+test('the date starts at 2026 by default, and an invalid one is refused', async () => {
+  await using cluster = await createTestCluster();
+  expect(cluster.date.toISOString().slice(0, 16)).toBe('2026-01-01T00:00');
+  for (const startDate of [new Date(NaN), new Date(-1), '2031-05-04' as never])
+    expect(() => createTestCluster({ startDate })).toThrow(/option startDate/);
+});

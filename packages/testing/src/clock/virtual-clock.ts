@@ -21,7 +21,7 @@ const QUIET_TURNS = 2;
 /** The limit on callbacks and timers in one iteration of the real event loop, so that other work is not starved. */
 const CALLBACKS_PER_TURN_MAX = 1000;
 
-/** The wall clock starts at 2026-01-01T00:00:00Z, so that tests that depend on it are repeatable. */
+/** By default the wall clock starts at 2026-01-01T00:00:00Z, so that tests that depend on it are repeatable. */
 const WALL_START_MS = 1_767_225_600_000;
 
 interface Goal {
@@ -31,11 +31,21 @@ interface Goal {
 }
 
 export class VirtualClock extends EventQueue {
-  readonly #machine = new MachineClock(this, { wallStartMs: WALL_START_MS });
+  readonly #machine: MachineClock;
   readonly #sources: (() => number)[] = [];
   readonly #goals = new Set<Goal>();
   readonly #drivers = new Set<() => boolean>();
   #running = false;
+
+  constructor(wallStartMs: number = WALL_START_MS) {
+    super();
+    this.#machine = new MachineClock(this, { wallStartMs });
+  }
+
+  /** The wall clock of every process, in milliseconds since 1970. */
+  get wallMs(): number {
+    return this.#machine.wallMs();
+  }
 
   /** Returns the clock for a new simulated process. */
   process(name: string): ProcessClock {
