@@ -1,12 +1,13 @@
 #!/usr/bin/env node
-// Compares the public types of each released version with those of a built checkout.
-//   types.mjs freeze PROJECT FOLDER     writes the declarations of all published packages to FOLDER/types.tgz
-//   types.mjs check PROJECT [FOLDER…]   exits with 1 if a program that was written for one of those releases no longer compiles
-// A program breaks if an entry point, a name or a member is gone, or if the type of an argument or a result has become incompatible.
+// Compares what the user docs of the last release show with the types of a built checkout.
+//   types.mjs freeze PROJECT FOLDER     writes FOLDER/types.tgz: the declarations, the names in the user docs, and their programs
+//   types.mjs check PROJECT [FOLDER…]   exits with 1 if a program that follows the docs of that release no longer compiles
+// A program breaks if a documented entry point, name or member is gone, or if an argument or a result has become incompatible.
+// Anything that the docs do not show may change. README.md says how to announce a deliberate break in breaks.txt.
 import { execFileSync } from 'node:child_process';
 import {
+  cpSync,
   existsSync,
-  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -28,6 +29,107 @@ if (!['freeze', 'check'].includes(verb) || projectArgument === undefined) {
 const project = resolve(projectArgument);
 const ts = createRequire(join(project, 'package.json'))('typescript');
 
+const SUPPORTED = [
+  'client',
+  'embedded',
+  'testing',
+  'raft',
+  'wal',
+  'mvcc',
+  'lease',
+  'watch',
+  'server',
+  'ctl',
+];
+const FOR_APPLICATIONS = ['client', 'embedded', 'testing'];
+const FOR_CONTRIBUTORS =
+  /DESIGN\.md$|^docs\/(architecture|extending|testing|releasing|guarantees|benchmarks|support)\.md$/;
+
+/** The user docs that describe a package: its own pages, the examples, and for applications the manual. */
+function pagesOf(name) {
+  const places = [
+    `packages/${name}/README.md`,
+    `packages/${name}/docs`,
+    `packages/${name}/examples`,
+    ...(FOR_APPLICATIONS.includes(name) ? ['README.md', 'docs'] : ['examples']),
+  ];
+  const paths = execFileSync('git', ['-C', project, 'ls-files', '--', ...places], {
+    encoding: 'utf8',
+  }).split('\n');
+  return paths.filter(
+    (path) =>
+      /\.(md|ts|mjs)$/.test(path) && !/\.test\.ts$/.test(path) && !FOR_CONTRIBUTORS.test(path),
+  );
+}
+
+/** Writes the words that those docs show as code, the entry points that they name, and their complete programs. */
+function describeDocs(to) {
+  const shown = { words: {}, entries: [] };
+  mkdirSync(join(to, 'programs'));
+  for (const name of SUPPORTED) {
+    const code = pagesOf(name)
+      .flatMap((path) => {
+        const text = readFileSync(join(project, path), 'utf8');
+        if (!path.endsWith('.md')) return [text];
+        [...text.matchAll(/^```ts\n([\s\S]*?)^```/gm)].forEach(([, program], index) => {
+          if (/from '@kv\//.test(program))
+            writeFileSync(
+              join(to, 'programs', `${path.replace(/\W+/g, '-')}-${index + 1}.mts`),
+              program,
+            );
+        });
+        return text.match(/```[\s\S]*?```|`[^`\n]+`/g) ?? [];
+      })
+      .join('\n');
+    shown.words[name] = [
+      ...new Set([...code.match(/[A-Za-z_$][\w$]*/g), ...(code.match(/new [A-Z]\w*/g) ?? [])]),
+    ].sort();
+    shown.entries.push(
+      `@kv/${name}`,
+      ...new Set(code.match(new RegExp(`@kv/${name}/[\\w-]+`, 'g'))),
+    );
+  }
+  writeFileSync(join(to, 'shown.json'), JSON.stringify(shown));
+  for (const [path] of programErrors(to)) rmSync(path, { force: true });
+}
+
+function programErrors(side) {
+  const paths = readdirSync(join(side, 'programs')).map((name) => join(side, 'programs', name));
+  const program = compile(paths.map((path) => ({ path })));
+  return paths.flatMap((path) =>
+    program
+      .getSemanticDiagnostics(program.getSourceFile(path))
+      .map(({ messageText }) => [path, ts.flattenDiagnosticMessageText(messageText, ' ')]),
+  );
+}
+
+/** Removes, from every declaration below `folder`, the members and constructors that the docs do not show. */
+function keepShownMembers(folder, words) {
+  // The client's operations carry their types in members that no page shows.
+  const isKept = (path) => path.includes('client/dist/operations/');
+  for (const path of readdirSync(folder, { recursive: true }).filter(
+    (each) => each.endsWith('.d.ts') && !isKept(each),
+  )) {
+    const text = readFileSync(join(folder, path), 'utf8');
+    const hidden = [];
+    const visit = (node) => {
+      const isMember = ts.isClassElement(node) || ts.isTypeElement(node);
+      const name = ts.isConstructorDeclaration(node)
+        ? `new ${node.parent.name?.text}`
+        : isMember && node.name !== undefined && ts.isIdentifier(node.name)
+          ? node.name.text
+          : undefined;
+      if (name !== undefined && !words.has(name)) hidden.push(node);
+      else ts.forEachChild(node, visit);
+    };
+    visit(ts.createSourceFile('x.d.ts', text, ts.ScriptTarget.Latest, true));
+    writeFileSync(
+      join(folder, path),
+      hidden.reduceRight((rest, { pos, end }) => rest.slice(0, pos) + rest.slice(end), text),
+    );
+  }
+}
+
 function packages() {
   const places = [
     'proto',
@@ -41,8 +143,8 @@ function packages() {
     });
 }
 
-/** Removes comments, and the private members of classes, because two classes with private members are never compatible. */
-function publicPart(text) {
+/** Removes comments and private members. A class with private members would be assignable only to itself. */
+function plain(text) {
   return text
     .replace(/\/\*[\s\S]*?\*\//g, '')
     .replace(/^\s*\/\/.*$/gm, '')
@@ -52,65 +154,62 @@ function publicPart(text) {
     .replace(/\n\s*\n/g, '\n');
 }
 
-/** @param {string} text */
 const classesOf = (text) =>
   ts
     .createSourceFile('x.d.ts', text, ts.ScriptTarget.Latest, true)
     .statements.filter(ts.isClassDeclaration);
 const hasModifier = (member, flags) => (ts.getCombinedModifierFlags(member) & flags) !== 0;
 
-/**
- * Returns the instance members of each released class, by the name of the class. A derived class is left out, because a member that looks new
- * in it may replace an inherited one.
- * @param {string} folder
- * @returns {Map<string, Set<string>>}
- */
+/** The member names of each released class that has no base class, by the name of the class. */
 function releasedMembers(folder) {
-  const classes = globSync('**/*.d.ts', { cwd: folder }).flatMap((path) =>
-    classesOf(readFileSync(join(folder, path), 'utf8')),
-  );
-  const isDerived = ({ heritageClauses = [] }) =>
-    heritageClauses.some(({ token }) => token === ts.SyntaxKind.ExtendsKeyword);
-  const namesOf = ({ members }) =>
-    members
-      .filter((member) => !hasModifier(member, ts.ModifierFlags.Static))
-      .map((member) => member.name?.getText());
-  return new Map(
-    [...Map.groupBy(classes, ({ name }) => name?.text)]
-      .filter(([, namesakes]) => !namesakes.some(isDerived))
-      .map(([name, namesakes]) => [name, new Set(namesakes.flatMap(namesOf))]),
-  );
+  const members = new Map();
+  const derived = [];
+  for (const path of readdirSync(folder, { recursive: true }).filter((each) =>
+    each.endsWith('.d.ts'),
+  )) {
+    for (const declared of classesOf(readFileSync(join(folder, path), 'utf8'))) {
+      const name = declared.name?.text;
+      if (declared.heritageClauses?.some(({ token }) => token === ts.SyntaxKind.ExtendsKeyword))
+        derived.push(name);
+      members.set(
+        name,
+        new Set([
+          ...(members.get(name) ?? []),
+          ...declared.members.map((member) => member.name?.getText()),
+        ]),
+      );
+    }
+  }
+  for (const name of derived) members.delete(name);
+  return members;
 }
 
-/**
- * Removes the members that a class with private members has gained since a release. They break no program, because a program cannot pass
- * an object of its own for such a class.
- * @param {string} text
- * @param {Map<string, Set<string>>} released
- * @returns {string}
- */
+/** No program can pass an object of its own for a class with private parts, so such a class may gain members. */
 function withoutNewMembers(text, released) {
   if (!text.includes('class ')) return text;
-  const { Abstract, Private, Static } = ts.ModifierFlags;
-  const isPrivate = (member) => ts.isPrivateIdentifier(member.name) || hasModifier(member, Private);
   const added = classesOf(text).flatMap(({ name, members }) => {
     const known = released.get(name?.text);
     const named = members.filter((member) => member.name !== undefined);
-    if (known === undefined || !named.some(isPrivate)) return [];
+    const isNominal = named.some(
+      (member) =>
+        ts.isPrivateIdentifier(member.name) || hasModifier(member, ts.ModifierFlags.Private),
+    );
+    if (known === undefined || !isNominal) return [];
     return named.filter(
-      (member) => !known.has(member.name.getText()) && !hasModifier(member, Static | Abstract),
+      (member) =>
+        !known.has(member.name.getText()) &&
+        !hasModifier(member, ts.ModifierFlags.Static | ts.ModifierFlags.Abstract),
     );
   });
   return added.reduceRight((rest, { pos, end }) => rest.slice(0, pos) + rest.slice(end), text);
 }
 
-/** Copies the declarations of the published packages to `to/node_modules`, as a program for the `released` classes sees them. */
-function copyDeclarations(to, released = new Map()) {
+function lay(to, released = new Map()) {
   for (const { place, manifest } of packages()) {
-    if (manifest.private || manifest.exports === undefined) continue;
+    if (manifest.exports === undefined) continue;
     const target = join(to, 'node_modules', manifest.name);
     mkdirSync(target, { recursive: true });
-    // The version is left out, because the compiler treats two packages with the same name and version as one.
+    // No version: the compiler takes packages of one name and version for one and the same.
     const { name, type, exports } = manifest;
     writeFileSync(join(target, 'package.json'), JSON.stringify({ name, type, exports }));
     const walk = (folder) => {
@@ -119,8 +218,10 @@ function copyDeclarations(to, released = new Map()) {
         if (entry.isDirectory()) walk(path);
         else if (path.endsWith('.d.ts') && !path.endsWith('.test.d.ts')) {
           mkdirSync(join(target, folder), { recursive: true });
-          const text = withoutNewMembers(readFileSync(join(place, path), 'utf8'), released);
-          writeFileSync(join(target, path), publicPart(text));
+          writeFileSync(
+            join(target, path),
+            plain(withoutNewMembers(readFileSync(join(place, path), 'utf8'), released)),
+          );
         }
       }
     };
@@ -131,7 +232,8 @@ function copyDeclarations(to, released = new Map()) {
 const work = mkdtempSync(join(tmpdir(), 'released-'));
 try {
   if (verb === 'freeze') {
-    copyDeclarations(work);
+    lay(work);
+    describeDocs(work);
     mkdirSync(folders[0], { recursive: true });
     execFileSync('tar', [
       '-C',
@@ -143,6 +245,8 @@ try {
       '-czf',
       join(resolve(folders[0]), 'types.tgz'),
       'node_modules',
+      'programs',
+      'shown.json',
     ]);
   } else {
     const released =
@@ -160,13 +264,20 @@ try {
   rmSync(work, { recursive: true, force: true });
 }
 
-/** Prints each entry point, name and value of the release that the checkout breaks, and returns their number. */
+/** Compares each documented entry point, name and value of a release with the checkout, and returns the number of problems. */
 function check(folder) {
   const root = join(work, relative(dirname(folder), folder));
   mkdirSync(join(root, 'then'), { recursive: true });
   execFileSync('tar', ['-C', join(root, 'then'), '-xzf', join(folder, 'types.tgz')]);
-  copyDeclarations(join(root, 'now'), releasedMembers(join(root, 'then')));
-  const problems = [];
+  const shown = JSON.parse(readFileSync(join(root, 'then', 'shown.json'), 'utf8'));
+  lay(join(root, 'whole'));
+  cpSync(join(root, 'then', 'programs'), join(root, 'whole', 'programs'), { recursive: true });
+  const problems = programErrors(join(root, 'whole')).map(
+    ([path, why]) => `${relative(join(root, 'whole'), path)}: ${why}`,
+  );
+  lay(join(root, 'now'), releasedMembers(join(root, 'then')));
+  const words = new Set(Object.values(shown.words).flat());
+  for (const side of ['then', 'now']) keepShownMembers(join(root, side, 'node_modules'), words);
   const entries = [];
   const scope = join(root, 'then', 'node_modules', '@kv');
   const exportsOf = (side, name) => {
@@ -177,6 +288,7 @@ function check(folder) {
     for (const [entry, target] of Object.entries(exportsOf('then', name))) {
       if (typeof target !== 'object') continue;
       const label = `@kv/${name}${entry.slice(1)}`;
+      if (!shown.entries.includes(label)) continue;
       const today = exportsOf('now', name)[entry];
       if (today === undefined) problems.push(`${label}: no longer an entry point`);
       const from = (side, types) =>
@@ -184,6 +296,7 @@ function check(folder) {
       if (today !== undefined)
         entries.push({
           label,
+          words: shown.words[name],
           path: join(root, `${label.replace(/\W+/g, '-')}.ts`),
           then: from('then', target.types),
           now: from('now', today.types),
@@ -206,13 +319,13 @@ function check(folder) {
       ((symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol).flags &
         ts.SymbolFlags.Value) !==
       0;
-    // Callers construct the types with these names. The compiler checks the parameters of methods loosely, so they are compared directly.
+    // Callers build the types with these suffixes. The compiler checks the parameters of methods loosely, so each is compared on its own.
     const isGiven = (symbol) =>
       /(Options|Settings|Config|Credentials|Input)$/.test(symbol.name) &&
       !isValue(symbol) &&
       !isGeneric(checker, symbol);
     const lines = [];
-    for (const symbol of then) {
+    for (const symbol of then.filter(({ name }) => entry.words.includes(name))) {
       if (!today.has(symbol.name)) problems.push(`${entry.label}: ${symbol.name} is gone`);
       else if (isGiven(symbol))
         lines.push(
@@ -247,9 +360,18 @@ function check(folder) {
       );
     }
   }
-  for (const problem of new Set(problems))
-    console.log(`${relative(dirname(folder), folder)}: ${problem}`);
-  return problems.length;
+  const list = join(project, 'tests', 'compatibility', 'breaks.txt');
+  const announced = existsSync(list)
+    ? readFileSync(list, 'utf8')
+        .split('\n')
+        .filter((line) => line.length > 15 && !line.startsWith('#'))
+    : [];
+  const left = [...new Set(problems)].filter(
+    (problem) => !announced.some((line) => problem.includes(line.trim())),
+  );
+  for (const problem of left) console.log(problem);
+  if (announced.length > 0) console.log(`${announced.length} announced breaks`);
+  return left.length;
 }
 
 function isGeneric(checker, symbol) {
