@@ -1,6 +1,6 @@
 // A released version of the daemon, built from the repository's own history for tests that mix it with today's:
 //   node scripts/released.mjs [COMMIT]      (with the workspace's own Node) prints the folder, in which bin/etcd and bin/kvutl run
-// Without a commit it is the latest release. The first release, 64f8a8c, has no kvutl.
+// Without a commit it is the latest release.
 // Installed and built once, into node_modules/.released; callers at the same time wait for the one that builds.
 // Ends with 3, and the reason on stderr, where this machine cannot have it: the history is cut off, or nothing can be installed.
 import { spawnSync } from 'node:child_process';
@@ -13,7 +13,7 @@ import { NODE_VERSION, nodeBin, pnpmScript, root, toolchainEnv } from './toolcha
 const NOT_AVAILABLE = 3;
 /** Without a registry pnpm asks for it again and again. */
 const INSTALL_MS_MAX = 3 * 60_000;
-/** The folders below apps/ that are built, where the release has them. */
+/** The folders below apps/ that are built. */
 const APPS = ['etcd', 'etcdutl'];
 const compiler = join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
 const stamp = `node ${NODE_VERSION} ${process.platform}-${process.arch} ${APPS.join()}\n`;
@@ -46,9 +46,8 @@ function build(commit, folder) {
   rmSync(archive);
   // The link is relative, so that the checkout can be moved.
   symlinkSync(relative(folder, join(root, '.toolchain')), join(folder, '.toolchain'));
-  const apps = APPS.filter((app) => existsSync(join(folder, 'apps', app)));
   // The programs and their dependencies, without the packages that only their tests need.
-  const parts = apps.flatMap((app) => ['--filter-prod', `@kv/${app}...`]);
+  const parts = APPS.flatMap((app) => ['--filter-prod', `@kv/${app}...`]);
   const pnpm = (...args) => [nodeBin, [pnpmScript, ...parts, ...args], folder];
   // The workspace itself has most likely installed the same packages before.
   const install = ['install', '--frozen-lockfile'];
@@ -58,7 +57,7 @@ function build(commit, folder) {
   }
   run(...pnpm('--if-present', 'run', 'generate'), 1, `${commit} cannot be generated`);
   // Its types were checked when it was released.
-  const compile = [compiler, '--build', '--noCheck', ...apps.map((app) => join('apps', app))];
+  const compile = [compiler, '--build', '--noCheck', ...APPS.map((app) => join('apps', app))];
   run(nodeBin, compile, folder, 1, `${commit} cannot be built`);
   writeFileSync(complete, stamp);
 }

@@ -1,2 +1,2 @@
-export declare const RELEASES: readonly string[];
 export declare const PREVIOUS_RELEASE: string;
+export declare const TOO_OLD_RELEASE: string;

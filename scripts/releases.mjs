@@ -1,13 +1,7 @@
-/** The commits of all releases, oldest first. They are named by hash, because a clone may have no tags. */
-export const RELEASES = [
-  '64f8a8c', // 0.1.0
-  '9daeec9', // 0.2.0
-  '63897ade', // 0.3.0
-  'ba411b50', // 0.4.0, whose programs print 0.3.0
-  '17cb2b41', // 0.5.0, whose programs print 0.4.0
-  'c8125d6b', // 0.6.0
-  '3b2a4621', // 0.7.0
-];
+// Releases are named by their commits, because a clone may have no tags.
 
-/** The release from which most users upgrade. A test names another one only for a feature or format that depends on it. */
-export const PREVIOUS_RELEASE = RELEASES.at(-1);
+/** Release 0.7.0, from which members and machines upgrade to this one. */
+export const PREVIOUS_RELEASE = '3b2a4621';
+
+/** Release 0.6.0, beside which a member refuses to start. Only a release test builds it. */
+export const TOO_OLD_RELEASE = 'c8125d6b';

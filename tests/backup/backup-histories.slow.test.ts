@@ -1,6 +1,6 @@
 /**
  * Goal: one backup folder takes an operator through an upgrade, a lost disk and a restore, and each refusal says which
- * command to run. Method: run the manual's commands on real processes, starting with the daemon of release 0.2.0.
+ * command to run. Method: run the manual's commands on real processes, starting with the daemon of the previous release.
  * Promises: separate, restorable
  */
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,8 +18,6 @@ import {
 } from '@kv/harness';
 import { afterEach, expect, it, vi } from 'vitest';
 
-const RELEASE = '9daeec9';
-const released = releasePath('etcd', RELEASE);
 const directory = temporaryDirectory();
 const folder = join(directory.path, 'backup');
 const dataDir = join(directory.path, 'data');
@@ -56,11 +54,10 @@ async function serve(writes: number, program?: string): Promise<string> {
       async () => {
         const { backup, history } = (await (await fetch(`http://${address}/backup`)).json()) as {
           backup: { revision: string } | null;
-          history?: string;
+          history: string;
         };
         expect(backup?.revision).toBe(String((await client.hash()).revision));
-        expect(history ?? '').not.toMatch(/^legacy/);
-        return history ?? '';
+        return history;
       },
       { timeout: 60_000, interval: 50 },
     );
@@ -78,11 +75,11 @@ async function serve(writes: number, program?: string): Promise<string> {
 
 it(
   'one backup folder serves through an upgrade, a lost disk and a restore',
-  { ...needs(need.release(RELEASE)), timeout: 300_000 },
+  { ...needs(need.release()), timeout: 300_000 },
   async () => {
-    await serve(2, released);
+    await serve(2, releasePath());
     const upgraded = await serve(2);
-    expect((await kvutl('verify', folder)).text).toMatch(/is intact: revisions 3 to 5 .*, 1 keys/);
+    expect((await kvutl('verify', folder)).text).toMatch(/is intact: revisions 1 to 5 .*, 1 keys/);
 
     rmSync(dataDir, { recursive: true });
     const empty = await serve(0);
@@ -125,8 +122,7 @@ it(
     expect((await kvutl('list', folder)).text).toContain(gap);
     expect(JSON.parse((await kvutl('list', folder, '-w', 'json')).text)).toMatchObject({
       histories: [
-        { origin: 'legacy', newest: { revision: '3' }, continuedBy: upgraded },
-        { id: upgraded, origin: 'upgrade', gaps: [{ after: { revision: '4' }, isLoss: true }] },
+        { id: upgraded, gaps: [{ after: { revision: '4' }, isLoss: true }] },
         { id: restored, origin: 'restore', parent: upgraded, forkedAt: { revision: '4' } },
       ],
     });

@@ -7,14 +7,12 @@
 import { join } from 'node:path';
 import {
   Cluster,
-  DAEMON,
   etcdPath,
   KVUTL,
   Member,
   need,
   needs,
   READY,
-  releasePath,
   run,
   succeed,
   temporaryDirectory,
@@ -26,9 +24,6 @@ const TEST_MS = 300_000;
 const SHORT_LOG = ['--snapshot-count=20', '--snapshot-catchup-entries=10'];
 /** Enough puts that a member which misses them needs a snapshot. */
 const MISSED_PUTS = 80;
-
-const RELEASE = '9daeec9';
-const released = releasePath('etcd', RELEASE);
 
 /** Returns the standard output and the standard error together. */
 async function kvutl(...args: readonly string[]): Promise<string> {
@@ -166,8 +161,8 @@ it(
 );
 
 it(
-  'etcd restored by etcdutl, release 0.2.0 and this one form a cluster, and exchange snapshots',
-  { ...needs(need.etcd(), need.release(RELEASE)), timeout: TEST_MS },
+  'etcd restored by etcdutl and two of our members form a cluster, and exchange snapshots',
+  { ...needs(need.etcd()), timeout: TEST_MS },
   async () => {
     await Promise.all([
       restore(a, leased),
@@ -175,9 +170,6 @@ it(
       restore(c, leased),
     ]);
     b.program = etcdPath();
-    // Release 0.2.0 does not know fingerprints, which identify the state from which a cluster started. It must
-    // open a store that has one, and it sends none to its peers.
-    c.program = released;
     await startAll(a, b, c);
     const fingerprint = await fingerprintOf(a);
     for (const member of [a, b, c]) expect(await member.client.get('k')).toBe('newer');
@@ -190,10 +182,8 @@ it(
     await cluster.expectAgreement();
 
     await Promise.all([a.kill(), c.kill()]);
-    c.program = DAEMON;
     await startAll(a, c);
-    // A store that came in a snapshot from etcd has no fingerprint. Release 0.2.0 has preserved the fingerprint
-    // in c's database, although it does not use it.
+    // A store that came in a snapshot from etcd has no fingerprint.
     expect([await fingerprintOf(a), await fingerprintOf(c)]).toEqual(['none', fingerprint]);
     await cluster.expectAgreement();
   },

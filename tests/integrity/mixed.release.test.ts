@@ -1,15 +1,13 @@
 /**
- * Goal: the integrity checks raise no false alarm beside etcd and release 0.2.0, or in a store that either has written. Method: three
- * different programs apply a workload, and are then replaced with this release on two storage engines.
+ * Goal: the integrity checks raise no false alarm beside etcd, or in a store that etcd has written. Method: a mixed
+ * cluster applies a workload, and its members are then replaced with this release on two storage engines.
  * Promise: checked
  */
-import { DAEMON, etcdPath, eventually, need, needs, releasePath, type Member } from '@kv/harness';
+import { DAEMON, etcdPath, eventually, need, needs, type Member } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { expectExit, open, rollBack, ROLLED_BACK } from './damaged-cluster.js';
 
-const RELEASE = '9daeec9';
-const released = releasePath('etcd', RELEASE);
-const MIXED = { members: [{}, { program: etcdPath() }, { program: released }] };
+const MIXED = { members: [{}, { program: etcdPath() }, { program: etcdPath() }] };
 const SETTINGS = { timeout: 300_000 };
 
 /** Leaves a lease, a user, a role, an empty value, and a compaction at the revision of a deletion. */
@@ -40,7 +38,7 @@ async function expectAgreed(members: readonly Member[]): Promise<void> {
   }
 }
 
-describe('with etcd and release 0.2.0', needs(need.etcd(), need.release(RELEASE)), () => {
+describe('with two members of etcd', needs(need.etcd()), () => {
   it(
     'neither notices the checks, and the leader among them exposes an old copy',
     SETTINGS,

@@ -1,5 +1,5 @@
 /**
- * Goal: `--join` works against clusters of etcd 3.5 to 3.7 and of release 0.2.0. Method: one real process of each, with users,
+ * Goal: `--join` works against clusters of etcd 3.5 to 3.7 and of our previous release. Method: one real process of each, with users,
  * is joined by two members of ours. A release that is not installed is skipped.
  */
 import { Cluster, etcdPath, need, needs, READY, releasePath } from '@kv/harness';
@@ -35,6 +35,6 @@ for (const release of ['3.5.17', '3.5.37', '3.6.18', '3.7.1']) {
   });
 }
 
-it('joins release 0.2.0', { ...needs(need.release('9daeec9')), timeout: TEST_MS }, async () => {
-  await joinClusterOf(releasePath('etcd', '9daeec9'));
+it('joins our previous release', { ...needs(need.release()), timeout: TEST_MS }, async () => {
+  await joinClusterOf(releasePath());
 });

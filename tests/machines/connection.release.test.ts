@@ -2,15 +2,12 @@
  * Goal: the workstation's one connection leaves no key behind, works with release 0.6.0 on either side, and survives a missing backup.
  * Method: a host with a real sshd, whose login prints a banner and whose sudo logs all input.
  */
-import { relative } from 'node:path';
-import { need, needs, releaseFolder, ROOT, temporaryDirectory } from '@kv/harness';
+import { needs, temporaryDirectory } from '@kv/harness';
 import { expect, test } from 'vitest';
 import type { Server } from './servers.js';
 import { NEEDS_SITE, startSite } from './site.js';
 
 const options = { ...needs(NEEDS_SITE), timeout: 900_000 };
-/** The last release without an agent. */
-const OLDER = 'c8125d6b';
 const INIT = 'kvutl cluster init prod m1=10.0.0.1 --set KV_WARM_UP=off';
 
 const UNFRIENDLY = String.raw`
@@ -88,41 +85,3 @@ test("serves without the backup's mount, unless it has no data", options, async 
   await expect(cluster('start prod/m1 --ssh --wait 20s')).rejects.toThrow('mount /opt/backup');
   await host.shell('kvutl cluster stop m1; ! ls /var/lib/etcd/member/wal/*.wal 2>/dev/null');
 });
-
-test(
-  'works with release 0.6.0 on the machine, and on the workstation',
-  { ...options, ...needs(NEEDS_SITE, need.release(OLDER)) },
-  async () => {
-    using shared = temporaryDirectory();
-    await using site = await startSite(shared.path, 1);
-    const { workstation } = site;
-    const [host = workstation] = site.hosts;
-    const older = `/run/kv/${relative(ROOT, releaseFolder(OLDER))}`;
-    const cluster = (line: string): Promise<string> => workstation.shell(`kvutl cluster ${line}`);
-    const olderCluster = (line: string): Promise<string> =>
-      workstation.shell(`${older}/bin/kvutl cluster ${line}`);
-    await host.shell(`ln -sfn ${older} /opt/kv`);
-    await olderCluster(INIT.replace('kvutl cluster ', ''));
-    expect(await cluster('apply prod')).toContain('All members have the folder, and are ready.');
-    expect(await host.shell('grep -c Accepted /var/log/sshd.log')).toBe('1\n');
-    expect(await cluster('status prod || true')).toContain('0.6.0');
-    await expect(cluster('logs prod m1')).rejects.toThrow('too old');
-    await expect(cluster('stop prod/m1 --ssh --maintenance')).rejects.toThrow('too old');
-    expect(await cluster('restart prod')).toContain('m1 is ready.');
-    await cluster('adopt adopted 10.0.0.1');
-    await cluster('stop prod/m1 --ssh');
-    await host.shell('echo other >/var/lib/etcd/member/label');
-    await expect(cluster('start prod/m1 --ssh')).rejects.toThrow(
-      '"kvutl cluster wipe prod/m1 --set-aside-data --ssh"',
-    );
-    await cluster('uninstall prod/m1 --ssh');
-    expect(await host.shell('ls -A /var/tmp /run')).not.toContain('kvutl-copy');
-
-    await host.shell('ln -sfn /run/kv /opt/kv');
-    expect(await olderCluster('apply prod --set-aside-data')).toContain(
-      'All members have the folder',
-    );
-    await olderCluster('stop prod/m1 --ssh');
-    expect(await olderCluster('start prod/m1 --ssh')).toContain('m1 is ready.');
-  },
-);

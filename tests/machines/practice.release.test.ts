@@ -20,6 +20,7 @@ import {
   KVUTL,
   need,
   needs,
+  releaseFolder,
   releasePath,
   succeed,
   temporaryDirectory,
@@ -285,20 +286,14 @@ test(
 
 test(
   'is not reported as upgraded while the kvutl of another installation runs it',
-  { ...options, ...needs(need.posix(), need.release('17cb2b41')) },
+  { ...options, ...needs(need.posix(), need.release()) },
   async () => {
     using user = await laptop();
     const older = ['cluster', 'run', '--background', `--port=${user.port}`];
-    await succeed(releasePath('kvutl', '17cb2b41'), older, { cwd: user.path });
+    await succeed(releasePath('kvutl'), older, { cwd: user.path });
     await user.kvctl('put greeting hello');
-    await expect(user.cluster('apply cluster')).rejects.toThrow(
-      /kvutl 0\.5\.0 runs the member.*end the cluster with "kvutl cluster stop \S+cluster"/,
-    );
-
-    // Later releases name their daemon.
-    writeFileSync(join(user.path, 'cluster/machines/.keep-running'), '/other/main.js');
     for (const command of ['apply cluster', 'run --background'])
-      await expect(user.cluster(command)).rejects.toThrow('would start /other/main.js');
+      await expect(user.cluster(command)).rejects.toThrow(`would start ${releaseFolder()}`);
 
     await user.cluster('stop cluster');
     await user.cluster('run --background');

@@ -16,7 +16,6 @@ import {
   need,
   needs,
   READY,
-  releasePath,
   run,
   type Member,
   type Output,
@@ -26,9 +25,6 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 const TEST_MS = 300_000;
 const WAITING = { timeout: 60_000, interval: 200 };
 const REFUSAL = 'refused a peer of another founding of this cluster';
-
-const RELEASE = '63897ade';
-const released = releasePath('etcd', RELEASE);
 
 const kvctl = (members: readonly Member[], ...args: readonly string[]): Promise<Output> =>
   run(KVCTL, [...ctlArgs(members.map(({ clientUrl }) => clientUrl)), ...args]);
@@ -147,26 +143,25 @@ it(
 );
 
 it(
-  'a cluster of the last release gets one when all are upgraded, and that release and etcd can still be members',
-  { ...needs(need.etcd(), need.release(RELEASE)), timeout: TEST_MS },
+  'a cluster of etcd gets one when all members are taken over, and etcd can still be a member',
+  { ...needs(need.etcd()), timeout: TEST_MS },
   async () => {
     const switchTo = async (program: string, member: Member): Promise<void> => {
       await member.kill();
       member.program = program;
       await member.start();
     };
-    for (const member of cluster.members) member.program = released;
+    for (const member of cluster.members) member.program = etcdPath();
     await startAll([a, b, c]);
     await switchTo(DAEMON, a);
     await switchTo(DAEMON, b);
     await cluster.lead(a);
-    await switchTo(released, c);
+    await switchTo(etcdPath(), c);
     expect([await identityOf(a), await identityOf(b)]).toEqual([undefined, undefined]);
     await switchTo(DAEMON, c);
     const identity = await vi.waitUntil(() => identityOf(c), WAITING);
 
-    // Both start on a log that has the entry with the identity.
-    await switchTo(released, b);
+    // etcd starts on a log that has the entry with the identity.
     await c.stop();
     const aside = `${c.dataDir}.exported`;
     renameSync(c.dataDir, aside);

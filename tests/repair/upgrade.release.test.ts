@@ -1,6 +1,6 @@
 /**
- * Goal: a cluster repairs a wiped member during or after a rolling upgrade, as soon as every member supports repairs, and loses no
- * acknowledged write. Method: three daemons of a release under load, which are replaced one by one.
+ * Goal: a cluster repairs a wiped member during a rolling upgrade, and loses no
+ * acknowledged write. Method: three daemons of the previous release under load, which are replaced one by one.
  * Promise: upgradable, repaired
  */
 import { Cluster, DAEMON, need, needs, releasePath, type Member } from '@kv/harness';
@@ -8,12 +8,10 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { wipe } from './accidents.js';
 import { awaitRepairFeature, Load, survive } from './loaded-cluster.js';
 
-const WITHOUT_REPAIRS = '9daeec9';
-const WITH_REPAIRS = '63897ade';
 const SETTINGS = { timeout: 900_000 };
 
-async function open(release: string, ...args: readonly string[]) {
-  const cluster = await Cluster.start({ program: releasePath('etcd', release), args });
+async function open(...args: readonly string[]) {
+  const cluster = await Cluster.start({ program: releasePath(), args });
   onTestFinished(() => cluster.close());
   const [a, b, c] = cluster.three;
   return { cluster, a, b, c, load: await Load.start(cluster, 500) };
@@ -37,10 +35,10 @@ async function awaitRepairs({ members }: Cluster): Promise<void> {
 }
 
 it(
-  'from 0.3.0, either release repairs a member of the other',
-  { ...needs(need.release(WITH_REPAIRS)), ...SETTINGS },
+  'during an upgrade, either release repairs a member of the other',
+  { ...needs(need.release()), ...SETTINGS },
   async () => {
-    const { cluster, a, b, c, load } = await open(WITH_REPAIRS, '--autopilot');
+    const { cluster, a, b, c, load } = await open('--autopilot');
     await awaitRepairs(cluster);
     await upgrade(a, load);
     // Whichever of the others leads, it runs the old release.
@@ -56,21 +54,5 @@ it(
       process.lines.filter(({ finding }) => finding !== undefined),
     );
     expect(errors).toEqual([]);
-  },
-);
-
-it(
-  'from 0.2.0, a member is repaired once the last one is upgraded',
-  { ...needs(need.release(WITHOUT_REPAIRS)), ...SETTINGS },
-  async () => {
-    const { cluster, a, load } = await open(WITHOUT_REPAIRS);
-    for (const member of cluster.members) {
-      // The old release lacks the flag, so it comes with the upgrade, as it does in the systemd unit.
-      member.env = { ETCD_AUTOPILOT: 'true' };
-      await upgrade(member, load);
-    }
-    await awaitRepairs(cluster);
-    await survive(cluster, a, wipe);
-    await load.expectNothingLost();
   },
 );

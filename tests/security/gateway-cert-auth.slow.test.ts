@@ -13,10 +13,8 @@ import {
   eventually,
   freePort,
   KVCTL,
-  Member,
   need,
   needs,
-  releasePath,
   run,
   type TlsFiles,
 } from '@kv/harness';
@@ -211,20 +209,3 @@ it('the flag takes no user without --client-cert-auth', { timeout: TEST_MS }, as
   const url = `${cluster.member(0).clientUrl}/v3/kv/put`;
   expect((await post(url, certificateOf(cluster, 'app'), PUT)).body).toContain(NO_USER);
 });
-
-/** A folder and the chart set the variable, so that a cluster can go back to this release. */
-const RELEASE_0_5 = '17cb2b41';
-
-it(
-  'release 0.5.0 starts with the variable, and warns that it ignores it',
-  needs(need.release(RELEASE_0_5)),
-  async () => {
-    await using member = await Member.start({
-      program: releasePath('etcd', RELEASE_0_5),
-      env: { ETCD_GATEWAY_CERT_AUTH: 'true' },
-    });
-    expect(member.process.stderr).toMatch(
-      /unrecognized environment variable.*ETCD_GATEWAY_CERT_AUTH/,
-    );
-  },
-);

@@ -7,18 +7,17 @@ import { expect, it } from 'vitest';
 import { addLearner, promote, ROOT_USER, rowOf } from '../migration/etcdctl.js';
 
 const FLAGS = ['--bcrypt-cost=4', '--strict-reconfig-check=false'];
-const RELEASE = '9daeec9';
-const programs = { etcd: etcdPath(), ours: DAEMON, '0.2.0': releasePath('etcd', RELEASE) };
+const programs = { etcd: etcdPath(), ours: DAEMON, 'the previous release': releasePath() };
 
 it.concurrent.for([
   { leads: 'etcd', follows: 'ours' },
   { leads: 'ours', follows: 'etcd' },
-  { leads: 'ours', follows: '0.2.0' },
+  { leads: 'ours', follows: 'the previous release' },
 ] as const)(
   'a leader of $leads promotes for a follower of $follows',
   { ...needs(need.etcd()), timeout: 300_000 },
   async ({ leads, follows }, { skip }) => {
-    const missing = follows === '0.2.0' ? need.release(RELEASE) : undefined;
+    const missing = follows === 'the previous release' ? need.release() : undefined;
     if (missing !== undefined) skip(missing);
     await using cluster = await Cluster.start({
       members: 1,

@@ -1,14 +1,12 @@
 /**
- * Goal: `--compression` waits for the last member of release 0.2.0, then shrinks the stores without changing their hashes, and its
- * stores travel as snapshots. Method: a rolling upgrade of real processes.
+ * Goal: `--compression` waits for the last member that runs etcd, then shrinks the stores without changing their hashes, and its
+ * stores travel as snapshots. Method: a rolling takeover of real processes.
  * Promise: upgradable
  */
-import { Cluster, DAEMON, need, needs, releasePath, type Member } from '@kv/harness';
+import { Cluster, DAEMON, etcdPath, need, needs, type Member } from '@kv/harness';
 import { expect, it, vi } from 'vitest';
 import { fallBehind } from '../replication/fall-behind.js';
 
-const RELEASE = '9daeec9';
-const released = releasePath('etcd', RELEASE);
 const FLAGS = ['--compression'];
 const WAIT = { timeout: 120_000, interval: 100 };
 const VALUE = 'some text, '.repeat(10_000);
@@ -33,13 +31,13 @@ async function growthOf(member: Member, prefix: string): Promise<number> {
 }
 
 it(
-  'compresses once all members are upgraded',
-  { ...needs(need.release(RELEASE)), timeout: 600_000 },
+  'compresses once all members are taken over',
+  { ...needs(need.etcd()), timeout: 600_000 },
   async () => {
     const catchUp = ['--snapshot-count=200', '--snapshot-catchup-entries=100'];
     await using cluster = await Cluster.start({
       args: catchUp,
-      members: [{ args: FLAGS }, { args: FLAGS }, { program: released }],
+      members: [{ args: FLAGS }, { args: FLAGS }, { program: etcdPath() }],
     });
     const [a, , c] = cluster.three;
     await cluster.lead(a);

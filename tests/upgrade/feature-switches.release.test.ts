@@ -16,7 +16,6 @@ import {
   memberArgs,
   need,
   needs,
-  releasePath,
   run,
   temporaryDirectory,
   type Member,
@@ -25,8 +24,6 @@ import {
 } from '@kv/harness';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-const RELEASE = '9daeec9';
-const released = releasePath('etcd', RELEASE);
 const TEST = { timeout: 600_000 };
 const WAIT = { timeout: 120_000, interval: 200 };
 const FLAG = '--revision-times=100ms';
@@ -150,35 +147,6 @@ it(
     await start(c);
     await c.process.line('a flag is ignored because its feature is disabled');
     await writeAndCompare(c);
-  },
-);
-
-it(
-  'waits for release 0.2.0 to be replaced, and then keeps it out',
-  { ...needs(need.release(RELEASE)), ...TEST },
-  async () => {
-    await using cluster = await Cluster.start({
-      members: [{}, {}, { program: released }],
-      args: [FLAG],
-    });
-    const [a, , c] = cluster.three;
-    await waitForState(a.clientUrl, 'enabled');
-    expect((await kvctl(c.clientUrl, ...DISABLE)).stderr).toContain(
-      'this endpoint has no feature commands',
-    );
-    expect((await kvctl(a.clientUrl, ...DISABLE)).stderr).toMatch(
-      /release 0\.3\.0 or newer.*: c \(/,
-    );
-
-    await c.stop();
-    c.program = DAEMON;
-    c.launch();
-    await vi.waitFor(() => outputOf(kvctl(a.clientUrl, ...DISABLE)), WAIT);
-    await c.stop();
-    c.program = released;
-    c.launch();
-    expect((await c.process.exit).code).toBe(1);
-    expect(c.process.stderr).toContain('Start release 0.3.0 or newer');
   },
 );
 

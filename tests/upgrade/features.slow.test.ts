@@ -1,33 +1,26 @@
 /**
- * Goal: a feature that a released version lacks stays off until the last member of that version is upgraded, and then
- * turns on by itself. After that, the released version cannot join and does not damage the data directory. Method: real
- * processes of both versions in one cluster.
+ * Goal: a feature that etcd lacks stays off until the last member that runs etcd is taken over, and then turns on by itself.
+ * After that, etcd cannot join. Method: real processes of both programs in one cluster.
  * Promise: upgradable
  */
-import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
 import {
   Cluster,
   DAEMON,
+  etcdPath,
   need,
   needs,
-  releasePath,
   temporaryDirectory,
   type Member,
 } from '@kv/harness';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 
-/** Release 0.1.0, which lacks the feature `revision-times` (looking up the revision for a given time). */
-const RELEASE = '64f8a8c';
-const released = releasePath('etcd', RELEASE);
 const FEATURE = '--revision-times=100ms';
 const WAIT = { timeout: 120_000, interval: 100 };
 
 let cluster: Cluster;
 const empty = temporaryDirectory();
 beforeEach(async () => {
-  cluster = await Cluster.start({ members: [{}, {}, { program: released }] });
+  cluster = await Cluster.start({ members: [{}, {}, { program: etcdPath() }] });
 }, 120_000);
 afterEach(async () => {
   await cluster.close();
@@ -58,32 +51,12 @@ async function askRevision(
   return [answer.status, await answer.text()];
 }
 
-/**
- * The offsets of the change counters in an SQLite header. The released version sets a pragma before it checks the data
- * format, which increments these counters but changes nothing else.
- */
-const CHANGE_COUNTS = [24, 92];
-
-/** Returns a hash of the contents of every file below a directory. */
-function filesOf(directory: string): ReadonlyMap<string, string> {
-  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  const files = names.filter((name) => statSync(join(directory, name)).isFile()).sort();
-  return new Map(
-    files.map((name) => {
-      const content = readFileSync(join(directory, name));
-      if (name.endsWith('db')) for (const at of CHANGE_COUNTS) content.writeUInt32BE(0, at);
-      return [name, createHash('sha256').update(content).digest('hex')];
-    }),
-  );
-}
-
-describe('beside a member of the released version', needs(need.release(RELEASE)), () => {
-  test('a feature waits, turns on when that member is replaced, and keeps the released version out', async () => {
+describe('beside a member that runs etcd', needs(need.etcd()), () => {
+  test('a feature waits, turns on when that member is replaced, and keeps etcd out', async () => {
     const [a, b, c] = cluster.three;
     for (const member of [a, b]) await replace(member, DAEMON, FEATURE);
     const waits = await vi.waitFor(async () => {
-      // A leader of the released version would not log that the feature is waiting for members to be upgraded, so move
-      // leadership away from it.
+      // Only our leader logs that the feature waits.
       if ((await cluster.leader()) === c) await c.client.moveLeader(await a.client.memberId());
       const lines = [a, b].flatMap(({ process }) => process.lines);
       const found = lines.find(({ msg }) => msg.startsWith('a feature waits for members'));
@@ -113,22 +86,10 @@ describe('beside a member of the released version', needs(need.release(RELEASE))
       }, WAIT);
     }
 
-    // The released version must refuse a data directory that uses the feature, and leave it unchanged.
+    // With an empty data directory, etcd is rejected by its peers.
     await c.stop();
-    const files = filesOf(c.dataDir);
-    c.program = released;
-    c.launch();
-    expect((await c.process.exit).code).not.toBe(0);
-    expect(c.process.stderr).toContain('written by a newer release');
-    expect(filesOf(c.dataDir)).toEqual(files);
-
-    // With an empty data directory, the released version is rejected by its peers, and both sides log which release to
-    // run.
+    c.program = etcdPath();
     c.launch(`--data-dir=${empty.path}`, '--initial-cluster-state=existing');
-    const refusal = await c.process.line('a peer refused a stream');
-    expect(refusal['error']).toBe(
-      'the cluster uses revision-times, which the release of this member does not know: start release 0.2.0 or newer',
-    );
     for (const { process } of [a, b]) {
       const told = await process.line(
         'refused a member whose release does not know what the cluster uses',

@@ -1,5 +1,5 @@
 /**
- * Goal: the current daemon opens every data format that a release has written. Method: the release writes a data
+ * Goal: the current daemon opens the data formats that the previous release writes. Method: the release writes a data
  * directory. The current daemon must give the same responses on it, accept writes, and keep them across a restart. Add
  * a row for each new format.
  * Promise: upgradable
@@ -13,7 +13,6 @@ import {
   memberArgs,
   need,
   needs,
-  PREVIOUS_RELEASE,
   READY,
   releasePath,
   temporaryDirectory,
@@ -23,52 +22,27 @@ import { answersOf, fillStore } from '../support/store-contents.js';
 
 interface Row {
   readonly format: number;
-  /** The commit of the release that writes the format. Undefined means the current daemon. */
-  readonly release?: string;
+  /** Whether the previous release writes the data, or else the current daemon. */
+  readonly isReleased: boolean;
   readonly flags: readonly string[];
   /** The log message that shows that the daemon writes this format. */
   readonly message: string;
 }
 
+const RAISED = 'raised the data format of the store';
 const rows: readonly Row[] = [
-  { format: 1, release: '64f8a8c', flags: [], message: READY },
-  {
-    format: 2,
-    release: '9daeec9',
-    flags: ['--revision-times=100ms'],
-    message: 'raised the data format of the store',
-  },
-  {
-    format: 2,
-    release: '63897ade',
-    flags: ['--revision-times=100ms'],
-    message: 'raised the data format of the store',
-  },
-  {
-    format: 5,
-    release: 'ba411b50',
-    flags: ['--compression'],
-    message: 'raised the data format of the store',
-  },
-  {
-    format: 5,
-    release: PREVIOUS_RELEASE,
-    flags: ['--compression'],
-    message: 'raised the data format of the store',
-  },
-  {
-    format: 2,
-    flags: ['--revision-times=100ms'],
-    message: 'raised the data format of the store',
-  },
+  { format: 1, isReleased: true, flags: [], message: READY },
+  { format: 2, isReleased: true, flags: ['--revision-times=100ms'], message: RAISED },
+  { format: 5, isReleased: true, flags: ['--compression'], message: RAISED },
+  { format: 2, isReleased: false, flags: ['--revision-times=100ms'], message: RAISED },
 ];
 const TEST_MS = 300_000;
 
-describe.each(rows)('data format $format', ({ format, release, flags, message }) => {
-  const program = release === undefined ? DAEMON : releasePath('etcd', release);
+describe.each(rows)('data format $format', ({ format, isReleased, flags, message }) => {
+  const program = isReleased ? releasePath() : DAEMON;
   test.each(['SIGTERM', 'SIGKILL'] as const)(
     'is read and written after %s',
-    { ...needs(release && need.release(release)), timeout: TEST_MS },
+    { ...needs(isReleased ? need.release() : undefined), timeout: TEST_MS },
     async (signal) => {
       using directory = temporaryDirectory();
       const dataDir = join(directory.path, 'data');

@@ -1,12 +1,12 @@
 /**
- * Goal: a running cluster can be upgraded from each release and downgraded again, one member at a time, and clients
+ * Goal: a running cluster can be upgraded from the previous release and downgraded again, one member at a time, and clients
  * notice only reconnections. Method: run both versions on the same data directories under load, and check every
  * response and event afterwards. More rounds vary what happens to which member: `KV_EFFORT=30 npm test --
  * tests/upgrade/upgrade`.
  * Promise: upgradable
  */
 import { Client, put, when } from '@kv/client';
-import { Cluster, DAEMON, need, needs, releasePath, RELEASES, type Member } from '@kv/harness';
+import { Cluster, DAEMON, need, needs, releasePath, type Member } from '@kv/harness';
 import { runSeed, scaled } from '@kv/harness/campaign';
 import { describe, expect, test, vi } from 'vitest';
 import { violationsOf } from '../chaos/check.js';
@@ -18,8 +18,7 @@ import { Truth } from '../chaos/truth.js';
 import { startWatcher } from '../chaos/watchers.js';
 import { ResumingWatch } from '../support/resuming-watch.js';
 
-const releases = RELEASES.map((commit) => ({ commit, released: releasePath('etcd', commit) }));
-/** A round takes minutes for all releases together, so the rounds grow more slowly than the effort. */
+/** A round takes minutes, so the rounds grow more slowly than the effort. */
 const rounds = Math.ceil(scaled(1) / 3);
 
 /**
@@ -35,8 +34,7 @@ const KEPT_AFTER_SNAPSHOT_MS = 35_000;
  * quorum.
  */
 const FEW_WRITES = 10;
-/** The clusters of all releases share the machine, so each release makes a round longer. */
-const ROUND_MS_MAX = 300_000 * RELEASES.length;
+const ROUND_MS_MAX = 600_000;
 const WAIT_MS_MAX = 120_000;
 const LEASE_SECONDS = 3600;
 const WRITERS = 100;
@@ -46,51 +44,47 @@ const RETRY_MS = 50;
 type Way = 'stopped' | 'killed' | 'left behind';
 const ways: readonly Way[] = ['left behind', 'stopped', 'killed'];
 
-// The tests of all releases run concurrently, because each spends most of its time waiting until the members may
-// compact their Raft logs.
-describe.concurrent.each(releases)(
-  "from release $commit to today's and back",
-  ({ commit, released }) => {
-    test(
-      'three members are replaced one by one under load, and no promise is broken',
-      { ...needs(need.release(commit)), timeout: rounds * ROUND_MS_MAX },
-      async () => {
-        await using cluster = await Cluster.start({ program: released, args: SHORT_LOG });
-        const history = new History();
-        const endpoints = cluster.members.map(({ endpoint }) => endpoint);
-        await using watcher = await startWatcher('client library', endpoints, history);
-        using resuming = new ResumingWatch('plain gRPC', endpoints, history);
-        await using client = await Client.open({ endpoints });
-        const lease = await leaseWithKey(client, history);
+describe("from the previous release to today's and back", () => {
+  test(
+    'three members are replaced one by one under load, and no promise is broken',
+    { ...needs(need.release()), timeout: rounds * ROUND_MS_MAX },
+    async () => {
+      const released = releasePath();
+      await using cluster = await Cluster.start({ program: released, args: SHORT_LOG });
+      const history = new History();
+      const endpoints = cluster.members.map(({ endpoint }) => endpoint);
+      await using watcher = await startWatcher('client library', endpoints, history);
+      using resuming = new ResumingWatch('plain gRPC', endpoints, history);
+      await using client = await Client.open({ endpoints });
+      const lease = await leaseWithKey(client, history);
 
-        await runUnderLoad(endpoints, history, new Random(runSeed), async () => {
-          for (let round = 0; round < rounds; round += 1) {
-            for (const program of [DAEMON, released]) {
-              for (const [n, member] of cluster.members.entries()) {
-                const way = ways[(n + round) % ways.length] ?? 'stopped';
-                await replace(cluster, member, program, way, history);
-              }
+      await runUnderLoad(endpoints, history, new Random(runSeed), async () => {
+        for (let round = 0; round < rounds; round += 1) {
+          for (const program of [DAEMON, released]) {
+            for (const [n, member] of cluster.members.entries()) {
+              const way = ways[(n + round) % ways.length] ?? 'stopped';
+              await replace(cluster, member, program, way, history);
             }
           }
-        });
+        }
+      });
 
-        await leasesExpire(endpoints, history);
-        await cluster.expectAgreement();
-        const revision = Number((await cluster.leader().then((it) => it.client.hash())).revision);
-        await Promise.all([watcher.sees(revision), resuming.sees(revision)]);
-        await using late = await startWatcher('late', endpoints, history);
-        await late.sees(revision);
+      await leasesExpire(endpoints, history);
+      await cluster.expectAgreement();
+      const revision = Number((await cluster.leader().then((it) => it.client.hash())).revision);
+      await Promise.all([watcher.sees(revision), resuming.sees(revision)]);
+      await using late = await startWatcher('late', endpoints, history);
+      await late.sees(revision);
 
-        console.log(JSON.stringify({ ...countsOf(history), revision, streams: resuming.streams }));
-        const truth = new Truth(history.watchers.get('late') ?? []);
-        expect(truth.lastRevision).toBe(revision);
-        expect(violationsOf(history, truth)).toEqual([]);
-        expect(resuming.streams).toBeGreaterThan(1);
-        await expectLease(lease, endpoints);
-      },
-    );
-  },
-);
+      console.log(JSON.stringify({ ...countsOf(history), revision, streams: resuming.streams }));
+      const truth = new Truth(history.watchers.get('late') ?? []);
+      expect(truth.lastRevision).toBe(revision);
+      expect(violationsOf(history, truth)).toEqual([]);
+      expect(resuming.streams).toBeGreaterThan(1);
+      await expectLease(lease, endpoints);
+    },
+  );
+});
 
 /** Restarts a member with another version while the other two serve, and resolves when all three serve. */
 async function replace(

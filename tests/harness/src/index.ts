@@ -36,8 +36,6 @@ export { PeerNetwork } from './peer-network.js';
 export { freePort, freePortRange, freePorts } from './ports.js';
 export { needPrivateHost, setHosts, spawnOnPrivateHost } from './private-host.js';
 export {
-  PREVIOUS_RELEASE,
-  RELEASES,
   ROOT,
   BIN,
   DAEMON,
@@ -49,6 +47,7 @@ export {
   otherEtcdVersions,
   releaseFolder,
   releasePath,
+  TOO_OLD_RELEASE,
   commandOf,
   withCompileCache,
   type EtcdProgram,

@@ -47,10 +47,7 @@ export const need = {
   },
   /** One of our releases, by default the latest. */
   release(commit?: string): SkipReason {
-    return need.available(
-      'a build of the earlier releases',
-      existsSync(releasePath('etcd', commit)),
-    );
+    return need.available('a build of an earlier release', existsSync(releasePath('etcd', commit)));
   },
   /** For a test that runs only on request. */
   variable(name: string): SkipReason {

@@ -3,9 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { PREVIOUS_RELEASE, RELEASES } from '../../../scripts/releases.mjs';
 
-export { PREVIOUS_RELEASE, RELEASES };
+export { TOO_OLD_RELEASE } from '../../../scripts/releases.mjs';
 
 export const ROOT: string = join(import.meta.dirname, '..', '..', '..');
 /** The folder with the launchers that users run. */
@@ -60,13 +59,7 @@ function buildRelease(commit: string | undefined): string {
   return stdout.trim();
 }
 
-/** Release 0.1.0 has no `kvutl`. */
 export function releasePath(name: 'etcd' | 'kvutl' = 'etcd', commit?: string): string {
-  if (commit !== undefined && !RELEASES.includes(commit)) {
-    throw new Error(
-      `${commit} is not the commit of a release. The releases: ${RELEASES.join(', ')}`,
-    );
-  }
   return join(releaseFolder(commit), 'bin', name);
 }
 

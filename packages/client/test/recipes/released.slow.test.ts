@@ -1,5 +1,5 @@
 /**
- * Goal: recipes keep their stored layout, so programs of two releases and etcd's own tools exclude each other. Method: the client of 0.2.0, built from
+ * Goal: recipes keep their stored layout, so programs of two releases and etcd's own tools exclude each other. Method: the previous release's client, built from
  * the repository's history, and `etcdctl` beside today's client, whose callers share a lease.
  */
 import { spawn } from 'node:child_process';
@@ -10,8 +10,6 @@ import { etcdPath, need, needs, releaseFolder, type Member } from '@kv/harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Client, prefix, type Held, type LockOptions } from '../../src/index.js';
 import { PREFERABLY_ETCD, serverForTest, withServer } from '../with-server.js';
-
-const RELEASE_0_2_0 = '9daeec9';
 
 type Acquire = (client: Client, name: string, options?: LockOptions) => Promise<Held>;
 const lock: Acquire = (client, name, options) => client.lock(name, options);
@@ -66,7 +64,7 @@ for (const binary of PREFERABLY_ETCD)
       },
     );
 
-    test('a producer with the permissions that sufficed for 0.2.0 can still add jobs', async () => {
+    test('a producer that may write only the items can add jobs', async () => {
       const guarded = await serverForTest({
         program: binary.program,
         args: ['--bcrypt-cost', '4'],
@@ -96,10 +94,10 @@ for (const binary of PREFERABLY_ETCD)
       ]).toEqual([true, false, 1]);
     });
 
-    describe('with the client of 0.2.0', needs(need.release(RELEASE_0_2_0)), () => {
+    describe('with the client of the previous release', needs(need.release()), () => {
       let old: Client;
       beforeAll(async () => {
-        const entry = join(releaseFolder(RELEASE_0_2_0), 'packages/client/dist/index.js');
+        const entry = join(releaseFolder(), 'packages/client/dist/index.js');
         const released = createRequire(import.meta.url)(entry) as { Client: typeof Client };
         old = await released.Client.open({ endpoints: [server.endpoint] });
       });
@@ -130,16 +128,6 @@ for (const binary of PREFERABLY_ETCD)
         await old.queue('q').add('again', { id: 'a' });
         await using again = await client.queue('q').take();
         expect([again.text(), again.attempt]).toEqual(['again', 1]);
-      });
-
-      test('its consumer never takes a delayed job early, and takes it once ours has moved it into the queue', async () => {
-        await client.queue('later').add('tomorrow', { delaySeconds: 86_400 });
-        for (const id of ['a', 'b']) await client.queue('later').add(id, { id, delaySeconds: 0.1 });
-        await expect(old.queue('later').take({ timeoutMs: 300 })).rejects.toMatchObject(busy);
-        await using mine = await client.queue('later').take();
-        await using theirs = await old.queue('later').take();
-        expect([mine.text(), theirs.text()]).toEqual(['a', 'b']);
-        await expect(old.queue('later').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
       });
 
       test('its lock with the full name is the lock of a namespace', async () => {

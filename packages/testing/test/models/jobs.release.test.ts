@@ -1,4 +1,4 @@
-/** Goal: no accepted job vanishes or is left waiting, also beside a client of 0.6.0. Method: the seeded search of `jobs.ts`. */
+/** Goal: no accepted job vanishes or is left waiting, also beside a client of the previous release. Method: the seeded search of `jobs.ts`. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Client } from '@kv/client';
@@ -8,10 +8,8 @@ import { describe, expect, test } from 'vitest';
 import { createTestCluster } from '../../dist/index.js';
 import { searchJobs } from './jobs.ts';
 
-const RELEASE_0_6_0 = 'c8125d6b';
-
 function releasedClient(): typeof Client {
-  const entry = join(releaseFolder(RELEASE_0_6_0), 'packages/client/dist/index.js');
+  const entry = join(releaseFolder(), 'packages/client/dist/index.js');
   return (createRequire(import.meta.url)(entry) as { Client: typeof Client }).Client;
 }
 
@@ -26,6 +24,6 @@ const seeds = Array.from({ length: scaled(20) }, (_, n) => n + 1);
 
 test.each(seeds)('no job vanishes in seed %d', (seed) => search(seed));
 
-describe('beside a client of 0.6.0', needs(need.release(RELEASE_0_6_0)), () => {
+describe('beside a client of the previous release', needs(need.release()), () => {
   test.each(seeds)('no job vanishes in seed %d', (seed) => search(seed, releasedClient()));
 });
