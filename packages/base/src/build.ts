@@ -1,6 +1,9 @@
 /** Identifies the build of a program. The version alone does not, because all builds between two releases share it. */
 import { readFileSync } from 'node:fs';
 
+/** The oldest release whose members and machines work with this one. It is the previous release, and docs/releasing.md raises it. */
+export const OLDEST_RELEASE = '0.7.0';
+
 export interface Build {
   readonly version: string;
   /** The abbreviated commit, followed by `-dirty` if tracked files differed from it. It is unknown for a build outside of a git clone. */

@@ -41,7 +41,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
   'packages/server/src/peers/link-failure.ts':
     "Go's words for TLS, by the constants that their writers use",
   'packages/server/src/tls/revocation-guard.ts': "etcd's text, which the same file writes",
-  'apps/etcdutl/src/cluster/remote/older-programs.ts': 'the output of kvutl up to 0.6.0',
+  'apps/etcdutl/src/cluster/remote/agent-call.ts': "kvutl's refusal of a command that it lacks",
   'packages/ctl/src/namespace/report.ts':
     'the grammar of a sentence, which it puts into the plural',
 };

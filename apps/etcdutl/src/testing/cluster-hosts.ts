@@ -116,7 +116,7 @@ export function hostOf(world: World, name: string): Host {
           programs: world.programs,
           member: reportOn(world, url),
         } as const;
-        return { report, clockOffsetMs: wallMs - world.nowMs, isPartial: false };
+        return { report, clockOffsetMs: wallMs - world.nowMs };
       }),
     plan: (consent) =>
       overSsh(() => {

@@ -1,4 +1,4 @@
-/** Writes a certificate revocation list (RFC 5280 §5.1). It is in DER, because etcd and release 0.5.0 read no other form. */
+/** Writes a certificate revocation list (RFC 5280 §5.1). It is in DER, because etcd reads no other form. */
 import { createPrivateKey, sign } from 'node:crypto';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';

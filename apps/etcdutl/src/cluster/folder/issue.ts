@@ -77,7 +77,7 @@ async function requireRevoked(draft: Draft, description: Description, name: stri
     );
 }
 
-/** Release 0.5.0 did not record whom it created. There, a role that has outlived its user shows the deletion. */
+/** `created` lacks the users that were created in format 1. For those, a role that has outlived its user shows the deletion. */
 function wasCreated(
   draft: Draft,
   description: Description,

@@ -38,7 +38,7 @@ export function recordIssued(draft: Draft, path: string, cert: string): void {
   draft.put(ISSUED_FILE, HEADER + lines.join(''));
 }
 
-/** Returns the serial numbers of the valid certificates that have been at `path`. Release 0.5.0 kept no list, but left them in `retired`. */
+/** Returns the serial numbers of the valid certificates that have been at `path`. Those that were issued in format 1 are in no list, but only in `retired`. */
 export function serialsAt(draft: Draft, path: string): string[] {
   const retired = draft.ports.files
     .list('retired')

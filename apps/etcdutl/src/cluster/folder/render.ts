@@ -60,7 +60,10 @@ export const noFolder = (dir: string): Error =>
 export function descriptionOf(draft: Draft): Description {
   const text = draft.read(DESCRIPTION_FILE);
   if (text === undefined) throw noFolder(draft.ports.dir);
-  return parseDescription(text, draft.shown(DESCRIPTION_FILE));
+  const description = parseDescription(text, draft.shown(DESCRIPTION_FILE));
+  if (description.format === 2) return description;
+  // Format 1 has no list of the issued certificates. The next change of the folder stores this conversion.
+  return { ...description, format: 2, unknownUpToCa: signerOf(description) };
 }
 
 /** Reads the description, and derives the other files again if a command was interrupted, or if two copies were merged. */
@@ -95,8 +98,7 @@ export function load(draft: Draft): Description {
 
 /** Names a file of a member that was derived from another description than this one. */
 export function staleFileOf(draft: Draft, description: Description): string | undefined {
-  const { format, members, ancestry, revoked } = description;
-  if (format === 1) return undefined;
+  const { members, ancestry, revoked } = description;
   for (const member of members) {
     const { name } = member;
     const listed = revokedIn(draft, name);
@@ -133,12 +135,9 @@ export function render(draft: Draft, description: Description, options: RenderOp
   const version = Math.max(description.version + 1, least);
   const next: Description = {
     ...description,
-    format: 2,
     version,
     ancestry: [...(description.ancestry ?? []), draft.ports.newId()].slice(-ANCESTRY_MAX),
     ...(options.supersedesCopies === true && { supersedesBelow: version }),
-    // Release 0.5.0 kept no list of the certificates that it issued.
-    ...(description.format === 1 && { unknownUpToCa: signerOf(description) }),
   };
   draft.put(DESCRIPTION_FILE, formatRecord(next));
   new Renderer(draft, next, options).render();

@@ -99,7 +99,7 @@ interface Prepared {
 }
 
 const knownRevisionOf = ({ highestRevision, restore }: Description, seen: number = 0): number =>
-  // Release 0.5.0 recorded only the bump of a restore.
+  // A restore without `startRevision` has begun at least at its bump.
   Math.max(highestRevision ?? 0, restore?.startRevision ?? restore?.bumpRevision ?? 0, seen);
 
 const createsRoot = (description: Description): boolean =>

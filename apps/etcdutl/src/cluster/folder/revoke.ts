@@ -33,9 +33,9 @@ function foreignList(draft: Draft, { members }: Description): string | undefined
 }
 
 function unknownNotes(draft: Draft, description: Description, name: string): Report {
-  const { format, unknownUpToCa = 0, ca } = description;
+  const { unknownUpToCa = 0, ca } = description;
   const oldestTrusted = trustsOldCa(description) ? ca : signerOf(description);
-  if (format > 1 && unknownUpToCa < oldestTrusted) return [];
+  if (unknownUpToCa < oldestTrusted) return [];
   return [
     `Warning: ${name} may have certificates that this folder does not know: from another copy of it, from before an adoption, or from release 0.5.0 if files were deleted from ${draft.shown('retired')}. Only \`${draft.command('replace-ca')}\` ends those.`,
   ];

@@ -116,9 +116,7 @@ export async function install(utility: Utility): Promise<void> {
   try {
     await installAll(utility);
   } catch (error) {
-    // `apply` deletes its copy itself.
-    if (utility.flags.bool('roll-back') || utility.flags.bool('dry-run'))
-      throw explainFullDisk(error);
+    if (utility.flags.bool('dry-run')) throw explainFullDisk(error);
     const keys = foldersOf(utility).map((folder) => join(folder, RESTORE_KEY_FILE));
     for (const path of keys.filter((each) => existsSync(each))) {
       printer(
@@ -130,7 +128,6 @@ export async function install(utility: Utility): Promise<void> {
   }
 }
 
-/** The JSON is for the `apply` of release 0.6.0, which judges the refusals itself. */
 function printPlans(plans: readonly Plan[], utility: Utility): void {
   const print = printer(utility);
   const summaries = plans.map(({ summary }) => summary);
@@ -163,9 +160,8 @@ async function installAll(utility: Utility): Promise<void> {
   const options = { ...consent, rollsBack: flags.bool('roll-back'), waitMs: waitMsOf(utility) };
   for (const plan of plans) {
     const { machine, summary, copy } = plan;
-    // No setting changes without a word. `apply` has printed the plan already.
-    if (!options.rollsBack && plan.keepsData && !plan.isUnchanged)
-      for (const line of describePlan(summary)) print(line);
+    // No setting changes without a word.
+    if (plan.keepsData && !plan.isUnchanged) for (const line of describePlan(summary)) print(line);
     if (isForeground) {
       await applyPlan(plan, print);
       await superviseHere({ machine, identity: copy.manifest }, utility);

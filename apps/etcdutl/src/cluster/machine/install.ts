@@ -75,7 +75,7 @@ export async function applyPlan(plan: Plan, print: Print): Promise<void> {
   if (!isDeepStrictEqual(readInstalled(places), installed)) {
     throw failure('another command has changed this member meanwhile. Repeat this one');
   }
-  if (installed?.manifest.programs !== programs) requireOwnSupervisor(machine, print);
+  if (installed?.manifest.programs !== programs) requireOwnSupervisor(machine);
   const cost = await presentCost(plan);
   if (cost !== undefined) throw problem('quorum', cost.message);
   const account = preparation.provide();

@@ -35,7 +35,7 @@ export async function uninstallMember(
   await service.stop();
   await machine.unregister?.();
   endMaintenance(machine);
-  // Release 0.5.0 did not record its files.
+  // A record without `files` still names them in its settings.
   const named = [...settings.values()]
     .flatMap((value) => value.split(/[=,]/))
     .filter((path) => dirname(path) === places.files);

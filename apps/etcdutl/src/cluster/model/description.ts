@@ -50,7 +50,7 @@ export interface SshLogin {
 }
 
 export interface Description {
-  /** Release 0.5.0 wrote format 1. It must not change a later folder, because it would drop the revocations. */
+  /** Format 2 has added the revocations, which a program that knows only format 1 would drop. `descriptionOf` converts format 1. */
   readonly format: 1 | 2;
   /** Identifies the folder. Unlike the token and etcd's cluster ID, it survives a restore. */
   readonly id: string;

@@ -10,7 +10,7 @@ import { INSTALLED_PATH, parseManifest, type MemberManifest } from './member-fol
 import { DEFAULT_DATA_DIR, type Places } from './places.js';
 import { configOf, type Settings } from './settings.js';
 
-/** Release 0.5.0 recorded only the manifest. */
+/** The record of an install from a folder of format 1 has only the manifest. */
 export interface InstallRecord extends MemberManifest {
   /** The programs that have installed the member. */
   readonly programs?: string;

@@ -3,6 +3,7 @@
  * changes something is planned against it. What could not be seen is absent or has a reason, and is never guessed.
  */
 import type { MachineReport } from './machine-report.js';
+import type { ProblemCode } from './problem.js';
 
 /** A member as the cluster itself lists it. */
 export interface RosterEntry {
@@ -24,7 +25,7 @@ export interface Response {
   readonly isLearner: boolean;
   readonly etcdId: string;
   readonly revision: number;
-  /** Absent for a release without leader priorities. The times are 0 unless it leads although another voter has a higher one. */
+  /** Absent if its metrics lack the leader priority, as etcd's do. The times are 0 unless it leads although another voter has a higher one. */
   readonly leadership?:
     | { readonly priority: number; readonly outrankedMs: number; readonly heldMs: number }
     | undefined;
@@ -50,10 +51,8 @@ export type MachineSighting =
       readonly report: MachineReport;
       /** The machine's clock minus the workstation's. */
       readonly clockOffsetMs: number;
-      /** A machine of release 0.6.0 shows only what is installed, and whether a process runs. */
-      readonly isPartial: boolean;
     }
-  | { readonly state: 'failed'; readonly isUnreachable: boolean; readonly reason: string }
+  | { readonly state: 'failed'; readonly code: ProblemCode; readonly reason: string }
   | { readonly state: 'not-asked' };
 
 export interface Validity {

@@ -1,6 +1,6 @@
 /**
  * The member on a small or distant machine, which should not lead and to which applications should not connect. The mark is its own
- * `--leader-priority`, so it survives a replacement, an adoption and the kvutl of an older release.
+ * `--leader-priority`, so it survives a replacement and an adoption.
  */
 import { failure } from '../../utility.js';
 import { urlsOf } from './addresses.js';

@@ -66,7 +66,7 @@ export function continuityOf(given: MemberCopy, { installed, data }: Holdings): 
   };
 }
 
-/** Refuses a folder that lacks a change which the machine already has. What release 0.5.0 has written is judged by its counter alone. */
+/** Refuses a folder that lacks a change which the machine already has. An install record without an ancestry is judged by its counter alone. */
 export function ancestryRefusal(
   { folder, manifest }: MemberCopy,
   { manifest: own }: Installed,

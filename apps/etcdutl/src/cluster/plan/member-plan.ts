@@ -30,7 +30,7 @@ export interface MemberPlan {
   readonly isInMaintenance?: boolean | undefined;
 }
 
-/** What `install --dry-run --write-out=json` prints, and a workstation of release 0.6.0 reads. */
+/** What `install --dry-run --write-out=json` prints. */
 export interface WordedPlan extends Omit<MemberPlan, 'refusals' | 'quorumCost'> {
   readonly refusals: readonly string[];
   readonly quorumCost?: (Omit<QuorumCost, 'message'> & { readonly message: string }) | undefined;

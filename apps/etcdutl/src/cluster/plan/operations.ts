@@ -22,7 +22,6 @@ export interface Refusal {
     | 'in-use'
     | 'maintenance'
     | 'absent'
-    | 'other-cluster'
     | 'shared-machine'
     | 'revocation'
     | 'clock';

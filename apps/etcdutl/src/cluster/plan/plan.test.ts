@@ -59,7 +59,7 @@ describe('another copy of the folder', () => {
     },
   );
 
-  it('is judged by its counter only once after release 0.5.0', async () => {
+  it('is judged by its counter only once if it has format 1', async () => {
     const world = await applied();
     const { files, machines } = world.state;
     const asReleased = (json: string): string =>

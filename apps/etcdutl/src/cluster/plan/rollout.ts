@@ -5,7 +5,7 @@ import { missedRevocations } from './drift.js';
 import { spareOf } from './majority.js';
 import type { MemberPlan } from './member-plan.js';
 import { forkRefusal, membersNamed, onCluster, revokeCommand, type Refusal } from './operations.js';
-import { installedOf, occupantOf, verdictOf } from './standing.js';
+import { installedOf, verdictOf } from './standing.js';
 
 export interface Rollout {
   readonly refusals: readonly Refusal[];
@@ -25,21 +25,6 @@ function sharedMachineRefusals(members: readonly MemberObservation[]): Refusal[]
       remedy: 'give each its own machine. To practise on one, use `kvutl cluster run`.',
     };
   });
-}
-
-/** A machine refuses this itself, unless it has the programs of release 0.6.0. */
-function evictionRefusal(observation: Observation, member: MemberObservation): Refusal[] {
-  const { name, machine } = member;
-  const occupant = occupantOf(member);
-  if (machine.state !== 'seen' || !machine.isPartial || occupant === undefined) return [];
-  if (occupant.clusterId === observation.clusterId) return [];
-  return [
-    {
-      code: 'other-cluster',
-      text: `the machine of ${name} has the member ${occupant.name} of another cluster, whose cluster.json has the id ${occupant.clusterId}`,
-      remedy: `check the address of ${name}. Only if that cluster no longer needs the machine, add --evict-other-cluster.`,
-    },
-  ];
 }
 
 /** A new machine has no list to compare with, so it would accept a certificate that the others refuse. */
@@ -85,11 +70,7 @@ function clockRefusal(observation: Observation, members: readonly MemberObservat
 }
 
 /** `plans` are those of the members that get the folder. */
-export function planRollout(
-  observation: Observation,
-  plans: readonly MemberPlan[],
-  evicts: boolean,
-): Rollout {
+export function planRollout(observation: Observation, plans: readonly MemberPlan[]): Rollout {
   const members = membersNamed(
     observation,
     plans.map(({ name }) => name),
@@ -102,7 +83,6 @@ export function planRollout(
   return {
     refusals: [
       ...sharedMachineRefusals(members),
-      ...(evicts ? [] : members.flatMap((member) => evictionRefusal(observation, member))),
       ...starting.flatMap((member) => forkRefusal(observation, member) ?? []),
       ...revocationRefusal(observation, plans),
       ...clockRefusal(observation, members),

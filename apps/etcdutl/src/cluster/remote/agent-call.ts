@@ -3,7 +3,6 @@ import { systemClock } from '@kv/base';
 import { FORMAT, parseFrame, type Frame, type Request, type Results } from '../machine/protocol.js';
 import type { Progress } from '../model/action.js';
 import { ClusterError, problem } from '../model/problem.js';
-import { lacksCommand } from './older-programs.js';
 import type { Connection, Send } from './ssh.js';
 
 export interface Call<R extends Request> {
@@ -32,7 +31,7 @@ async function sendSealed(
   await send('\n');
 }
 
-/** Resolves with undefined if the programs have no agent, which is the case up to release 0.6.0. Nothing has happened on the machine then. */
+/** Resolves with undefined if the programs have no agent. Nothing has happened on the machine then. */
 export async function callAgent<R extends Request>(
   connection: Connection,
   { kvutl, request, parcel, onProgress, limitMs }: Call<R>,
@@ -65,7 +64,8 @@ export async function callAgent<R extends Request>(
   const { hasAgent, last, wallMs } = seen;
   if (last?.type === 'result') return { value: last.value as Results[R['type']], wallMs };
   if (last?.type === 'problem') throw new ClusterError(last.problem);
-  if (!hasAgent && lacksCommand(code, errors)) return undefined;
+  // For a command that it does not know, kvutl prints the usage of the group, or fails if it lacks the group too.
+  if (!hasAgent && (code === 0 || errors.includes('unknown command'))) return undefined;
   throw problem(
     'failed',
     `${kvutl} on ${connection.destination} has ended with ${code}. ${errors}`.trim(),

@@ -76,8 +76,9 @@ async function plansOf(
   const results = await Promise.all(
     membersNamed(observation, names).map(
       async ({ name, machine }): Promise<MemberPlan | Unplanned> => {
-        if (machine.state === 'failed' && machine.isUnreachable)
-          return { name, code: 'unreachable', text: machine.reason };
+        // An archive could plan for a machine that is too old, but its member would then refuse to start beside the others.
+        if (machine.state === 'failed' && ['unreachable', 'too-old'].includes(machine.code))
+          return { name, code: machine.code, text: machine.reason };
         try {
           return await hosts.of(name).plan(consent);
         } catch (error) {
@@ -232,7 +233,7 @@ function requireServing(
 }
 
 export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<Report> {
-  const { isDryRun, hosts, consent, print } = options;
+  const { isDryRun, hosts, print } = options;
   const description = load(draft);
   const stale = staleFileOf(draft, description);
   if (stale !== undefined) {
@@ -258,7 +259,7 @@ export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<
     reportMs: (name) => (skipped.includes(name) ? SKIPPED_MS : undefined),
   });
   const plans = await plansOf(draft, observation, names, options);
-  const rollout = planRollout(observation, plans, consent.evicts === true);
+  const rollout = planRollout(observation, plans);
   const plan = planCluster(plans, settings, rollout.hung);
   present(plan, rollout, options);
   if (isDryRun) return ['This was a dry run, so nothing was changed.'];

@@ -7,12 +7,10 @@ import { ClusterError, problemOf } from '../model/problem.js';
 import type { MemberPlan } from '../plan/member-plan.js';
 
 export interface HostReport {
-  /** A machine without programs reports none, and no member. */
+  /** A machine without programs reports none. Of its member, only the install record, `isRunning` and `hasData` are then known. */
   readonly report: MachineReport;
   /** The machine's clock minus the workstation's. */
   readonly clockOffsetMs: number;
-  /** Programs of release 0.6.0 make no report. Of the member, only its install record, `isRunning` and `hasData` are then known. */
-  readonly isPartial: boolean;
 }
 
 /**

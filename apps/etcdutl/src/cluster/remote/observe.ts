@@ -50,13 +50,13 @@ export async function sightMachine(
   let timer: NodeJS.Timeout | undefined;
   const reason = `it has sent no report within ${limitMs / 1000} s`;
   const overdue = new Promise<MachineSighting>((resolve) => {
-    timer = setTimeout(resolve, limitMs, { state: 'failed', isUnreachable: true, reason });
+    timer = setTimeout(resolve, limitMs, { state: 'failed', code: 'unreachable', reason });
   });
   const reported = host.observe().then(
     (found): MachineSighting => ({ state: 'seen', ...found }),
     (error: unknown): MachineSighting => ({
       state: 'failed',
-      isUnreachable: problemOf(error).code === 'unreachable',
+      code: problemOf(error).code,
       reason: errorOf(error).message,
     }),
   );

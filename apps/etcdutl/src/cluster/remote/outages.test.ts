@@ -1,6 +1,7 @@
 /** Goal: each command is judged by the whole cluster, and says why. Method: examples in the model of outages, and a few of its episodes. */
 import { expect, it } from 'vitest';
 import { applied } from '../../testing/cluster-examples.js';
+import { hostOf } from '../../testing/cluster-hosts.js';
 import { SSH, type Faults } from '../../testing/cluster-network.js';
 import { runOutages } from '../../testing/cluster-outages.js';
 import { World } from '../../testing/cluster-world.js';
@@ -10,7 +11,10 @@ import { remove, replace, add } from '../folder/membership.js';
 import { revoke } from '../folder/revoke.js';
 import { set } from '../folder/set.js';
 import { sync } from '../folder/sync.js';
+import { problem } from '../model/problem.js';
 import { describeStatus } from '../plan/status.js';
+import { applyFolder } from './apply.js';
+import { Hosts } from './observe.js';
 
 const DAY_MS = 86_400_000;
 const url = (n: number): string => `https://10.0.0.${n}:2379`;
@@ -80,6 +84,21 @@ it('advises an archive only for the new machine, which may lack the programs', a
   expect(await statusText(world)).not.toContain('--archive');
   world.programs = '';
   expect(await statusText(world)).toContain('kvutl cluster apply prod m4 --archive FILE');
+});
+
+it('changes no machine if one has programs that are too old, even if an archive could plan for it', async () => {
+  const world = await applied();
+  await world.run((draft) => set(draft, { ETCD_LOG_LEVEL: 'warn' }));
+  const observe = () => Promise.reject(problem('too-old', 'go through the previous release'));
+  const hosts = new Hosts((name) => ({
+    ...hostOf(world, name),
+    ...(name === 'm2' && { observe }),
+  }));
+  const consent = { setsAside: false };
+  const options = { names: [], isDryRun: false, consent, waitMs: 0, hosts, print: () => undefined };
+  await expect(world.run((draft) => applyFolder(draft, options))).rejects.toThrow(
+    'no machine was changed, because there is no plan for:\nm2: go through the previous release',
+  );
 });
 
 it('does not advise starting a member on data that the folder has given up', async () => {

@@ -25,7 +25,6 @@ export function practiceHost(dir: string, identity: Identity): Host {
       worded(reader, async () => ({
         report: await reportOn(machine),
         clockOffsetMs: 0,
-        isPartial: false,
       })),
     plan: (consent) =>
       worded(reader, async () => {

@@ -6,7 +6,7 @@ import { failure } from '../../utility.js';
 import { ARCHIVE_MARK } from '../installation.js';
 import { outputOf, type Connection } from './ssh.js';
 
-export const USUAL_KVUTL = '/opt/kv/bin/kvutl';
+const USUAL_KVUTL = '/opt/kv/bin/kvutl';
 
 export const NEEDS_PROGRAMS =
   'Run "kvutl cluster apply" with --archive and the file of this release for Linux, or install its package there';
@@ -93,8 +93,7 @@ export class StagedPrograms {
       'find /opt -maxdepth 1 -name ".kv-staged-*" -mmin +720 -exec rm -rf {} +',
       'mkdir "$1"',
       `tar -x${isCompressed ? 'z' : ''}f - -C "$1" --strip-components=1 --no-same-owner`,
-      'help=$("$1/bin/kvutl" cluster install --help) || { echo "the archive has no kvutl that runs on this machine, which is $(uname -sm)" >&2; exit 1; }',
-      'echo "$help" | grep -e --dry-run >/dev/null || { echo "the archive is of release 0.5.0 or older, which apply cannot install. docs/guides/by-hand.md has the way back" >&2; exit 1; }',
+      '"$1/bin/kvutl" --help >/dev/null || { echo "the archive has no kvutl that runs on this machine, which is $(uname -sm)" >&2; exit 1; }',
       `printf %s "$2" >"$1/${ARCHIVE_MARK}"`,
     ];
     await outputOf(this.#connection, {

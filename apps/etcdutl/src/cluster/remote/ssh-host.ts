@@ -1,22 +1,22 @@
-/** A member's machine behind ssh. It asks the agent of the machine's own kvutl, or the commands of older programs. */
+/** A member's machine behind ssh. It asks the agent of the machine's own kvutl. */
 import { join } from 'node:path';
+import { OLDEST_RELEASE } from '@kv/base/build';
 import { followLinks } from '@kv/mvcc/offline';
 import { readMemberCopy } from '../machine/member-copy.js';
 import { packCopy } from '../machine/parcel.js';
 import type { Named, Request } from '../machine/protocol.js';
 import type { Action, Consent, LogRequest, Outcome, Progress } from '../model/action.js';
 import type { MemberManifest } from '../model/member-folder.js';
-import { onMachine, say, type Reader } from '../model/message.js';
+import type { Reader } from '../model/message.js';
 import { problem } from '../model/problem.js';
 import type { MemberPlan } from '../plan/member-plan.js';
 import { callAgent, type Call, type Response } from './agent-call.js';
+import { observeBareMachine } from './bare-machine.js';
 import { worded, type Host, type HostReport } from './host.js';
-import { actOnOlder, observeOlder, planOnOlder, type OlderMachine } from './older-programs.js';
 import {
   findPrograms,
   NEEDS_PROGRAMS,
   StagedPrograms,
-  USUAL_KVUTL,
   type Archive,
   type Programs,
 } from './programs.js';
@@ -40,8 +40,6 @@ export class SshHost implements Host {
   readonly #folder: string;
   readonly #member: Named;
   readonly #archive: Archive | undefined;
-  /** The paths of the programs that have turned out to have no agent. */
-  readonly #older = new Set<string>();
   #programs: Programs | undefined;
   #staged: StagedPrograms | undefined;
 
@@ -57,11 +55,10 @@ export class SshHost implements Host {
   observe(): Promise<HostReport> {
     return worded(this.reader, async () => {
       const { kvutl } = await this.#found();
+      if (kvutl === '') return observeBareMachine(this.#connection, OBSERVE_MS_MAX);
       const call = { kvutl, request: { type: 'observe' }, limitMs: OBSERVE_MS_MAX } as const;
-      const response = kvutl === '' ? undefined : await this.#call(call);
-      if (response === undefined) return observeOlder(this.#connection, OBSERVE_MS_MAX);
-      const { value: report, wallMs } = response;
-      return { report, clockOffsetMs: report.wallMs - wallMs, isPartial: false };
+      const { value: report, wallMs } = await this.#call(call);
+      return { report, clockOffsetMs: report.wallMs - wallMs };
     });
   }
 
@@ -75,7 +72,7 @@ export class SshHost implements Host {
         request: { type: 'plan', member: this.#member, consent: { setsAside, evicts } },
         parcel: () => packCopy(copy, true),
       });
-      return response?.value ?? planOnOlder(this.#asOlder(kvutl), consent);
+      return response.value;
     });
   }
 
@@ -90,24 +87,19 @@ export class SshHost implements Host {
         onProgress,
         ...(copy && { parcel: () => packCopy(copy, false) }),
       });
-      return response?.value ?? actOnOlder(this.#asOlder(kvutl), action, onProgress);
+      return response.value;
     });
   }
 
   logs(log: LogRequest, print: (line: string) => void): Promise<void> {
     return worded(this.reader, async () => {
-      const response = await this.#call({
+      await this.#call({
         kvutl: await this.#kvutl(),
         request: { type: 'logs', member: this.#member, log },
         onProgress({ text }) {
           print(text);
         },
       });
-      if (response !== undefined) return;
-      throw problem(
-        'too-old',
-        say`the programs on ${this.place} are too old for this command. Upgrade them, or run ${onMachine('journalctl -u etcd')}`,
-      );
     });
   }
 
@@ -155,24 +147,16 @@ export class SshHost implements Host {
     if (staged === undefined) return;
     await staged.activate();
     this.#staged = this.#programs = undefined;
-    this.#older.delete(USUAL_KVUTL);
   }
 
-  async #call<R extends Request>(call: Call<R>): Promise<Response<R> | undefined> {
-    if (this.#older.has(call.kvutl)) return undefined;
+  async #call<R extends Request>(call: Call<R>): Promise<Response<R>> {
     const response = await callAgent(this.#connection, call);
-    if (response === undefined) this.#older.add(call.kvutl);
-    return response;
-  }
-
-  #asOlder(kvutl: string): OlderMachine {
-    const { reader } = this;
-    return {
-      connection: this.#connection,
-      kvutl,
-      folder: this.#folder,
-      name: this.#member.name,
-      reader,
-    };
+    if (response !== undefined) return response;
+    throw problem(
+      'too-old',
+      call.kvutl === this.#staged?.kvutl
+        ? `the archive is older than release ${OLDEST_RELEASE}, so this kvutl cannot install it. Use the kvutl of that archive`
+        : `the programs on ${this.place} are older than release ${OLDEST_RELEASE}. First upgrade the cluster to ${OLDEST_RELEASE}, with the kvutl of that release`,
+    );
   }
 }

@@ -1,10 +1,14 @@
 /** Goal: one login carries many scripts, and nothing that the login or sudo prints is taken for their output. Method: a real shell behind stand-ins. */
 import { createHash, randomBytes } from 'node:crypto';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { OLDEST_RELEASE } from '@kv/base/build';
 import { need, needs } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { standInSsh, type StandIns } from '../../testing/stand-in-ssh.js';
+import type { MemberManifest } from '../model/member-folder.js';
+import { SshHost } from './ssh-host.js';
 import { Connection, loginTurns, outputOf } from './ssh.js';
 
 const NAMES = ['007', "a'b", '$(x)', '`x`', '!x', 'a\\', 'a  b ', '"', '*', '-n', '', '$HOME;'];
@@ -80,6 +84,22 @@ describe('a connection', needs(need.posix()), () => {
     await expect(connection.run({ script: ['true'] })).rejects.toMatchObject(expected);
     expect(ssh.logins()).toHaveLength(1);
   });
+
+  it.each(['echo Usage:', 'echo unknown command >&2; exit 1'])(
+    'names the release to go through if kvutl has no agent, and runs "%s"',
+    needs(need.that(!existsSync('/opt/kv/bin/kvutl'), 'this machine has an installation')),
+    async (script) => {
+      using ssh = standInSsh();
+      writeFileSync(join(ssh.path, 'kvutl'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+      const manifest = { name: 'm1', clusterId: 'a' } as MemberManifest;
+      const placement = { dir: ssh.path, name: 'm1', manifest, archive: undefined };
+      await using host = new SshHost(connect(), placement);
+      await expect(host.observe()).rejects.toMatchObject({
+        message: expect.stringContaining(`upgrade the cluster to ${OLDEST_RELEASE}`) as unknown,
+        problem: { code: 'too-old' },
+      });
+    },
+  );
 
   it('gives up a machine that stops responding', async () => {
     using _ssh = standInSsh();

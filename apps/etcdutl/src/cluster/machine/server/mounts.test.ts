@@ -1,11 +1,10 @@
 /** Goal: a machine knows the mount of its backup, also while that is missing. Method: made-up tables, and real links. */
-import { mkdirSync, readdirSync, realpathSync, symlinkSync, utimesSync } from 'node:fs';
+import { realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { readMounts } from '@kv/base/mounts';
 import { need, needs, temporaryDirectory } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { practiceMachine } from '../laptop/machines.js';
-import { deleteLeftCopies } from './left-copies.js';
 import { backupMountOf, mountPointOf, recordBackupMount, type MountTables } from './mounts.js';
 import { checkBackupMount } from './server.js';
 
@@ -56,24 +55,6 @@ describe('the mount of a folder', needs(need.linux()), () => {
     expect(mountOf({ ETCD_BACKUP_DIR: '/kv-test/a/b', KV_BACKUP_MOUNT: '/' })).toBeUndefined();
   });
 });
-
-it(
-  'deletes the copies that an older workstation has left before the last boot',
-  needs(need.linux()),
-  () => {
-    using directory = temporaryDirectory();
-    for (const [name, seconds] of Object.entries({
-      'kvutl-copy.old': 1,
-      'kvutl-copy.new': 3,
-      other: 1,
-    })) {
-      mkdirSync(join(directory.path, name, 'm1'), { recursive: true });
-      utimesSync(join(directory.path, name), seconds, seconds);
-    }
-    deleteLeftCopies(directory.path, 2000);
-    expect(readdirSync(directory.path).sort()).toEqual(['kvutl-copy.new', 'other']);
-  },
-);
 
 describe('a missing mount of the backup', needs(need.linux()), () => {
   const check = (priority: string, hasData: boolean) =>

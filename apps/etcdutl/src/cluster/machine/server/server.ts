@@ -24,7 +24,6 @@ import {
   requireNoPrivateDisk,
   usedFolders,
 } from './folders.js';
-import { deleteLeftCopies } from './left-copies.js';
 import {
   backupMountOf,
   missingMounts,
@@ -165,7 +164,6 @@ function prepare(needs: Needs, places: Places, usesSystemd: boolean): Preparatio
     ...unit,
     warnings,
     provide() {
-      deleteLeftCopies();
       recordBackupMount(places, mount);
       const account = createAccount({ uid: who.uid, gid: who.gid }, usesSystemd);
       for (const folder of unclaimed) {
