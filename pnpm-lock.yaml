@@ -694,9 +694,6 @@ importers:
       '@kv/harness':
         specifier: workspace:*
         version: link:../../tests/harness
-      '@kv/kubernetes':
-        specifier: workspace:*
-        version: link:../kubernetes
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -757,9 +754,6 @@ importers:
       '@kv/client':
         specifier: workspace:*
         version: link:../client
-      '@kv/kubernetes':
-        specifier: workspace:*
-        version: link:../kubernetes
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -897,25 +891,6 @@ importers:
       '@typescript/native':
         specifier: 'catalog:'
         version: typescript@7.1.2
-      vitest:
-        specifier: 'catalog:'
-        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
-
-  packages/kubernetes:
-    dependencies:
-      '@kv/wire':
-        specifier: workspace:*
-        version: link:../wire
-    devDependencies:
-      '@types/node':
-        specifier: 'catalog:'
-        version: 26.6.6
-      '@typescript/native':
-        specifier: 'catalog:'
-        version: typescript@7.1.2
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
@@ -1445,6 +1420,9 @@ importers:
       '@kv/client':
         specifier: workspace:*
         version: link:../packages/client
+      '@kv/ctl':
+        specifier: workspace:*
+        version: link:../packages/ctl
       '@kv/etcd':
         specifier: workspace:*
         version: link:../apps/etcd
@@ -1457,9 +1435,6 @@ importers:
       '@kv/harness':
         specifier: workspace:*
         version: link:harness
-      '@kv/kubernetes':
-        specifier: workspace:*
-        version: link:../packages/kubernetes
       '@kv/proto':
         specifier: workspace:*
         version: link:../proto

@@ -1,7 +1,7 @@
 // Builds the console into dist/index.html and dist/assets/. The member's content security policy allows no inline script or style.
 import { defineConfig } from 'vite';
 
-const DECODER = /packages[\\/]kubernetes[\\/]dist[\\/](?!recognize)/;
+const DECODER = /packages[\\/]ctl[\\/]dist[\\/]kubernetes[\\/](?!recognize)/;
 
 export default defineConfig({
   root: 'src',

@@ -1,13 +1,13 @@
 /**
- * Goal: `@kv/kubernetes` reads and edits values exactly as Kubernetes does. Method: the real API server stores objects of over 40 kinds in
+ * Goal: `@kv/ctl/kubernetes` reads and edits values exactly as Kubernetes does. Method: the real API server stores objects of over 40 kinds in
  * a member. Each stored value must decode to the JSON that the API server returns, and the API server must read edited values.
  */
 import { join } from 'node:path';
 import { Member, needs } from '@kv/harness';
 import { KubeApiServer, needApiServer } from '@kv/harness/kubernetes';
 import { Client, prefix } from '@kv/client';
-import { decode, fieldAt, parseJson, removeField, setField } from '@kv/kubernetes';
-import type { Json, JsonObject } from '@kv/kubernetes';
+import { decode, fieldAt, parseJson, removeField, setField } from '@kv/ctl/kubernetes';
+import type { Json, JsonObject } from '@kv/ctl/kubernetes';
 import { describe, expect, it, vi } from 'vitest';
 
 const WAIT = { timeout: 120_000, interval: 500 };

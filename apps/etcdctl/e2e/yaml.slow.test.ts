@@ -3,7 +3,7 @@ import { Client } from '@kv/client';
 import { Member } from '@kv/harness';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { KUBERNETES_OBJECTS } from '../../../packages/kubernetes/test/stored-objects.js';
+import { KUBERNETES_OBJECTS } from '../../../packages/ctl/test/kubernetes/stored-objects.js';
 import { runHere } from '../conformance/run-here.js';
 import type { Result } from '../conformance/runner.js';
 

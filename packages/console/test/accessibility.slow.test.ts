@@ -4,7 +4,7 @@ import { needs } from '@kv/harness';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { needChromium } from '../../client/test/browser/chromium.js';
 import { useBench } from './bench.js';
-import { KUBERNETES_OBJECTS } from '../../kubernetes/test/stored-objects.js';
+import { KUBERNETES_OBJECTS } from '../../ctl/test/kubernetes/stored-objects.js';
 
 /** A fragment, the controls to press, and an element that shows that the view is complete. */
 const VIEWS: readonly (readonly [string, readonly string[], string])[] = [

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { put, text } from '@kv/client';
 import { needs } from '@kv/harness';
-import { setField } from '@kv/kubernetes';
+import { setField } from '@kv/ctl/kubernetes';
 import { describe, expect, it } from 'vitest';
-import { stored } from '../../kubernetes/test/values.js';
+import { stored } from '../../ctl/test/kubernetes/values.js';
 import { needChromium } from '../../client/test/browser/chromium.js';
 import { useBench } from './bench.js';
 

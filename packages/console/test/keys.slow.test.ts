@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { needChromium } from '../../client/test/browser/chromium.js';
 import { useBench } from './bench.js';
 import { KVCTL } from './programs.js';
-import { KUBERNETES_OBJECTS } from '../../kubernetes/test/stored-objects.js';
+import { KUBERNETES_OBJECTS } from '../../ctl/test/kubernetes/stored-objects.js';
 
 describe('the keys in the console', needs(needChromium()), () => {
   const bench = useBench(['--revision-times=1s']);

@@ -78,10 +78,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/proto',
   ],
   '@kv/cli': ['@kv/base/go', '@kv/base/lists', '@kv/base/process-one'],
-  '@kv/kubernetes': [],
   '@kv/ctl': [
     '@kv/age',
-    '@kv/kubernetes',
     '@kv/base/signals',
     '@kv/base/client-file',
     '@kv/base/key-tree',
@@ -107,7 +105,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/client/browser',
     '@kv/client/browser-admin',
     '@kv/ctl/browser',
-    '@kv/kubernetes',
+    '@kv/ctl/kubernetes',
+    '@kv/ctl/kubernetes-recognize',
     '@kv/proto',
   ],
   '@kv/proxy': [
@@ -207,7 +206,6 @@ const cores: Readonly<Record<string, readonly string[]>> = {
   '@kv/raft': [],
   '@kv/lease': [],
   '@kv/auth': [],
-  '@kv/kubernetes': [],
   '@kv/watch': ['@kv/mvcc/model'],
 };
 
@@ -329,6 +327,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/cli': ['bytes.ts', 'go', 'grammar', 'index.ts'],
   '@kv/ctl': [
+    'kubernetes',
     'changes',
     'top',
     'rpc-store.ts',

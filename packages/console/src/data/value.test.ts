@@ -1,8 +1,8 @@
 /** Goal: Kubernetes' values are shown by their fields, and no view of a Secret shows its contents unasked. Method: recorded objects. */
-import * as decoder from '@kv/kubernetes';
+import * as decoder from '@kv/ctl/kubernetes';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { OBJECTS, stored } from '../../../kubernetes/test/values.js';
+import { OBJECTS, stored } from '../../../ctl/test/kubernetes/values.js';
 import { diffValues } from './diff.js';
 import { FORMATS, inspect, linesOf, previewOf } from './value.js';
 

@@ -1,7 +1,7 @@
 /** Recognises what a value holds, and renders it as lines in one of the formats that suit it. */
 import { printable, type Bytes } from '@kv/ctl/browser';
-import type * as kubernetes from '@kv/kubernetes';
-import { encodingOf, hiddenText, isSecret, protobufKindOf } from '@kv/kubernetes/recognize';
+import type * as kubernetes from '@kv/ctl/kubernetes';
+import { encodingOf, hiddenText, isSecret, protobufKindOf } from '@kv/ctl/kubernetes-recognize';
 import { escaped, hexDump, plainTextOf } from './bytes.js';
 import { languageOf } from './highlight.js';
 import { child, parseJson, toJson, toYaml, type Tree } from './tree.js';

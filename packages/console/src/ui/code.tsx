@@ -1,6 +1,6 @@
 /** Shows values and their differences. Everything is rendered as text nodes, and only a bounded part until the user asks for more. */
 import type { Bytes } from '@kv/ctl/browser';
-import { isSecret } from '@kv/kubernetes/recognize';
+import { isSecret } from '@kv/ctl/kubernetes-recognize';
 import type { ComponentChildren, JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { escapedKey } from '../data/bytes.js';

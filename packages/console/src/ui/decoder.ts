@@ -13,7 +13,7 @@ export function useDecoder(...values: readonly (Bytes | undefined)[]): Query<Dec
   const isNeeded = values.some((value) => value !== undefined && needsDecoder(value));
   useEffect(() => {
     if (!isNeeded || loaded.value.result !== undefined) return;
-    import('@kv/kubernetes').then(
+    import('@kv/ctl/kubernetes').then(
       ({ decode, forDisplay, jsonText }) => {
         loaded.set({ result: { value: { decode, forDisplay, jsonText } }, error: undefined });
       },

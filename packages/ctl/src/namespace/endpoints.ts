@@ -2,7 +2,7 @@
  * Keeps the addresses of deleted pods out of a restore. Another pod, even of another namespace, may have such an address by now, and
  * would receive the traffic of a restored Service.
  */
-import type { Path } from '@kv/kubernetes';
+import type { Path } from '../kubernetes/index.js';
 import type { FieldChange, KubeObject, Reference, State } from './objects.js';
 import { ENDPOINTS, SERVICES } from './paths.js';
 

@@ -1,5 +1,12 @@
 /** A stored Kubernetes object, with the fields that a restore has to look at. */
-import { decode, encodingOf, removeField, setField, type Json, type Path } from '@kv/kubernetes';
+import {
+  decode,
+  encodingOf,
+  removeField,
+  setField,
+  type Json,
+  type Path,
+} from '../kubernetes/index.js';
 import { definitionNameOf, isCustom, placeOf, SERVICES, type Place } from './paths.js';
 
 /** Restoring would do harm or cannot work. The message names the cause and what to do. */

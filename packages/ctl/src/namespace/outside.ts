@@ -1,5 +1,5 @@
 /** What went with a namespace but is stored outside it. The command does not restore these objects, so the plan has to name them. */
-import { protobufKindOf } from '@kv/kubernetes/recognize';
+import { protobufKindOf } from '../kubernetes/recognize.js';
 import { labelOf, objectOf, type KubeObject, type State } from './objects.js';
 import { ownersOf } from './owners.js';
 import { NAMESPACES, placeOf } from './paths.js';

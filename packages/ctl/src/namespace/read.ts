@@ -1,5 +1,5 @@
 /** Reads from a cluster what the planner needs, at one fixed revision. */
-import { decode } from '@kv/kubernetes';
+import { decode } from '../kubernetes/index.js';
 import { scan } from '../changes/scan.js';
 import { keyAfter, spanOfPrefix, type Store } from '../changes/store.js';
 import { hasCode } from '../rpc-store.js';

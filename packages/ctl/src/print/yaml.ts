@@ -8,8 +8,8 @@ import {
   isObject,
   isSecret,
   jsonText,
-} from '@kv/kubernetes';
-import type { Json, JsonObject, KubernetesObject } from '@kv/kubernetes';
+} from '../kubernetes/index.js';
+import type { Json, JsonObject, KubernetesObject } from '../kubernetes/index.js';
 import { Document, visit } from 'yaml';
 import { bytesMember, contentMembers, type JsonRecord } from '../changes/json-lines.js';
 import type { Content, Step } from '../changes/store.js';

@@ -1,6 +1,6 @@
 /** Edits the value of a key. A save never replaces a version that the user has not been shown, and never drops a lease unannounced. */
 import type { Bytes, Pair } from '@kv/ctl/browser';
-import { encodingOf } from '@kv/kubernetes/recognize';
+import { encodingOf } from '@kv/ctl/kubernetes-recognize';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { bytesOf, jsonProblemOf, type Draft } from '../../data/draft.js';

@@ -1,6 +1,6 @@
 /** Shows a value in the format that the user chooses. */
 import type { Pair } from '@kv/ctl/browser';
-import { isSecret } from '@kv/kubernetes/recognize';
+import { isSecret } from '@kv/ctl/kubernetes-recognize';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import {

@@ -1,6 +1,6 @@
 /** What `undo` and `import` share: they collect a plan, decide which of its steps to make, show it, and resume a saved one. */
 import { quote, type ByteString } from '@kv/cli';
-import { isSecret } from '@kv/kubernetes/recognize';
+import { isSecret } from '../../kubernetes/recognize.js';
 import { chooseSteps, omissionOf, type Omission } from '../../changes/choose.js';
 import { bytesMember, contentMembers, lineOf, type JsonRecord } from '../../changes/json-lines.js';
 import { readPlan, type ResumedPlan, type SavedPlan } from '../../changes/plan-format.js';

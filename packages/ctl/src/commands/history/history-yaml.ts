@@ -1,6 +1,6 @@
 /** Prints the versions of a key as YAML documents, newest first. */
 import type { ByteString } from '@kv/cli';
-import { isSecret } from '@kv/kubernetes';
+import { isSecret } from '../../kubernetes/index.js';
 import type { Pair } from '../../changes/store.js';
 import { contentRecord, yamlOf } from '../../print/yaml.js';
 import { timeText } from './revision.js';

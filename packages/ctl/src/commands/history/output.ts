@@ -1,6 +1,6 @@
 /** Prints keys, values and changes. Everything that comes from the store is quoted, so that escape sequences stay text. */
 import { quote, type ByteString } from '@kv/cli';
-import { hiddenText, isSecret } from '@kv/kubernetes/recognize';
+import { hiddenText, isSecret } from '../../kubernetes/recognize.js';
 import type { Content, Step } from '../../changes/store.js';
 import type { Session } from '../../connect/session.js';
 import { errorText } from '../../connect/error-text.js';

@@ -1,7 +1,7 @@
 /** Goal: no form of a Secret shows its contents, and a change of them is visible. Method: search the output for the passwords. */
 import { expect, it } from 'vitest';
-import { decode, forDisplay, isSecret, jsonText, setField } from '../src/index.js';
-import type { KubernetesObject } from '../src/index.js';
+import { decode, forDisplay, isSecret, jsonText, setField } from '../../src/kubernetes/index.js';
+import type { KubernetesObject } from '../../src/kubernetes/index.js';
 import { envelope, field, stored } from './values.js';
 
 const APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';

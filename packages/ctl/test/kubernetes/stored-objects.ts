@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 export const KUBERNETES_OBJECTS = readFileSync(
-  new URL('../testdata/objects.jsonl', import.meta.url),
+  new URL('../../testdata/kubernetes-objects.jsonl', import.meta.url),
   'utf8',
 )
   .trim()

@@ -1,11 +1,11 @@
 /** Goal: values are decoded as the API server decodes them, and damaged ones do no harm. Method: objects that it has stored, and built ones. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { KINDS, MESSAGES } from '../src/generated-schema.js';
-import { decode, encodingOf, fieldAt, removeField, setField } from '../src/index.js';
-import { protobufKindOf } from '../src/recognize.js';
-import { rulesOf } from '../src/schema.js';
-import { CONVERSIONS } from '../src/special-types.js';
+import { KINDS, MESSAGES } from '../../src/kubernetes/generated-schema.js';
+import { decode, encodingOf, fieldAt, removeField, setField } from '../../src/kubernetes/index.js';
+import { protobufKindOf } from '../../src/kubernetes/recognize.js';
+import { rulesOf } from '../../src/kubernetes/schema.js';
+import { CONVERSIONS } from '../../src/kubernetes/special-types.js';
 import { envelope, field, OBJECTS } from './values.js';
 
 it.each(OBJECTS)('decodes $key to what kubectl has printed', ({ value, object }) => {

@@ -1,8 +1,8 @@
 /** Goal: an edit changes one field and keeps every other byte. Method: round trips on recorded objects, and a model for JSON. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { decode, fieldAt, isObject, removeField, setField } from '../src/index.js';
-import type { Json, Path } from '../src/index.js';
+import { decode, fieldAt, isObject, removeField, setField } from '../../src/kubernetes/index.js';
+import type { Json, Path } from '../../src/kubernetes/index.js';
 import { envelope, field, OBJECTS, stored } from './values.js';
 
 const read = (value: string, path: Path): Json | undefined => fieldAt(decode(value)?.object, path);

@@ -10,6 +10,6 @@ export type KubernetesErrorCode = 'not_editable' | 'no_such_field' | 'wrong_type
 
 export class KubernetesError extends CodedError<KubernetesErrorCode> {
   static {
-    brandError(this, '@kv/kubernetes.KubernetesError');
+    brandError(this, '@kv/ctl.KubernetesError');
   }
 }
