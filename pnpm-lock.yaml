@@ -274,6 +274,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   apps/etcdctl:
     dependencies:
@@ -317,6 +319,8 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   apps/etcdutl:
     dependencies:
@@ -390,6 +394,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   bench:
     dependencies:
@@ -782,6 +788,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/embedded:
     dependencies:
@@ -813,6 +821,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/engine:
     dependencies:
@@ -869,6 +879,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/engine-rocksdb:
     dependencies:
@@ -894,6 +906,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/lease:
     dependencies:
@@ -1210,6 +1224,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/snapshot:
     dependencies:
@@ -1287,6 +1303,8 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.7.2
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/threads:
     dependencies:
@@ -1334,6 +1352,8 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+    linkDirectory: false
+    publishDirectory: node_modules/.packed
 
   packages/watch:
     dependencies:

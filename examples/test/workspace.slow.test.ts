@@ -1,5 +1,5 @@
 /** Goal: the examples and the READMEs of the core packages do what they say. Method: compile and run them against the workspace. */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT, run } from '@kv/harness';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -31,21 +31,4 @@ test('the programs in the READMEs compile', async () => {
   const compiler = join(ROOT, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   const result = await run(process.execPath, [compiler, '-p', folder]);
   expect(result).toEqual({ code: 0, signal: null, stdout: '', stderr: '' });
-});
-
-function ourDependenciesOf(name: string): readonly string[] {
-  // The client's tarball contains its dependencies.
-  if (name === 'client') return [];
-  const path = join(ROOT, name === 'proto' ? '' : 'packages', name, 'package.json');
-  const { dependencies = {} } = JSON.parse(readFileSync(path, 'utf8')) as { dependencies?: object };
-  return Object.keys(dependencies).flatMap((each) => each.match(/(?<=^@kv\/).+/) ?? []);
-}
-
-test.each([
-  ...CORE_PACKAGES.map((name) => `packages/${name}`),
-  ...EXAMPLES.map(([name]) => `examples/${name}`),
-])('the install command of %s asks no registry for a package of ours', (dir) => {
-  const names = /\/kv-\{?([a-z,]+)/.exec(blockOf(join(ROOT, dir), 'sh'))?.[1]?.split(',') ?? [];
-  expect(names).not.toEqual([]);
-  expect(names.flatMap(ourDependenciesOf).filter((name) => !names.includes(name))).toEqual([]);
 });

@@ -1,5 +1,5 @@
-// All built packages as one: lib/NAME/dist/... of each, in which `@kv/NAME` has become the relative path of the module that it means.
-// So one package `kv` holds the programs and the client library, and needs no other of ours from a registry.
+// Joins built packages: each gets a folder, and an import of `@kv/NAME` becomes the relative path of the module that it means. The archive
+// and the package `kv` have all packages side by side in lib/. Any other published package has its internal ones in a lib/ of its own.
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
@@ -15,19 +15,34 @@ const CONSOLE = '@kv/console';
 /** What is packed: the programs, the client library, the embedded store, the storage engines, and the packages below them. */
 const BUNDLED = ['@kv/etcd', '@kv/etcdctl'];
 const ALL = [...BUNDLED, '@kv/etcdutl', '@kv/client', '@kv/embedded', ...ENGINES];
+/**
+ * These use the internals of the server, so they contain it, and with it all that they need except for the packages named here. The client
+ * stays outside a library, so that the application and the library use the same one.
+ */
+const WHOLE = {
+  '@kv/etcd': [],
+  '@kv/etcdctl': [],
+  '@kv/etcdutl': [],
+  '@kv/embedded': ['@kv/client'],
+  '@kv/testing': ['@kv/client'],
+};
 
 function readManifest(dir) {
   return JSON.parse(readFileSync(join(root, dir, 'package.json'), 'utf8'));
 }
 
-/** The packages that `tops` need to run, by name: where each is, and its manifest. Those of `external` are left out. */
-function closure(tops = ALL, external = []) {
-  const all = new Map(
+function workspacePackages() {
+  return new Map(
     packageDirs(root).map((dir) => {
       const manifest = readManifest(dir);
       return [manifest.name, { dir, manifest }];
     }),
   );
+}
+
+/** The packages that `tops` need to run, by name: where each is, and its manifest. Those of `external` are left out. */
+function closure(tops = ALL, external = []) {
+  const all = workspacePackages();
   const needed = new Map();
   const visit = (name) => {
     if (needed.has(name) || !all.has(name) || external.includes(name)) return;
@@ -60,82 +75,115 @@ export function describePacked() {
 
 const shortName = (name) => name.slice('@kv/'.length);
 
-/** What `@kv/raft/codec` stands for, relative to lib/: `raft/dist/codec.js`. */
-function moduleOf(specifier, packages, isRequired) {
-  const [scope, name, ...rest] = specifier.split('/');
-  const entry = packages.get(`${scope}/${name}`)?.manifest.exports?.[['.', ...rest].join('/')];
+const packageOf = (specifier) => specifier.split('/', 2).join('/');
+
+/** The file that `@kv/raft/codec` stands for, such as `lib/raft/dist/codec.js`. */
+function moduleOf(specifier, { packages, folderOf }, isRequired) {
+  const name = packageOf(specifier);
+  const entry = packages.get(name)?.manifest.exports?.[`.${specifier.slice(name.length)}`];
   if (entry === undefined) throw new Error(`nothing that is packed exports ${specifier}`);
-  if (typeof entry === 'string') return join(name, entry);
-  return join(name, ((isRequired && entry.require) || entry).default);
+  if (typeof entry === 'string') return join(folderOf(name), entry);
+  return join(folderOf(name), ((isRequired && entry.require) || entry).default);
 }
 
 /** The text of a module with its imports of our packages, and what it resolves by name, as relative paths. */
-function relocate(text, path, packages, external) {
+function relocate(text, path, layout, isCommonJs) {
+  if (!text.includes('@kv/')) return text;
   // `npm run release` loads this file before it has installed the dependencies.
   const ts = createRequire(import.meta.url)('typescript');
-  const places = ts
-    .preProcessFile(text, true, true)
-    .importedFiles.map(({ fileName, pos, end }) => ({ fileName, pos, end }));
-  for (const match of text.matchAll(/\.resolve\(['"](@kv\/[^'"]+)['"]\)/g)) {
-    const pos = match.index + match[0].indexOf('@');
-    places.push({ fileName: match[1], pos, end: pos + match[1].length });
-  }
+  const places = ts.preProcessFile(text, true, true).importedFiles;
+  for (const match of text.matchAll(/\.resolve\(['"](@kv\/[^'"]+)['"]\)/g))
+    places.push({ fileName: match[1], pos: match.index });
   let result = text;
   for (const { fileName, pos } of places.sort((a, b) => b.pos - a.pos)) {
-    if (!fileName.startsWith('@kv/') || external.includes(fileName.split('/', 2).join('/')))
-      continue;
+    if (!fileName.startsWith('@kv/') || layout.external.includes(packageOf(fileName))) continue;
     const start = text.indexOf('@', pos);
-    const there = slashed(
-      relative(dirname(path), moduleOf(fileName, packages, path.includes('/dist/cjs/'))),
-    );
+    const there = slashed(relative(dirname(path), moduleOf(fileName, layout, isCommonJs)));
     const specifier = there.startsWith('.') ? there : `./${there}`;
     result = result.slice(0, start) + specifier + result.slice(start + fileName.length);
   }
   return result;
 }
 
-/**
- * Writes `tops` and the packages that they need below `target`, which is emptied first. With `isForNpm`, it adds the declarations and SQLite's
- * driver. The packages of `external` are still imported by name. Returns the third-party packages that the result needs, with versions.
- */
-export function writeLibrary(target, { isForNpm, tops = ALL, external = [] }) {
-  const packages = closure(tops, external);
+/** Writes the built files of one package to its folder. Only the `top` of a layout comes with its sources, and so with source maps. */
+function writeBuilt(name, layout) {
+  const { packages, folderOf, isForNpm, top } = layout;
+  const dist = join(root, packages.get(name).dir, 'dist');
   const wanted = isForNpm ? /\.(js|d\.ts)$|^cjs\/package\.json$/ : /\.js$/;
-  rmSync(target, { recursive: true, force: true });
+  for (const entry of readdirSync(dist, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const source = join(entry.parentPath, entry.name);
+    const file = slashed(relative(dist, source));
+    const path = join(folderOf(name), 'dist', file);
+    const isModule = wanted.test(file) && name !== CONSOLE && !file.startsWith('bundle/');
+    if (isModule) {
+      const text = relocate(readFileSync(source, 'utf8'), path, layout, file.startsWith('cjs/'));
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(
+        path,
+        name === top ? text : text.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'),
+      );
+    } else if (name === top || name === CONSOLE || /^(bundle\/|commit\.txt$)/.test(file)) {
+      cpSync(source, path);
+    }
+  }
+}
+
+/** Writes each of `layout.packages` to the folder `layout.folderOf(name)`. Returns the third-party packages that they need, with versions. */
+function writeLayout(layout) {
+  const { packages, folderOf, isForNpm, top } = layout;
   for (const [name, { dir, manifest }] of packages) {
-    const folder = join(target, shortName(name));
-    mkdirSync(folder, { recursive: true });
+    writeBuilt(name, layout);
+    if (name === top) continue;
     const { version, type, license } = manifest;
     // If the binding of an engine is missing, the member reads here what to install.
     const dependencies = ENGINES.includes(name) ? bindingsOf({ dir, manifest }) : undefined;
     const kept = { name, version, type, license, dependencies };
-    writeFileSync(join(folder, 'package.json'), `${JSON.stringify(kept, null, 2)}\n`);
-    const dist = join(root, dir, 'dist');
-    if (name === CONSOLE) {
-      cpSync(dist, join(folder, 'dist'), { recursive: true });
-      continue;
-    }
-    for (const file of readdirSync(dist, { recursive: true }).map(slashed)) {
-      if (file === 'commit.txt') cpSync(join(dist, file), join(folder, 'dist', file));
-      // The entry points `./sim` re-export the simulator, which is not packed. A bundle is copied as it is, below.
-      if (!wanted.test(file) || /^(sim|bundle)\//.test(file)) continue;
-      const path = `${shortName(name)}/dist/${file}`;
-      const text = relocate(readFileSync(join(dist, file), 'utf8'), path, packages, external);
-      mkdirSync(dirname(join(target, path)), { recursive: true });
-      writeFileSync(join(target, path), text.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
-    }
+    writeFileSync(join(folderOf(name), 'package.json'), `${JSON.stringify(kept, null, 2)}\n`);
   }
   const needed = Object.assign({}, ...[...packages.values()].map(bindingsOf));
-  if (isForNpm) {
-    vendorSqlite(join(target, 'mvcc'));
+  if (isForNpm && DRIVER in needed) {
+    vendorSqlite(folderOf('@kv/mvcc'));
     delete needed[DRIVER];
   }
-  for (const name of BUNDLED.filter((each) => packages.has(each))) {
-    const bundle = join('dist', 'bundle');
-    cpSync(join(root, packages.get(name).dir, bundle), join(target, shortName(name), bundle), {
-      recursive: true,
-    });
-  }
-  for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
   return needed;
+}
+
+/** Writes all packages below `target`, which is emptied first. With `isForNpm`, it adds the declarations and SQLite's driver. */
+export function writeLibrary(target, { isForNpm }) {
+  rmSync(target, { recursive: true, force: true });
+  const folderOf = (name) => join(target, shortName(name));
+  writeLayout({ packages: closure(), external: [], folderOf, isForNpm });
+  for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
+}
+
+/**
+ * Returns what the tarball of a published package contains, itself included, and which of our other packages must be installed beside it.
+ * A private package is always inside.
+ * @param {string} top
+ * @returns {{ inside: string[], beside: string[] }}
+ */
+export function contentsOf(top) {
+  const published = [...workspacePackages()]
+    .filter(([name, { manifest }]) => manifest.private !== true && name !== top)
+    .map(([name]) => name);
+  const external = WHOLE[top] ?? published;
+  const packages = closure([top], external);
+  const imported = [...packages.values()].flatMap(({ manifest }) =>
+    Object.keys(manifest.dependencies ?? {}),
+  );
+  return {
+    inside: [...packages.keys()],
+    beside: external.filter((name) => imported.includes(name)).sort(),
+  };
+}
+
+/** Writes the built files of a published package to `target`/dist, and those of the packages inside it to `target`/lib. Returns its dependencies. */
+export function writePackage(top, target) {
+  const { beside } = contentsOf(top);
+  const packages = closure([top], beside);
+  const folderOf = (name) => (name === top ? target : join(target, 'lib', shortName(name)));
+  const needed = writeLayout({ packages, external: beside, folderOf, isForNpm: true, top });
+  const { version } = packages.get(top).manifest;
+  return { ...Object.fromEntries(beside.map((name) => [name, version])), ...needed };
 }

@@ -16,7 +16,7 @@ Builds the workspace and packs it. The kinds with their own Node need apt-get an
                     client           the npm package @kv/client
                     embedded         @kv/embedded and the client
                     testing          @kv/testing and the client
-                    packages         a tarball of each package, in the subfolder packages
+                    packages         a tarball of each published package, in the subfolder packages
   --os=SYSTEM     Pack archives only for linux, darwin or windows. Repeatable. Default: all three, or linux if --arch is given.
   --arch=ARCH     Pack only for x64 or arm64. Repeatable. Default: both.
   --out=FOLDER    Write the files to this folder. Default: release.

@@ -1,10 +1,10 @@
-// Copies one built package to a folder from which it can be packed. `@kv/mvcc` runs this file as its prepack script, so that `pnpm pack`
-// includes SQLite's driver too.
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+// Copies one built package to a folder from which it can be packed. A package that contains others, or SQLite's driver, runs this file as
+// its prepack script, so that `pnpm pack` includes them too.
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
 import { root } from '../toolchain.mjs';
 import { readManifest } from '../workspace-state.mjs';
-import { DRIVER, vendorSqlite } from './sqlite.mjs';
+import { writePackage } from './library.mjs';
 
 /** Writes a package.json without the fields that only the workspace needs. */
 export function writeManifest(folder, manifest) {
@@ -19,25 +19,19 @@ export function writeManifest(folder, manifest) {
 /** Copies the files of the package in `dir` to `target`. Returns its manifest, with the installed version of each dependency. */
 export function copyPackage(dir, target) {
   const manifest = readManifest(root, dir);
-  for (const name of ['README.md', ...manifest.files.filter((each) => !each.startsWith('!'))]) {
+  const copied = manifest.files.filter((name) => name !== 'dist' && !name.startsWith('!'));
+  for (const name of ['README.md', ...copied]) {
     cpSync(join(root, dir, name), join(target, name), { recursive: true });
   }
-  cpSync(join(root, 'LICENSE'), join(target, 'LICENSE'));
-  const { dependencies = {} } = manifest;
-  if (DRIVER in dependencies) {
-    vendorSqlite(target);
-    delete dependencies[DRIVER];
-    manifest.files.unshift('vendor');
-  }
-  for (const name of Object.keys(dependencies)) {
-    dependencies[name] = readManifest(root, join(dir, 'node_modules', name)).version;
-  }
-  return manifest;
+  for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
+  const dependencies = writePackage(manifest.name, target);
+  const added = ['lib', 'vendor', 'NOTICE'].filter((name) => existsSync(join(target, name)));
+  return { ...manifest, files: [...added, ...manifest.files], dependencies };
 }
 
 // Node 20 lacks `import.meta.main`.
 if (process.argv[1] === import.meta.filename) {
-  const target = readManifest('.', '.').publishConfig.directory;
+  const target = resolve(readManifest('.', '.').publishConfig.directory);
   rmSync(target, { recursive: true, force: true });
   writeManifest(target, copyPackage(relative(root, '.'), target));
 }

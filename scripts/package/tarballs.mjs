@@ -1,14 +1,13 @@
 // Packs the npm tarballs that users install by their paths. Each is put together in a temporary folder, so several runs do not interfere.
 import { cpSync, mkdirSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { nodeBin, pnpmScript, root, toolchainEnv } from '../toolchain.mjs';
 import { packageDirs, readManifest } from '../workspace-state.mjs';
 import { writeLibrary } from './library.mjs';
 import { run } from './run.mjs';
 import { copyPackage, writeManifest } from './single.mjs';
 
-const CLIENT = '@kv/client';
 const { version } = readManifest(root, '.');
 
 const isOurs = (name) => name.startsWith('@kv/');
@@ -62,29 +61,16 @@ function fillClient(folder) {
   return readManifest(folder, '.');
 }
 
-/** A library with the server's packages inside it. The client stays outside, so that the application and the library use the same one. */
-const fillLibrary = (dir) => (folder) => {
-  const manifest = readManifest(root, dir);
-  const needed = writeLibrary(join(folder, 'lib'), {
-    isForNpm: true,
-    tops: [manifest.name],
-    external: [CLIENT],
-  });
-  copyTexts(dir, folder);
-  const moved = JSON.parse(
-    JSON.stringify(manifest).replaceAll('"./dist/', `"./lib/${basename(dir)}/dist/`),
-  );
-  return { ...moved, files: ['lib'], dependencies: { ...needed, [CLIENT]: version } };
-};
+const fillPackage = (dir) => (folder) => copyPackage(dir, folder);
 
-/** Writes a tarball of each package to `out`/packages. The client's must be in `out` already. */
-function packEach(out) {
+/** Writes a tarball of each published package to `out`/packages. Those that `out` already has are copied. */
+function packEach(out, packed) {
   const folder = join(out, 'packages');
   mkdirSync(folder, { recursive: true });
   return packageDirs(root).flatMap((dir) => {
     const { name, private: isPrivate } = readManifest(root, dir);
     if (isPrivate) return [];
-    if (name !== CLIENT) return pack(folder, (target) => copyPackage(dir, target));
+    if (!packed.some((kind) => name === `@kv/${kind}`)) return pack(folder, fillPackage(dir));
     cpSync(join(out, fileOf(name)), join(folder, fileOf(name)));
     return join(folder, fileOf(name));
   });
@@ -93,8 +79,8 @@ function packEach(out) {
 const PACKERS = {
   tarball: (out) => [pack(out, fillWhole)],
   client: (out) => [pack(out, fillClient)],
-  embedded: (out) => [pack(out, fillLibrary('packages/embedded'))],
-  testing: (out) => [pack(out, fillLibrary('packages/testing'))],
+  embedded: (out) => [pack(out, fillPackage('packages/embedded'))],
+  testing: (out) => [pack(out, fillPackage('packages/testing'))],
   packages: packEach,
 };
 const WITH_CLIENT = ['embedded', 'testing', 'packages'];
@@ -102,5 +88,7 @@ const WITH_CLIENT = ['embedded', 'testing', 'packages'];
 /** Returns the steps for these values of `--only`, as pairs of a kind and a function that packs into a folder and returns the paths. */
 export function tarballSteps(kinds) {
   const all = kinds.some((kind) => WITH_CLIENT.includes(kind)) ? [...kinds, 'client'] : kinds;
-  return Object.entries(PACKERS).filter(([kind]) => all.includes(kind));
+  return Object.entries(PACKERS)
+    .filter(([kind]) => all.includes(kind))
+    .map(([kind, packer]) => [kind, (out) => packer(out, all)]);
 }

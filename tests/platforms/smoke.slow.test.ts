@@ -7,7 +7,7 @@ import { chmodSync, chownSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { installNode } from '../../scripts/npm.mjs';
 import { installPacked } from './packed.js';
 
@@ -19,7 +19,8 @@ const project = join(work, 'grüne Wiese');
 
 beforeAll(async () => {
   await installPacked(project);
-  copyFileSync(join(import.meta.dirname, 'smoke.mjs'), join(project, 'smoke.mjs'));
+  for (const program of ['smoke.mjs', 'classes.mjs'])
+    copyFileSync(join(import.meta.dirname, program), join(project, program));
   chmodSync(work, 0o755);
   if (user !== undefined) chownSync(project, user.uid, user.gid);
 }, timeout);
@@ -31,7 +32,7 @@ afterAll(() => {
 test.for(['22.14.0', '24.23.0'])(
   'the smoke test passes on Node %s',
   { timeout },
-  async (version, { expect, signal, skip }) => {
+  async (version, { signal, skip }) => {
     const node =
       installNode(join(work, `nöde ${version}`), version) ??
       skip('npm has no Node for this platform');
@@ -40,3 +41,8 @@ test.for(['22.14.0', '24.23.0'])(
     expect(stdout).toContain(`passed on ${process.platform} with Node ${version}`);
   },
 );
+
+test('in one application, instanceof holds for every exported class', { timeout }, async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, ['classes.mjs'], { cwd: project });
+  expect(stdout).toContain('instanceof holds');
+});

@@ -2,8 +2,12 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** Where kvutl is, seen from this file: in the archive, the image or an npm install, and in the workspace. */
-const KVUTL_PLACES = ['../../etcdutl/dist/main.js', '../../../apps/etcdutl/dist/main.js'];
+/** Where kvutl is, seen from this file: in the archive and the package `kv`, in the workspace, and in the package `@kv/etcdctl`. */
+const KVUTL_PLACES = [
+  '../../etcdutl/dist/main.js',
+  '../../../apps/etcdutl/dist/main.js',
+  '../../../../etcdutl/dist/main.js',
+];
 
 /** Prefers the kvutl of this installation, which need not be on the PATH and has the same version. */
 export function kvutlCommand(): readonly [program: string, ...args: string[]] {

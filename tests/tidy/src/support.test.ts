@@ -2,21 +2,45 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { contentsOf } from '../../../scripts/package/library.mjs';
 import { pages } from './documents.js';
 import { readPackages, root } from './workspace.js';
 
 const read = (...path: readonly string[]): string => readFileSync(join(root, ...path), 'utf8');
 const stable = read('docs', 'support.md').match(/(?<=^\| `)@kv\/[\w-]+/gm) ?? [];
-const published = readPackages().filter(({ manifest }) => manifest.private !== true);
+const ofProduct = readPackages().filter(({ dir }) => !dir.startsWith('tests/'));
+const published = ofProduct.filter(({ manifest }) => manifest.private !== true);
+/** A release has these beside the stable packages. Every other package travels inside those that use it. */
+const ALSO_PUBLISHED = ['@kv/wire', '@kv/proto', '@kv/engine-leveldb', '@kv/engine-rocksdb'];
 
-it('the table of the stable surface names packages that exist', () => {
-  expect(stable).toContain('@kv/client');
-  expect(published.map(({ manifest }) => manifest.name)).toEqual(
-    expect.arrayContaining([...stable]),
+it('a release has the stable packages, and only four others', () => {
+  expect(published.map(({ manifest }) => manifest.name).sort()).toEqual(
+    [...stable, ...ALSO_PUBLISHED].sort(),
   );
 });
 
-describe.each(published)('$manifest.name', ({ dir, manifest }) => {
+describe('an install command', () => {
+  const commands = pages.flatMap(({ path, text }) =>
+    [...text.matchAll(/^npm install "\$PACKAGES"\/kv-\{?([a-z,]+)/gm)].map(([, list = '']) => ({
+      path,
+      names: list.split(',').map((name) => `@kv/${name}`),
+    })),
+  );
+
+  it.each(commands)('in $path names every tarball that it needs', ({ names }) => {
+    expect(published.map(({ manifest }) => manifest.name)).toEqual(expect.arrayContaining(names));
+    // The client's tarball contains its dependencies.
+    const needed = names.flatMap((name) => (name === '@kv/client' ? [] : contentsOf(name).beside));
+    expect(names).toEqual(expect.arrayContaining(needed));
+  });
+
+  it('for the server names at most nine tarballs', () => {
+    const server = commands.find(({ path }) => path === 'packages/server/README.md');
+    expect(server?.names.length).toBeLessThanOrEqual(9);
+  });
+});
+
+describe.each(ofProduct)('$manifest.name', ({ dir, manifest }) => {
   it('says that it is internal, unless it is stable', () => {
     const isInternal = !stable.some((name) => name === manifest.name);
     const marks = {
@@ -26,6 +50,17 @@ describe.each(published)('$manifest.name', ({ dir, manifest }) => {
     expect(marks, 'packages/wire shows both marks').toEqual({
       description: isInternal,
       readme: isInternal,
+    });
+  });
+});
+
+describe.each(published)('the tarball of $manifest.name', ({ manifest }) => {
+  it('gets the packages that it contains from `pnpm pack` too', () => {
+    if (contentsOf(manifest.name).inside.length === 1) return;
+    expect(manifest.scripts?.['prepack']).toContain('scripts/package/');
+    expect(manifest.publishConfig).toMatchObject({
+      directory: 'node_modules/.packed',
+      linkDirectory: false,
     });
   });
 

@@ -35,9 +35,7 @@ it.each(['typedoc', 'typescript'])('the site has the %s of the catalog', (name) 
 });
 
 it('has the version of the packages', () => {
-  const others = readPackages().filter(
-    ({ manifest: { private: unpublished } }) => unpublished !== true,
-  );
+  const others = readPackages().filter(({ dir }) => !dir.startsWith('tests/'));
   for (const { dir } of others) {
     const text = readFileSync(join(root, dir, 'package.json'), 'utf8');
     expect((JSON.parse(text) as { version: string }).version, dir).toBe(manifest.version);

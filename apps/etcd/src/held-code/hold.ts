@@ -14,12 +14,14 @@ type Packages = Readonly<Record<'etcd' | 'server' | 'engine' | 'mvcc', string>>;
 
 function findPackages(): Packages {
   const etcd = new URL('../../', import.meta.url).href;
-  const manifest = JSON.parse(readFileSync(new URL('package.json', etcd), 'utf8')) as object;
-  // In a packed lib/, our packages lie side by side and declare no dependencies.
+  // The package `@kv/etcd` has the others in its lib/, and the archive has them beside it. In a clone, they are found by name.
+  const packed = ['lib/', '../']
+    .map((path) => new URL(path, etcd))
+    .find((folder) => existsSync(new URL('server/dist/', folder)));
   const find = (name: string, from: string): string =>
-    'dependencies' in manifest
+    packed === undefined
       ? new URL('.', pathToFileURL(createRequire(from).resolve(`@kv/${name}/package.json`))).href
-      : new URL(`../${name}/`, from).href;
+      : new URL(`${name}/`, packed).href;
   const server = find('server', etcd);
   const engine = find('engine', server);
   return { etcd, server, engine, mvcc: find('mvcc', engine) };
