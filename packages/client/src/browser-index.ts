@@ -13,6 +13,7 @@ export type { CacheableKeys } from './cache/cacheable-keys.js';
 export type { KeyChange } from './cache/contents.js';
 export type { Clock, Timer } from './calls/clock.js';
 export type { Codec, Json, JsonCodec } from './data/codec.js';
+export type { JsonOptions } from './data/json-numbers.js';
 export type { StandardSchema } from './data/schema.js';
 export type { SwapResult, UpdateOptions } from './kv/compare-and-swap.js';
 export type { Bytes, KeySelector, LeaseReference } from './data/data.js';

@@ -30,6 +30,7 @@ export type {
 export type { Clock, Timer } from './calls/clock.js';
 export type { ClusterClient, Member } from './cluster/cluster.js';
 export type { Codec, Json, JsonCodec } from './data/codec.js';
+export type { JsonOptions } from './data/json-numbers.js';
 export type { StandardSchema } from './data/schema.js';
 export type { SwapResult, UpdateOptions } from './kv/compare-and-swap.js';
 export type { Bytes, KeySelector, LeaseReference } from './data/data.js';

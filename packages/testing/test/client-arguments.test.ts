@@ -3,7 +3,7 @@
  * checked, on a test cluster.
  */
 import { inspect } from 'node:util';
-import { Client, del, find, fromKey, json, prefix, put, range, when } from '@kv/client';
+import { allKeys, Client, del, find, fromKey, json, prefix, put, range, when } from '@kv/client';
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createTestCluster } from '../src/index.js';
 
@@ -76,6 +76,62 @@ test.each<[string, () => unknown, string]>([
     'an undefined end in a delete',
     () => kv.delete(js({ from: 'log/1', end: undefined })),
     'fromKey',
+  ],
+  ['an empty prefix in a delete', () => kv.delete(prefix('')), 'allKeys'],
+  ['the same in an empty namespace', () => kv.namespace('').delete(prefix('')), 'allKeys'],
+  [
+    'the same in a transaction',
+    () => kv.transact({ then: [del(prefix(new Uint8Array()))] }),
+    'allKeys',
+  ],
+  ['an empty start of a delete', () => kv.delete(fromKey('')), 'allKeys'],
+  [
+    'an empty prefix in a permission',
+    () => client.auth.roles.grantPermission('r', { keys: prefix(''), access: 'read' }),
+    'allKeys',
+  ],
+  [
+    'a namespace as an option',
+    () => kv.put('a', '', js({ namespace: 'app/' })),
+    'client.namespace',
+  ],
+  [
+    'a prefix for a recipe',
+    () => Reflect.apply(client.queue.bind(client), client, ['q', { prefix: 'app' }]) as unknown,
+    'client.namespace',
+  ],
+  [
+    'a condition of another store',
+    () => kv.put('a', '', js({ ifMatch: '7' })),
+    'conditional write',
+  ],
+  [
+    'a condition on an update',
+    () => kv.update('a', () => '', js({ nx: true })),
+    'conditional write',
+  ],
+  ['a dry run', () => kv.transact({ then: [del('log/1')] }, js({ dryRun: true })), '`dryRun`'],
+  [
+    'an idempotency key as an option',
+    () => kv.put('a', '', js({ idempotencyKey: 'k' })),
+    'metadata',
+  ],
+  [
+    'a time to live for a barrier',
+    () => client.barrier('b').hold(js({ ttlSeconds: 5 })),
+    '`lease`',
+  ],
+  ['attempts for one job', () => client.queue('q').add('', js({ attempts: 1 })), '`attemptsMax`'],
+  [
+    'a service that CoreDNS cannot find',
+    () => client.service('payments').register({ address: 'a:1', dns: true }),
+    '/skydns/',
+  ],
+  [
+    'a DNS name with capitals',
+    () =>
+      client.namespace('/skydns/').service('internal/Pay').register({ address: 'a:1', dns: true }),
+    '"/skydns/internal/Pay"',
   ],
   ['prefix as an option', () => kv.get('log/', js({ prefix: true })), 'prefix(start)'],
   ['prefix as an option of a watch', () => kv.watch('log/', js({ prefix: true })), 'prefix(start)'],
@@ -233,6 +289,61 @@ test.each<[string, () => unknown, string]>([
     'address must be',
   ],
 ])('%s is a TypeError, and changes nothing', (_what, call, text) => expectRefused(call, text));
+
+test('an empty prefix deletes the keys of a namespace, and allKeys those of the store', async () => {
+  expect((await kv.namespace('log/').delete(prefix(''))).deleted).toBe(2);
+  expect((await kv.delete(allKeys)).deleted).toBe(1);
+});
+
+test.each<[string, () => unknown]>([
+  ['id', () => client.queue('q').add('', js({ jobId: 'a' }))],
+  ['id', () => client.queue('q').addMany([js({ value: '', jobId: 'a' })])],
+  ['attemptsMax', () => client.queue('q').take(js({ attempts: 1 }))],
+  ['subscriber', () => client.topic('t').subscribe(js({ durable: 'billing' }))],
+])('the name of another library for `%s` is refused', async (name, call) => {
+  await expect(Promise.resolve().then(call)).rejects.toThrow(`it is called \`${name}\``);
+});
+
+describe('an unknown option of Client.open', () => {
+  const open = async (options: object): Promise<void> => {
+    await (await Client.open(js({ endpoints: ['127.0.0.1:1'], ...options }))).close();
+  };
+
+  test.each([
+    [{ caFile: 'ca.crt' }, 'tls.caFile'],
+    [{ ca: 'PEM' }, 'tls.ca'],
+    [{ ETCD_CACERT: 'ca.crt', tls: {} }, 'tls.ca'],
+    [{ 'trusted-ca-file': 'ca.crt' }, 'tls.ca'],
+    [{ certFile: 'a.crt' }, 'tls.certFile'],
+    [{ secure: true }, 'https://'],
+    [{ useTLS: true }, 'https://'],
+    [{ rejectUnauthorized: true }, 'are verified'],
+    [{ namespace: 'app/' }, 'client.namespace'],
+    [{ keyPrefix: 'app/' }, 'client.namespace'],
+    [{ readOnly: true }, 'may only read'],
+    [{ tls: { caPath: 'ca.crt' } }, '`tls.caPath`'],
+    [{ tls: { minVersion: 'TLSv1.3' } }, '`tls.minVersion`'],
+    [{ tls: { crl: 'PEM' } }, '`tls.crl`'],
+    [{ tls: { rejectUnauthorized: true, insecureSkipVerify: true } }, 'are verified unless'],
+    [{ tls: { rejectUnauthorized: false } }, '`tls.insecureSkipVerify: true`'],
+  ])('is refused if it asks for a protection: %j', async (options, advice) => {
+    await expect(open(options)).rejects.toMatchObject({
+      code: 'config',
+      message: expect.stringContaining(advice) as string,
+    });
+  });
+
+  test.each([
+    { logLevel: 'info', name: 'app', cache: true, apiPrefix: '/v1', cookieSecure: true, key: 'k' },
+    { secure: false, namespace: '', caFile: undefined },
+    { secure: true, tls: {} },
+    { secure: true, endpoints: ['https://127.0.0.1:1'] },
+    { user: 'ann', auth: { user: 'ann', password: 'secret' } },
+    { tls: { rejectUnauthorized: true, requestCert: true, honorCipherOrder: true } },
+  ])('passes if it asks for nothing that is missing: %j', async (options) => {
+    await expect(open(options)).resolves.toBeUndefined();
+  });
+});
 
 test('a wider object is still accepted as options, with one warning for a name that is ignored', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();

@@ -105,6 +105,41 @@ test('an asynchronous schema, or something else, is refused before anything is s
   expect(() => client.withCodec(v.string() as never)).toThrow(/json\(schema\)/);
 });
 
+describe('a check that cannot work is refused with the reason', () => {
+  const number = z.number();
+  const broken = (): never => {
+    throw new Error('the check has a bug');
+  };
+
+  test.each<[string, unknown, RegExp]>([
+    ['parseAsync', (parsed: unknown) => number.parseAsync(parsed), /asynchronous/],
+    ['a check of zod that throws', z.string().refine(broken), /the check has a bug/],
+    ['safeParse', (parsed: unknown) => number.safeParse(parsed), /must return the value or throw/],
+    ['a type guard', (parsed: unknown) => v.is(v.number(), parsed), /must return the value/],
+    ['an assertion', () => undefined, /must return the value/],
+  ])('%s', async (_what, check, reason) => {
+    await expect(client.withCodec(json(check as StandardSchema)).put('k', 'a')).rejects.toThrow(
+      reason,
+    );
+    expect(await client.kv.find('k')).toBeUndefined();
+  });
+
+  test('a plain schema of Effect, which is a function with an `ast`', () => {
+    expect(() => json(Object.assign(() => undefined, { ast: {} }))).toThrow('Effect');
+  });
+});
+
+test('a schema of Yup works, although its Standard Schema is always asynchronous', async () => {
+  const yup = {
+    '~standard': { version: 1, vendor: 'yup', validate: () => Promise.resolve({}) },
+    validateSync: (parsed: unknown) => z.number().parse(parsed),
+  } as const;
+  const numbers = client.withCodec(json(yup));
+  await numbers.put('k', 1);
+  expect((await numbers.find('k'))?.value).toBe(1);
+  await expect(numbers.put('k', 'a')).rejects.toMatchObject(refusal);
+});
+
 describe('a codec on request', () => {
   test('applies to the guarded writes of a lock and of a job', async () => {
     await client.queue('jobs').add('');

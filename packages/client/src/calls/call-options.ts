@@ -2,7 +2,7 @@
  * Checks the option objects of calls and recipes against the options that each of them takes.
  *
  * An unknown name cannot always be an error: TypeScript lets a program pass a wider object, such as a request context that has a `signal`. So a name
- * is refused if it is clearly meant as an option (a misspelling, the name in another client, a restriction that would be dropped), and otherwise
+ * is refused if it is clearly meant as an option (a misspelling, the name in another client, a protection that would be dropped), and otherwise
  * causes one warning.
  */
 import { checkChoice, checkName, checkRecord, isMisspelling, wrongArgument } from './arguments.js';
@@ -10,6 +10,7 @@ import { refuseForeignNames } from './foreign-names.js';
 import { refuseIdempotencyKey } from './metadata.js';
 import { checkTimeout } from './options.js';
 import { platform } from './platform.js';
+import { refuseIgnoredProtection } from './protections.js';
 import type { CallSettings } from './settings.js';
 
 type Check = (name: string, value: unknown) => unknown;
@@ -282,9 +283,7 @@ export function checked<Options>(options: Options, kind: OptionsKind, keys?: unk
 function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unknown): void {
   const isWatch = kind === 'watch' || kind === 'listThenWatch';
   refuseForeignNames({ [name]: value }, isWatch ? 'watch' : 'call');
-  if (kind === 'queue.replace') refuseForeignNames({ [name]: value }, 'queue.add');
-  if (kind === 'queue.add' || kind === 'queue.schedule' || kind === 'counter.add')
-    refuseForeignNames({ [name]: value }, kind);
+  refuseForeignNames({ [name]: value }, kind);
   if (keys !== undefined && SELECTOR_NAMES.has(name)) {
     const isInSelector = typeof keys === 'object' && keys !== null && name in keys;
     if (isInSelector || value === false) return;
@@ -292,7 +291,7 @@ function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unk
       `there is no option \`${name}\`: select the keys in the first argument, with prefix(start), range(from, end), fromKey(from) or allKeys`,
     );
   }
-  if (value !== false && restrictions[kind]?.includes(name) === true) {
+  if (value !== false && restrictions[kind === 'update' ? 'put' : kind]?.includes(name) === true) {
     throw new TypeError(
       `${kind} has no option \`${name}\`: for a conditional write use create, replace, remove or a transaction`,
     );
@@ -301,12 +300,7 @@ function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unk
   if (meant !== undefined) {
     throw new TypeError(`there is no option \`${name}\`: did you mean \`${meant}\`?`);
   }
-  if (isMisspelling(name, 'idempotencyKey')) {
-    warnOnce(
-      `the option \`${name}\` is ignored; to pass your own key, write \`metadata: [['idempotency-key', key]]\``,
-    );
-    return;
-  }
+  refuseIgnoredProtection(name, value, kind);
   warnOnce(
     `the option \`${name}\` is ignored; this call takes ${Object.keys(shapes[kind]).join(', ')}`,
   );
@@ -318,12 +312,13 @@ function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unk
  */
 export function warnOfOptions(method: string, surplus: unknown): void {
   if (typeof surplus !== 'object' || surplus === null) return;
+  for (const [name, value] of Object.entries(surplus)) refuseIgnoredProtection(name, value, 'get');
   warnOnce(
     `the options of \`${method}\` are ignored; pass options to the methods of its result, and a codec to \`withCodec\``,
   );
 }
 
-function warnOnce(warning: string): void {
+export function warnOnce(warning: string): void {
   if (warned.has(warning) || warned.size >= WARNINGS_MAX) return;
   warned.add(warning);
   platform.warn(warning);

@@ -31,7 +31,6 @@ const OF_TLS: Readonly<Record<string, string>> = {
   certChain: 'cert',
   privateKey: 'key',
   servername: 'serverName',
-  rejectUnauthorized: 'insecureSkipVerify',
 };
 
 const OF_CALLS: Readonly<Record<string, string>> = {
@@ -45,6 +44,8 @@ const OF_CALLS: Readonly<Record<string, string>> = {
   ttlMs: 'ttlSeconds',
   expire: 'ttlSeconds',
   expiresIn: 'ttlSeconds',
+  expireIn: 'ttlSeconds',
+  expirationTtl: 'ttlSeconds',
   rev: 'revision',
   abortSignal: 'signal',
 };
@@ -58,8 +59,12 @@ const OF_WATCHES: Readonly<Record<string, string>> = {
   prevKV: 'prevKv',
 };
 
-/** If one of these were ignored, a job that was meant to wait would run at once. */
+/** If one of these were ignored, a job that was meant to wait would run at once, or one that was meant to be unique would run twice. */
 const OF_JOBS: Readonly<Record<string, string>> = {
+  jobId: 'id',
+  jobKey: 'id',
+  singletonKey: 'id',
+  deduplication: 'id',
   delay: 'delaySeconds',
   delayMs: 'delaySeconds',
   startAfter: 'runAt',
@@ -75,16 +80,33 @@ const OF_SCHEDULES: Readonly<Record<string, string>> = {
   everyMs: 'everySeconds',
 };
 
-type Purpose =
-  'client' | 'auth' | 'tls' | 'call' | 'watch' | 'queue.add' | 'queue.schedule' | 'counter.add';
+/** If one of these were ignored, a job would run more often than it may. */
+const OF_WORKERS: Readonly<Record<string, string>> = {
+  attempts: 'attemptsMax',
+  maxAttempts: 'attemptsMax',
+  retryLimit: 'attemptsMax',
+};
 
-const tables: Readonly<Record<Purpose, Readonly<Record<string, string>>>> = {
+/** If one of these were ignored, the subscriber would silently miss messages. */
+const OF_SUBSCRIPTIONS: Readonly<Record<string, string>> = {
+  durable: 'subscriber',
+  durableName: 'subscriber',
+  groupId: 'subscriber',
+  startRevision: 'fromRevision',
+  afterRevision: 'fromRevision',
+};
+
+const tables: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   client: OF_CLIENTS,
   auth: OF_AUTH,
   tls: OF_TLS,
   call: OF_CALLS,
   watch: OF_WATCHES,
   'queue.add': OF_JOBS,
+  'queue.replace': OF_JOBS,
+  'queue.take': OF_WORKERS,
+  'queue.work': OF_WORKERS,
+  subscribe: OF_SUBSCRIPTIONS,
   'queue.schedule': OF_SCHEDULES,
   'counter.add': { ttl: 'ttlSeconds' },
 };
@@ -93,8 +115,8 @@ const tables: Readonly<Record<Purpose, Readonly<Record<string, string>>>> = {
  * Throws `config` for an option that has another name in this client, and ignores unknown names. `of` says what the
  * options are for.
  */
-export function refuseForeignNames(options: object, of: Purpose): void {
-  const table = tables[of];
+export function refuseForeignNames(options: object, of: string): void {
+  const table = tables[of] ?? {};
   for (const name in options) {
     const right = Object.hasOwn(table, name) ? table[name] : undefined;
     if (right === undefined || (options as Record<string, unknown>)[name] === undefined) continue;

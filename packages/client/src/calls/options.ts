@@ -13,6 +13,7 @@ import { configError } from './errors.js';
 import { refuseForeignNames } from './foreign-names.js';
 import type { ClientHooks } from './hooks.js';
 import { platform } from './platform.js';
+import { refuseIgnoredProtections } from './protections.js';
 import type { ClientTlsOptions } from './tls-files.js';
 
 /** The credentials with which a client logs in. */
@@ -162,6 +163,7 @@ export function checkOptions(options: ClientOptions): CheckedOptions {
   if (hasTls && plain !== undefined) {
     throw configError(`endpoint "${plain.text}" is not encrypted, but TLS options are given`);
   }
+  refuseIgnoredProtections(options, OPTION_NAMES, TLS_NAMES, plain === undefined);
   const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs ?? 5_000);
   return Object.freeze({
     endpoints,
@@ -251,7 +253,7 @@ function checkFlag(name: string, value: unknown): void {
   if (typeof (value ?? false) !== 'boolean') throw wrongArgument(name, 'true or false', value);
 }
 
-/** Other unknown names are ignored, because programs pass their whole configuration. So is a similar name beside the right one. */
+/** A similar name beside the right one is ignored, because programs pass their whole configuration. */
 function refuseMisspellings(options: object, names: readonly string[]): void {
   for (const [given, value] of Object.entries(options)) {
     if (value === undefined || names.includes(given)) continue;

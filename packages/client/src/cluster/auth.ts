@@ -20,7 +20,7 @@ import type { CallSettings, RawClient } from '../calls/raw.js';
 import {
   counterFromWire,
   rangeOf,
-  refuseUndefinedEnd,
+  refuseAccidentalRange,
   selectorOf,
   type KeySelector,
 } from '../data/data.js';
@@ -195,7 +195,7 @@ export class RoleClient {
     { keys, access }: Permission,
     settings: CallSettings = {},
   ): Promise<void> {
-    refuseUndefinedEnd(keys);
+    refuseAccidentalRange(keys);
     const permType = ACCESS_TO_WIRE[checkChoice('access', access, ['read', 'write', 'readwrite'])];
     const perm = { ...rangeOf(keys), permType };
     const request = AuthRoleGrantPermissionRequest.create({

@@ -1,7 +1,8 @@
 /** Codecs, which convert between an application's values and the bytes in the store. */
-import { checkFunction } from '../calls/arguments.js';
+import { checkFunction, checkList } from '../calls/arguments.js';
 import { KvError } from '../calls/errors.js';
 import type { Bytes } from './data.js';
+import { holds, isDigits, parseJson, roundingError, type JsonOptions } from './json-numbers.js';
 import { isSchema, validatorOf, type StandardSchema } from './schema.js';
 import { strictJson } from './strict-json.js';
 
@@ -71,54 +72,92 @@ export interface JsonCodec extends Codec<Json> {
    * Returns a JSON codec that validates reads and writes with a synchronous Standard Schema, such as zod's, valibot's or
    * ArkType's. It stores the schema's input, and reads return its output.
    */
-  <Input, Output>(schema: StandardSchema<Input, Output>): Codec<Output, Input>;
+  <Input, Output>(schema: StandardSchema<Input, Output>, options?: JsonOptions): Codec<Output, Input>;
+  /** Returns a JSON codec for a type with 64-bit integers, as in `json<User>({ bigints: ['id'] })`. */
+  <Value>(options: Required<JsonOptions>): Codec<Value>;
   /**
    * Returns a JSON codec for one type. `check` converts the parsed JSON to a `Value` or throws, and a value that it
    * would refuse is not written. Without `check`, the type is not verified at run time.
    */
-  <Value>(check?: (parsed: unknown) => Value): Codec<Value>;
+  <Value>(check?: (parsed: unknown) => Value, options?: JsonOptions): Codec<Value>;
+}
+
+/** Links the `decode` of a JSON codec to its `encode`. The symbol is shared by all copies of this library. */
+const JSON_ENCODER = Symbol.for('@kv/client/json');
+
+/** Whether the codec comes from `json`. A copy with another name does, and one that wraps `encode` or `decode` does not. */
+export function isJson({ encode, decode }: { encode: unknown; decode: object }): boolean {
+  return Reflect.get(decode, JSON_ENCODER) === encode;
 }
 
 /**
  * The JSON codec. Use it as `withCodec(json)`, as `withCodec(json<Config>())` for a type, or as
- * `withCodec(json(schema))` with validation. It refuses values that JSON would lose, such as a `Map` or `NaN`.
+ * `withCodec(json(schema))` with validation. It refuses to write values that JSON would lose, such as a `Map` or `NaN`,
+ * and to read an integer that a number would round.
  */
-export const json: JsonCodec = Object.defineProperty(
-  Object.assign((check?: unknown): Codec<never, unknown> => jsonCodec(check), {
-    encode: strictJson,
-    decode: (value: Uint8Array): Json => decodeJson(value) as Json,
-  }),
-  'name',
-  { value: 'json' },
+export const json: JsonCodec = Object.assign(
+  Object.defineProperty((check?: unknown, options?: JsonOptions) => jsonCodec(check, options), 'name', { value: 'json', writable: true }),
+  jsonCodec(),
 );
 
-const validating = new WeakSet<object>();
-
-/** Whether the codec is the result of `json` with a schema or a checking function. */
-export function isValidating(codec: object): boolean {
-  return validating.has(codec);
-}
-
-function jsonCodec(check: unknown): Codec<never, unknown> {
-  if (check === undefined || check === null)
-    return { name: 'json', encode: strictJson, decode: (value) => decodeJson(value) as never };
-  const validate = validatorOf(check);
-  const codec: Codec<never, unknown> = {
-    name: 'json',
-    encode: (value) => {
-      const encoded = strictJson(value);
-      // Readers see the JSON and not the value, so that is what must be valid: a Date has become a string, for example.
-      validate(JSON.parse(encoded));
-      return encoded;
-    },
-    decode: (value) => validate(decodeJson(value)) as never,
+function jsonCodec(check?: unknown, options?: JsonOptions): Codec<never, unknown> {
+  if (typeof check === 'object' && check !== null && 'bigints' in check)
+    return jsonCodec(undefined, check as JsonOptions);
+  const { bigints } = options ?? {};
+  if (bigints !== undefined && bigints !== true) checkList('bigints', bigints);
+  const validate = check === undefined || check === null ? undefined : validatorOf(check);
+  const parse = (text: string, isWrite: boolean): unknown =>
+    validate === undefined
+      ? parseJson(text, options)
+      : parseAndValidate(text, options, (parsed) => validate(parsed, isWrite));
+  const encode = (value: unknown): string => {
+    const isChecked = validate !== undefined || bigints !== undefined;
+    const encoded = strictJson(value, isChecked);
+    // Readers see the JSON and not the value, so that is what must be valid: a Date has become a string, for example.
+    if (isChecked) parse(encoded, true);
+    return encoded;
   };
-  validating.add(codec);
-  return codec;
+  const decode = (value: Uint8Array): never => parse(utf8.decode(value), false) as never;
+  return { name: 'json', encode, decode: Object.assign(decode, { [JSON_ENCODER]: encode }) };
 }
 
-function decodeJson(value: Uint8Array): unknown {
-  return JSON.parse(utf8.decode(value));
+/**
+ * A schema gets an integer that a number would round as a `bigint`, so it can strip, convert or refuse it. If its output has
+ * the rounded integer all the same, as after `z.coerce.number()`, the value is refused.
+ */
+function parseAndValidate(
+  text: string,
+  options: JsonOptions | undefined,
+  validate: (parsed: unknown) => unknown,
+): unknown {
+  const fieldsByRounded = new Map<unknown, string>();
+  let large: string | undefined;
+  const convert = (digits: string, field: string): bigint => {
+    if (!isDigits(digits)) throw roundingError(field);
+    fieldsByRounded.set(Number(digits), (large = field));
+    return BigInt(digits);
+  };
+  const parsed = parseJson(text, options, convert, (digits, field) => {
+    // The number 1541815603606036500 prints with its own digits, but `BigInt` makes 1541815603606036480 of it.
+    const binary = isDigits(digits) && Number.isFinite(Number(digits)) && BigInt(Number(digits));
+    if (binary !== false && binary !== BigInt(digits)) fieldsByRounded.set(binary, field);
+  });
+  let output: unknown;
+  try {
+    output = validate(parsed);
+  } catch (error) {
+    if (large === undefined || !(error instanceof Error)) throw error;
+    const message = `${error.message} (${roundingError(large).message})`;
+    throw Object.assign(new TypeError(message, { cause: error }), { issues: Reflect.get(error, 'issues') as unknown });
+  }
+  if (fieldsByRounded.size > 0) {
+    holds(output, (value) => {
+      const field = fieldsByRounded.get(value);
+      if (field !== undefined) throw roundingError(field);
+      return false;
+    });
+  }
+  return output;
 }
 
 /** The error for a value that its codec refused. `where` names the key, never the value. */

@@ -3,6 +3,8 @@ import type { KeyValue as WireKeyValue } from '@kv/proto/kv';
 import { isUtf8, toBase64 } from '../calls/bytes.js';
 import { codecError, type Codec } from './codec.js';
 import { copyOf, counterFromWire } from './data.js';
+import { parseJson, type JsonOptions } from './json-numbers.js';
+import { withoutBigints } from './to-json.js';
 
 /**
  * A key and its value at one revision. Its bytes are copies that belong to the caller. It can be printed, spread and
@@ -31,8 +33,11 @@ export interface KeyValue<Value = Uint8Array> {
   keyText(): string;
   /** Returns the value as UTF-8 text, with U+FFFD in place of invalid bytes. */
   text(): string;
-  /** Parses the value as JSON. Throws `SyntaxError` if it is not JSON. */
-  json(): unknown;
+  /**
+   * Parses the value as JSON. Throws `SyntaxError` if it is not JSON, and `codec` if it has an integer that a number
+   * would round and that `options.bigints` does not select.
+   */
+  json(options?: JsonOptions): unknown;
 }
 
 const utf8 = new TextDecoder();
@@ -46,6 +51,11 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
   readonly lease: bigint;
   readonly #codec: Codec<Value, never>;
   #decoded: { readonly value: Value } | undefined;
+  #wasParsed = false;
+
+  static wasParsed(kv: object): boolean {
+    return #wasParsed in kv && kv.#wasParsed;
+  }
 
   constructor(kv: WireKeyValue, prefixBytes: number, codec: Codec<Value, never>) {
     // The bytes are copied, because a view would keep the whole message alive, and may be a Buffer.
@@ -76,9 +86,13 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
     try {
       return this.#codec.decode(this.bytes);
     } catch (cause) {
-      const where = `key "${this.keyText()}" at revision ${this.modRevision}`;
-      throw codecError(this.#codec.name, 'decode', where, cause, this.bytes.length === 0);
+      throw this.#undecodable(this.#codec.name, cause);
     }
+  }
+
+  #undecodable(codec: string, cause: unknown): Error {
+    const where = `key "${this.keyText()}" at revision ${this.modRevision}`;
+    return codecError(codec, 'decode', where, cause, this.bytes.length === 0);
   }
 
   keyText(): string {
@@ -89,8 +103,14 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
     return utf8.decode(this.bytes);
   }
 
-  json(): unknown {
-    return JSON.parse(this.text());
+  json(options?: JsonOptions): unknown {
+    try {
+      const parsed = parseJson(this.text(), options);
+      this.#wasParsed = true;
+      return parsed;
+    } catch (cause) {
+      throw cause instanceof RangeError ? this.#undecodable('json', cause) : cause;
+    }
   }
 
   #tryDecode(): { readonly value: Value } | undefined {
@@ -116,7 +136,7 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
     return {
       key: this.keyText(),
       ...(isUtf8(this.key) ? {} : { keyBase64: toBase64(this.key) }),
-      value: isBytes ? this.text() : value,
+      value: isBytes ? this.text() : withoutBigints(value),
       ...(isBytes && !isUtf8(this.bytes) ? { valueBase64: toBase64(this.bytes) } : {}),
       createRevision,
       modRevision,
@@ -131,6 +151,11 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
     const value = readable(this.#shownValue());
     return { key: readable(this.key), value, createRevision, modRevision, version, lease };
   }
+}
+
+/** Whether the holder of this pair has called `json()`, and so has seen the value as it is stored. */
+export function wasParsed(kv: KeyValue<unknown>): boolean {
+  return StoredKeyValue.wasParsed(kv);
 }
 
 function readable(value: unknown): unknown {

@@ -29,19 +29,59 @@ export function isSchema(value: unknown): value is StandardSchema {
   return typeof standard?.validate === 'function';
 }
 
-/** Returns a function that converts parsed JSON to the output of a schema or of a checking function, or throws. */
-export function validatorOf(check: unknown): (parsed: unknown) => unknown {
+/** Converts parsed JSON to the output of a schema or of a checking function, or throws. */
+type Validator = (parsed: unknown, isWrite: boolean) => unknown;
+
+export function validatorOf(check: unknown): Validator {
   // ArkType's schemas are functions too, but return their errors instead of throwing them.
-  if (isSchema(check)) return (parsed) => validate(check, parsed);
-  if (typeof check === 'function') return check as (parsed: unknown) => unknown;
-  throw wrongArgument('the argument of `json`', 'a Standard Schema or a function', check);
+  if (isSchema(check)) {
+    // Yup implements Standard Schema asynchronously, even for a schema that has no asynchronous test.
+    if (Reflect.get(check['~standard'], 'vendor') === 'yup')
+      return (parsed) => (check as unknown as { validateSync(value: unknown): unknown }).validateSync(parsed);
+    return (parsed) => validate(check, parsed);
+  }
+  // Effect's schemas are functions that do nothing when they are called.
+  if (typeof check === 'function' && 'ast' in check)
+    throw new TypeError('convert a schema of Effect to a Standard Schema first');
+  if (typeof check !== 'function')
+    throw wrongArgument('the argument of `json`', 'a Standard Schema or a function', check);
+  return (parsed, isWrite) => {
+    const result = (check as (parsed: unknown) => unknown)(parsed);
+    if (isDiscardedPromise(result)) throw asynchronousError();
+    if (isWrite && isVerdict(result, parsed))
+      throw new TypeError('the function given to `json` must return the value or throw, but returns a verdict');
+    return result;
+  };
 }
+
+/** Whether a function has returned nothing, as an assertion does, a boolean, as a type guard does, or the result of `safeParse`. */
+function isVerdict(result: unknown, parsed: unknown): boolean {
+  if (result === undefined) return parsed !== null;
+  if (typeof result === 'boolean') return typeof parsed !== 'boolean';
+  const failure = Object(result) as { readonly success?: unknown; readonly error?: unknown };
+  return failure.success === false && !('success' in Object(parsed)) && 'issues' in Object(failure.error ?? failure);
+}
+
+/** Nobody awaits such a promise, so its rejection would end the process unless it is handled here. */
+function isDiscardedPromise(value: unknown): boolean {
+  if (typeof (value as Verdict | null | undefined)?.then !== 'function') return false;
+  Promise.resolve(value).catch(() => undefined);
+  return true;
+}
+
+const asynchronousError = (): TypeError =>
+  new TypeError('the schema is asynchronous, and a codec needs a synchronous one');
 
 function validate(schema: StandardSchema, parsed: unknown): unknown {
   const verdict = schema['~standard'].validate(parsed) as Verdict;
-  if (typeof verdict.then === 'function') {
-    Promise.resolve(verdict).catch(() => undefined);
-    throw new TypeError('the schema is asynchronous, and a codec needs a synchronous one');
+  if (isDiscardedPromise(verdict)) {
+    // zod also returns a promise when a synchronous check throws. Its own `safeParse` throws that error directly.
+    try {
+      (schema as { safeParse?(parsed: unknown): unknown }).safeParse?.(parsed);
+    } catch (error) {
+      if (!/async/i.test(String(error))) throw error;
+    }
+    throw asynchronousError();
   }
   if (verdict.issues === undefined) return verdict.value;
   const issues = [...verdict.issues];

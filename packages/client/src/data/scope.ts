@@ -13,6 +13,15 @@ import {
 } from './data.js';
 import { keyValueFromWire, type KeyValue } from './key-value.js';
 
+/** A value that the codec has encoded already. */
+export class Encoded {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+}
+
 export class Scope<Value, Input> {
   readonly prefix: Uint8Array;
   readonly codec: Codec<Value, Input>;
@@ -51,6 +60,7 @@ export class Scope<Value, Input> {
   }
 
   valueToWire(key: Uint8Array, value: Input): Uint8Array {
+    if (value instanceof Encoded) return value.bytes;
     let encoded: unknown;
     try {
       encoded = this.codec.encode(value);

@@ -1,11 +1,16 @@
 /** `JSON.stringify` that throws where it would silently lose data: it writes a `Map` as `{}`, and `NaN` as `null`. */
 import { describe } from '../calls/arguments.js';
+import { literalOf } from './json-numbers.js';
 
 /** Properties that are `undefined` or functions are left out, and `toJSON` is used, as by `JSON.stringify`. Throws `TypeError`. */
-export function strictJson(value: unknown): string {
-  const encoded = JSON.stringify(value, refuseLoss) as string | undefined;
+export function strictJson(value: unknown, allowsBigints = false): string {
+  const encoded = JSON.stringify(value, allowsBigints ? writeBigint : refuseLoss) as string | undefined;
   if (encoded === undefined) throw new TypeError(`JSON cannot represent ${typeof value}`);
   return encoded;
+}
+
+function writeBigint(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? literalOf(String(value)) : refuseLoss.call(this, name, value);
 }
 
 function refuseLoss(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {

@@ -3,6 +3,16 @@
  * as in the server's JSON.
  */
 
+import { holds } from './json-numbers.js';
+
+/** Returns a decoded value in a form that `JSON.stringify` accepts. */
+export function withoutBigints(value: unknown): unknown {
+  if (ArrayBuffer.isView(value) || !holds(value, (each) => typeof each === 'bigint')) return value;
+  const replace = (_name: string, each: unknown): unknown =>
+    typeof each === 'bigint' ? String(each) : each;
+  return JSON.parse(JSON.stringify(value, replace));
+}
+
 /**
  * Adds a `toJSON` method that is not enumerable, so it does not show when the object is copied, compared or printed.
  */

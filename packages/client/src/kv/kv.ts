@@ -14,9 +14,9 @@ import {
   type Bytes,
   type KeySelector,
 } from '../data/data.js';
+import { exactly } from '../data/edit.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { Scope } from '../data/scope.js';
-import { refusingOutput } from '../data/transformed.js';
 import {
   Watch,
   type ListBatch,
@@ -242,6 +242,9 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
    * Changes a value with a function of the current value, which is undefined if the key does not exist. The function is
    * called again after a conflict. If it returns undefined, nothing is written. The key keeps its lease unless the
    * options name one (`0n` for none). Rejects with `conflict` after `attemptsMax` conflicts (default 100).
+   *
+   * With a `json` codec, what the function has not changed is stored as it was, including fields that the schema strips.
+   * Where that is ambiguous, the update rejects with `codec`.
    */
   async update(
     key: Bytes,
@@ -253,14 +256,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   ): Promise<PutResult<Value> | undefined> {
     checkFunction('change', change);
     return this.#leases.withExpiry(checked(options, 'update'), (own) =>
-      updateValue(
-        this,
-        this.#scope,
-        this.#raw,
-        key,
-        refusingOutput(this.#scope.codec, change),
-        own,
-      ),
+      updateValue(this, this.#scope, this.#raw, key, exactly(this.#scope.codec, change), own),
     );
   }
 

@@ -3,11 +3,13 @@
  * then checks those revisions and applies the writes. The isolation levels are those of etcd's
  * client/v3/concurrency/stm.go.
  */
+import { KeyValue as WireKeyValue } from '@kv/proto/kv';
 import { latin1 } from '../calls/bytes.js';
 import { callSettings, checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
-import { bytesOf, copyOf, type Bytes } from '../data/data.js';
+import { bytesOf, type Bytes } from '../data/data.js';
+import { Edit } from '../data/edit.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { Scope } from '../data/scope.js';
 import { ATTEMPTS_MAX_DEFAULT, conflict, keepingLease } from './compare-and-swap.js';
@@ -70,7 +72,7 @@ export interface Stm<Value = Uint8Array, Input = Bytes> {
   find(key: Bytes): Promise<KeyValue<Value> | undefined>;
   /**
    * Buffers a put until the commit. A key that this attempt has read keeps its lease, unless `options` name one (`0n`
-   * for none).
+   * for none). With a `json` codec, it also keeps what the body has not changed, as in `update`.
    */
   put(key: Bytes, value: Input, options?: WriteOptions): void;
   /** Buffers a delete until the commit. */
@@ -82,7 +84,7 @@ interface Read<Value> {
   readonly kv: KeyValue<Value> | undefined;
 }
 type Write<Input> = { readonly key: Bytes } & (
-  | { readonly type: 'put'; readonly value: Input; readonly options: WriteOptions }
+  | { readonly type: 'put'; readonly value: () => Input; readonly options: WriteOptions }
   | { readonly type: 'delete' }
 );
 
@@ -96,6 +98,10 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   readonly reads = new Map<string, Read<Value>>();
   readonly writes = new Map<string, Write<Input>>();
   readonly #deleted = new Set<string>();
+  /** What the body has last read of each key. A put is a change of that. */
+  readonly #edits = new Map<string, Edit<Value, Input>>();
+  /** The same by the objects that `get` has returned, so that a value stays exact if the body moves it to another key. */
+  readonly #origins = new Map<unknown, Edit<Value, Input>>();
   readonly #prefetched: ReadonlyMap<string, Read<Value>>;
   /** The revision of the first read, or 0 before it. */
   revision: number;
@@ -118,17 +124,33 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   }
 
   async get(key: Bytes): Promise<Value | undefined> {
-    const write = this.writes.get(nameOf(key));
+    const name = nameOf(key);
+    const write = this.writes.get(name);
     if (write?.type === 'delete') return undefined;
-    if (write?.type === 'put') {
-      const encoded = this.#scope.valueToWire(this.#scope.keyToWire(key), write.value);
-      return this.#scope.codec.decode(copyOf(encoded));
+    if (write === undefined) {
+      const kv = await this.find(key);
+      if (this.writes.has(name)) return kv?.value;
+    } else {
+      const scope = this.#scope;
+      const wireKey = scope.keyToWire(key);
+      const value = scope.valueToWire(wireKey, write.value());
+      const written = scope.kvFromWire(WireKeyValue.create({ key: wireKey, value }));
+      this.#edits.set(name, new Edit(scope.codec, written));
     }
-    return (await this.find(key))?.value;
+    const edit = this.#edits.get(name);
+    if (typeof edit?.value === 'object' && edit.value !== null) this.#origins.set(edit.value, edit);
+    return edit?.value;
   }
 
   async find(key: Bytes): Promise<KeyValue<Value> | undefined> {
     const name = nameOf(key);
+    const kv = await this.#read(name, key);
+    if (kv !== undefined && !this.#edits.has(name) && !this.writes.has(name))
+      this.#edits.set(name, new Edit(this.#scope.codec, kv));
+    return kv;
+  }
+
+  async #read(name: string, key: Bytes): Promise<KeyValue<Value> | undefined> {
     const known = this.reads.get(name) ?? this.#prefetched.get(name);
     if (known !== undefined) {
       this.reads.set(name, known);
@@ -149,12 +171,19 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   }
 
   put(key: Bytes, value: Input, options: WriteOptions = {}): void {
-    this.writes.set(nameOf(key), { type: 'put', key, value, options: checked(options, 'put') });
+    const edit = this.#origins.get(value) ?? this.#edits.get(nameOf(key));
+    this.writes.set(nameOf(key), {
+      type: 'put',
+      key,
+      value: () => (edit === undefined ? value : edit.apply(value)),
+      options: checked(options, 'put'),
+    });
   }
 
   delete(key: Bytes): void {
     this.writes.set(nameOf(key), { type: 'delete', key });
     this.#deleted.add(nameOf(key));
+    this.#edits.delete(nameOf(key));
   }
 
   /** The pair that a put modifies, if it has a lease. A put after a delete creates a new key, and a put without a read is a plain put. */
@@ -193,7 +222,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     return [...this.writes.values()].map((write) => {
       if (write.type === 'delete') return del(write.key);
       const hasLease = this.#leasedPair(write) !== undefined;
-      return put(write.key, write.value, hasLease ? keepingLease(write.options) : write.options);
+      return put(write.key, write.value(), hasLease ? keepingLease(write.options) : write.options);
     });
   }
 }

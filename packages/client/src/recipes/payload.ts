@@ -2,6 +2,7 @@
 import { isUtf8, toBase64 } from '../calls/bytes.js';
 import { codecError, type Codec } from '../data/codec.js';
 import { bytesOf, copyOf } from '../data/data.js';
+import { withoutBigints } from '../data/to-json.js';
 
 /** `where` names the queue or topic in an error. */
 export function encodePayload<Input>(
@@ -40,7 +41,10 @@ export function withPayload<Target extends object, Value>(
   Object.defineProperty(target, 'value', { ...property, configurable: true });
   const toJSON = (): object => {
     const value: unknown = 'value' in property ? property.value : stored;
-    return { ...target, ...(value instanceof Uint8Array && readableBytes(value)) };
+    return {
+      ...target,
+      ...(value instanceof Uint8Array ? readableBytes(value) : { value: withoutBigints(value) }),
+    };
   };
   if (!('toJSON' in target))
     Object.defineProperty(target, 'toJSON', { value: toJSON, configurable: true, writable: true });

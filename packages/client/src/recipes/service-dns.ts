@@ -28,3 +28,15 @@ export function dnsLabelOf(id: string | undefined, address: string): string {
     `with \`dns\`, id must have at most 63 lower-case letters, digits and hyphens, is "${label}"`,
   );
 }
+
+/**
+ * CoreDNS turns a query into a key: a slash, its setting `path` (by default `skydns`), and the labels of the query in lower
+ * case and in reverse order. No query leads to a key of another form. `prefix` is that of the namespace.
+ */
+export function checkDnsName(prefix: Uint8Array, service: string): void {
+  const name = new TextDecoder().decode(prefix) + service;
+  if (/^\/[^/]+(\/[a-z\d_*-]{1,63})+$/.test(name)) return;
+  throw new TypeError(
+    `with \`dns\`, the name of the service must be CoreDNS's path and then lower-case labels in reverse order, as in "/skydns/internal/payments" for payments.internal, is "${name}"`,
+  );
+}

@@ -12,17 +12,19 @@ import { checked } from '../calls/call-options.js';
 import { cacheOf } from '../cache/open.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { Json } from '../data/codec.js';
+import { parseJson } from '../data/json-numbers.js';
 import { strictJson } from '../data/strict-json.js';
 import { KvError, withOutcome } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { isMistakenSetting, isPassing } from '../calls/troubles.js';
 import { isEndOf, untilClosed } from '../calls/until-closed.js';
 import { backoff, patiently, unlessAborted, WaitScope } from '../calls/wait.js';
+import { KvClient } from '../kv/kv.js';
 import type { PutResult } from '../operations/operation.js';
 import { openLease, TTL_SECONDS_DEFAULT } from './lease-scope.js';
 import { untilChanged } from './queue-position.js';
 import type { HeldLease, RecipeClient } from './recipe-client.js';
-import { dnsLabelOf, dnsRecordOf } from './service-dns.js';
+import { checkDnsName, dnsLabelOf, dnsRecordOf } from './service-dns.js';
 
 /** One instance of a service. */
 export interface ServiceEndpoint {
@@ -30,6 +32,7 @@ export interface ServiceEndpoint {
   readonly id: string;
   /** The address at which the instance listens, such as `host:port`. */
   readonly address: string;
+  /** An integer that a number would round is given as a string of its digits. */
   readonly metadata: Json;
 }
 
@@ -41,7 +44,8 @@ export interface RegisterOptions {
   /** Any JSON value to publish with the address. Default null. */
   readonly metadata?: Json;
   /**
-   * Also stores the address in the form that CoreDNS's plugin `etcd` reads. The address must then be `host:port`, and
+   * Also stores the address in the form that CoreDNS's plugin `etcd` reads. The service's name must then be a path such as
+   * `/skydns/internal/payments`, the address must be `host:port`, and
    * the ID a DNS label, which by default is the address with hyphens for its dots and colons.
    */
   readonly dns?: boolean;
@@ -147,6 +151,7 @@ export class Registration implements AsyncDisposable {
     this.#ttlSeconds = options.ttlSeconds ?? options.ttl;
     this.#service = checkName('the name of a service', service);
     this.#isInDns = dns === true;
+    if (this.#isInDns) checkDnsName(KvClient.prefixOf(client.kv), this.#service);
     this.#value = this.#valueOf(address, metadata);
     const ownId = this.#isInDns ? dnsLabelOf(id, address) : id === undefined ? address : id;
     this.key = `${this.#service}/${checkName('id', ownId)}`;
@@ -326,7 +331,8 @@ function parse(
 ): { readonly address: string; readonly metadata: Json } | undefined {
   let value: unknown;
   try {
-    value = kv.json();
+    // An instance must not vanish because a Go program has put a 64-bit id into its metadata.
+    value = parseJson(kv.text(), {}, (digits) => digits);
   } catch {
     return undefined;
   }

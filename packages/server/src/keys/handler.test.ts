@@ -410,3 +410,17 @@ it('asks for a user when there are users, by password or token', async () => {
   const { token } = await m.call(authService.authenticate, { name: 'root', password: 'secret' });
   expect((await ask('GET', '/kv/a', { authorization: `Bearer ${token}` })).body).toBe('1');
 });
+
+it.each([
+  '{"id":1541815603606036481, "share":0.1000000000000000055,"price":2.0,"id":-0}',
+  '\ufeff{"text":"\\u00e9\\ud800"}\r\n',
+])(
+  'returns JSON exactly as it was put, so that a read and a write change nothing: %j',
+  async (value) => {
+    await ask('PUT', '/kv/doc/a', {}, value);
+    expect((await ask('GET', '/kv/doc/a')).body).toBe(value);
+    expect((await ask('GET', '/kv/doc/?prefix')).body).toContain(
+      `"value":${JSON.stringify(value)}`,
+    );
+  },
+);

@@ -1,0 +1,116 @@
+/**
+ * Refuses the options that this client does not have and that ask for a protection: TLS, a login, a prefix, a condition or an expiry.
+ * If one were ignored, the call would succeed without it. Other unknown names pass, because programs share their options with other libraries.
+ */
+import { configError } from './errors.js';
+
+type Options = Readonly<Record<string, unknown>>;
+
+/** The patterns below match names in this form, so `ca_file`, `CAFile` and `etcdCaFile` are one name. */
+const plainName = (name: string): string => name.toLowerCase().replace(/[-_]|^etcd/g, '');
+
+/** A value such as `secure: false` asks for nothing. */
+const isAsking = (value: unknown): boolean => (value ?? false) !== false && value !== '';
+
+const PREFIX = /^(namespace|(key)?prefix)$/;
+const USE_NAMESPACE = 'write `client.namespace(prefix)`';
+
+/**
+ * Throws `config` for such an option of `Client.open`. A wider object may have the name beside the option that it was copied to, as in
+ * `{ ...config, tls: { caFile: config.caFile } }`, so a name passes if its protection is in effect.
+ */
+export function refuseIgnoredProtections(
+  options: object,
+  known: readonly string[],
+  knownInTls: readonly string[],
+  isEncrypted: boolean,
+): void {
+  const { tls = {}, auth, token } = options as { readonly tls?: Options } & Options;
+  const has = (name: string): boolean => (tls[name] ?? tls[`${name}File`]) !== undefined;
+  const verifies = tls['insecureSkipVerify'] !== true;
+  const rules: readonly (readonly [name: RegExp, isInEffect: boolean, advice: string])[] = [
+    [
+      /^(tls|ssl)?(trusted|root)?(ca(cert|bundle)?|rootcert(ificate)?)s?(file|path|pem)?$/,
+      has('ca'),
+      'use `tls.ca` or `tls.caFile`',
+    ],
+    [
+      /^(?!key$)(tls|ssl)?(client|private)?(cert(ificate|chain)?|key|pfx)(file|path|pem)?$/,
+      has('cert'),
+      'use `tls.cert` and `tls.key`, or `tls.certFile` and `tls.keyFile`',
+    ],
+    [
+      /^(tls|ssl)?(servername|targetnameoverride)$/,
+      has('serverName') || !isEncrypted,
+      'use `tls.serverName`',
+    ],
+    [
+      /^(use|enable|require)?(tls|ssl|https|secure|encrypt(ed|ion)?)(enabled|mode|options|config|context)?$/,
+      isEncrypted,
+      'use `tls`, or endpoints with https://',
+    ],
+    [
+      /^(rejectunauthorized|strictssl|(tls|ssl)?verify)$/,
+      isEncrypted && verifies,
+      'with `tls`, certificates are verified unless `tls.insecureSkipVerify` is true',
+    ],
+    [/^(user|pass(wd)?|authtoken)$/, (auth ?? token) !== undefined, 'use `auth` or `token`'],
+    [PREFIX, false, USE_NAMESPACE],
+    [/^(readonly|dryrun)$/, false, 'use a role that may only read'],
+  ];
+  const check = (given: object, names: readonly string[], path: string): void => {
+    for (const [name, value] of Object.entries(given)) {
+      if (names.includes(name) || !isAsking(value)) continue;
+      const plain = plainName(name);
+      const [, isInEffect, advice] = rules.find(([pattern]) => pattern.test(plain)) ?? [];
+      const isRestriction = path !== '' && TLS_RESTRICTION.test(plain);
+      if (isInEffect ?? !isRestriction) continue;
+      throw configError(
+        `there is no option \`${path}${name}\`: ${advice ?? `\`tls\` takes ${knownInTls.join(', ')}`}`,
+      );
+    }
+  };
+  check(options, known, '');
+  check(tls, knownInTls, 'tls.');
+  if (tls['rejectUnauthorized'] === false && verifies)
+    throw configError(
+      '`tls.rejectUnauthorized: false` is written `tls.insecureSkipVerify: true` here',
+    );
+}
+
+/** Settings of Node's and Go's TLS that narrow what a connection accepts, and that the transports do not apply. */
+const TLS_RESTRICTION =
+  /crl|version|^ciphers|suites|secure(protocol|options)|identity|curve|sigalg|^pin|fingerprint|verif|trust/;
+
+/** The kinds of calls that change nothing, so that a protection against a wrong write means nothing to them. */
+const READS =
+  /^(get|getMany|list|range|watch|listThenWatch|cache|stream|wait|subscribe|snapshot|lease\.find|cluster\.members|queue\.list)$/;
+
+const OF_WRITES: readonly (readonly [name: RegExp, advice: string])[] = [
+  [
+    /^(if|when|cas|dryrun|if(none)?match|if(not)?exists|(if|prev|expected)(value|version|index|revision))$/,
+    'for a conditional write use create, replace, remove or a transaction',
+  ],
+  [/^idempotencykey$/, "write `metadata: [['idempotency-key', key]]`, or give a job an `id`"],
+  [/^(exat|pxat|expiresat)$/, 'a put takes `ttlSeconds`'],
+];
+
+/** These calls create something that the caller may expect to expire, or to run only so often. */
+const OF_KINDS: Readonly<Record<string, readonly [name: RegExp, advice: string]>> = {
+  stm: [/^(ttl(seconds)?|lease)$/, 'pass a `lease` to `stm.put`'],
+  'barrier.hold': [/^ttl(seconds)?$/, 'pass a `lease`'],
+  'counter.add': [/^lease$/, 'use `ttlSeconds`'],
+  'queue.add': [/^((max)?attempts(max)?|retrylimit)$/, 'pass `attemptsMax` to `work` or `take`'],
+  'queue.work': [/^limiter$/, 'use `concurrency`, or limit the rate in the handler'],
+};
+
+/** Throws `TypeError` for such an option of a call. `kind` is an `OptionsKind`, and the call does not have the option. */
+export function refuseIgnoredProtection(name: string, value: unknown, kind: string): void {
+  if (!isAsking(value)) return;
+  const plain = plainName(name);
+  const rules = [OF_KINDS[kind], ...(READS.test(kind) ? [] : OF_WRITES)];
+  const advice = PREFIX.test(plain)
+    ? USE_NAMESPACE
+    : rules.find((rule) => rule?.[0].test(plain))?.[1];
+  if (advice !== undefined) throw new TypeError(`there is no option \`${name}\`: ${advice}`);
+}
