@@ -33,7 +33,7 @@ const OF_MEMBERS = [
   '--auto-compaction-retention=10s',
   '--corrupt-check-time=10s',
   '--compact-hash-check-time=10s',
-  '--feature-gates=CompactHashCheck=true,LeaseCheckpoint=true',
+  '--feature-gates=CompactHashCheck=true',
 ];
 
 export function createCluster(): Promise<Cluster> {

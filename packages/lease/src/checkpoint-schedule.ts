@@ -33,6 +33,10 @@ export class CheckpointSchedule {
   readonly #plans = new Map<LeaseId, Deadline>();
   readonly #heap = new DeadlineHeap();
   readonly #inFlight = new Map<LeaseId, InFlight>();
+  /** The leases that have a checkpoint in their record. */
+  readonly #recorded = new Set<LeaseId>();
+  /** The leases whose checkpoint was withdrawn. Each gets a new one as soon as checkpoints are asked for again. */
+  readonly #withdrawn = new Set<LeaseId>();
 
   constructor(enabled: boolean, intervalMs: number) {
     this.#enabled = enabled;
@@ -51,7 +55,10 @@ export class CheckpointSchedule {
       this.#unplan(id);
       return;
     }
-    const atMs = nowMs + this.#intervalMs;
+    this.#planAt(id, nowMs + this.#intervalMs);
+  }
+
+  #planAt(id: LeaseId, atMs: number): void {
     const planned = this.#plans.get(id);
     if (planned !== undefined) {
       this.#heap.move(planned, atMs);
@@ -71,6 +78,8 @@ export class CheckpointSchedule {
     max: number,
     running: (id: LeaseId) => Running | undefined,
   ): readonly LeaseCheckpoint[] {
+    for (const id of this.#withdrawn) this.#planAt(id, nowMs);
+    this.#withdrawn.clear();
     const checkpoints: LeaseCheckpoint[] = [];
     while (checkpoints.length < max) {
       const plan = this.#heap.peek();
@@ -92,10 +101,25 @@ export class CheckpointSchedule {
 
   /** The clearing that a renewal of this lease needs, if it does; it counts as asked for. */
   clearing(lease: LeaseRecord): LeaseCheckpoint | undefined {
-    const inFlight = this.#inFlightOf(lease.id);
-    if (lease.remainingTtlSeconds === 0 && !inFlight.isOffered) return undefined;
-    this.#inFlight.set(lease.id, { ...inFlight, clearings: inFlight.clearings + 1 });
-    return { id: lease.id, remainingTtlSeconds: 0 };
+    if (lease.remainingTtlSeconds === 0 && !this.#inFlightOf(lease.id).isOffered) return undefined;
+    return this.#askClearing(lease.id);
+  }
+
+  /** Returns the clearings for at most `max` of the recorded checkpoints. They count as asked for. */
+  withdraw(max: number): readonly LeaseCheckpoint[] {
+    const clearings: LeaseCheckpoint[] = [];
+    for (const id of this.#recorded) {
+      if (clearings.length >= max) break;
+      clearings.push(this.#askClearing(id));
+      this.#withdrawn.add(id);
+    }
+    return clearings;
+  }
+
+  /** Notes what the record of a lease holds, when its countdown starts and when the record changes. */
+  record({ id, remainingTtlSeconds }: LeaseRecord): void {
+    if (remainingTtlSeconds > 0) this.#recorded.add(id);
+    else this.#recorded.delete(id);
   }
 
   /** A clearing was applied. */
@@ -113,12 +137,22 @@ export class CheckpointSchedule {
   forget(id: LeaseId): void {
     this.#unplan(id);
     this.#inFlight.delete(id);
+    this.#recorded.delete(id);
+    this.#withdrawn.delete(id);
   }
 
   clear(): void {
     this.#heap.clear();
     this.#plans.clear();
     this.#inFlight.clear();
+    this.#recorded.clear();
+    this.#withdrawn.clear();
+  }
+
+  #askClearing(id: LeaseId): LeaseCheckpoint {
+    const inFlight = this.#inFlightOf(id);
+    this.#inFlight.set(id, { ...inFlight, clearings: inFlight.clearings + 1 });
+    return { id, remainingTtlSeconds: 0 };
   }
 
   #offered(id: LeaseId): void {

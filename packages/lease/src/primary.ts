@@ -112,10 +112,11 @@ export class Primary {
       granted: (id) => {
         if (this.#isPrimary) this.#unstarted.push(id);
       },
-      checkpointed: ({ id, remainingTtlSeconds }) => {
+      checkpointed: (lease) => {
         if (!this.#isPrimary) return;
-        this.#checkpointed.push(id);
-        if (remainingTtlSeconds === 0) this.#checkpoints.cleared(id);
+        this.#checkpointed.push(lease.id);
+        this.#checkpoints.record(lease);
+        if (lease.remainingTtlSeconds === 0) this.#checkpoints.cleared(lease.id);
       },
       revoked: (id) => {
         this.#forget(id);
@@ -196,6 +197,15 @@ export class Primary {
     checkNumber(max, 'max');
     this.settle(nowMs);
     return this.#checkpoints.due(this.#nowMs, max, (id) => this.#countdowns.get(id));
+  }
+
+  /**
+   * Returns at most `max` clearings to log in one entry, until no lease has a checkpoint. The countdowns here go on, and the next
+   * `dueCheckpoints` offers these leases again.
+   */
+  withdrawCheckpoints(max: number = CHECKPOINTS_PER_ENTRY_MAX): readonly LeaseCheckpoint[] {
+    checkNumber(max, 'max');
+    return this.#checkpoints.withdraw(max);
   }
 
   /** Begins the countdown of a lease anew, unless it has run out. Check leadership before. */
@@ -296,6 +306,7 @@ export class Primary {
     const offer = new Deadline(lease.id, expiryMs);
     this.#countdowns.set(lease.id, { lease, expiryMs, offer });
     this.#offers.add(offer);
+    this.#checkpoints.record(lease);
     this.#checkpoints.plan(lease.id, remainingSeconds(lease), this.#nowMs);
   }
 

@@ -189,19 +189,19 @@ export class AfterApply {
   }
 
   /**
-   * A member that catches up applies puts faster than it removes what the compactions among them have freed. With `--autopilot`, it
+   * A member that catches up applies puts faster than it removes what the compactions among them have freed. It
    * does not stop the whole cluster for that. It still refuses the writes of its own clients.
    */
   #isMakingRoom(): boolean {
-    const { config, storage } = this.#parts;
-    const { finishedCompactRevision, compactRevision } = storage.store;
-    return config.autopilot === true && finishedCompactRevision < compactRevision;
+    const { finishedCompactRevision, compactRevision } = this.#parts.storage.store;
+    return finishedCompactRevision < compactRevision;
   }
 
   #membershipChanged(effect: MembershipChanged): void {
-    const { ports, storage, replica, cluster, state } = this.#parts;
+    const { ports, storage, replica, cluster, state, leases } = this.#parts;
     const self = storage.identity.memberId;
     replica.membershipChanged(effect.memberId);
+    leases.engine.updateCheckpoints();
     const record = state.membership.find(effect.memberId);
     logMembershipChange(
       ports.logger,

@@ -308,8 +308,7 @@ function drawConfig(chance: Chance): Partial<MemberConfig> {
     compactionBatchLimit: chance.pick([3, 1000]),
     preVote: chance.happens(0.8),
     initialElectionTickAdvance: chance.happens(0.8),
-    leaseCheckpoint: chance.happens(0.5),
-    leaseCheckpointIntervalMs: 1000,
+    leaseCheckpointIntervalMs: chance.happens(0.5) ? 1000 : 300_000,
     watchProgressNotifyIntervalMs: chance.pick([200, 2000]),
     // The strict check refuses membership changes after recent disconnections, which under many faults means always. So
     // it is off in most seeds.

@@ -100,11 +100,7 @@ export interface MemberConfig {
    * grows with the number of watchers, and lets several changes share one write to the socket. 0 disables the delay.
    */
   readonly watchRestMsMax: number;
-  /**
-   * Whether the remaining TTLs of leases are periodically written to the Raft log, so that a new leader does not reset
-   * them to their full TTL.
-   */
-  readonly leaseCheckpoint: boolean;
+  /** A lease that is not renewed has its remaining TTL written to the Raft log this often, so that a new leader does not restart it. */
   readonly leaseCheckpointIntervalMs: number;
 
   readonly autoCompaction: AutoCompaction;
@@ -209,7 +205,6 @@ export const defaultMemberConfig: MemberConfig = Object.freeze({
   requestTimeoutMs: 7000,
   watchProgressNotifyIntervalMs: 10 * MS_PER_MINUTE,
   watchRestMsMax: 50,
-  leaseCheckpoint: false,
   leaseCheckpointIntervalMs: 5 * MS_PER_MINUTE,
   autoCompaction: Object.freeze({ mode: 'off' }),
   compactionBatchLimit: 1000,

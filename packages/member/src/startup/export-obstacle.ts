@@ -1,6 +1,7 @@
-/** Checks whether a stopped member uses features that prevent exporting its data directory for etcd. */
-import type { StoreSource } from '@kv/mvcc';
+/** Checks whether a stopped member has features or log entries that prevent exporting its data directory for etcd. */
+import { StoreContents, type StoreSource } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
+import { bufferOver } from '@kv/base';
 import {
   featureOfEntry,
   featureSet,
@@ -9,6 +10,8 @@ import {
   switchableFeatures,
 } from '../requests/features.js';
 import { following } from '../requests/features/following.js';
+import { RequestField, requestIn } from '../requests/request-field.js';
+import { decodeLeaseCheckpoint } from '../requests/state-codec.js';
 import { featuresOf } from './store-features.js';
 
 /**
@@ -40,10 +43,28 @@ export function findExportObstacle(
       `(all members need ${releaseWith([featureSet.name, ...inUse])}), then stop the member and export it${ifFollower}`
     );
   }
-  if (purgeIndex === 0 && logged.size === 0) return undefined;
+  if (purgeIndex === 0 && logged.size === 0) return pendingCheckpoint(store, entries);
   const change = disabled.length > 0 ? `disabling ${disabled.join(', ')}` : 'a change of features';
   return (
     `${change} is not complete: the log of this or another member may hold entries that etcd cannot apply. ` +
     'Start this member again, wait until `kvctl feature list` no longer says that it is waiting, then stop the member and export it'
   );
+}
+
+/** The exported database has no lease checkpoints, but etcd would apply one that is only in the log, and never clear it. */
+function pendingCheckpoint(store: StoreSource, entries: readonly Entry[]): string | undefined {
+  const last = entries.findLast(setsCheckpoint);
+  if (last === undefined || last.index <= new StoreContents(store).position.consistentIndex)
+    return undefined;
+  return (
+    `entry ${last.index} of the log has not been applied, and holds the remaining time of a lease, with which etcd would expire ` +
+    'that lease early. Start this member again, wait until it is healthy, then stop the member and export it'
+  );
+}
+
+function setsCheckpoint({ type, data }: Entry): boolean {
+  if (type !== 'normal' || data.length === 0) return false;
+  const { field, request } = requestIn(bufferOver(data));
+  if (field !== RequestField.leaseCheckpoint) return false;
+  return decodeLeaseCheckpoint(request).checkpoints.some((each) => each.remainingTtlSeconds > 0);
 }

@@ -37,7 +37,6 @@ export function memberConfig(
       !isJoiningFounder(settings) && { initialClusterState: 'existing' }),
     requestTimeoutMs: 5000 + 2 * fields.member.electionTimeoutMs,
     watchRestMsMax: defaultMemberConfig.watchRestMsMax,
-    leaseCheckpoint: gates.get('LeaseCheckpoint') === true,
     leaseCheckpointIntervalMs: defaultMemberConfig.leaseCheckpointIntervalMs,
     autoCompaction: autoCompaction(settings),
     initialCorruptCheck: gates.get('InitialCorruptCheck') === true,

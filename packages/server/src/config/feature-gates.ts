@@ -55,7 +55,8 @@ export const FEATURE_GATES: ReadonlyMap<string, FeatureGate> = new Map<string, F
     {
       stage: 'ALPHA',
       default: false,
-      text: 'The leader writes the remaining TTLs of leases to the log, so that a new leader does not reset them to the full TTL.',
+      noEffect:
+        'the leader writes the remaining TTLs of leases to the log whenever no member runs etcd',
     },
   ],
   [
@@ -63,7 +64,7 @@ export const FEATURE_GATES: ReadonlyMap<string, FeatureGate> = new Map<string, F
     {
       stage: 'ALPHA',
       default: false,
-      text: 'In etcd, stores the remaining TTLs on disk. Here it only silences the warning about LeaseCheckpoint without it, and requires that gate.',
+      noEffect: 'the remaining TTLs are always stored on disk',
     },
   ],
   [

@@ -109,7 +109,7 @@ describe('defaults', () => {
       'Unsafe feature',
     ]);
     expect(usage).toContain('etcd -h | --help');
-    expect(flagListing()).toContain('    LeaseCheckpoint=true|false (ALPHA - default=false)\n');
+    expect(flagListing()).toContain('    CompactHashCheck=true|false (ALPHA - default=false)\n');
   });
 
   it('the version has four lines of etcd and one of ours', () => {
@@ -583,12 +583,12 @@ describe('configuration file', () => {
   it('reads nested sections and lists', () => {
     const { daemon, member } = run(
       parseYaml(
-        'socket-options:\n  reuse-port: true\nlog-outputs: [stderr]\nfeature-gates: LeaseCheckpoint=true\npre-vote: false\nauto-compaction-retention: "5m"\n',
+        'socket-options:\n  reuse-port: true\nlog-outputs: [stderr]\nfeature-gates: InitialCorruptCheck=true\npre-vote: false\nauto-compaction-retention: "5m"\n',
       ),
     );
     expect(daemon.socketReusePort).toBe(true);
     expect(daemon.logging.outputs).toEqual(['stderr']);
-    expect(member).toMatchObject({ leaseCheckpoint: true, preVote: false });
+    expect(member).toMatchObject({ initialCorruptCheck: true, preVote: false });
   });
 
   it('a missing file, and an empty one', () => {

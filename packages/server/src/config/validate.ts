@@ -235,17 +235,10 @@ function checkTracing(settings: Settings, problems: Problem[]): void {
   }
 }
 
-function checkGates(settings: Settings, { problems, notes }: Findings): void {
+function checkGates(settings: Settings, { problems }: Findings): void {
   const gates = effectiveGates(settings.gates);
   const checkpoint = gates.get('LeaseCheckpoint') === true;
   const persist = gates.get('LeaseCheckpointPersist') === true;
-  if (checkpoint && !persist) {
-    notes.push({
-      level: 'warn',
-      message:
-        'Detected that checkpointing is enabled without persistence. Consider enabling feature gate LeaseCheckpointPersist',
-    });
-  }
   if (persist && !checkpoint) {
     problems.push(
       invalid(

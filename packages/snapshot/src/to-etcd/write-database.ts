@@ -3,6 +3,7 @@ import type { ByteSink } from '@kv/bolt';
 import { BoltError, BoltWriter } from '@kv/bolt/writing';
 import type { StoreContents, StorePosition } from '@kv/mvcc';
 import { bumpRecordKey, doubtfulTimesKey } from '@kv/mvcc/copying';
+import { WireReader } from '@kv/wire';
 import {
   META_KEYS,
   nameOf,
@@ -16,6 +17,8 @@ import { encodeTable } from '../table-buckets.js';
 
 /** How much is written before the owner can decide whether to go on. */
 const PART_BYTES = 8 * 1024 * 1024;
+/** The tags of the fields of `leasepb.Lease`, which etcd and our members write in this order. */
+const LEASE_TAGS = { id: 0x08, ttl: 0x10, remainingTtl: 0x18 } as const;
 
 type Contents = Pick<StoreContents, 'position' | 'rows' | 'records'> &
   Partial<Pick<StoreContents, 'tableNames'>>;
@@ -88,12 +91,28 @@ function* writeRecords(contents: Contents, writer: BoltWriter): Generator<number
 }
 
 function rowsOf(contents: Contents, name: (typeof ROW_BUCKETS)[number]): Iterable<Row> {
+  if (name === 'lease') return withoutCheckpoints(contents.rows(name));
   if (name !== 'meta') return contents.rows(name);
   const stored = [...contents.rows(name)].filter(([key]) =>
     [doubtfulTimesKey, bumpRecordKey].every((own) => Buffer.compare(key, own) !== 0),
   );
   const rows = [...stored, ...positionRows(contents.position)];
   return rows.sort(([a], [b]) => Buffer.compare(a, b));
+}
+
+/**
+ * Leaves out the remaining TTL of each lease. Without its feature gate, etcd does not clear it at a renewal, and would expire the renewed
+ * lease early after an election. It is also wrong for a restored backup, because the holder may have renewed the lease since.
+ */
+function* withoutCheckpoints(leases: Iterable<Row>): Generator<Row, void> {
+  for (const [key, value] of leases) {
+    const reader = new WireReader(value);
+    for (const tag of [LEASE_TAGS.id, LEASE_TAGS.ttl]) if (value[reader.pos] === tag) reader.next();
+    yield [
+      key,
+      value[reader.pos] === LEASE_TAGS.remainingTtl ? value.subarray(0, reader.pos) : value,
+    ];
+  }
 }
 
 function positionRows(position: StorePosition): readonly Row[] {

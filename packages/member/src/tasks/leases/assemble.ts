@@ -2,6 +2,7 @@
 import { askLeaderParts } from '../../context/ask-leader.js';
 import type { MemberContext } from '../../context/context.js';
 import { whenCaughtUp } from '../../context/when-caught-up.js';
+import { checkpointMode } from './checkpoint-mode.js';
 import { LeaseEngine } from './lease-engine.js';
 import { LeaseQuestions } from './lease-questions.js';
 import { PrimaryAnswers } from './primary-answers.js';
@@ -16,7 +17,7 @@ export interface LeaseParts {
 }
 
 export function assembleLeases(context: MemberContext): LeaseParts {
-  const { config, ports, replica, state } = context;
+  const { config, ports, replica, state, storage } = context;
   const engine = new LeaseEngine({
     lessor: state.lessor,
     auth: state.auth,
@@ -26,7 +27,8 @@ export function assembleLeases(context: MemberContext): LeaseParts {
     metrics: ports.metrics,
     heartbeatIntervalMs: config.heartbeatIntervalMs,
     electionTimeoutMs: config.electionTimeoutMs,
-    checkpoint: config.leaseCheckpoint,
+    checkpointMode: () =>
+      checkpointMode(state.membership.others(storage.identity.memberId), ports.peers),
     checkpointIntervalMs: config.leaseCheckpointIntervalMs,
     lastTickMs: () => replica.lastTickMs,
     blockedMs: () => (replica.appliedIndex.index < replica.commitIndex ? replica.diskWaitMs : 0),

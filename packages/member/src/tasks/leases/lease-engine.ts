@@ -13,6 +13,7 @@ import { memberItself } from '../../pipeline/caller.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { Waiter } from '../../requests/proposal.js';
+import type { CheckpointMode } from './checkpoint-mode.js';
 import { LeaseClock, type RenewalStage } from './lease-clock.js';
 
 /**
@@ -37,7 +38,7 @@ export interface LeaseEngineParts {
   readonly metrics: Metrics;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
-  readonly checkpoint: boolean;
+  readonly checkpointMode: () => CheckpointMode;
   readonly checkpointIntervalMs: number;
   /** Returns the monotonic time of Raft's last tick. */
   readonly lastTickMs: () => number;
@@ -95,7 +96,7 @@ export class LeaseEngine {
       graceMs: parts.electionTimeoutMs / 2,
     });
     this.#primary = new Primary(parts.lessor, {
-      checkpoints: parts.checkpoint,
+      checkpoints: true,
       checkpointIntervalMs: parts.checkpointIntervalMs,
       beforeExtension: (id) => this.beforeExtension?.(id),
     });
@@ -154,6 +155,24 @@ export class LeaseEngine {
    */
   clearCheckpoint(checkpoint: LeaseCheckpoint, done: (applied: boolean) => void): void {
     this.#propose([checkpoint], this.#wait('checkpoint', done));
+  }
+
+  /** Writes the checkpoints that are due, or withdraws all of them. Runs with each scan, and as soon as the membership changes. */
+  updateCheckpoints(): void {
+    if (!this.#primary.isPrimary || this.#checkpointPending) return;
+    const mode = this.#parts.checkpointMode();
+    if (mode === 'keep') return;
+    const checkpoints =
+      mode === 'write'
+        ? this.#primary.dueCheckpoints(this.#now())
+        : this.#primary.withdrawCheckpoints();
+    if (checkpoints.length === 0) return;
+    this.#checkpointPending = true;
+    this.#propose(checkpoints, (applied) => {
+      this.#checkpointPending = false;
+      // A withdrawal must be complete before etcd can be elected, so its next entry does not wait for a scan.
+      if (applied && mode === 'withdraw') this.updateCheckpoints();
+    });
   }
 
   onceGone(id: LeaseId, gone: () => void): () => void {
@@ -237,7 +256,7 @@ export class LeaseEngine {
         this.#revokeNext();
       });
     }
-    this.#checkpointDue();
+    this.updateCheckpoints();
   }
 
   /**
@@ -308,16 +327,6 @@ export class LeaseEngine {
       };
       proposer.propose(draft, waiter, this.#term);
     }
-  }
-
-  #checkpointDue(): void {
-    if (!this.#parts.checkpoint || this.#checkpointPending) return;
-    const checkpoints = this.#primary.dueCheckpoints(this.#now());
-    if (checkpoints.length === 0) return;
-    this.#checkpointPending = true;
-    this.#propose(checkpoints, () => {
-      this.#checkpointPending = false;
-    });
   }
 
   #propose(checkpoints: readonly LeaseCheckpoint[], done: (applied: boolean) => void): void {
