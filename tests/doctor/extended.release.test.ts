@@ -148,13 +148,12 @@ it('cures a backup that is never verified', async () => {
   await expectPassed(kvctlFor(member), 'backup', limit);
 });
 
-it('offers autopilot for a history that is never compacted, and then leaves the history to it', async () => {
+it('offers a retention for a history that is never compacted', async () => {
   await using member = await Member.start({ args: [HEARTBEAT] });
   await write(member, 10_000, 'v', 500);
   expect(await restartAsPrinted(kvctlFor(member), 'compaction-missing', [member])).toEqual([
-    'm: --autopilot',
+    'm: --auto-compaction-mode=periodic --auto-compaction-retention=1h',
   ]);
-  await expectPassed(kvctlFor(member), 'compaction');
 });
 
 it("finds that this machine's clock differs from that of all members", async () => {

@@ -1,6 +1,6 @@
 /**
- * Goal: with `--autopilot`, real members stay writable without an operator, on every storage engine and beside etcd. Method: a small
- * quota, one second of protected history, and a writer that waits while the store is 80 % full, which only a compaction
+ * Goal: real members stay writable without an operator, on every storage engine and beside etcd. Method: a small
+ * quota, one second of protected history, and a writer that waits while a store is 91 % full, which only a compaction
  * can end. `member.space.slow.test.ts` writes at a fixed pace on a simulated clock.
  */
 import { randomBytes } from 'node:crypto';
@@ -10,11 +10,7 @@ import { expect, it, vi } from 'vitest';
 
 const QUOTA_BYTES = 4 * 1024 * 1024;
 const VALUE_BYTES = 128 * 1024;
-const AUTOPILOT = [
-  '--autopilot',
-  '--autopilot-protected-history=1s',
-  `--quota-backend-bytes=${QUOTA_BYTES}`,
-];
+const SMALL = ['--autopilot-protected-history=1s', `--quota-backend-bytes=${QUOTA_BYTES}`];
 /** A busy machine must not cause an election, in which a write can fail. */
 const SLOW_ELECTIONS = ['--election-timeout=3000'];
 const PATIENT = { timeout: 60_000, interval: 100 };
@@ -34,13 +30,16 @@ async function fill({ kv }: Client): Promise<void> {
 it('ten times the quota is overwritten, and a full store recovers once keys are deleted', async () => {
   const engines = ['sqlite', 'rocksdb', 'leveldb'];
   await using cluster = await Cluster.start({
-    args: [...SLOW_ELECTIONS, ...AUTOPILOT],
+    args: [...SLOW_ELECTIONS, ...SMALL],
     members: engines.map((engine) => ({ args: [`--storage-engine=${engine}`] })),
   });
   await using client = await connect(cluster.member(0));
+  await using second = await connect(cluster.member(1));
+  await using third = await connect(cluster.member(2));
   const { kv, maintenance } = client;
   const hasRoom = async (): Promise<void> => {
-    expect((await maintenance.status()).dbBytesInUse).toBeLessThan(0.8 * QUOTA_BYTES);
+    for (const each of [client, second, third])
+      expect((await each.maintenance.status()).dbBytesInUse).toBeLessThan(0.91 * QUOTA_BYTES);
   };
   for (let n = 0; n * VALUE_BYTES < 10 * QUOTA_BYTES; n++) {
     await vi.waitFor(hasRoom, PATIENT);
@@ -65,7 +64,7 @@ it(
   async () => {
     await using cluster = await Cluster.start({
       args: SLOW_ELECTIONS,
-      members: [{ args: AUTOPILOT }, { args: AUTOPILOT }, { program: etcdPath() }],
+      members: [{ args: SMALL }, { args: SMALL }, { program: etcdPath() }],
     });
     const [first, , third] = cluster.three;
     await cluster.lead(first);
@@ -81,8 +80,7 @@ it(
     await vi.waitFor(async () => {
       expect((await ours.maintenance.status()).dbBytes).toBeLessThan(QUOTA_BYTES / 2);
     }, PATIENT);
-    const { members } = await first.process.line('autopilot keeps the NOSPACE alarm');
-    expect(members).toContainEqual(expect.stringContaining('runs etcd'));
+    expect(await theirs.maintenance.alarms()).toEqual(await ours.maintenance.alarms());
     for (const alarm of await ours.maintenance.alarms()) await ours.maintenance.disarm(alarm);
     expect(await theirs.maintenance.alarms()).toEqual([]);
     await theirs.kv.put('k', 'v');

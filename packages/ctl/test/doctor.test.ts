@@ -76,6 +76,7 @@ function factsOf(changes: readonly Change[]): Facts {
       clientMemory: undefined,
       otherBackupHistories: 0,
       hasAutopilot: false,
+      keepsHistory: undefined,
       recipeFlags: {},
       repairsInProgress: [],
       repairsRefused: [],
@@ -815,20 +816,33 @@ describe('autopilot', () => {
     expect(restartsIn(unlimited)[0]).toContain('--auto-compaction-retention=1h');
   });
 
-  it.each<[string, Partial<Status & Metrics>]>([
-    ['compaction-missing', uncompacted],
-    ['quota-nearly-full', { sizeBytes: 1.9e9, inUseBytes: 1.9e9 }],
-    [
-      'alarm-nospace',
-      { alarms: [{ type: 'NOSPACE', memberId: 'a' }], sizeBytes: 1.5e9, inUseBytes: 1.5e9 },
-    ],
-    ['store-damaged', { damage: [{ memberId: 'a', kind: 'damaged' }] }],
-  ])('is offered for %s, but not to etcd', (id, state) => {
+  it('is offered for a damaged store, but not to etcd', () => {
+    const state = { damage: [{ memberId: 'a', kind: 'damaged' as const }] };
     const [ours] = judge(...everywhere(state)).findings;
-    expect([ours?.id, ours?.advice]).toEqual([id, expect.stringContaining('ith --autopilot')]);
+    expect([ours?.id, ours?.advice]).toEqual([
+      'store-damaged',
+      expect.stringContaining('ith --autopilot'),
+    ]);
     const [etcd] = judge(...everywhere({ ...state, hasAutopilot: undefined })).findings;
-    expect(etcd?.id).toBe(id);
+    expect(etcd?.id).toBe('store-damaged');
     expect(JSON.stringify(etcd)).not.toContain('autopilot');
+  });
+
+  it.each([
+    [{ keepsHistory: false }, true],
+    [{ hasAutopilot: true }, true],
+    [{ hasAutopilot: true, keepsHistory: true }, false],
+    [{ hasAutopilot: undefined }, false],
+  ])('with %j, the advice for a full store says that the cluster makes room: %s', (flags, says) => {
+    const [finding] = judge(
+      ...everywhere({ ...flags, sizeBytes: 1.9e9, inUseBytes: 1.9e9 }),
+    ).findings;
+    expect(finding?.id).toBe('quota-nearly-full');
+    expect(finding?.advice.includes('makes room')).toBe(says);
+  });
+
+  it('is not needed for free pages to be left out of the quota', () => {
+    expect(idsOf(judge(...everywhere({ keepsHistory: false, sizeBytes: 1.9e9 })))).toEqual([]);
   });
 
   it('does not hide a quota that the data in use nearly fill', () => {

@@ -19,9 +19,8 @@ export function assembleCore(environment: MemberEnvironment, deposed: () => void
   const { clusterId, memberId } = storage.identity;
   // The seed has no influence on any outcome, and clients must not be able to guess it, so it does not come from the port.
   const state = loadReplicatedState(store, config, randomInt(2 ** 32));
-  const isAutopilot = config.autopilot === true;
   // etcd counts free pages too, so that a compaction alone never makes room. Writes reuse them before the file grows.
-  const measureSize = (): number => (isAutopilot ? store.size().inUseBytes : store.size().bytes);
+  const measureSize = (): number => store.size().inUseBytes;
   const quota = new Quota(
     config.quotaBackendBytes,
     measureSize,
@@ -42,6 +41,8 @@ export function assembleCore(environment: MemberEnvironment, deposed: () => void
     },
   });
   const snapshotter = assembleSnapshotter(environment, replica);
+  const hasEtcdPeer = (): boolean =>
+    state.membership.others(memberId).some(({ id }) => ports.peers.takesSnapshots(id) === false);
   return {
     ...environment,
     state,
@@ -49,7 +50,7 @@ export function assembleCore(environment: MemberEnvironment, deposed: () => void
     replica,
     snapshotter,
     follower: new FollowerLink(state.following, replica.readIndex),
-    spaceAlarm: new SpaceAlarm(memberId, replica.proposer, logger, quota, isAutopilot),
+    spaceAlarm: new SpaceAlarm(memberId, replica.proposer, logger, quota, hasEtcdPeer),
     headers: new ResponseHeaders(clusterId, memberId, replica.appliedIndex),
     requestMetrics,
   };

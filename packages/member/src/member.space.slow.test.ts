@@ -1,5 +1,5 @@
 /**
- * Tests how complete in-memory members look after their space. Goal: with autopilot, overwrites are never refused and a member's own
+ * Tests how complete in-memory members look after their space. Goal: overwrites are never refused and a member's own
  * NOSPACE clears itself, while an operator's alarm and the protected history stay.
  */
 import { noMetrics, type LogFields, type Logger } from '@kv/base';
@@ -13,9 +13,8 @@ import { deletion, put, range } from './testing/requests.js';
 
 const QUOTA = 1_000_000;
 const AGE_MS = 2000;
-const AUTOPILOT = {
+const SMALL = {
   quotaBackendBytes: QUOTA,
-  autopilot: true,
   autopilotProtectedHistoryMs: AGE_MS,
 };
 const VALUE = 'v'.repeat(20_000);
@@ -32,7 +31,7 @@ afterEach(async () => {
   lines = [];
 });
 
-async function openCluster(config: Partial<MemberConfig> = AUTOPILOT, seed = 1) {
+async function openCluster(config: Partial<MemberConfig> = SMALL, seed = 1) {
   const cluster = await MemoryCluster.open(3, config, seed, logger);
   stop = () => cluster.stop();
   return cluster;
@@ -70,19 +69,36 @@ describe('overwrites of ten times the quota', () => {
     }
   }
 
-  it('are never refused with autopilot, and the protected history stays readable', async () => {
-    await overwrite(await openCluster());
-    expect(lines.filter(({ message }) => message.includes('raising alarm'))).toEqual([]);
-  });
+  it.each([false, true])(
+    'are never refused, and the protected history stays readable, autopilot: %s',
+    async (autopilot) => {
+      await overwrite(await openCluster({ ...SMALL, autopilot }));
+      expect(lines.filter(({ message }) => message.includes('raising alarm'))).toEqual([]);
+    },
+  );
 
-  it('are refused without it, and nothing is compacted or cleared', async () => {
-    const cluster = await openCluster({ ...AUTOPILOT, autopilot: false });
+  it('are refused with --keep-history, and nothing is compacted or cleared', async () => {
+    const cluster = await openCluster({ ...SMALL, keepHistory: true });
     await expect(overwrite(cluster)).rejects.toThrow('database space exceeded');
     await cluster.clock.advance(5 * AGE_MS);
     const leader = await cluster.leader();
     await leader.call(kvService.range, range('k/0', '', { revision: 1n }));
     expect(await alarm(leader, GET)).not.toEqual([]);
   });
+});
+
+it('without autopilot, all history stays until the store has nine tenths of its quota', async () => {
+  const member = await MemoryMember.open({ config: SMALL });
+  stop = () => member.stop();
+  const overwrite = async (count: number): Promise<void> => {
+    for (let n = 0; n < count; n++) await member.call(kvService.put, put('k', VALUE));
+    await member.clock.advance(3 * AGE_MS);
+  };
+  const readFirst = () => member.call(kvService.range, range('k', '', { revision: 2n }));
+  await overwrite(42);
+  expect((await readFirst()).kvs).toHaveLength(1);
+  await overwrite(5);
+  await expect(readFirst()).rejects.toThrow('compacted');
 });
 
 describe('a NOSPACE that a member raised', () => {
@@ -104,22 +120,19 @@ describe('a NOSPACE that a member raised', () => {
     await leader.call(kvService.put, put('k/0', VALUE));
   });
 
-  it('can be disarmed under the id that is listed, also without autopilot', async () => {
-    const member = await MemoryMember.open({ config: AUTOPILOT });
+  it('can be disarmed under the id that is listed', async () => {
+    const member = await MemoryMember.open({ config: SMALL });
     stop = () => member.stop();
     await fill(member);
-    member.reconfigure({ autopilot: false, quotaBackendBytes: 0 });
-    await member.restart();
-    await member.clock.advance(3 * AGE_MS);
     const id = MemoryCluster.idOf(member);
     expect(await alarm(member, GET)).toEqual([id]);
     expect(await alarm(member, DEACTIVATE, id)).toEqual([id]);
-    await member.call(kvService.put, put('k/0', VALUE));
+    expect(await alarm(member, GET)).toEqual([]);
   });
 
   it('for lack of memory clears only below a lower mark', async () => {
     const use = { of: 'heap' as const, usedBytes: 81, limitBytes: 100 };
-    const member = await MemoryMember.open({ config: AUTOPILOT, memory: () => use });
+    const member = await MemoryMember.open({ config: SMALL, memory: () => use });
     stop = () => member.stop();
     await member.clock.advance(200);
     await expect(member.call(kvService.put, put('k', 'v'))).rejects.toThrow('memory');
@@ -135,7 +148,7 @@ describe('a NOSPACE that a member raised', () => {
 it.each(newSeeds(1, 4))(
   'exactly the alarms of operators outlast crashes, new leaders and snapshots: seed %i',
   async (seed) => {
-    const config = { ...AUTOPILOT, snapshotCount: 20, snapshotCatchupEntries: 5 };
+    const config = { ...SMALL, snapshotCount: 20, snapshotCatchupEntries: 5 };
     const cluster = await openCluster(config, seed);
     const raised = new Set<bigint>();
     const steps = fc.sample(fc.tuple(fc.nat(6), fc.nat(2)), { seed, numRuns: 16 });
@@ -173,7 +186,7 @@ it.each(newSeeds(1, 4))(
 it.each([false, true])('with autopilot %s, the member warns early of growth', async (autopilot) => {
   const gauges = new Map<string, () => number>();
   const member = await MemoryMember.open({
-    config: { ...AUTOPILOT, autopilot },
+    config: { ...SMALL, autopilot },
     logger,
     metrics: { ...noMetrics, gaugeOf: (name, _, read) => void gauges.set(name, read) },
   });

@@ -12,21 +12,20 @@ import type { Quota } from '../state/quota.js';
 
 export class SpaceAlarm {
   readonly #memberId: MemberId;
-  readonly #alarmId: MemberId;
+  readonly #hasEtcdPeer: () => boolean;
   readonly #proposer: Proposer;
   readonly #logger: Logger;
   readonly #quota: Pick<Quota, 'fullMemory'>;
   #waiting: (() => void)[] | undefined;
 
-  /** Set `isAutomatic` if the alarm may be cleared without an operator. */
   constructor(
     memberId: MemberId,
     proposer: Proposer,
     logger: Logger,
     quota: Pick<Quota, 'fullMemory'>,
-    isAutomatic: boolean,
+    hasEtcdPeer: () => boolean,
   ) {
-    this.#alarmId = isAutomatic ? automaticAlarmId(memberId) : memberId;
+    this.#hasEtcdPeer = hasEtcdPeer;
     this.#memberId = memberId;
     this.#proposer = proposer;
     this.#logger = logger;
@@ -49,7 +48,9 @@ export class SpaceAlarm {
       this.#waiting = undefined;
       for (const callback of waiting) callback();
     };
-    const request = encodeAlarmActivation(this.#alarmId, 'nospace');
+    // etcd would list an automatic alarm under an id that is no member's. It reports no room either, so an operator must clear the alarm anyway.
+    const alarmId = this.#hasEtcdPeer() ? this.#memberId : automaticAlarmId(this.#memberId);
+    const request = encodeAlarmActivation(alarmId, 'nospace');
     this.#proposer.propose(this.#proposer.draft(RequestField.alarm, request), {
       applied: ended,
       failed: ended,

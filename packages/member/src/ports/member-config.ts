@@ -152,9 +152,11 @@ export interface MemberConfig {
   /** For how long such a voter must first have been healthy. An operator's choice of a leader holds 30 times as long. The default is a minute. */
   readonly leaderProbationMs?: number;
 
-  /** Whether the member may, without an operator, compact history near the quota and clear NOSPACE. The default is false. */
+  /** Whether the cluster repairs this member without an operator. It then also makes room earlier. The default is false. */
   readonly autopilot?: boolean;
-  /** The age up to which `autopilot` never compacts history. The default is 5 minutes. */
+  /** Whether the member lets writes fail at the quota instead of compacting old history. The default is false. */
+  readonly keepHistory?: boolean;
+  /** The age up to which history is never compacted to make room. The default is 5 minutes. */
   readonly autopilotProtectedHistoryMs?: number;
 
   /** The time after which an unused auth token expires. The default is 300 s. */

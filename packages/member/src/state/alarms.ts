@@ -2,7 +2,7 @@
  * Tracks the active alarms. An alarm is a pair of a member id and a type. Alarms are replicated state, and stay in the
  * `alarm` bucket until they are deactivated.
  *
- * A member with `--autopilot` raises its alarms under an id that is derived from its own. That alarm and one that an operator raises for
+ * A member raises the alarms that may clear without an operator under an id that is derived from its own. That alarm and one that an operator raises for
  * the member are then two rows, and clearing the first never clears the second. etcd and older releases store any id, so they apply the
  * same entries to the same rows. Only the lists for clients translate the id back.
  */
@@ -78,7 +78,7 @@ export class Alarms {
     return Array.from(this.#members.get(type) ?? [], automaticAlarmId).filter(this.#isMember);
   }
 
-  /** Whether an alarm of this type is active that `--autopilot` has not raised. */
+  /** Whether an alarm of this type is active that is not automatic. */
   hasManual(type: StoredAlarmType): boolean {
     return (this.#members.get(type)?.size ?? 0) > this.automatic(type).length;
   }

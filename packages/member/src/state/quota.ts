@@ -19,9 +19,9 @@ export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 const SHORT_PART = 0.95;
 
 export class Quota {
-  /** How far the store may exceed its quota, because `--autopilot` is about to remove that much history. */
+  /** How far the store may exceed its quota, because the member is about to remove that much history. */
   allowanceBytes = 0;
-  /** Set by `--autopilot` while writes will soon be refused unless a compaction finishes. Reads must then not hold it back. */
+  /** Set while writes will soon be refused unless a compaction finishes. Reads must then not hold it back. */
   needsCompaction = false;
   readonly #flagBytes: number;
   readonly #ownDefault: (() => number | undefined) | undefined;

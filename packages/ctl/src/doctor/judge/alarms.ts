@@ -2,13 +2,7 @@
 import { clusterStep, hasAutopilot, labelOf, memberStep, type Cluster } from './cluster.js';
 import type { Alarm } from './facts.js';
 import type { Notes, Step } from './finding.js';
-import {
-  autopilotAdvice,
-  COMPACTION_WARNING,
-  DEFRAG_WARNING,
-  reclaimSteps,
-  sizeText,
-} from './space.js';
+import { roomAdvice, COMPACTION_WARNING, DEFRAG_WARNING, reclaimSteps, sizeText } from './space.js';
 
 const DISARM = ['alarm', 'disarm'];
 /** Below this fraction of its quota and of its memory, a member is far from raising NOSPACE again. */
@@ -61,7 +55,7 @@ export function checkAlarms(cluster: Cluster, notes: Notes): void {
     summary: 'The NOSPACE alarm is active, so writes that add data fail.',
     evidence: [...noSpace.map(line), ...cluster.responders.map(sizeText)],
     advice: isFull
-      ? `Make room, and disarm the alarm. If the current keys alone fill the quota or the memory, delete some first, or the alarm returns. ${COMPACTION_WARNING} ${DEFRAG_WARNING}${autopilotAdvice(cluster)}`
+      ? `Make room, and disarm the alarm. If the current keys alone fill the quota or the memory, delete some first, or the alarm returns. ${COMPACTION_WARNING} ${DEFRAG_WARNING}${roomAdvice(cluster)}`
       : 'The alarm came with a restored backup, or is left from before room was made. Every member has room, so disarm the alarm.',
     ...(canDisarm && { steps: [...reclaim, clusterStep(cluster, DISARM)] }),
   });

@@ -117,7 +117,7 @@ function findPartial(cluster: Cluster, notes: Notes): void {
         ? `${label} runs etcd or a release that has no --autopilot`
         : `${label} runs ${hasAutopilot ? 'with' : 'without'} it`,
     ),
-    advice: `${capable.length < without.length ? 'Finish the upgrade or migration. ' : ''}Restart the members that lack --autopilot with it, one at a time, or take it off the others. Near the quota, autopilot permanently discards old history.`,
+    advice: `${capable.length < without.length ? 'Finish the upgrade or migration. ' : ''}Restart the members that lack --autopilot with it, one at a time, or take it off the others.`,
     restarts: restartsOf(cluster, capable, ['--autopilot']),
   });
 }

@@ -1,6 +1,5 @@
 /** Checks the size of the store against its quota, and that old revisions are compacted. */
 import {
-  canAddAutopilot,
   clusterStep,
   everyMetrics,
   everyResponder,
@@ -29,13 +28,20 @@ export const COMPACTION_WARNING =
   'Compaction permanently discards older revisions, and cancels watchers that are behind.';
 export const DEFRAG_WARNING = 'A member of etcd does not serve requests while it is defragmented.';
 
-/** Returns a sentence, with a space before it, to end the advice about a full store. It is empty if a member does not know `--autopilot`. */
-export function autopilotAdvice(cluster: Cluster): string {
-  if (canAddAutopilot(cluster)) {
-    return ' To have the cluster make room by itself in future, start all members with --autopilot.';
-  }
-  if (!cluster.responders.every(hasAutopilot)) return '';
-  return ' Autopilot makes room and clears the alarm by itself, once the keys and the history that --autopilot-protected-history protects fit the quota. A compaction by hand also removes that history.';
+/** Whether the member's free pages do not count against its quota. Such a member also defragments its store when that is worthwhile. */
+function looksAfterSpace(member: Responder): boolean {
+  return hasAutopilot(member) || member.endpoint.now.metrics.value?.keepsHistory !== undefined;
+}
+
+/** Whether the member compacts old history near its quota. */
+function makesRoom(member: Responder): boolean {
+  return looksAfterSpace(member) && member.endpoint.now.metrics.value?.keepsHistory !== true;
+}
+
+/** Returns a sentence, with a space before it, to end the advice about a full store. It is empty unless all members make room. */
+export function roomAdvice(cluster: Cluster): string {
+  if (!cluster.responders.every(makesRoom)) return '';
+  return ' The cluster makes room and clears the alarm by itself, once the keys and the history that --autopilot-protected-history protects fit the quota. A compaction by hand also removes that history.';
 }
 
 function compactionStep(cluster: Cluster, revision: number): Step {
@@ -83,8 +89,7 @@ export function checkQuota(cluster: Cluster, notes: Notes): void {
     }
     const limitBytes = quotaBytes > 0 ? quotaBytes : Infinity;
     quotas.set(member.label, limitBytes);
-    if (hasAutopilot(member)) {
-      // Its free pages do not count against the quota, and it defragments its store when that is worthwhile.
+    if (looksAfterSpace(member)) {
       if (inUseBytes >= QUOTA_FRACTION_MAX * limitBytes) full.push(member);
       if (limitBytes !== Infinity) continue;
     }
@@ -107,7 +112,7 @@ export function checkQuota(cluster: Cluster, notes: Notes): void {
       id: 'quota-nearly-full',
       summary: 'The store is near its quota, at which the cluster refuses writes.',
       evidence: full.map(sizeText),
-      advice: `Compact and defragment. If the current keys alone fill the quota, delete some first, or raise --quota-backend-bytes on all members. ${COMPACTION_WARNING} ${DEFRAG_WARNING}${autopilotAdvice(cluster)}`,
+      advice: `Compact and defragment. If the current keys alone fill the quota, delete some first, or raise --quota-backend-bytes on all members. ${COMPACTION_WARNING} ${DEFRAG_WARNING}${roomAdvice(cluster)}`,
       ...(cluster.hasQuorum && { steps: reclaimSteps(cluster) }),
     });
   }
@@ -137,10 +142,15 @@ export function checkQuota(cluster: Cluster, notes: Notes): void {
   }
 }
 
-/** Autopilot compacts when its own member nears its quota. That protects the cluster if no member without it has a smaller quota. */
+/**
+ * With autopilot, a member compacts well before its quota. That protects the cluster if no other member has a smaller quota. Without
+ * autopilot it does so only after the alerts have fired, so a retention is still worth advising.
+ */
 function isCompactedByAutopilot({ responders }: Cluster): boolean {
   const smallest = Math.min(...responders.map(quotaOf));
-  return smallest < Infinity && responders.some((m) => hasAutopilot(m) && quotaOf(m) === smallest);
+  const protects = (m: Responder): boolean =>
+    hasAutopilot(m) && makesRoom(m) && quotaOf(m) === smallest;
+  return smallest < Infinity && responders.some(protects);
 }
 
 const quotaOf = ({ state: { quotaBytes = 0 } }: Responder): number =>
@@ -162,11 +172,6 @@ export function checkCompaction(cluster: Cluster, notes: Notes): void {
   if (revisions < Math.max(HISTORY_REVISIONS_MIN, 2 * keys)) return;
   const idleMs = memberTimeMs(cluster, member) - Math.max(compactedAtMs, startedAtMs);
   if (compactRevision > 0 && idleMs < DAY_MS) return;
-  const { responders } = cluster;
-  const suitsAutopilot = canAddAutopilot(cluster) && responders.some((m) => quotaOf(m) < Infinity);
-  const prevention = suitsAutopilot
-    ? `Start all members with --autopilot, which compacts near the quota, or with ${RETENTION}`
-    : `Start all members with ${RETENTION}`;
   notes.find({
     id: 'compaction-missing',
     summary: 'Old revisions are not compacted, so the store grows with every write.',
@@ -176,14 +181,11 @@ export function checkCompaction(cluster: Cluster, notes: Notes): void {
         ? `there has been no compaction for at least ${durationText(idleMs)}`
         : 'it has never been compacted',
     ],
-    advice: `${prevention}, unless a retention is set and has not passed yet. To catch up now, compact all but the last ${KEPT_REVISIONS} revisions. ${COMPACTION_WARNING}`,
+    advice: `Start all members with ${RETENTION}, unless a retention is set and has not passed yet. To catch up now, compact all but the last ${KEPT_REVISIONS} revisions. ${COMPACTION_WARNING}`,
     ...(cluster.hasQuorum && { steps: [compactionStep(cluster, revision - KEPT_REVISIONS)] }),
-    restarts: suitsAutopilot
-      ? restartsOf(
-          cluster,
-          responders.filter((m) => !hasAutopilot(m)),
-          ['--autopilot'],
-        )
-      : restartsOf(cluster, responders, ['--auto-compaction-mode=periodic', RETENTION]),
+    restarts: restartsOf(cluster, cluster.responders, [
+      '--auto-compaction-mode=periodic',
+      RETENTION,
+    ]),
   });
 }

@@ -1,5 +1,5 @@
 /**
- * With `--autopilot`, the leader clears the NOSPACE alarms that members have raised, once every member has room again. It keeps no
+ * The leader clears the NOSPACE alarms that members have raised, once every member has room again. It keeps no
  * state: the alarms themselves say who raised them (see `state/alarms.ts`), so a new leader simply continues.
  */
 import { hexOf } from '@kv/base';
@@ -52,7 +52,7 @@ export class AlarmClearer {
       this.#loggedAtMs = -Infinity;
     } else if (nowMs - this.#loggedAtMs >= LOG_MS) {
       this.#loggedAtMs = nowMs;
-      logger.log('warn', 'autopilot keeps the NOSPACE alarm', { members: obstacles.flat() });
+      logger.log('warn', 'the NOSPACE alarm stays', { members: obstacles.flat() });
     }
   }
 
@@ -63,10 +63,10 @@ export class AlarmClearer {
     const fields = { 'alarm-member-id': id };
     proposer.propose(proposer.draft(RequestField.alarm, request), {
       applied: () => {
-        logger.log('info', 'autopilot cleared the NOSPACE alarm: all members have room', fields);
+        logger.log('info', 'cleared the NOSPACE alarm: all members have room', fields);
       },
       failed: (error) => {
-        logger.log('warn', 'autopilot could not clear the NOSPACE alarm', { ...fields, error });
+        logger.log('warn', 'failed to clear the NOSPACE alarm', { ...fields, error });
       },
     });
   }

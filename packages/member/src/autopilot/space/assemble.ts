@@ -14,11 +14,17 @@ export function assembleSpace(context: MemberContext, scheduler: Scheduler): Spa
   const warning = new SpaceWarning(context, scheduler);
   const keeper = new SpaceKeeper(context);
   const clearer = new AlarmClearer(context);
-  const isAutopilot = context.config.autopilot === true;
-  context.ports.metrics
+  const { config, ports } = context;
+  ports.metrics
     .gauge('kv_autopilot_enabled', 'Whether this member runs with --autopilot (1) or not (0).')
-    .set(Number(isAutopilot));
-  const tasks = isAutopilot ? [warning, keeper, clearer] : [warning];
+    .set(Number(config.autopilot === true));
+  ports.metrics
+    .gauge(
+      'kv_server_keeps_history',
+      'Whether this member runs with --keep-history (1) or not (0).',
+    )
+    .set(Number(config.keepHistory === true));
+  const tasks = [warning, keeper, clearer];
   return {
     tick: (nowMs) => {
       // A member that follows another cluster makes room itself, and must keep everything once it has stopped.

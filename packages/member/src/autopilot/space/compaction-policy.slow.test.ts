@@ -20,7 +20,7 @@ class Model {
   memoryPart = 0;
   compactions = 0;
   allowanceBytes = 0;
-  policy = new CompactionPolicy(QUOTA, AGE_MS);
+  policy: CompactionPolicy;
   readonly #live = new Map<number, number>();
   /** The replaced versions, oldest first, with the revision and the time at which they were replaced. */
   #history: { readonly bytes: number; readonly revision: number; readonly atMs: number }[] = [];
@@ -28,7 +28,11 @@ class Model {
 
   readonly compactionMs: number;
 
-  constructor(compactionMs = 0) {
+  readonly isEarly: boolean;
+
+  constructor(compactionMs = 0, isEarly = true) {
+    this.isEarly = isEarly;
+    this.policy = new CompactionPolicy(QUOTA, AGE_MS, isEarly);
     this.compactionMs = compactionMs;
   }
 
@@ -54,7 +58,7 @@ class Model {
   }
 
   restart(): void {
-    this.policy = new CompactionPolicy(QUOTA, AGE_MS);
+    this.policy = new CompactionPolicy(QUOTA, AGE_MS, this.isEarly);
     this.putBytes = this.allowanceBytes = 0;
   }
 
@@ -80,7 +84,7 @@ class Model {
     const youngest = this.#history.findLast((version) => version.revision <= compactAt);
     expect(nowMs - (youngest?.atMs ?? -Infinity)).toBeGreaterThanOrEqual(AGE_MS);
     expect(isCompacting || compactAt <= compactRevision).toBe(false);
-    expect(usedBytes >= QUOTA / 2 || memoryPart >= 0.9).toBe(true);
+    expect(usedBytes >= (this.isEarly ? 0.5 : 0.9) * QUOTA || memoryPart >= 0.9).toBe(true);
     this.compactions++;
     this.compact(compactAt);
   }
@@ -88,46 +92,52 @@ class Model {
 
 const percent = (min: number, max: number): fc.Arbitrary<number> => fc.integer({ min, max });
 
-it('overwrites of ten times the quota are never refused while live data and protected history fit', () => {
-  const workload = fc.tuple(percent(1, 80), percent(30, 98), fc.integer({ min: 0, max: 500 }));
-  fc.assert(
-    fc.property(workload, ([livePercent, restPercent, compactionMs]) => {
-      const model = new Model(compactionMs);
-      const liveBytes = (QUOTA * livePercent) / 100;
-      const bytesPerTick = ((QUOTA - liveBytes) * restPercent * TICK_MS) / 100 / AGE_MS;
-      const bytes = Math.floor(bytesPerTick / 2) - OVERHEAD;
-      const keys = Math.max(1, Math.floor(liveBytes / (bytes + OVERHEAD)));
-      for (let n = 0; model.putBytes < 10 * QUOTA; n++) {
-        if (n % 2 === 0) model.tick();
-        if (!model.put(n % keys, bytes)) expect(model.neededBytes + bytes).toBeGreaterThan(QUOTA);
-      }
-    }),
-    { seed: 1, numRuns: 40 },
-  );
-});
-
-it('protected history survives bursts, restarts, stalls and the compactions of others', () => {
-  const step = fc.tuple(percent(0, 99), fc.nat(30), fc.nat(200_000));
-  let compactions = 0;
-  fc.assert(
-    fc.property(fc.array(step, { minLength: 1500, maxLength: 1500 }), (steps) => {
-      const model = new Model(300);
-      for (const [kind, key, bytes] of steps) {
-        if (kind < 50) model.put(key, kind < 5 ? 0 : bytes);
-        else if (kind < 97) model.tick(kind < 95 ? TICK_MS : bytes / 10);
-        else if (kind === 97) model.memoryPart = key / 30;
-        else if (kind === 98 && key < 8) model.restart();
-        else if (key < 4 && model.revision - key > model.compactRevision) {
-          model.compact(model.revision - key);
+it.each([true, false])(
+  'overwrites of ten times the quota are never refused while live data and protected history fit, early: %s',
+  (isEarly) => {
+    const workload = fc.tuple(percent(1, 80), percent(30, 98), fc.integer({ min: 0, max: 500 }));
+    fc.assert(
+      fc.property(workload, ([livePercent, restPercent, compactionMs]) => {
+        const model = new Model(compactionMs, isEarly);
+        const liveBytes = (QUOTA * livePercent) / 100;
+        const bytesPerTick = ((QUOTA - liveBytes) * restPercent * TICK_MS) / 100 / AGE_MS;
+        const bytes = Math.floor(bytesPerTick / 2) - OVERHEAD;
+        const keys = Math.max(1, Math.floor(liveBytes / (bytes + OVERHEAD)));
+        for (let n = 0; model.putBytes < 10 * QUOTA; n++) {
+          if (n % 2 === 0) model.tick();
+          if (!model.put(n % keys, bytes)) expect(model.neededBytes + bytes).toBeGreaterThan(QUOTA);
         }
-        expect(model.usedBytes).toBeLessThan((1.001 + ALLOWANCE_PART_MAX) * QUOTA);
-      }
-      compactions += model.compactions;
-    }),
-    { seed: 2, numRuns: 20 },
-  );
-  expect(compactions).toBeGreaterThan(50);
-});
+      }),
+      { seed: 1, numRuns: 40 },
+    );
+  },
+);
+
+it.each([true, false])(
+  'protected history survives bursts, restarts, stalls and the compactions of others, early: %s',
+  (isEarly) => {
+    const step = fc.tuple(percent(0, 99), fc.nat(30), fc.nat(200_000));
+    let compactions = 0;
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 1500, maxLength: 1500 }), (steps) => {
+        const model = new Model(300, isEarly);
+        for (const [kind, key, bytes] of steps) {
+          if (kind < 50) model.put(key, kind < 5 ? 0 : bytes);
+          else if (kind < 97) model.tick(kind < 95 ? TICK_MS : bytes / 10);
+          else if (kind === 97) model.memoryPart = key / 30;
+          else if (kind === 98 && key < 8) model.restart();
+          else if (key < 4 && model.revision - key > model.compactRevision) {
+            model.compact(model.revision - key);
+          }
+          expect(model.usedBytes).toBeLessThan((1.001 + ALLOWANCE_PART_MAX) * QUOTA);
+        }
+        compactions += model.compactions;
+      }),
+      { seed: 2, numRuns: 20 },
+    );
+    expect(compactions).toBeGreaterThan(50);
+  },
+);
 
 it('live data alone are refused at the quota, and deleting them makes room', () => {
   const model = new Model(200);

@@ -1,16 +1,19 @@
 /**
- * Decides when `--autopilot` compacts, and up to which revision. It is a pure function of what it has observed, and reads no clock.
+ * Decides when a member compacts to make room, and up to which revision. It is a pure function of what it has observed, and reads no clock.
  *
  * It notes the store's revision at regular times. A revision that this member had applied by some time was committed by then, so
  * compacting at the revision noted one protected age ago removes only versions that were replaced at least that long ago. That holds
  * on a lagging member too, and it needs no agreement between clocks. A member that has just started knows the age of nothing, and waits.
  */
 
-/** From this part of the quota on, old history is compacted. */
+/** An early policy compacts old history from this part of the quota on. */
 export const NEAR_PART = 0.7;
-/** A member has room again when it is below this part of the levels at which it refuses writes, on disk and in memory. */
+/**
+ * A member has room again when it is below this part of the levels at which it refuses writes, on disk and in memory.
+ * Every policy compacts from here on, or an alarm could stay although old history takes the room.
+ */
 export const LOWER_MARK = 0.9;
-/** Between half of the quota and `NEAR_PART`, history is compacted if the quota would be reached within this time. */
+/** Between half of the quota and `NEAR_PART`, an early policy compacts if the quota would be reached within this time. */
 const BURST_MS = 60_000;
 const BURST_PART = 0.5;
 /** A compaction reads the whole store, so it should free this part of the quota, or a quarter of the remaining room. */
@@ -56,6 +59,7 @@ export class CompactionPolicy {
   /** The owner updates it, because the default of a follower's quota can grow. */
   quotaBytes: number;
   readonly #protectedMs: number;
+  readonly #isEarly: boolean;
   /** Oldest first, over twice the protected age. */
   #marks: Mark[] = [];
   #compactRevision = -1;
@@ -66,8 +70,9 @@ export class CompactionPolicy {
   #restsUntilMs = -Infinity;
   #wasCompacting = false;
 
-  /** `quotaBytes` is Infinity if there is no quota. */
-  constructor(quotaBytes: number, protectedMs: number) {
+  /** `quotaBytes` is Infinity if there is no quota. Unless `isEarly` is set, history stays until writes are about to fail. */
+  constructor(quotaBytes: number, protectedMs: number, isEarly: boolean) {
+    this.#isEarly = isEarly;
     this.quotaBytes = quotaBytes;
     this.#protectedMs = protectedMs;
   }
@@ -101,7 +106,7 @@ export class CompactionPolicy {
     if (now.nowMs < this.#restsUntilMs && roomBytes > 0) return false;
     const isStale = now.nowMs - this.#begunAtMs >= this.#protectedMs;
     if (now.memoryPart >= LOWER_MARK && isStale) return true;
-    if (now.usedBytes < BURST_PART * quotaBytes) return false;
+    if (now.usedBytes < (this.#isEarly ? BURST_PART : LOWER_MARK) * quotaBytes) return false;
     if (now.usedBytes < NEAR_PART * quotaBytes) {
       const recent = this.#marks.at(-2) ?? target;
       const bytesPerMs =

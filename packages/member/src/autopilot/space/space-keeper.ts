@@ -1,5 +1,5 @@
 /**
- * Keeps this member's store below its quota with `--autopilot`: proposes the compactions that the policy asks for, and returns free
+ * Keeps this member's store below its quota: proposes the compactions that the policy asks for, and returns free
  * pages to the file system. Every member does so for its own store, because sizes and quotas can differ between members.
  */
 import { errorOf, formatDuration, PeriodicTask, type Counter } from '@kv/base';
@@ -22,7 +22,8 @@ const RETRY_MS = 1000;
 export class SpaceKeeper {
   readonly #context: MemberContext;
   readonly #protectedMs: number;
-  readonly #policy: CompactionPolicy;
+  /** Undefined with `--keep-history`. */
+  readonly #policy: CompactionPolicy | undefined;
   readonly #compactions: Counter;
   /** The earliest time for the next attempt. It is Infinity while one is in progress. */
   #compactFromMs = -Infinity;
@@ -31,8 +32,11 @@ export class SpaceKeeper {
   constructor(context: MemberContext) {
     this.#context = context;
     this.#defragmentation = new PeriodicTask(context.ports.clock);
-    this.#protectedMs = context.config.autopilotProtectedHistoryMs ?? DEFAULT_PROTECTED_MS;
-    this.#policy = new CompactionPolicy(context.quota.limitBytes, this.#protectedMs);
+    const { autopilot = false, autopilotProtectedHistoryMs, keepHistory = false } = context.config;
+    this.#protectedMs = autopilotProtectedHistoryMs ?? DEFAULT_PROTECTED_MS;
+    this.#policy = keepHistory
+      ? undefined
+      : new CompactionPolicy(context.quota.limitBytes, this.#protectedMs, autopilot);
     this.#compactions = context.ports.metrics.counter(
       'kv_autopilot_compactions_total',
       'Compactions that this member has started because it was near its quota or its memory limit.',
@@ -40,9 +44,20 @@ export class SpaceKeeper {
   }
 
   tick(nowMs: number): void {
-    const { quota, storage, state } = this.#context;
+    const { storage, state } = this.#context;
+    const isCompacting = storage.store.finishedCompactRevision < storage.store.compactRevision;
+    const compactAt = this.#observe(nowMs, isCompacting);
+    // During CORRUPT, compactions are refused, and the store is evidence.
+    if (state.alarms.inForce('corrupt')) return;
+    if (compactAt !== undefined && nowMs >= this.#compactFromMs) this.#compact(compactAt);
+    else if (!isCompacting && this.#defragmentation.isDue) this.#defragmentIfDue();
+  }
+
+  /** Passes the policy's decision on to the quota, and returns the revision at which to compact, if any. */
+  #observe(nowMs: number, isCompacting: boolean): number | undefined {
+    if (this.#policy === undefined) return undefined;
+    const { quota, storage } = this.#context;
     const { store } = storage;
-    const isCompacting = store.finishedCompactRevision < store.compactRevision;
     this.#policy.quotaBytes = quota.limitBytes;
     const { compactAt, allowanceBytes } = this.#policy.observe({
       nowMs,
@@ -53,13 +68,9 @@ export class SpaceKeeper {
       usedBytes: quota.sizeBytes,
       memoryPart: quota.memoryPart,
     });
-    // During CORRUPT, compactions are refused, and the store is evidence.
-    const isCorrupt = state.alarms.inForce('corrupt');
     quota.allowanceBytes = allowanceBytes;
     quota.needsCompaction = quota.diskPart >= (1 + LOWER_MARK) / 2;
-    if (isCorrupt) return;
-    if (compactAt !== undefined && nowMs >= this.#compactFromMs) this.#compact(compactAt);
-    else if (!isCompacting && this.#defragmentation.isDue) this.#defragmentIfDue();
+    return compactAt;
   }
 
   #compact(revision: number): void {
@@ -80,11 +91,11 @@ export class SpaceKeeper {
         // Another member may have been first, in which case this entry is rejected.
         if (outcome.type !== 'compact') return;
         this.#compactions.inc();
-        logger.log('info', 'autopilot compacted old history because space is short', fields);
+        logger.log('info', 'compacted old history because space is short', fields);
       },
       failed: (failure) => {
         this.#compactFromMs = clock.monotonicMs() + RETRY_MS;
-        logger.log('warn', 'autopilot could not compact', { ...fields, error: failure });
+        logger.log('warn', 'failed to compact old history', { ...fields, error: failure });
       },
     });
   }
@@ -96,19 +107,27 @@ export class SpaceKeeper {
     if (quota.limitBytes === Infinity) return;
     const { bytes, inUseBytes } = store.size();
     const isLarge = bytes >= LARGE_FILE_PART * quota.limitBytes;
-    if (!isLarge || bytes - inUseBytes < FREE_PART * quota.limitBytes) return;
+    if (!isLarge || bytes - inUseBytes < FREE_PART * quota.limitBytes) {
+      // Measuring costs system calls, which an idle member should not make on every tick.
+      this.#defragmentation.postponeBy(RETRY_MS);
+      return;
+    }
     void this.#defragmentation.run(async () => {
       const startedMs = ports.clock.monotonicMs();
       let pauseMs = DEFRAGMENT_RETRY_MS;
       try {
         await store.defragment(signal);
         pauseMs = RETRY_MS + DEFRAGMENT_PAUSE_FACTOR * (ports.clock.monotonicMs() - startedMs);
-        ports.logger.log('info', 'autopilot defragmented the store', sizeFields(store.size()));
+        ports.logger.log(
+          'info',
+          'defragmented the store because its file is near the quota',
+          sizeFields(store.size()),
+        );
       } catch (error) {
         if (signal.aborted) return;
         // A defragmentation that only ran out of disk space leaves the store usable.
         if (store.failure !== undefined) fail(error);
-        else ports.logger.log('warn', 'autopilot could not defragment', { error: errorOf(error) });
+        else ports.logger.log('warn', 'failed to defragment the store', { error: errorOf(error) });
       }
       this.#defragmentation.postponeBy(pauseMs);
     });

@@ -73,7 +73,7 @@ export class SpaceWarning {
       'growing-prefixes': growing,
       'measured-over': secondsText(now.atMs - since.atMs),
       hint:
-        config.autopilot === true
+        config.keepHistory !== true
           ? 'old history is compacted near the quota; if the keys themselves grow, delete some or raise --quota-backend-bytes'
           : 'compact history, delete keys, or raise --quota-backend-bytes; `kvctl top` shows the space of each prefix',
     });

@@ -35,7 +35,7 @@ it('warns of a peer URL on localhost, also after the flag has changed and after 
 });
 
 it('names an older source, and says what it cannot check without the source', async () => {
-  const bench = await following();
+  const bench = await following({ keepHistory: true });
   bench.rewrite = (name, response) =>
     name === 'Status' ? { ...response, version: '3.5.17' } : response;
   await bench.outcome(bench.driver.takeLastSnapshot());

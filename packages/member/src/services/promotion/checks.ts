@@ -99,7 +99,7 @@ function checkQuota({ quota: { sizeBytes, limitBytes } }: MemberContext): CheckR
 
 function checkCompaction({ config }: MemberContext): CheckResult {
   const results = resultsOf('compaction');
-  if (config.autoCompaction.mode !== 'off' || config.autopilot === true)
+  if (config.autoCompaction.mode !== 'off' || config.keepHistory !== true)
     return results.passed('the promoted member compacts its history');
   return results.warning(
     'the promoted member does not compact its history',
