@@ -473,6 +473,24 @@ describe('a stream with separate revisions', () => {
       return `${response.watchId}:${keys}@${response.revision}${response.fragment ? '+' : ''}`;
     });
 
+  test.each([
+    [63, 63 * 4],
+    [64, 32 * 4 + 32],
+  ])('of %i on a stream, four revisions take %i responses', (count, responses) => {
+    const { store, hub } = world();
+    const stream = openSeparate(hub, ...Array.from({ length: count }, () => ({})));
+    for (let burst = 0; burst < 2; burst++) {
+      const events = write(store, 'a', 'b', 'c', 'd');
+      hub.notify(store.revision, events);
+      const taken = summary(stream);
+      expect(taken).toHaveLength(responses);
+      for (let id = 0; id < count; id++) {
+        const own = taken.filter((line) => line.startsWith(`${id}:`));
+        expect(own.join('').replace(/[^a-d]/g, '')).toBe('abcd');
+      }
+    }
+  });
+
   test('gets one response for each revision, in order of revision across its watchers', () => {
     const { store, hub } = world();
     const stream = openSeparate(

@@ -40,3 +40,11 @@ export const DEFAULT_LIMITS: WatchLimits = {
 
 /** A response with fewer bytes than this is never split: `max-request-bytes` + 512 KiB, with etcd's default. */
 export const FRAGMENT_BYTES_DEFAULT: number = 1_572_864 + 524_288;
+
+/**
+ * On a stream with this many watchers and this many waiting responses, revisions are combined even with `separateRevisions`. etcd does
+ * so once 128 responses wait (`chanBufLen`), so a client with such a stream already has to expect it. With few watchers, only a large
+ * batch of ours reaches that number, where etcd would have sent each revision as it came.
+ */
+export const CROWDED_WATCHERS = 64;
+export const CROWDED_BACKLOG = 128;

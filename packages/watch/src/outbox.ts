@@ -28,6 +28,7 @@ export class Outbox {
   #responses = 0;
   #bytes = 0;
   #events = 0;
+  #backlog = 0;
 
   constructor(limits: WatchLimits, counters: Counters) {
     this.#limits = limits;
@@ -36,6 +37,11 @@ export class Outbox {
 
   get size(): number {
     return this.#queue.length - this.#head + (this.#runs?.size ?? 0);
+  }
+
+  /** The number of responses that `take` has yet to return. Unlike `size`, it counts each response of a run. */
+  get backlog(): number {
+    return this.#backlog;
   }
 
   /** Bytes of events that wait. */
@@ -80,11 +86,13 @@ export class Outbox {
 
   push(entry: Entry): void {
     this.#queue.push(entry);
+    this.#backlog += entry.type === 'run' ? entry.responseCount : 1;
     this.#count(entry, 1);
   }
 
   take(): WatchResponse | undefined {
     const response = this.#takeFromRuns() ?? this.#takeFromQueue();
+    if (response !== undefined) this.#backlog--;
     if (response?.type === 'events') this.#counters.takenEvents += response.batch.eventCount;
     return response;
   }
@@ -93,6 +101,7 @@ export class Outbox {
     for (const entry of this.#queue) if (entry !== undefined) this.#count(entry, -1);
     for (const run of this.#runs?.clear() ?? []) this.#count(run, -1);
     this.#queue = [];
+    this.#backlog = 0;
     this.#head = 0;
   }
 

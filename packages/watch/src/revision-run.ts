@@ -29,6 +29,11 @@ export class RevisionRun {
     this.revision = revisionOf(batch);
   }
 
+  /** The number of responses as which the run leaves. */
+  get responseCount(): number {
+    return this.#parts.length;
+  }
+
   get isDone(): boolean {
     return this.#next === this.#parts.length;
   }

@@ -17,7 +17,7 @@ import type { WatchCreateRequest } from './create-request.js';
 import { WatchError } from './errors.js';
 import type { EventBatch } from './event-batch.js';
 import { intervalOf, isEmpty } from './interval.js';
-import type { WatchLimits } from './limits.js';
+import { CROWDED_BACKLOG, CROWDED_WATCHERS, type WatchLimits } from './limits.js';
 import { Outbox } from './outbox.js';
 import type { Population } from './population.js';
 import { ManualProgress } from './progress.js';
@@ -53,7 +53,8 @@ export interface StreamOptions {
   readonly memory?: StreamMemory | undefined;
   /**
    * If true, a watcher that keeps up gets one response for each revision, as in etcd, even when several revisions are
-   * notified together. A watcher that catches up still gets several in one response. Default false.
+   * notified together. A watcher that catches up still gets several in one response, and so do those of a stream
+   * with at least 64 watchers while 128 responses wait. Default false.
    */
   readonly separateRevisions?: boolean | undefined;
 }
@@ -254,6 +255,10 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
     if (!this.#closed) this.#onReady();
   }
 
+  get #isCrowded(): boolean {
+    return this.#watchers.size >= CROWDED_WATCHERS && this.#outbox.backlog >= CROWDED_BACKLOG;
+  }
+
   offerEvents(watcher: Watcher, batch: EventBatch, revision: Revision): boolean {
     if (!this.#outbox.hasRoom(batch.encodedBytes)) return false;
     if (this.#memory?.admits(batch.encodedBytes) === false) {
@@ -264,7 +269,7 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
     const { envelopeBytes, fragmentBytesMax } = this.#context;
     // A batch that begins at the newest revision has no other, and that of a very large revision has no `events`.
     const first = batch.events[0]?.kv.modRevision ?? revision;
-    if (this.#separatesRevisions && watcher.keepsUp && first < revision)
+    if (this.#separatesRevisions && watcher.keepsUp && first < revision && !this.#isCrowded)
       this.#pushRun(watcher, batch);
     else if (!watcher.fragment) this.#pushEvents(watcher, batch, revision, false);
     else {
