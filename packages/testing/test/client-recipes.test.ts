@@ -169,10 +169,10 @@ describe('a durable subscriber', () => {
     },
   );
 
-  test('is told of a compaction that removed messages', async () => {
+  test('is told of a compaction that removed messages of another kind of client', async () => {
     const topic = client.topic('t');
     const first = topic.subscribe(options);
-    await topic.publish('gone');
+    await client.kv.put('t', 'gone');
     await first.return();
     await topic.publish('newest');
     await compact();

@@ -139,6 +139,7 @@ export type OptionsKind =
   | 'worker.close'
   | 'queue.schedule'
   | 'register'
+  | 'publish'
   | 'subscribe';
 
 const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
@@ -202,6 +203,7 @@ const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
     metadata: unchecked,
     dns: flag,
   },
+  publish: { ...call, backlogMax: bound, backlogBytesMax: bound },
   subscribe: {
     ...stoppable,
     fromRevision: whole,

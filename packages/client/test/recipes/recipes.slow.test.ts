@@ -3,7 +3,7 @@
  * the real etcd and ours; a client that dies is one whose lease is revoked under it.
  */
 import { needs } from '@kv/harness';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Client } from '../../src/index.js';
 import { PREFERABLY_ETCD, serverForTest, SERVERS, withServer } from '../with-server.js';
 
@@ -298,5 +298,63 @@ for (const { name, program, skipReason } of PREFERABLY_ETCD)
       await expect.poll(() => ended.join()).toMatch(/Watch.*LeaseKeepAlive/);
       await using root = await open('root');
       expect(await root.service('s').resolve()).toHaveLength(1);
+    },
+  );
+
+for (const { name, program, skipReason } of PREFERABLY_ETCD)
+  test(
+    `a role without the backlog of a topic still works, and its losses are reported, on ${name}`,
+    needs(skipReason),
+    async () => {
+      const server = await serverForTest({ program, args: ['--bcrypt-cost', '4'] });
+      const open = (user: string): Promise<Client> =>
+        Client.open({
+          endpoints: [server.endpoint],
+          auth: { user, password: 'secret' },
+          dialTimeoutMs: 60_000,
+        });
+      await using setup = await Client.open({ endpoints: [server.endpoint] });
+      const grants = {
+        root: [],
+        narrow: ['t', 't/subscribers/narrow'],
+        wide: ['t', { prefix: 't/' }],
+      };
+      for (const [user, selectors] of Object.entries(grants)) {
+        await setup.auth.users.add(user, 'secret');
+        await setup.auth.roles.add(user);
+        await setup.auth.users.grantRole(user, user);
+        for (const keys of selectors)
+          await setup.auth.roles.grantPermission(user, { keys, access: 'readwrite' });
+      }
+      await setup.auth.enable();
+      await using root = await open('root');
+      await using narrow = await open('narrow');
+      await using wide = await open('wide');
+      const compact = async (): Promise<void> => {
+        await root.kv.put('other', '');
+        await root.kv.compact((await root.kv.put('other', '')).revision);
+      };
+      const take = async (user: Client, count: number): Promise<string[]> => {
+        const texts: string[] = [];
+        const subscriber = user === wide ? 'wide' : 'narrow';
+        for await (const message of user.topic('t').subscribe({ subscriber, fromRevision: 2 }))
+          if (texts.push(message.text()) === count) break;
+        return texts;
+      };
+      await wide.topic('t').publish('1');
+      for (const user of [narrow, wide]) expect(await take(user, 1)).toEqual(['1']);
+      await wide.topic('t').publish('2');
+      for (const user of [narrow, wide]) expect(await take(user, 2)).toEqual(['1', '2']);
+      await compact();
+      expect(await take(wide, 1)).toEqual(['2']);
+      await expect(take(narrow, 1)).rejects.toMatchObject({ code: 'compacted' });
+
+      const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+      for (const text of ['3', '4']) await narrow.topic('t').publish(text);
+      const warnings = warn.mock.calls.map(([text]) => text);
+      warn.mockRestore();
+      expect(warnings).toEqual([expect.stringContaining('may not read "t/subscribers/"')]);
+      await compact();
+      await expect(take(wide, 1)).rejects.toMatchObject({ code: 'compacted' });
     },
   );

@@ -147,6 +147,60 @@ for (const binary of PREFERABLY_ETCD)
         expect(seen).toEqual(['1', '2', '2', '3', '3', '4']);
       });
 
+      /** Returns the next messages. The last of them does not count as handled. */
+      async function take(each: Client, topic: string, count: number): Promise<string[]> {
+        const texts: string[] = [];
+        for await (const message of each.topic(topic).subscribe({ subscriber: 's' }))
+          if (texts.push(message.text()) === count) break;
+        return texts;
+      }
+
+      async function compact(): Promise<void> {
+        await client.kv.put('other', '');
+        await client.kv.compact((await client.kv.put('other', '')).revision);
+      }
+
+      /** The previous release stores a subscription, handles `1`, and leaves `2` unhandled. */
+      async function leaveBehind(topic: string): Promise<void> {
+        const taking = take(old, topic, 2);
+        for (const text of ['1', '2']) await old.topic(topic).publish(text);
+        await taking;
+      }
+
+      test('its unhandled messages are delivered, and later ones outlast a compaction', async () => {
+        await leaveBehind('stored');
+        await client.topic('stored').publish('3');
+        expect(await take(client, 'stored', 2)).toEqual(['2', '3']);
+        const large = '4'.repeat(1_000_000);
+        for (const text of [large, '5']) await client.topic('stored').publish(text);
+        await compact();
+        expect(await client.topic('stored').subscribers()).toMatchObject([
+          { name: 's', backlog: 3 },
+        ]);
+        expect(await take(client, 'stored', 3)).toEqual(['3', large, '5']);
+      });
+
+      test('a subscription that it has stored gets a backlog, with a limit, before it runs again', async () => {
+        const messages = old.topic('away').subscribe({ subscriber: 's' });
+        await old.kv.put('other', '');
+        await messages.return();
+        const publish = (text: string): Promise<number> =>
+          client.topic('away').publish(text, { backlogMax: 2 });
+        for (const text of ['1', '2']) await publish(text);
+        await expect(publish('3')).rejects.toThrow('subscriber "s"');
+        await compact();
+        expect(await take(client, 'away', 2)).toEqual(['1', '2']);
+        await client.topic('away').unsubscribe('s');
+        expect(await client.kv.count(prefix('away/'))).toBe(0);
+      });
+
+      test('a compaction of its unhandled messages is reported', async () => {
+        await leaveBehind('lost');
+        await client.topic('lost').publish('3');
+        await compact();
+        await expect(take(client, 'lost', 1)).rejects.toMatchObject({ code: 'compacted' });
+      });
+
       test('instances of a service are found from both sides', async () => {
         await using _theirs = await old.service('services/pay').register({ address: 'old:1' });
         await using _mine = await client.service('services/pay').register({ address: 'new:1' });

@@ -184,12 +184,6 @@ function topic(world: World): Model {
         published = kept;
       };
     },
-    // Up to just before the first message that some subscriber has not recorded as handled.
-    compactable: async (revision) => {
-      const { kvs } = await world.admin.kv.get({ prefix: 'news/subscribers/' });
-      const next = Math.min(...kvs.map((kv) => Number(kv.text())));
-      return (published.find((message) => message.revision >= next)?.revision ?? revision + 1) - 1;
-    },
     finish: async () => {
       await world.cluster.advance('30s');
       for (const texts of handled.values())

@@ -22,8 +22,6 @@ export interface Model {
   step?(): Promise<void>;
   /** Called with the snapshot; returns how to put the model back when it is restored. */
   snapshot?(): () => void;
-  /** The highest revision that may be compacted. */
-  compactable?(revision: number): Promise<number>;
   /** Checks the end, after the faults have stopped. */
   finish(): Promise<void>;
 }
@@ -135,7 +133,7 @@ export class World {
     const faults = [
       () => this.#crashMembers([this.pick(this.cluster.members)]),
       () => this.#crashProcess(model),
-      () => this.#compact(model),
+      () => this.#compact(),
       () => this.#crashMembers(this.cluster.members),
     ];
     let backup:
@@ -192,13 +190,11 @@ export class World {
     await this.cluster.advance('1s');
   }
 
-  async #compact(model: Model): Promise<void> {
+  async #compact(): Promise<void> {
     const { revision } = await this.admin.kv.put('unrelated', '');
-    await this.admin.kv
-      .compact((await model.compactable?.(revision)) ?? revision)
-      .catch((error: unknown) => {
-        if (!(error instanceof KvError) || error.code !== 'compacted') throw error;
-      });
+    await this.admin.kv.compact(revision).catch((error: unknown) => {
+      if (!(error instanceof KvError) || error.code !== 'compacted') throw error;
+    });
   }
 
   async #restore(disks: ClusterSnapshot, rewind: (() => void) | undefined): Promise<void> {
