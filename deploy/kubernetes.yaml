@@ -9,7 +9,7 @@
 #   --peer-cert-allowed-cn with the common name of the members' certificate.
 # - Provide a volume for the backup that all members can write (ReadWriteMany), or use a bucket: --backup-dir=s3://bucket/prefix.
 #
-# The first start needs all three Pods. After it, --strict-founding keeps members that have lost their volumes from founding the cluster again.
+# The first start needs all three Pods. After it, members that have lost their volumes do not found the cluster again while another has the data.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -148,7 +148,6 @@ spec:
             - --backup-interval=1m
             - --backup-keep=7
             - --autopilot
-            - --strict-founding
             - --join=$(CLIENT_URLS)
             - --instance-id=$(POD_UID)
             - --join-cacert=/tls/client/ca.crt

@@ -1,5 +1,5 @@
 # The production recipe, which docs/reference/recipe.md explains. Copy this file, add your own values, and pass it to every
-# `helm install` and `helm upgrade` with --values. The chart always sets strict founding and autopilot.
+# `helm install` and `helm upgrade` with --values. The chart always sets autopilot.
 
 # This needs cert-manager. To bring your own certificates, turn it off, and set tls.client and tls.peer with tls.peer.allowedCommonName.
 tls:

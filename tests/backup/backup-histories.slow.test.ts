@@ -82,6 +82,13 @@ it(
     expect((await kvutl('verify', folder)).text).toMatch(/is intact: revisions 1 to 5 .*, 1 keys/);
 
     rmSync(dataDir, { recursive: true });
+    daemon = new DaemonProcess({ args: memberArgs(dataDir, `--backup-dir=${folder}`) });
+    expect(await daemon.refusal()).toContain('has a backup of an existing cluster');
+    // An operator can still found an empty cluster without the flag, and add it afterwards.
+    rmSync(dataDir, { recursive: true });
+    daemon = new DaemonProcess({ args: memberArgs(dataDir) });
+    await daemon.ready();
+    await daemon.end();
     const empty = await serve(0);
     const ambiguous = await restore();
     expect(ambiguous.failed).toBe(true);

@@ -23,7 +23,7 @@ const INTRODUCTION = `# Runs a cluster of three members inside Kubernetes, with 
 #   --peer-cert-allowed-cn with the common name of the members' certificate.
 # - Provide a volume for the backup that all members can write (ReadWriteMany), or use a bucket: --backup-dir=s3://bucket/prefix.
 #
-# The first start needs all three Pods. After it, --strict-founding keeps members that have lost their volumes from founding the cluster again.
+# The first start needs all three Pods. After it, members that have lost their volumes do not found the cluster again while another has the data.
 `;
 
 /** Renders the manifest without a namespace, so that kubectl chooses one. */

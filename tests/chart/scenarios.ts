@@ -166,7 +166,7 @@ async function loseQuorum(release: Release): Promise<void> {
     return (await release.uids('pods')).has(release.pod(0));
   });
   const command = '--output=jsonpath={.spec.containers[0].command}';
-  assert.match(await release.kubectl('get', 'pod', release.pod(0), command), /--strict-founding/);
+  assert.match(await release.kubectl('get', 'pod', release.pod(0), command), /--instance-id=/);
   await release.check(3);
 }
 

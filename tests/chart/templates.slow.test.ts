@@ -72,7 +72,7 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
   it('gives the pods the same template at an install, at an upgrade and for any size', async () => {
     const only = '--show-only=templates/statefulset.yaml';
     const installed = await render(only);
-    expect(installed).toContain('- --strict-founding\n');
+    expect(installed).toContain('- --instance-id=$(POD_UID)\n');
     const upgraded = await render(only, '--is-upgrade', '--set=replicaCount=5');
     expect(upgraded).toBe(installed.replace('replicas: 3', 'replicas: 5'));
   });

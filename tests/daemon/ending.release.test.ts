@@ -238,7 +238,7 @@ describe('a start that fails', () => {
 
   it('a member without a quorum names who is not reached, and why nothing goes on', async () => {
     await using cluster = await Cluster.create({ members: 2, warmsUp: true });
-    const daemon = cluster.member(0).launch();
+    const daemon = cluster.member(0).launch('--strict-founding=false');
     const dead = new URL(cluster.member(1).peerUrl).host;
     const away = await daemon.line('prober detected unhealthy status');
     expect(away['error']).toContain(`ECONNREFUSED ${dead}`);

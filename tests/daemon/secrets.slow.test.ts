@@ -20,6 +20,9 @@ const options = {
 it('a member shows no secret in its log or on its open pages', { timeout: 120_000 }, async () => {
   const closedPort = await freePort();
   await using member = await Member.create(options);
+  // A member without data would not start before it has read the backup.
+  await member.start();
+  await member.stop();
   await member.start(
     '--backup-dir',
     `s3://id:${SECRET}@bucket/p?endpoint=http://id:${SECRET}@127.0.0.1:${closedPort}`,

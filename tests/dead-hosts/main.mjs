@@ -154,7 +154,7 @@ try {
   for (const member of LIVE.map(memberOf)) {
     member.listenClientUrl = member.clientUrl.replace(hostOf(member.name), '127.0.0.1');
     member.listenPeerUrl = member.peerUrl.replace(hostOf(member.name), '127.0.0.1');
-    member.launch();
+    member.launch('--strict-founding=false');
   }
   const isServing = async () => (await Promise.all(LIVE.map((name) => put(name)))).every(Boolean);
   const startMs = await timeUntil(async () => (await isServing()) && readdirSync(backupDir).length);

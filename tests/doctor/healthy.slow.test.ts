@@ -69,7 +69,7 @@ it('passes every check on three members with TLS, users and a backup, and still 
   await eventually(async () => {
     const { code, findings, checks, examined } = await examine(root);
     expect(findings.map(({ summary }) => summary)).toEqual([
-      'The cluster lacks these parts of the production recipe: mutual TLS between members, strict founding, autopilot, stepping aside, compaction, compression, revision times, idempotency keys, encrypted backup.',
+      'The cluster lacks these parts of the production recipe: mutual TLS between members, autopilot, stepping aside, compaction, compression, revision times, idempotency keys, encrypted backup.',
     ]);
     expect(checks.filter(({ status }) => status !== 'passed')).toEqual([]);
     expect([code, examined.length]).toEqual([0, 3]);

@@ -54,7 +54,7 @@ it(
     last.args = last.args.filter(
       (flag) => !dropped.includes(flag) && !flag.startsWith('--initial-root'),
     );
-    await last.start();
+    await last.start('--strict-founding=false');
     await eventually(async () => {
       const { code, findings } = await examine(kvctl, '--ignore=backup-unverified');
       expect(findings.flatMap(({ evidence }) => evidence)).toEqual(

@@ -57,6 +57,8 @@ it("two clusters with equal flags that share a folder keep each other's backups"
   await backUp(first, folder, 'of the first cluster');
   // While the first cluster is paused, it cannot replace files that the second one deletes.
   first.pause();
+  // A member without data would refuse the folder, so this one gets the flag at its second start.
+  await (await startMember(join(root, 'b'))).stop();
   const second = await startWithBackup(join(root, 'b'), folder, ...flags);
   await backUp(second, folder, 'of the second cluster');
   await second.stop();

@@ -27,7 +27,7 @@ describe('a cluster that finds itself by a token', () => {
         await cluster.prepare({ program: etcdPath() }),
         await cluster.prepare(),
       ];
-      await Promise.all([x.start(...flags), y.start(...flags)]);
+      await Promise.all([x.start(...flags, '--strict-founding=false'), y.start(...flags)]);
       await x.client.put('k', 'v');
       expect(await y.client.get('k')).toBe('v');
       expect(await x.client.members()).toHaveLength(2);
@@ -82,7 +82,7 @@ describe('a service with TLS that asks who calls', needs(need.etcd()), () => {
     // too short.
     const flags = [...found, '--discovery-dial-timeout=60s'];
     const [x, y] = [await cluster.prepare(), await cluster.prepare({ program: etcdPath() })];
-    await Promise.all([x.start(...flags), y.start(...flags)]);
+    await Promise.all([x.start(...flags, '--strict-founding=false'), y.start(...flags)]);
     await x.client.put('k', 'v');
     expect(await y.client.get('k')).toBe('v');
     // The password must not appear in the log.

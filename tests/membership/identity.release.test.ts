@@ -85,7 +85,7 @@ it(
     }, WAITING);
     await c.kill();
     await wipe(a, b);
-    await startAll([a, b], '--autopilot');
+    await startAll([a, b], '--autopilot', '--strict-founding=false');
     await expectRefusal(earlier, '--autopilot');
 
     await c.kill();
@@ -105,7 +105,7 @@ it('a member of an earlier restore of the same file is refused', { timeout: TEST
     );
     for (const result of await Promise.all(restoring)) expect(result).toMatchObject({ code: 0 });
   };
-  await startAll([a, b]);
+  await startAll([a, b], '--strict-founding=false');
   const original = await identityOf(a);
   expect(await kvctl([a], 'snapshot', 'save', file)).toMatchObject({ code: 0 });
   await wipe(a, b);

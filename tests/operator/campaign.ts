@@ -117,7 +117,9 @@ async function found(site: Site): Promise<void> {
   for (const machine of fleet) {
     if (site.has('join')) machine.clusterFlags = machine === first ? [] : site.flagsToJoin(machine);
     else machine.clusterFlags = site.listFlags(fleet);
-    site.start(machine);
+    const isMixed = machine.program === 'current' && last.program !== 'current';
+    const waitsForNobody = isMixed && site.has('static-list');
+    site.start(machine, ...(waitsForNobody ? ['--strict-founding=false'] : []));
   }
   for (const feature of site.features) await FEATURES[feature].duringFounding?.(site);
   await site.until(

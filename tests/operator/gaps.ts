@@ -38,7 +38,8 @@ export function mayFound({ clusterFlags }: Machine): boolean {
 function preventionOfFounding(site: Site, machine: Machine): string | undefined {
   const isOurs = machine.program !== 'etcd';
   const hasAutopilot = isOurs && site.has('autopilot');
-  const isStrict = machine.clusterFlags.includes('--strict-founding');
+  const isStrict =
+    machine.program === 'current' || machine.clusterFlags.includes('--strict-founding');
   const listed = site.fleet.filter(
     (other) => other !== machine && machine.clusterFlags.join().includes(other.member.peerUrl),
   );
@@ -46,7 +47,8 @@ function preventionOfFounding(site: Site, machine: Machine): string | undefined 
     return 'a peer has shown the cluster before';
   }
   if ((hasAutopilot || isStrict) && site.hasBackupFiles) return 'the backup';
-  if (isStrict) return listed.some(({ hasLog }) => hasLog) ? 'a listed member has data' : undefined;
+  if (isStrict && listed.length > 0)
+    return listed.some(({ hasLog }) => hasLog) ? 'a listed member has data' : undefined;
   if (listed.some((other) => isWitness(machine, other))) return 'a listed member responds';
   const isDialled =
     site.memberOf(machine) !== undefined && site.fleet.some((other) => isWitness(machine, other));

@@ -87,7 +87,7 @@ const CONDITIONS: readonly Row<boolean>[] = [
   [/^the cluster needs it for a quorum, /, ({ serving }) => serving.length === 0],
   [/^(?:it is right|it replaces that member), /, () => true],
   [
-    /^(?:it was added by mistake|it has founded too early or with other flags|that is there|its machine is lost|the cluster refuses the repair|it is meant for another cluster|it never will|this machine reaches it by another address), /,
+    /^(?:it was added by mistake|it has founded with other flags|this is the first start of the cluster|it has never run in this cluster|that is there|its machine is lost|the cluster refuses the repair|it is meant for another cluster|it never will|this machine reaches it by another address), /,
     () => false,
   ],
   [
@@ -223,10 +223,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     /^start every member of --initial-cluster, each with the same/,
     (situation) => {
       const { site } = situation;
-      const flags = [
-        ...initialClusterArgs(site.fleet.map(({ member }) => member)),
-        '--strict-founding',
-      ];
+      const flags = site.listFlags(site.fleet);
       const odd = site.fleet.filter(
         ({ hasLog, clusterFlags }) => !hasLog && clusterFlags.join() !== flags.join(),
       );
@@ -389,7 +386,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     (situation) => startThoseDown(situation, (machine) => !isLost(machine)),
   ],
   [
-    /^Start (?:those|the voters) that are down|, and start the members that are down|^the other members must be running|^Otherwise start the other members|if that has exited, start it with its usual command line|^check that (?:the other members of --initial-cluster are running|those members run)/,
+    /^Start (?:those|the voters) that are down|, and start the members that are down|^the other members must be running|^(?:Otherwise )?start the other members|if that has exited, start it with its usual command line|^check that (?:the other members of --initial-cluster are running|those members run)/,
     (situation) => startThoseDown(situation, () => true),
   ],
   [

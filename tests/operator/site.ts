@@ -214,6 +214,7 @@ export class Site implements AsyncDisposable {
   /** Returns the flags that list these machines as the members of a new cluster, or of an existing one. */
   listFlags(machines: readonly Machine[], state?: 'existing'): readonly string[] {
     const peers = machines.map(({ member }) => member);
+    // The flag is the default, but a member of the previous release needs it.
     return this.has('strict-founding')
       ? [...initialClusterArgs(peers), '--strict-founding']
       : initialClusterArgs(peers, state);
@@ -231,7 +232,8 @@ export class Site implements AsyncDisposable {
     return this.#options.features.flatMap((name) => this.#options.flagsOf(name, this, machine));
   }
 
-  start(machine: Machine): void {
+  /** The flags in `once` apply only to this start. */
+  start(machine: Machine, ...once: readonly string[]): void {
     const { member, program, clusterFlags: flags } = machine;
     const { preload, onStart, signal } = this.#options;
     signal?.throwIfAborted();
@@ -243,7 +245,7 @@ export class Site implements AsyncDisposable {
     machine.startedEmpty = !machine.hasLog;
     machine.gateway.forgetToken();
     // The machine's own flags come last, so that they can replace the token.
-    member.launch(...this.featureFlags(machine), ...flags);
+    member.launch(...this.featureFlags(machine), ...flags, ...once);
     this.note(
       `start ${machine.label} (data: ${machine.data}) ${flags.join(' ').replaceAll(/=\S*\/\/\S*/g, '')}`,
     );

@@ -147,7 +147,7 @@ for (const name of ['a', 'b', 'c', 'restored'])
 const [a, b, c, restored] = members;
 const cluster = [a, b, c];
 const flags = [
-  ...['--autopilot', '--strict-founding', `--initial-root-password-file=${at('password')}`],
+  ...['--autopilot', `--initial-root-password-file=${at('password')}`],
   ...[`--backup-dir=${at('backup')}`, '--backup-interval=1s'],
 ];
 

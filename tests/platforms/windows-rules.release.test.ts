@@ -81,7 +81,6 @@ describe("under Windows' rules", { ...needs(need.linux()), timeout: 400_000 }, (
     });
     writeFileSync(founded.path('password'), 'r');
     await founded.start(
-      '--strict-founding',
       `--initial-restore-from=${backup}`,
       `--initial-root-password-file=${founded.path('password')}`,
     );

@@ -89,14 +89,14 @@ it(
     await using cluster = await Cluster.create({ members: 0 });
     const [a, b, c] = [await cluster.prepare(), await cluster.prepare(), await cluster.prepare()];
     const backup = cluster.path('backup');
-    const flags = ['--strict-founding', ...initialClusterArgs([a, b, c]), `--backup-dir=${backup}`];
+    const flags = [...initialClusterArgs([a, b, c]), `--backup-dir=${backup}`];
     const start = (member: Member): DaemonProcess => member.launch(...flags);
     const waitsFor = (...members: readonly Member[]): string =>
       `respond that they are empty: ${members.map(({ peerUrl }) => peerUrl).join(', ')}"`;
     const [early, second] = [start(a), start(b)];
     await logs(early, waitsFor(c));
-    // A founder without the flag founds by itself. The others must neither follow it nor take it for their own past.
-    c.launch(...flags.slice(1));
+    // A founder that does not wait founds by itself. The others must neither follow it nor take it for their own past.
+    c.launch(...flags, '--strict-founding=false');
     await logs(
       early,
       `the member at ${c.peerUrl} has founded or restored the cluster without this`,

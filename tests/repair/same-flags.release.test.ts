@@ -26,7 +26,7 @@ function flagsOf(
   const password = cluster.path('password');
   writeFileSync(password, 'secret\n');
   return [
-    ...['--autopilot', '--strict-founding', '--bcrypt-cost=4', `--instance-id=${instance}`],
+    ...['--autopilot', '--bcrypt-cost=4', `--instance-id=${instance}`],
     ...initialClusterArgs(members),
     `--join=${members.map(({ clientUrl }) => clientUrl).join()}`,
     ...['--join-user=root', `--join-password-file=${password}`],

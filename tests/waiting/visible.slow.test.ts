@@ -19,7 +19,7 @@ it.each([0, 2])(
   async (threads) => {
     const cluster = await Cluster.create();
     onTestFinished(() => cluster.close());
-    const [first, second] = cluster.three;
+    const [first, second, third] = cluster.three;
     const server = cluster.authority.issue('localhost', { usage: 'server' });
     const { certFile, keyFile } = cluster.authority.issue('probe', { usage: 'client' });
     const ca = readFileSync(server.authorityFile);
@@ -32,7 +32,7 @@ it.each([0, 2])(
     first.listenClientUrl = `${first.clientUrl},${secureUrl}`;
     first.tls = { client: server, isMutual: true };
     first.launch(`--listen-metrics-urls=${metricsUrl}`, `--io-threads=${threads}`);
-    const missing = /no connection to [bc] \(http:.* and [bc] \(http:/;
+    const missing = /waits until these members respond that they are empty: http:.*, http:/;
     await expectWaiting(metricsUrl, 'founding', missing);
 
     // These clients are not probes, so they get nothing until the member serves: not even a TLS handshake.
@@ -59,6 +59,7 @@ it.each([0, 2])(
     expect(served).toEqual([]);
 
     second.launch();
+    third.launch();
     await Promise.all([put, version]);
     await expect.poll(() => served.toSorted()).toEqual(['handshake for h2', 'put', 'version 200']);
     expect((await probe(`${secureUrl}/readyz`, tls)).status).toBe(200);

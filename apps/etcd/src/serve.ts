@@ -115,6 +115,7 @@ async function run(
   });
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
   const signals = new Signals(logger);
+  let hasNotifiedEarly = false;
   const options: DaemonOptions = {
     member,
     daemon: {
@@ -139,6 +140,12 @@ async function run(
     // enforces it.
     beforeWriting: () => {
       process.umask(0o077);
+    },
+    // Members of etcd are ready at this point. So whoever starts them may wait for that before starting the last one, and a unit without
+    // `Restart=` would be stopped for good when its start times out.
+    whenMajorityWaits: () => {
+      if (!hasNotifiedEarly) void notifyServiceManager(env['NOTIFY_SOCKET'], logger);
+      hasNotifiedEarly = true;
     },
     beforeReady: (started) => {
       signals.stop(started);

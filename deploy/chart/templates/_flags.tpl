@@ -85,7 +85,6 @@
 {{- define "etcd.autonomyFlags" }}
 {{- $client := include "etcd.tls" (list . "client") | fromYaml }}
 - --autopilot
-- --strict-founding
 - --join=$(CLIENT_URLS)
 - --instance-id=$(POD_UID)
 {{- if and $client.enabled $client.caKey }}

@@ -89,6 +89,9 @@ it('has a complete backup after each short run, and writes no file that restarts
   }
   expect(watched()).toEqual([]);
 
+  await expect(openEmbedded({ ...options, dataDir: folder() })).rejects.toThrow(
+    'has a backup of an existing cluster',
+  );
   const dataDir = join(folder(), 'restored');
   const restore = ['snapshot', 'restore', options.flags['backup-dir'], '--data-dir', dataDir];
   await succeed(KVUTL, restore);
@@ -100,6 +103,8 @@ it('has a complete backup after each short run, and writes no file that restarts
 it('reports a backup that close could not complete, and releases the directory all the same', async () => {
   const [dataDir, file] = [folder(), join(folder(), 'file')];
   writeFileSync(file, '');
+  // A new store would not open before it has read the backup.
+  await (await openEmbedded({ dataDir })).close();
   const client = await openEmbedded({ dataDir, flags: { 'backup-dir': join(file, 'backups') } });
   await client.kv.put('key', 'kept');
   await expect(client.close()).rejects.toMatchObject({

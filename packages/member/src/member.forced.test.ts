@@ -13,7 +13,7 @@ import {
   StatusRequest,
 } from '@kv/proto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { MemoryCluster, type MemoryMember } from './testing/index.js';
+import { MemoryCluster, MemoryMember } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 
 let cluster: MemoryCluster;
@@ -125,10 +125,66 @@ describe('the last member', () => {
     expect(await read(learner)).toEqual(['k=v']);
   });
 
-  it('without a log founds a cluster and warns of it', async () => {
-    await cluster.stop();
-    cluster = await MemoryCluster.open(1, { forceNewCluster: true }, 1, logger);
-    expect(await read(await cluster.leader())).toEqual([]);
-    expect(warnings.join()).toContain('--force-new-cluster found no data');
+  it('refuses a directory without data', async () => {
+    await expect(MemoryMember.open({ config: { forceNewCluster: true } })).rejects.toThrow(
+      '--force-new-cluster needs the data of a member, but /data has none',
+    );
+  });
+});
+
+describe('a flag that is out of place', () => {
+  const IGNORED = '--force-new-cluster is ignored, because the previous start had it too';
+  const count = ({ member }: MemoryMember): number => member.peerApi.members().length;
+
+  /** Starts the member, which may ask its peers first. Resolves with its error, if it has one. */
+  async function attempt(member: MemoryMember): Promise<string | undefined> {
+    const outcome = member.start().then(() => undefined, String);
+    await cluster.clock.advance(10_000);
+    return outcome;
+  }
+
+  it('removes no member at a later start, until a start has lacked it', async () => {
+    const survivor = await cluster.leader();
+    for (const member of cluster.members) await member.powerOff();
+    await startAlone(survivor);
+    const peerURLs = [MemoryCluster.peerUrl('d')];
+    await survivor.call(clusterService.memberAdd, MemberAddRequest.create({ peerURLs }));
+    await survivor.powerOff();
+    for (const [forceNewCluster, members] of [
+      [true, 2],
+      [true, 2],
+      [false, 2],
+      [true, 1],
+    ] as const) {
+      survivor.reconfigure({ forceNewCluster });
+      expect(await attempt(survivor)).toBeUndefined();
+      expect([count(survivor), survivor.member.isForced]).toEqual([members, members === 1]);
+      await survivor.powerOff();
+    }
+    expect(warnings.filter((warning) => warning === IGNORED)).toHaveLength(2);
+  });
+
+  it('is refused beside a quorum, and at every restart, unless the operator insists', async () => {
+    const former = await cluster.leader();
+    await former.powerOff();
+    former.reconfigure({ forceNewCluster: true });
+    expect(await attempt(former)).toContain('has a leader and a quorum');
+    for (const member of cluster.others(former)) await member.powerOff();
+    expect(await attempt(former)).toContain('had a leader at an earlier start');
+    former.reconfigure({ strictReconfigCheck: false });
+    expect(await attempt(former)).toBeUndefined();
+    expect(count(former)).toBe(1);
+  });
+
+  it('leaves a refused member able to rejoin', async () => {
+    const leader = await cluster.leader();
+    const [follower = leader] = cluster.others(leader);
+    await follower.powerOff();
+    await leader.call(kvService.put, put('k', 'v'));
+    follower.reconfigure({ forceNewCluster: true });
+    expect(await attempt(follower)).toContain('has a leader and a quorum');
+    follower.reconfigure({ forceNewCluster: false });
+    expect(await attempt(follower)).toBeUndefined();
+    expect(await read(follower)).toEqual(['k=v']);
   });
 });

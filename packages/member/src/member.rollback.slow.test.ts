@@ -120,7 +120,7 @@ describe('the operator accepts lost writes', () => {
     await watched.start(old);
     await cluster.until(() => exits.has(old), 'an exit');
     for (const forceNewCluster of [true, false]) {
-      old.reconfigure({ forceNewCluster });
+      old.reconfigure({ forceNewCluster, strictReconfigCheck: false });
       await watched.start(old);
       await cluster.clock.advance(5000);
       await old.call(kvService.put, put('alone', 'x'));

@@ -3,6 +3,7 @@ import { errorOf, type Timer } from '@kv/base';
 import type { Status as RaftStatus } from '@kv/raft';
 import type { Service } from '@kv/rpc';
 import { invariant } from '@kv/wire';
+import { recordForced } from './startup/force-guard.js';
 import { describeIdentity } from './startup/founding.js';
 import type { PrefixQuota } from './state/prefix-quotas.js';
 import { findStorageVersion } from './state/storage-version.js';
@@ -93,7 +94,12 @@ export class Member implements MemberHandle, RevisionSource {
     const storage = await openStorage(config, { ...resolved, begin });
     try {
       const nonces = await sealFounding(resolved.fileSystem, storage.dirs.memberDir);
-      return new Member(config, resolved, storage, nonces);
+      return new Member(
+        { ...config, forceNewCluster: storage.isForced },
+        resolved,
+        storage,
+        nonces,
+      );
     } catch (error) {
       await storage.wal.close();
       storage.logLock.release();
@@ -295,6 +301,11 @@ export class Member implements MemberHandle, RevisionSource {
     return this.#withdrawal?.loss;
   }
 
+  /** Whether `--force-new-cluster` has acted at this start. */
+  get isForced(): boolean {
+    return this.#storage.isForced;
+  }
+
   linearizableRead(signal: AbortSignal): Promise<void> {
     return linearizableRead(this.#parts.replica.readIndex, signal);
   }
@@ -341,8 +352,10 @@ export class Member implements MemberHandle, RevisionSource {
   async #check(): Promise<void> {
     const { identity, store } = this.#storage;
     const { state, hashes, integrity } = this.#parts;
-    if (this.#config.forceNewCluster) await integrity.file.overrule(this.#ports.logger);
-    else integrity.file.refuseStart();
+    if (this.isForced) {
+      await integrity.file.overrule(this.#ports.logger);
+      await recordForced(this.#ports.fileSystem, this.#storage.dirs.memberDir);
+    } else integrity.file.refuseStart();
     if (!this.#config.initialCorruptCheck || store.consistentIndex.index === 0) return;
     await initialCheck({
       self: identity.memberId,

@@ -57,7 +57,9 @@ export class Cluster implements AsyncDisposable {
     const each = typeof members === 'number' ? Array<MemberOptions>(members).fill({}) : members;
     const cluster = new Cluster(options);
     for (const own of each) cluster.members = [...cluster.members, await cluster.prepare(own)];
-    for (const [n, member] of cluster.members.entries()) {
+    const founders = cluster.members;
+    for (const [n, member] of founders.entries()) {
+      member.foundsWithOthers = () => founders.some(({ program }) => program !== member.program);
       member.clusterArgs = each[n]?.clusterArgs ?? initialClusterArgs(cluster.members);
     }
     return cluster;

@@ -45,6 +45,8 @@ export class Member implements MemberAddress, AsyncDisposable {
   tls: MemberTls;
   /** The member's ID. It is 0 until a `Cluster` has started or admitted the member. */
   id = 0n;
+  /** Whether the first start is a founding together with etcd or an older release, which cannot respond that they are empty. */
+  foundsWithOthers: () => boolean = () => false;
   /** Every process that has run, oldest first. */
   readonly processes: DaemonProcess[] = [];
   readonly #options: DaemonOptions;
@@ -178,9 +180,9 @@ export class Member implements MemberAddress, AsyncDisposable {
   /** Starts a process without waiting for it, even beside one that runs. The flags in `more` apply only to this start. */
   launch(...more: readonly string[]): DaemonProcess {
     const { program, env } = this;
-    this.processes.push(
-      new DaemonProcess({ ...this.#options, program, env, args: [...this.flags, ...more] }),
-    );
+    const isMixed = program === DAEMON && this.processes.length === 0 && this.foundsWithOthers();
+    const args = [...(isMixed ? ['--strict-founding=false'] : []), ...this.flags, ...more];
+    this.processes.push(new DaemonProcess({ ...this.#options, program, env, args }));
     return this.process;
   }
 

@@ -118,7 +118,11 @@ export async function ask(
     [program, ...args]: Command,
     work: (child: DaemonProcess) => Promise<void>,
   ): Promise<void> {
-    const env = { HTTPS_PROXY: `http://${proxy.address}` };
+    // The peers are no members, so a founding must not wait for them. etcd ignores the variable, but would refuse the flag.
+    const founding = args.some((arg) => arg.startsWith('--initial-cluster=')) && {
+      ETCD_STRICT_FOUNDING: 'false',
+    };
+    const env = { HTTPS_PROXY: `http://${proxy.address}`, ...founding };
     const child = new DaemonProcess({ program, args, nodeArgs, env, cwd: directory.path });
     try {
       await work(child);

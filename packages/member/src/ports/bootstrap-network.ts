@@ -38,20 +38,10 @@ export interface BootstrapNetwork {
   /** Resolves a host name to its first IP address. Rejects if it has none. */
   resolve(host: string): Promise<string>;
   /**
-   * If present, it alone decides how a member without a WAL begins, and `join` and `rejoin` are not called. It resolves with the member's
+   * If present, it decides how a member without a WAL begins, while the data directory is locked. It resolves with the member's
    * identity in a running cluster, or with undefined if the member founds the cluster of its configuration. `SelfRepair.decide` implements it.
    */
   readonly decide?: () => Promise<Joining | undefined>;
-  /**
-   * If present, a member without a WAL gets its identity from this function, and ignores the initial cluster of its configuration. It is
-   * called while the data directory is locked. The identity must be one that has never voted or acknowledged an entry.
-   */
-  readonly join?: () => Promise<Joining>;
-  /**
-   * If present, it is called before all else for a member without a WAL. It resolves with a new identity if the member has run before and its
-   * cluster has repaired it, and with undefined if the member should found or join a cluster as usual.
-   */
-  readonly rejoin?: () => Promise<Joining | undefined>;
 }
 
 /** A network on which every request and every DNS lookup fails. */

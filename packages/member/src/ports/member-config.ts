@@ -48,8 +48,8 @@ export interface MemberConfig {
   readonly initialClusterToken: string;
   readonly initialClusterState: 'new' | 'existing';
   /**
-   * *Cluster-wide.* Whether a founding waits until every member of the initial cluster has responded that it is empty. It needs a
-   * `SelfRepair`, through which the member responds to the others. The default is false.
+   * *Cluster-wide.* Whether a founding waits until every member of the initial cluster has responded that it is empty. The default is
+   * true. It needs a `SelfRepair`, through which the member responds to the others: without one, a majority founds the cluster.
    */
   readonly strictFounding?: boolean;
   /**
@@ -59,6 +59,10 @@ export interface MemberConfig {
   readonly instanceId?: string;
   /** If set, a founder that also has a join procedure adds itself to a running cluster only if this list has its name. */
   readonly joinAllowedNames?: readonly string[];
+  /**
+   * Removes all other members, if the previous start lacked this setting. The start is refused if the member has no data, or if the others
+   * have a leader and `strictReconfigCheck` is on.
+   */
   readonly forceNewCluster: boolean;
 
   /** The interval between the leader's heartbeats, which is also the length of a Raft tick. */
@@ -189,6 +193,7 @@ export const defaultMemberConfig: MemberConfig = Object.freeze({
   ]),
   initialClusterToken: 'etcd-cluster',
   initialClusterState: 'new',
+  strictFounding: true,
   forceNewCluster: false,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,

@@ -6,7 +6,7 @@
  * lock of its own, because `--wal-dir` could name the directory of another member.
  */
 import { join } from 'node:path';
-import { hexOf, type Logger } from '@kv/base';
+import { hexOf } from '@kv/base';
 import { defaultMvccLimits, findUnreadableCompression, MvccStore, type Backend } from '@kv/mvcc';
 import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
 import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
@@ -28,6 +28,7 @@ import {
 } from './founding.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { Membership } from '../state/membership.js';
+import { forceGuard, nothingToForce, type ForcePorts } from './force-guard.js';
 import { forceNewCluster } from './force-new.js';
 import { takeInitialState } from './initial-state.js';
 import { logStartOf } from './log-start.js';
@@ -49,11 +50,9 @@ export type Beginning =
   | { readonly type: 'prepared' }
   | { readonly type: 'joining'; readonly joining: Joining };
 
-export interface StoragePorts {
+export interface StoragePorts extends ForcePorts {
   /** Decides how a member without a WAL begins. It is called while the data directory is locked. */
   begin(): Promise<Beginning>;
-  readonly fileSystem: FileSystem;
-  readonly logger: Logger;
   readonly walSegmentBytes: number;
   readonly commitBatchesMax: number;
   /**
@@ -97,6 +96,8 @@ export interface Storage {
    * until it has read the membership from the log. Empty in all other cases.
    */
   readonly introduced: readonly MemberRecord[];
+  /** Whether `--force-new-cluster` has acted at this start. */
+  readonly isForced: boolean;
 }
 
 /**
@@ -169,14 +170,19 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
       const identity = decodeIdentity(found.metadata);
       const start = logStartOf(found, dirs.snapDir, ports.fileSystem);
       const stored = reconcileMembership(store, start, ports.logger);
+      const survivor = {
+        ...identity,
+        memberDir: dirs.memberDir,
+        members: stored.members(),
+        unapplied: found.entries.slice(store.consistentIndex.index - found.snapshot.index),
+      };
+      const isForced = await forceGuard.acts(config, survivor, ports);
       // With --force-new-cluster the other members are gone, so a survivor's data may be started on any machine.
-      if (!config.forceNewCluster) checkDataIsOwn(config, identity.memberId, stored.members());
+      if (!isForced) checkDataIsOwn(config, identity.memberId, stored.members());
       // The other members of a forced start are removed only when its entries are applied.
-      const remaining = stored
-        .members()
-        .filter(({ id }) => !config.forceNewCluster || id === identity.memberId);
+      const remaining = stored.members().filter(({ id }) => !isForced || id === identity.memberId);
       warnIfMoved(config, identity.memberId, remaining, ports.logger);
-      const recovered = config.forceNewCluster
+      const recovered = isForced
         ? await continueAlone(identity, found, store, stored, wal, ports)
         : found;
       await syncIfWithoutIdentity(store);
@@ -194,7 +200,7 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
         outline: outlineOf(recovered),
         etcdIndex: lastEntryOfEtcd(entries.slice(0, store.consistentIndex.index - snapshot.index)),
       };
-      return { dirs, identity, store, wal, logLock, log, recovered: summary, introduced };
+      return { dirs, identity, store, wal, logLock, log, recovered: summary, introduced, isForced };
     } catch (error) {
       await wal.close();
       throw error;
@@ -259,19 +265,10 @@ async function openLog(
   let introduced: readonly MemberRecord[] = [];
   if (!logExists(dirs.walDir, fileSystem)) {
     checkNoLogIsLost(dirs, store, fileSystem);
+    if (config.forceNewCluster) throw nothingToForce(config);
     const beginning = await ports.begin();
     if (beginning.type === 'prepared') await takeInitialState(dirs, fileSystem);
     else introduced = await createLog(beginning, dirs, options);
-    // Scripts pass the flag at every start, so it is no error. During a recovery, however, it means that the path is wrong.
-    if (config.forceNewCluster) {
-      logger.log(
-        'warn',
-        '--force-new-cluster found no data, so this member founds a new, empty cluster',
-        {
-          'data-dir': config.dataDir,
-        },
-      );
-    }
   }
   await recordPlace(fileSystem, dirs);
   const { snapshots, rejected } = await loadSnapshots(dirs.snapDir, fileSystem);
@@ -389,7 +386,6 @@ async function continueAlone(
   if (others.length > 0) {
     logger.log('warn', '--force-new-cluster removes the other members', {
       members: others.map(({ id, name }) => `${hexOf(id)} ${name}`.trimEnd()),
-      hint: 'remove the flag before the next start, or that start removes every member that you add',
     });
   }
   return forced.recovered;

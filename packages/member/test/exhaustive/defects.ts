@@ -1,6 +1,10 @@
 /** Defects that are planted in the real state machines from outside, to show that the check finds them. Each returns its undoing. */
 import { loneFounder } from '../../dist/autopilot/founding-and-repair/lone-founder.js';
 import { MemberMachine } from '../../dist/autopilot/founding-and-repair/member-machine/machine.js';
+import {
+  LATE_HINT,
+  STRICT_HINT,
+} from '../../dist/autopilot/founding-and-repair/member-machine/texts.js';
 import type { MemberStep } from '../../dist/autopilot/founding-and-repair/member-machine/types.js';
 import { placeRules } from '../../dist/autopilot/founding-and-repair/rules.js';
 
@@ -28,7 +32,16 @@ const foundsWhen = (isDue: (step: MemberStep) => boolean) => (): (() => void) =>
       },
   );
 
+const waitsWith =
+  (hint: string) =>
+  ({ actions }: MemberStep): boolean =>
+    actions.some((action) => action.type === 'wait' && action.progress.hint === hint);
+
 export const DEFECTS: Readonly<Record<string, () => () => void>> = {
+  /** A founder takes the silence of the others for a first start, as etcd does. */
+  'silence-founds': foundsWhen(waitsWith(STRICT_HINT)),
+  /** A founder that starts late believes the first peer that lists its place as unused. */
+  'one-peer-suffices': foundsWhen(waitsWith(LATE_HINT)),
   /** A founder that is removed while it waits for its repair founds its cluster again. */
   'removed-founder-founds': foundsWhen(
     ({ state, next }) =>

@@ -18,7 +18,7 @@ function explore(...args: readonly string[]): Promise<string> {
   });
 }
 
-it.each(['list', 'join', 'strict'])(
+it.each(['list', 'join', 'not-strict'])(
   'finds nothing in a running cluster: %s',
   SETTINGS,
   async (name) => {
@@ -45,7 +45,7 @@ it('stops the second founding of a lone founder, and never its first', SETTINGS,
   expect(output).toContain('move: 0 refuses 1, and exits');
 });
 
-it.each(['no-autopilot', 'strict-founding', 'growing', 'restoring'])(
+it.each(['defaults', 'founding', 'late-founder', 'growing', 'restoring'])(
   'finds nothing after one fault: %s',
   SETTINGS,
   async (name) => {
@@ -54,6 +54,7 @@ it.each(['no-autopilot', 'strict-founding', 'growing', 'restoring'])(
 );
 
 it.each([
+  ['silence-founds', 'defaults', 1, 'a strict founding gives a used id a new log'],
   ['removed-founder-founds', 'join', 2, 'a process founds a cluster that it was shown to exist'],
   ['any-process-takes-a-place', 'list', 1, 'a repair begins for a process of another cluster'],
   ['any-instance-returns', 'shrinking', 1, 'data are set aside without a grant'],

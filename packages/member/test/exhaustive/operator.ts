@@ -5,6 +5,9 @@ import type { Scenario } from './scenarios.ts';
 import { ADDRESSES, EMPTY_DISK, isStranger, slotAt, urlOf, withDisk, withSlot } from './world.ts';
 import type { Move, World } from './world.ts';
 
+/** Without a backup, this cannot be told from a first start. */
+const ALL_LOST = { gap: 'all data are lost' };
+
 export function* faultMoves(scenario: Scenario, world: World): Iterable<Move> {
   for (const at of ADDRESSES) {
     for (const move of accidents(scenario, world, at)) yield { ...move, at };
@@ -12,8 +15,10 @@ export function* faultMoves(scenario: Scenario, world: World): Iterable<Move> {
     for (const move of commands(scenario, world, at)) yield { ...move, at };
   }
   yield { label: 'all crash', fault: 'crash', to: ADDRESSES.reduce(stopped, world) };
-  if (scenario.setting.isRunning)
-    yield { label: 'all are wiped', fault: 'wipeAll', to: ADDRESSES.reduce(wiping, world) };
+  if (scenario.setting.isRunning) {
+    const to = scenario.setting.hasBackup ? ADDRESSES.reduce(wiping, world) : ALL_LOST;
+    yield { label: 'all are wiped', fault: 'wipeAll', to };
+  }
 }
 
 function wiping(world: World, at: number): World {
@@ -31,11 +36,11 @@ function* accidents({ setting, start }: Scenario, world: World, at: number): Ite
   const wiped = wiping(world, at);
   const isLast =
     world.raft.used.length > 0 && wiped.slots.every(({ disk }) => disk.log === undefined);
-  const looksNew = isLast && setting.strictFounding && !setting.hasBackup;
+  const looksNew = isLast && !setting.hasBackup;
   yield {
     label: `${at} is wiped`,
     fault: 'wipe',
-    to: looksNew ? { gap: 'all data are lost' } : wiped,
+    to: looksNew ? ALL_LOST : wiped,
   };
   if (!setting.isRunning) return;
   if (slot.disk.isSpent === true) {
@@ -84,7 +89,7 @@ function* commands({ setting }: Scenario, world: World, at: number): Iterable<Mo
   const id = addedMemberId([urlOf(at)], 100 + committed.removed.length);
   const added = committing(world, withMember(committed, id, at, false));
   yield { label: `the operator adds a member at ${at}`, fault: 'add', to: added };
-  if (setting.strictFounding || isStranger(slotAt(world, at))) return;
+  if (setting.resizes || isStranger(slotAt(world, at))) return;
   const to = withSlot(stopped(added, at), at, { role: 'added' });
   yield {
     label: `the operator adds a member at ${at}, and gives it the printed flags`,

@@ -171,7 +171,7 @@ export class Process {
     let { done, standing } = before;
     for (const action of actions.slice(done)) {
       if (action.type === 'publish') standing = action.standing;
-      else if (action.type !== 'log' && action.type !== 'wait') break;
+      else if (!['log', 'wait', 'reportMajority'].includes(action.type)) break;
       done++;
     }
     const process = { ...before, standing };
@@ -424,11 +424,11 @@ export class Process {
     sightings: readonly Sighting[],
     callers: readonly string[],
   ): Pick<Starting, 'shown' | 'sawFreePlace'> {
-    const { entry, listedUrls, isCareful } = this.#flags(world, false);
+    const { entry, listedUrls } = this.#flags(world, false);
     if (entry.type !== 'found' || isStranger(slotAt(world, this.#at))) return {};
     let { shown } = process;
     let sawFreePlace = false;
-    if (isCareful && callers.some((url) => !listedUrls.includes(url))) shown ??= 'cluster';
+    if (callers.some((url) => !listedUrls.includes(url))) shown ??= 'cluster';
     for (const { cluster, standing } of sightings) {
       if (
         standing?.type === 'known' &&
@@ -450,17 +450,27 @@ export class Process {
     const { entry } = this.#flags(world, false);
     const { used } = world.raft;
     if (entry.type !== 'found') throw new Error('only a founder founds');
-    const { formed, hasInitialState, checksGuard } = this.#scenario.setting;
+    const { formed, hasInitialState, checksGuard, notStrict } = this.#scenario.setting;
     const isReused = used.includes(entry.memberId);
     // A founder may take its own unused place in a cluster that others have founded. In a strict founding, its nonce proves that.
-    const isLate = (entry.isStrict || process.sawFreePlace === true) && process.shown !== 'run';
+    const isStrict = entry.isStrict && entry.otherIds.length > 0;
+    const isLate = (isStrict || process.sawFreePlace === true) && process.shown !== 'run';
     let to: Move['to'] | undefined;
     if (process.shown !== undefined && !isLate) {
       to = { violation: 'a process founds a cluster that it was shown to exist' };
     } else if (isReused && !checksGuard) {
-      to = entry.isStrict
-        ? { violation: 'a strict founding gives a used id a new log' }
-        : { gap: 'a founder has seen no sign of its past' };
+      // After a founding without nonces, only the lists of the others can show that this member has run.
+      const isRecorded =
+        notStrict.length === 0 ||
+        world.slots.some(({ disk }) =>
+          disk.log?.applied.members.some(
+            ({ id, clientUrls }) => id === entry.memberId && clientUrls.length > 0,
+          ),
+        );
+      to =
+        isStrict && isRecorded
+          ? { violation: 'a strict founding gives a used id a new log' }
+          : { gap: 'a founder has seen no sign of its past' };
     }
     if (formed === 'grown' && !isStranger(slot))
       to = { violation: 'a new member founds a second cluster' };

@@ -19,7 +19,8 @@ export interface Setting {
   readonly hasInitialState: boolean;
   readonly isRunning: boolean;
   readonly autopilot: boolean;
-  readonly strictFounding: boolean;
+  /** The addresses that have `--strict-founding=false`, and keep it. */
+  readonly notStrict: readonly number[];
   readonly hasBackup: boolean;
   readonly hasFreeDelays: boolean;
   /** Whether the search goes on after a second founding, which is a known gap, to check the guard that ends it. */
@@ -29,37 +30,32 @@ export interface Setting {
 const USUAL = {
   isRunning: true,
   autopilot: true,
-  strictFounding: false,
+  notStrict: [],
   hasBackup: false,
   hasFreeDelays: false,
   checksGuard: false,
   resizes: false,
   hasInitialState: false,
 };
-const CHART = { ...USUAL, strictFounding: true, hasBackup: true, resizes: true };
+const DEFAULT_FLAGS = { ...USUAL, autopilot: false };
+const CHART = { ...USUAL, hasBackup: true, resizes: true };
 
 export const SETTINGS: readonly Setting[] = [
-  { ...USUAL, name: 'list', formed: 'list' },
-  { ...USUAL, name: 'join', formed: 'join', hasBackup: true },
-  { ...USUAL, name: 'no-autopilot', formed: 'list', autopilot: false },
+  { ...DEFAULT_FLAGS, name: 'defaults', formed: 'list' },
+  { ...DEFAULT_FLAGS, name: 'founding', formed: 'list', isRunning: false },
   {
-    ...USUAL,
-    name: 'lone-founder',
-    formed: 'join',
-    autopilot: false,
-    isRunning: false,
-    checksGuard: true,
-  },
-  { ...USUAL, name: 'strict', formed: 'list', strictFounding: true, hasBackup: true },
-  { ...USUAL, name: 'strict-founding', formed: 'list', strictFounding: true, isRunning: false },
-  {
-    ...USUAL,
+    ...DEFAULT_FLAGS,
     name: 'slow-founding',
     formed: 'list',
-    strictFounding: true,
     isRunning: false,
     hasFreeDelays: true,
   },
+  { ...DEFAULT_FLAGS, name: 'late-founder', formed: 'list', isRunning: false, notStrict: [0, 1] },
+  { ...DEFAULT_FLAGS, name: 'lone-founder', formed: 'join', isRunning: false, checksGuard: true },
+  { ...USUAL, name: 'list', formed: 'list', hasBackup: true },
+  { ...USUAL, name: 'join', formed: 'join', hasBackup: true },
+  { ...USUAL, name: 'not-strict', formed: 'list', notStrict: ADDRESSES },
+  { ...USUAL, name: 'autopilot-founding', formed: 'list', isRunning: false },
   { ...CHART, name: 'shrinking', formed: 'list', hasInitialState: true },
   { ...CHART, name: 'growing', formed: 'grown' },
   {
@@ -103,14 +99,15 @@ export class Scenario {
   }
 
   #configure(at: number, role: Role): Program {
-    const { formed, autopilot, strictFounding, hasBackup, resizes, hasInitialState } = this.setting;
+    const { formed, autopilot, notStrict, hasBackup, resizes, hasInitialState } = this.setting;
     const name = role === 'otherName' ? 'staging' : nameOf(at);
     const peerUrls = [urlOf(at)];
     const isOwn = role === 'usual' || role === 'added';
     const listsAll = role === 'added' || (role === 'usual' && formed !== 'join');
     const config: MemberConfig = {
       ...defaultMemberConfig,
-      ...{ name, autopilot, strictFounding, initialAdvertisePeerUrls: peerUrls },
+      ...{ name, autopilot, initialAdvertisePeerUrls: peerUrls },
+      ...(notStrict.includes(at) && { strictFounding: false }),
       initialCluster: listsAll
         ? ADDRESSES.map((each) => ({ name: nameOf(each), peerUrls: [urlOf(each)] }))
         : [{ name, peerUrls }],
@@ -125,7 +122,7 @@ export class Scenario {
       // A process with `--join` alone has the state `existing`.
       role === 'otherJoin' ? { ...config, initialClusterState: 'existing' } : config,
       joins ? ADDRESSES.map(clientUrlOf) : elsewhere,
-      hasInitialState && isOwn,
+      { hasHost: true, hasInitialState: hasInitialState && isOwn },
     );
     const abilities = { hasHost: true, hasBackup: hasBackup && isOwn, canLogIn: false };
     return { config, flags: flagsOf(config, entry, abilities) };

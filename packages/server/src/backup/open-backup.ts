@@ -19,7 +19,7 @@ import type { BackupConfig } from '../config/backup.js';
 
 export interface BackupPorts {
   readonly dataDir: string;
-  /** Whether the member was started with `--force-new-cluster`. */
+  /** Whether `--force-new-cluster` has acted at this start. */
   readonly isForced?: boolean;
   /** Whether the member runs inside an application. */
   readonly isEmbedded?: boolean;

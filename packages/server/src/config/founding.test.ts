@@ -7,15 +7,16 @@ const FOUNDER = [
   ...['--name=a', '--initial-advertise-peer-urls=http://a:2380'],
   '--initial-cluster=a=http://a:2380,b=http://b:2380',
 ];
-const STRICT = [...FOUNDER, '--strict-founding'];
+const NOT_STRICT = [...FOUNDER, '--strict-founding=false'];
+const NEEDS_STRICT = 'cannot be combined with --strict-founding=false';
 const JOIN = '--join=http://b:2379';
 
 const parse = (args: readonly string[]): ParsedConfig =>
   parseConfig(args, {}, () => ({ text: '' }));
 
-it('keeps a strict founder with --join a founder', () => {
+it('keeps a listed member with --join a founder', () => {
   expect(
-    parse([...STRICT, '--autopilot', JOIN, '--instance-id=uid', '--join-allowed-names=a, b']),
+    parse([...FOUNDER, '--autopilot', JOIN, '--instance-id=uid', '--join-allowed-names=a, b']),
   ).toMatchObject({
     member: { initialClusterState: 'new', instanceId: 'uid', joinAllowedNames: ['a', 'b'] },
     daemon: { join: { addresses: ['http://b:2379'] } },
@@ -23,9 +24,9 @@ it('keeps a strict founder with --join a founder', () => {
 });
 
 it('has an initial state only if a flag asks for one', () => {
-  expect(parse(STRICT)).not.toHaveProperty('daemon.initialState');
+  expect(parse(FOUNDER)).not.toHaveProperty('daemon.initialState');
   const restore = ['--initial-restore-from=/backup', '--initial-restore-at=entry:7'];
-  expect(parse([...STRICT, ...restore])).toMatchObject({
+  expect(parse([...FOUNDER, ...restore])).toMatchObject({
     daemon: {
       initialState: { restore: { address: '/backup', at: { index: 7 }, bumpRevision: 1e9 } },
     },
@@ -36,35 +37,32 @@ it.each([
   [[], true],
   [['--initial-restore-bump-revision=1000000000'], false],
 ])('repeats only the default bump: %j', (flags, repeatsBump) => {
-  expect(parse([...STRICT, '--initial-restore-from=/backup', ...flags])).toMatchObject({
+  expect(parse([...FOUNDER, '--initial-restore-from=/backup', ...flags])).toMatchObject({
     daemon: { initialState: { restore: { repeatsBump } } },
   });
 });
 
 it.each([
-  [[...FOUNDER, '--initial-restore-from=/b'], 'needs --strict-founding'],
-  [[...FOUNDER, '--initial-root-password-file=/p'], 'needs --strict-founding'],
+  [[...NOT_STRICT, '--initial-restore-from=/b'], NEEDS_STRICT],
+  [[...NOT_STRICT, '--initial-root-password-file=/p'], NEEDS_STRICT],
   [
-    [...STRICT, '--initial-restore-from=', '--initial-restore-at=7'],
+    [...FOUNDER, '--initial-restore-from=', '--initial-restore-at=7'],
     'needs --initial-restore-from',
   ],
   [
-    [...STRICT, '--initial-restore-from=/b', '--initial-restore-at=noon'],
+    [...FOUNDER, '--initial-restore-from=/b', '--initial-restore-at=noon'],
     'is a revision, or a time',
   ],
-  [[...STRICT, '--initial-restore-from=/b', '--wal-dir=/w'], 'cannot be combined with --wal-dir'],
+  [[...FOUNDER, '--initial-restore-from=/b', '--wal-dir=/w'], 'cannot be combined with --wal-dir'],
+  [[...NOT_STRICT, '--initial-root-without-password', '--client-cert-auth'], NEEDS_STRICT],
+  [[...FOUNDER, '--initial-root-without-password'], 'needs --client-cert-auth'],
   [
-    [...FOUNDER, '--initial-root-without-password', '--client-cert-auth'],
-    'needs --strict-founding',
-  ],
-  [[...STRICT, '--initial-root-without-password'], 'needs --client-cert-auth'],
-  [
-    [...STRICT, '--initial-root-without-password', '--initial-root-password-file=/p'],
+    [...FOUNDER, '--initial-root-without-password', '--initial-root-password-file=/p'],
     'set only one of',
   ],
-  [[...STRICT, JOIN], 'cannot be combined with --initial-cluster'],
-  [[...STRICT, '--autopilot', '--instance-id=uid'], '--instance-id needs --join'],
-  [[...STRICT, '--join-allowed-names=a'], '--join-allowed-names needs --join'],
+  [[...FOUNDER, JOIN], 'cannot be combined with --initial-cluster'],
+  [[...FOUNDER, '--autopilot', '--instance-id=uid'], '--instance-id needs --join'],
+  [[...FOUNDER, '--join-allowed-names=a'], '--join-allowed-names needs --join'],
 ])('refuses %j', (args, text) => {
   const parsed = parse(args);
   expect(parsed.type).not.toBe('run');

@@ -58,7 +58,7 @@ function* errorsIn(settings: Settings): Iterable<string> {
   }
   for (const name of given) {
     if (!settings.isOn('strict-founding')) {
-      yield `--${name} needs --strict-founding, in which the founders agree on the state that they begin with`;
+      yield `--${name} cannot be combined with --strict-founding=false, because the founders must agree on the state that they begin with`;
     }
     if (settings.text('wal-dir') !== '') yield `--${name} cannot be combined with --wal-dir`;
   }
@@ -81,7 +81,7 @@ function* errorsIn(settings: Settings): Iterable<string> {
   }
   for (const name of ['instance-id', 'join-allowed-names'] as const) {
     if (settings.text(name) !== '' && !isJoiningFounder(settings)) {
-      yield `--${name} needs --join, --initial-cluster, --strict-founding and --autopilot`;
+      yield `--${name} needs --join, --initial-cluster and --autopilot, and cannot be combined with --strict-founding=false`;
     }
   }
 }

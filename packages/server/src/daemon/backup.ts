@@ -19,7 +19,7 @@ const FINISH_MS = 60_000;
 class IncompleteBackupError extends CodedError<'io'> {}
 
 export interface BackupOptions {
-  readonly member: Pick<MemberConfig, 'dataDir' | 'forceNewCluster'>;
+  readonly member: Pick<MemberConfig, 'dataDir'>;
   readonly daemon: Pick<DaemonConfig, 'backup'>;
   readonly logger: Logger;
   readonly isStandalone?: boolean;
@@ -75,12 +75,7 @@ function refuseTarget(error: unknown): never {
 }
 
 export async function backupPort(
-  {
-    member: { dataDir, forceNewCluster },
-    daemon: { backup },
-    logger,
-    isStandalone = false,
-  }: BackupOptions,
+  { member: { dataDir }, daemon: { backup }, logger, isStandalone = false }: BackupOptions,
   member: Member,
   metrics: Metrics,
 ): Promise<ContinuousBackup | undefined> {
@@ -88,7 +83,7 @@ export async function backupPort(
   try {
     return await openBackup(backup, member, {
       dataDir,
-      isForced: forceNewCluster,
+      isForced: member.isForced,
       isEmbedded: isStandalone,
       freeMemoryBytes,
       clock: systemClock,

@@ -1,4 +1,4 @@
-/** Gives a member that repairs itself (`--autopilot`) what it needs of the daemon: the peer listeners, the disk, a login and the backup. */
+/** Gives a member that has no data, or repairs itself, what it needs of the daemon: the peer listeners, the disk, a login and the backup. */
 import { randomUUID } from 'node:crypto';
 import { openPlace } from '@kv/backup';
 import { errorOf, hexOf, type Logger } from '@kv/base';
@@ -94,7 +94,7 @@ async function findBackup(backup: BackupConfig, below: string): Promise<string |
     }
   } catch (error) {
     throw new StartError('discovery failed', `--backup-dir: ${errorOf(error).message}`, {
-      hint: 'with --autopilot or --strict-founding, a member without data founds a cluster only after it has seen that the backup holds no earlier history',
+      hint: 'a member without data founds a cluster only after it has seen that the backup holds no earlier history. If the cluster is new, you may start it once without --backup-dir',
     });
   }
 }

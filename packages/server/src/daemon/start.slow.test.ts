@@ -70,7 +70,6 @@ const OTHER = { name: 'other', client: otherClient, peer: otherPeer };
 const FLAGS: Record<Mode, readonly string[]> = {
   plain: [],
   root: [
-    '--strict-founding',
     ...initialClusterArgs([{ name: OWN.name, peerUrl: peer }]),
     `--initial-root-password-file=${passwordFile}`,
   ],

@@ -13,7 +13,7 @@
  *
  * 1. With `--initial-cluster-state=existing`, it takes the place that `member add` has made for it.
  * 2. A learner has itself promoted, and serves clients only as a voter. With `--join`, a member founds a cluster only if it has
- *    `--strict-founding` and is listed in `--initial-cluster`.
+ *    `--autopilot` and is listed in `--initial-cluster`.
  * 3. A follower that `kvctl promote` has made a cluster restarts, and ignores the flag.
  */
 import { holdsEtcd, warnIfConverted } from './adopt-etcd.js';

@@ -6,14 +6,15 @@ import { SETTINGS } from '../scenarios.ts';
 
 /** Each further fault multiplies the states by 20 to 100. These bounds fit into ten minutes. */
 const RUNS: readonly (Bounds & { readonly scenario: string })[] = [
-  ...['list', 'join', 'strict', 'strict-founding', 'shrinking', 'growing', 'restoring'].map(
+  ...['list', 'join', 'not-strict', 'founding', 'autopilot-founding', 'late-founder'].map(
     (scenario) => ({ scenario, faults: 2 }),
   ),
-  { scenario: 'no-autopilot', faults: 3 },
+  ...['shrinking', 'growing', 'restoring'].map((scenario) => ({ scenario, faults: 2 })),
+  { scenario: 'defaults', faults: 3 },
   { scenario: 'lone-founder', faults: 3 },
   { scenario: 'slow-founding', faults: 1 },
   // Address 0 is a follower, and the founder in the scenario `join`. Address 1 is the first leader.
-  ...['list', 'join', 'strict'].flatMap((scenario) =>
+  ...['list', 'join', 'not-strict'].flatMap((scenario) =>
     [0, 1].map((at) => ({ scenario, faults: 3, at })),
   ),
 ];

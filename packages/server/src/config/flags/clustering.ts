@@ -35,8 +35,8 @@ export const CLUSTERING_FLAGS = [
   {
     name: 'strict-founding',
     type: 'bool',
-    default: 'false',
-    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty, and --backup-dir holds no backup. The same flags are then safe at every start. Set it on all members.',
+    default: 'true',
+    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty. Turn it off only for a first start without a listed member, or together with members of etcd or release 0.7.0.',
     isOwn: true,
     fields: { member: 'strictFounding' },
   },

@@ -307,7 +307,7 @@ export const UNSAFE_FLAGS = [
     name: 'force-new-cluster',
     type: 'bool',
     default: 'false',
-    text: 'Start a cluster of this member alone from its existing data, and remove all other members. Writes that only the other members had are lost.',
+    text: 'Start a cluster of this member alone from its existing data, and remove all other members. Writes that only the other members had are lost. It acts only if the previous start lacked it. The member exits if it has no data, or if the others have a leader and --strict-reconfig-check is on.',
     fields: { member: 'forceNewCluster' },
   },
   {

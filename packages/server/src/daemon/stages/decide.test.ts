@@ -24,7 +24,7 @@ const addresses = ['http://127.0.0.1:1'];
 const JOIN = '--join=127.0.0.1:1 --initial-advertise-peer-urls=http://127.0.0.1:2';
 const FOLLOW = '--follow=127.0.0.1:1';
 const STRICT =
-  '--strict-founding --initial-cluster=m=http://127.0.0.1:2 --initial-advertise-peer-urls=http://127.0.0.1:2';
+  '--initial-cluster=m=http://127.0.0.1:2 --initial-advertise-peer-urls=http://127.0.0.1:2';
 const TOKEN = '--discovery-token=t --discovery-endpoints=http://127.0.0.1:1';
 const follow = { settings: { source: { addresses } }, handed: undefined };
 

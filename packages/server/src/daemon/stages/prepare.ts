@@ -153,9 +153,9 @@ export async function repairDamage(
   plan: Plan,
   config: MemberConfig,
 ): Promise<SelfRepair> {
-  const { daemon, logger } = options;
+  const { daemon, logger, whenMajorityWaits: reportMajority } = options;
   const initial = plan.buildsInitialState ? initialStateHost(config, daemon, logger, report) : {};
-  const host = { ...repairHost(config, daemon, peerHttp), ...initial, report };
+  const host = { ...repairHost(config, daemon, peerHttp), ...initial, report, reportMajority };
   const repair = new SelfRepair(config, { logger, bootstrap: network, host });
   await repair.prepare(plan.repair);
   return repair;

@@ -1,4 +1,6 @@
 /** What happens to running clusters on a bad day: crashes, lost and rolled-back disks, wrong clocks and a twin on the same folder. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { Cluster, memberOn, type Machine } from '../world/cluster.js';
 import type { World } from '../world/world.js';
 import type { DiskCopies, Scene, Step } from './scene.js';
@@ -141,7 +143,10 @@ export const forceNewCluster: Step = async (scene) => {
     world,
     copies.timeline.fork(world.folder.model.histories.map((h) => h.id)),
   );
-  next.add(name, scene.copyOf(path, name));
+  const dataDir = scene.copyOf(path, name);
+  // The disk may have been forced before. A start without the flag, which would have to come first, removes this record.
+  rmSync(join(dataDir, 'member', 'force-flag'), { force: true });
+  next.add(name, dataDir);
   await succeed(scene, old, next, true);
   world.counts.count('force a new cluster', 'succeeded');
 };

@@ -160,7 +160,7 @@ export class MemberProcess implements Host {
         read: () => time.alone(() => lineage.read()),
         write: (contents) => time.alone(() => lineage.write(contents)),
       },
-      isForced: config.forceNewCluster,
+      isForced: member.isForced,
       // A header is made in libuv's pool.
       recipients: recipients && {
         id: recipients.id,

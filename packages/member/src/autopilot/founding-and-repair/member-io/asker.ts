@@ -16,7 +16,7 @@ import {
 } from '../protocol.js';
 import type { RepairHost } from './ports.js';
 
-/** The timeout of a plain founder's survey. It is etcd's default for one address, but we ask all addresses in parallel. */
+/** The timeout of a survey that asks only for the lists. It is etcd's default for one address, but we ask all addresses in parallel. */
 const PROBE_MS_MAX = 1000;
 const ASK_MS_MAX = 3000;
 const PART_MS_MAX = 30_000;

@@ -119,22 +119,22 @@ describe('a founder', () => {
     expect(asked.toSorted()).toEqual([`${A}/members`, `${B}/members`]);
   });
 
-  it('that was added to a running cluster is told to join it', async () => {
-    const config = configOf('new');
-    // A member with this URL that has already run belongs to some other cluster, so it is not an added member. As with
-    // etcd, founding is allowed.
-    says(B, [record(2n, B), record(5n, C, { name: 'c' })]);
-    expect(await refusal(config)).toBe('none');
-    says(B, [record(2n, B), record(5n, C)]);
-    expect(await refusal(config)).toBe(
-      `member 5 with the peer URLs ${C} was added to the running cluster ${CLUSTER}, but --initial-cluster-state is "new": ` +
-        'start it with --initial-cluster-state=existing',
+  it('that was added to a running cluster joins it', async () => {
+    says(B, [record(1n, A, { name: 'a' }), record(2n, B, { name: 'b' }), record(5n, C)]);
+    expect(await begin(configOf('new'))).toMatchObject({ joining: { memberId: 5n } });
+  });
+
+  it('founds nothing beside another cluster that has its peer URL', async () => {
+    says(B, [record(2n, B, { name: 'b' }), record(5n, C, { name: 'c' })]);
+    expect(await refusal(configOf('new'))).toContain(
+      `has founded or restored the cluster ${CLUSTER}`,
     );
   });
 
   it('that has lost its disk does not found again', async () => {
     const config = configOf('new');
-    const { memberId } = foundingOf(config);
+    const { memberId, clusterId } = foundingOf(config);
+    cluster = clusterId.toString(16);
     says(B, [record(memberId, C)]);
     expect(await refusal(config)).toBe('none');
     says(B, [record(memberId, C, { clientUrls: ['http://10.0.0.3:2379'] })]);
@@ -146,6 +146,7 @@ describe('a founder', () => {
   it('that was refused once is refused again while its peers are down', async () => {
     keptDisk = new FaultyDisk(() => 0);
     const config = configOf('new');
+    cluster = foundingOf(config).clusterId.toString(16);
     says(B, [record(foundingOf(config).memberId, C, { clientUrls: ['http://10.0.0.3:2379'] })]);
     const first = await refusal(config);
     expect(first).toContain('has already been bootstrapped');

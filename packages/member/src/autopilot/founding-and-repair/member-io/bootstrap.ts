@@ -30,12 +30,10 @@ const NO_HOST: RepairHost = {
 
 /** Throws MemberError `bootstrap_failed`, `config_mismatch` or `damaged_data` with the reason if the member cannot start. */
 export async function bootstrap(config: MemberConfig, ports: ResolvedPorts): Promise<Beginning> {
-  const { decide, rejoin, join } = ports.bootstrap;
+  const { decide } = ports.bootstrap;
   const joining = decide
     ? await decide()
-    : ((await rejoin?.()) ??
-      (await join?.()) ??
-      (await complete(await runWithoutData(config, ports, NO_HOST), config, ports)));
+    : await complete(await runWithoutData(config, ports, NO_HOST), config, ports);
   if (joining !== undefined) return { type: 'joining', joining };
   const { memberDir } = dataDirOf(config.dataDir, config.walDir);
   const record = readFoundingFile(ports.fileSystem, memberDir);
@@ -53,10 +51,12 @@ export async function runWithoutData(
   if (join === undefined && config.initialClusterState === 'new') {
     await checkFounderFlags(config, ports);
   }
-  const entry = entryOf(config, join?.addresses, host.prepareInitialState !== undefined);
+  const hasHost = host !== NO_HOST;
+  const hasInitialState = host.prepareInitialState !== undefined;
+  const entry = entryOf(config, join?.addresses, { hasHost, hasInitialState });
   if (join !== undefined && entry.type === 'found') await checkFounderFlags(config, ports);
   const flags = flagsOf(config, entry, {
-    hasHost: host !== NO_HOST,
+    hasHost,
     hasBackup: host.findBackup !== undefined,
     canLogIn: host.logIn !== undefined,
   });

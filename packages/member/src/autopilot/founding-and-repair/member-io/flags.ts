@@ -13,13 +13,17 @@ export interface Abilities {
   readonly canLogIn: boolean;
 }
 
+/** Whether no other machine can reach this URL. */
+const isLocal = (url: string): boolean =>
+  /^unix|^https?:\/\/(localhost|127\.[\d.]+|\[::1\]):/.test(url);
+
 /** Throws MemberError `config_mismatch` if the configuration is that of a founder, but describes no cluster. */
 export function entryOf(
   config: MemberConfig,
   joinAddresses: readonly string[] | undefined,
-  hasInitialState: boolean = false,
+  { hasHost, hasInitialState }: { readonly hasHost: boolean; readonly hasInitialState: boolean },
 ): Entry {
-  const isStrict = config.strictFounding === true;
+  const isStrict = hasHost && config.strictFounding !== false;
   const joins = joinAddresses !== undefined;
   if (joins && !(isStrict && config.initialClusterState === 'new')) {
     return { type: 'join', addresses: joinAddresses };
@@ -48,7 +52,9 @@ export function flagsOf(config: MemberConfig, entry: Entry, abilities: Abilities
     clusterToken: namesToken ? digestOfToken(token) : undefined,
     memberDir: dataDirOf(config.dataDir, config.walDir).memberDir,
     repairs: hasAutopilot && !config.forceNewCluster,
-    isCareful: hasAutopilot || (entry.type === 'found' && entry.isStrict),
+    hasStanding: abilities.hasHost,
+    // The pause would slow down every first start on a developer's machine. There, only the guard in `lone-founder.ts` remains.
+    listens: hasAutopilot || (abilities.hasHost && !config.initialAdvertisePeerUrls.every(isLocal)),
     hasBackup: abilities.hasBackup,
     canLogIn: abilities.canLogIn,
     electionTimeoutMs: config.electionTimeoutMs,

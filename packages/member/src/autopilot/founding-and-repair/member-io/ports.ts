@@ -29,6 +29,8 @@ export interface RepairHost {
   readonly prepareInitialState?: () => Promise<string>;
   /** Receives what the member is doing or waiting for, whenever that may have changed. */
   readonly report?: (progress: StartProgress) => void;
+  /** Called repeatedly while a majority of the founders waits for the rest. Members of etcd would be ready by then. */
+  readonly reportMajority?: (() => void) | undefined;
 }
 
 /** The procedure with which a member adds itself to a running cluster (`--join`). */

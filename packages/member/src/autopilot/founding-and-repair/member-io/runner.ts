@@ -144,6 +144,9 @@ export class Runner {
       }
       case 'wait':
         return this.#wait(action.progress, action.ms, flags);
+      case 'reportMajority':
+        this.#host.reportMajority?.();
+        return;
       case 'log':
         logger.log(action.level, action.message, action.fields);
     }

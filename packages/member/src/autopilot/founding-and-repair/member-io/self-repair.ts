@@ -16,7 +16,7 @@ import {
   type KnownCluster,
 } from '../cluster-file.js';
 import { readInstance, spendInstance } from '../instance-file.js';
-import type { Damage, FailedJoin } from '../member-machine/types.js';
+import type { Damage } from '../member-machine/types.js';
 import { complete, runWithoutData } from './bootstrap.js';
 import { isFailedRead, isRemoval, isRepairable, lostIn } from './damage.js';
 import { flagsOf } from './flags.js';
@@ -78,29 +78,6 @@ export class SelfRepair {
     return (
       this.#takeGranted() ?? complete(await this.#runWithoutData(join), this.#config, this.#ports)
     );
-  }
-
-  /**
-   * See `BootstrapNetwork.rejoin`. Unlike `decide`, it leaves founding and joining to its caller. `failedJoin` is what a join has learned
-   * before it failed: the cluster's peer URLs, and the member that has this one's.
-   */
-  async rejoin(failedJoin?: FailedJoin): Promise<Joining | undefined> {
-    const granted = this.#takeGranted();
-    const { autopilot, forceNewCluster, advertiseClientUrls: addresses } = this.#config;
-    if (granted !== undefined || autopilot !== true || forceNewCluster) return granted;
-    const error = new Error('the join has failed');
-    const results = [{ ...failedJoin, error }];
-    const run: JoinProcedure['run'] = () => {
-      const result = results.pop();
-      return result === undefined ? Promise.reject(error) : Promise.resolve(result);
-    };
-    try {
-      const outcome = await this.#runWithoutData(failedJoin && { addresses, run });
-      return outcome.type === 'granted' ? outcome.joining : undefined;
-    } catch (thrown) {
-      if (thrown === error) return undefined;
-      throw thrown;
-    }
   }
 
   /**

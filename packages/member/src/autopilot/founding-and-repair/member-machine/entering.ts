@@ -2,14 +2,7 @@
 import { hexOf } from '@kv/base';
 import type { Move } from './moves.js';
 import { isAdded } from './seen-cluster.js';
-import {
-  cannotRepair,
-  hasRunBefore,
-  instanceWasRemoved,
-  isSurplus,
-  wasAdded,
-  wasRemoved,
-} from './texts.js';
+import { cannotRepair, hasRunBefore, instanceWasRemoved, isSurplus, wasRemoved } from './texts.js';
 import type { MemberStep, SeenCluster } from './types.js';
 
 export function enter(move: Move, { clusterId, members, place }: SeenCluster): MemberStep {
@@ -46,7 +39,6 @@ export function enter(move: Move, { clusterId, members, place }: SeenCluster): M
   if (!isAdded(place) || place.id === move.ownId || place.id === entry.memberId) {
     return move.refuse(hasRunBefore(flags, place.id));
   }
-  if (!entry.isStrict) return move.refuse(wasAdded(flags, clusterId, place.id));
   // The same cluster id shows that the flags describe this cluster, although its members have changed since it was founded.
   if (clusterId !== entry.clusterId && !joins) return move.end({ type: 'joinListed' });
   const listed = members.map(({ id, peerUrls }) => ({

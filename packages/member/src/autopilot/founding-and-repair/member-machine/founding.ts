@@ -1,10 +1,12 @@
 /** Decides whether a founder that has seen no running cluster founds one. Every founding is decided in this file. */
 import { nonceWith, partsOfNonce } from '../founding-file.js';
+import { sharesUrl } from '../rules.js';
 import type { Move } from './moves.js';
 import { hasPublished } from './seen-cluster.js';
 import {
   clusterExists,
   hasRunBefore,
+  LATE_HINT,
   NO_DATA_HINT,
   OTHER_STATE,
   OTHER_STATE_HINT,
@@ -21,6 +23,12 @@ export function hasUnusedPlace(move: Move, entry: FounderEntry, cluster: SeenClu
   const { clusterId, place } = cluster;
   const isOwn = clusterId === entry.clusterId && place?.id === entry.memberId;
   return isOwn && !hasPublished(place) && !move.hasRun;
+}
+
+/** Whether a founding is decided by nonces. A founder that is alone has nobody to agree with, unless it must name its initial state. */
+export function usesNonces({ memory }: Move, entry: FounderEntry): boolean {
+  const isPlain = entry.hasInitialState !== true && memory.record === undefined;
+  return entry.isStrict && !(entry.otherIds.length === 0 && isPlain);
 }
 
 /** Tells the other founders that this data directory is empty, once its nonce is durable. */
@@ -81,6 +89,31 @@ export function foundBeside(move: Move, entry: FounderEntry): MemberStep {
   return foundUnlessKnown(move.with({ callers: [] }), entry, [], undefined);
 }
 
+/**
+ * Takes an unused place in a cluster whose founding did not wait for this member, so that no nonce says whether it has run. A single peer
+ * cannot say that either: it may lag, and this member would then elect it without the writes that it had acknowledged. So every other
+ * member must respond. `pickCluster` has chosen the list that knows most.
+ */
+export function foundLate(
+  before: Move,
+  { clusterId, members, place }: SeenCluster,
+  sightings: readonly Sighting[],
+): MemberStep {
+  const others = members.filter((member) => member !== place);
+  const move = before.learning(others.flatMap(({ peerUrls }) => peerUrls));
+  // A member that runs but has sent no list has said nothing about this place.
+  const heard = sightings
+    .filter(({ standing, cluster }) => standing && (standing.type !== 'founded' || cluster))
+    .map(({ url }) => url);
+  const silent = others.filter(({ peerUrls }) => !sharesUrl(peerUrls, heard));
+  if (silent.length === 0) return move.end({ type: 'found' });
+  const urls = silent.flatMap(({ peerUrls }) => peerUrls).join(', ');
+  return move
+    .remembering({ clusterId })
+    .waiting(`these members have not confirmed that this member has never run: ${urls}`, LATE_HINT)
+    .survey();
+}
+
 /** `first` is what the previous survey of a strict founding has collected. */
 export function foundUnlessKnown(
   before: Move,
@@ -96,20 +129,21 @@ export function foundUnlessKnown(
       // A restore gives the cluster another id than the one that follows from the flags.
       { type: 'checkBackup', clusterId: entry.clusterId, isAny: entry.isStrict },
     );
-  const checksBackup = flags.isCareful && flags.hasBackup;
-  if (checksBackup && memory.backup === undefined) return checkBackup();
+  if (flags.hasBackup && memory.backup === undefined) return checkBackup();
   if (move.knowsCluster) return neverFound(move, sightings);
   // A listed founder that has just dialled this one may be founding too, or may run the cluster. Only its response can tell.
-  if (flags.isCareful && !entry.isStrict && memory.callers.length > 0) {
+  if (!entry.isStrict && memory.callers.length > 0) {
     return move
       .waiting(`${memory.callers.join()} has connected to this member, but does not respond yet`)
       .survey();
   }
-  if (!entry.isStrict) return move.end({ type: 'found' });
+  if (!usesNonces(move, entry)) return move.end({ type: 'found' });
   const { nonces, missing } = collect(move, entry, sightings);
   if (missing.length > 0) {
-    const reason = `--strict-founding waits until these members respond that they are empty: ${missing.join(', ')}`;
-    return move.waiting(reason, STRICT_HINT).survey();
+    const reason = `the founding waits until these members respond that they are empty: ${missing.join(', ')}`;
+    const hasMajority = 2 * nonces.length > entry.otherIds.length + 1;
+    const reported = hasMajority ? move.doing({ type: 'reportMajority' }) : move;
+    return reported.waiting(reason, STRICT_HINT).survey();
   }
   // The state is built only now, so that a member which has merely lost its data never restores a backup.
   const renewing = renewState(move, entry, memory.record?.nonce ?? '');
@@ -124,7 +158,7 @@ export function foundUnlessKnown(
   }
   // The responses of one survey are of different moments. If two surveys agree, all founders were empty at one moment between them.
   if (first?.join() === nonces.join()) return foundStrictly(move, nonces);
-  return checksBackup ? checkBackup(nonces) : move.survey(nonces);
+  return flags.hasBackup ? checkBackup(nonces) : move.survey(nonces);
 }
 
 export function backupChecked(
@@ -142,7 +176,7 @@ export function backupChecked(
 /** Notes the signs of a cluster that are weaker than a list of its members. */
 function heedPeers(move: Move, entry: FounderEntry, sightings: readonly Sighting[]): Move {
   const { flags, memory } = move;
-  if (!flags.isCareful || move.knowsCluster) return move;
+  if (move.knowsCluster) return move;
   if (memory.callers.some((url) => !flags.listedUrls.includes(url))) {
     return move.remembering({ peerUrls: memory.urls });
   }
@@ -156,10 +190,10 @@ function heedPeers(move: Move, entry: FounderEntry, sightings: readonly Sighting
 function neverFound(move: Move, sightings: readonly Sighting[]): MemberStep {
   const { flags, memory } = move;
   const { formerId } = memory.known;
-  if (!flags.isCareful && formerId !== undefined) return move.refuse(hasRunBefore(flags, formerId));
+  if (!flags.repairs && formerId !== undefined) return move.refuse(hasRunBefore(flags, formerId));
   const address = memory.backup?.address;
   const refusal = clusterExists(flags, memory.known.clusterId, address);
-  if (!flags.isCareful || memory.urls.length === 0) return move.refuse(refusal);
+  if (memory.urls.length === 0) return move.refuse(refusal);
   const silence = silenceIn(sightings);
   return address === undefined
     ? move.waiting(silence, NO_DATA_HINT).survey()

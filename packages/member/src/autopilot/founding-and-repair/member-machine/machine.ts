@@ -7,7 +7,7 @@ import { invariant } from '@kv/wire';
 import type { KnownCluster } from '../cluster-file.js';
 import { nonceWith, type FoundingRecord } from '../founding-file.js';
 import { announcing, answered, ask, fetched, loggedIn, pleaOf } from './asking.js';
-import { backupChecked, offering, prepared } from './founding.js';
+import { backupChecked, offering, prepared, usesNonces } from './founding.js';
 import { LISTEN_MS, Move } from './moves.js';
 import { surveyed } from './surveying.js';
 import type {
@@ -58,7 +58,7 @@ export class MemberMachine {
     if (damage !== undefined) return beginRepair(move, damage);
     switch (entry.type) {
       case 'found':
-        return listening(entry.isStrict ? introducing(move, entry, nonce) : move).survey();
+        return listening(introducing(move, entry, nonce)).survey();
       case 'listed':
         return repairs ? move.survey() : move.end({ type: 'joinListed' });
       case 'join':
@@ -104,14 +104,14 @@ function beginRepair(before: Move, damage: Damage): MemberStep {
 }
 
 function introducing(move: Move, entry: FounderEntry, fresh: string): Move {
-  if (move.knowsCluster) return move;
+  if (move.knowsCluster || !usesNonces(move, entry)) return move;
   const state = entry.hasInitialState === true ? '' : undefined;
   return offering(move, entry, move.memory.record?.nonce ?? nonceWith(fresh, state));
 }
 
 /** A member that knows no peer cannot ask anybody. But if its cluster exists, the other members keep dialling it. */
 function listening(move: Move): Move {
-  return move.flags.isCareful && move.memory.urls.length === 0
+  return move.flags.listens && move.memory.urls.length === 0
     ? move.waiting('a member without data listens for former peers', undefined, LISTEN_MS)
     : move;
 }

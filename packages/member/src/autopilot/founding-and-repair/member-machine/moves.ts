@@ -101,7 +101,7 @@ export class Move {
 
   survey(nonces?: readonly string[]): MemberStep {
     const { urls } = this.memory;
-    const asksStanding = this.flags.isCareful;
+    const asksStanding = this.flags.hasStanding;
     return this.to({ type: 'surveying', nonces }, { type: 'survey', urls, asksStanding });
   }
 

@@ -29,7 +29,7 @@ export function isUnrelated(move: Move, { clusterId, members, place }: SeenClust
   return place === undefined && expected.length > 0 && !expected.includes(clusterId);
 }
 
-/** Returns undefined if no running cluster counts. */
+/** Returns undefined if no peer runs a cluster. */
 export function pickCluster(move: Move, sightings: readonly Sighting[]): SeenCluster | undefined {
   const { flags, memory } = move;
   // The operator may have moved the founder to another peer URL.
@@ -46,13 +46,6 @@ export function pickCluster(move: Move, sightings: readonly Sighting[]): SeenClu
     };
   });
   const isExpected = ({ clusterId }: SeenCluster): boolean => expectedIds(move).includes(clusterId);
-  // As in etcd, a founder may replace a cluster with another token member by member, while the rest of the old one still runs.
-  const counts = ({ clusterId, place }: SeenCluster): boolean => {
-    const { entry, isCareful } = flags;
-    if (isCareful || entry.type !== 'found' || clusterId === entry.clusterId) return true;
-    if (place === undefined) return false;
-    return place.id === entry.memberId ? hasPublished(place) : isAdded(place);
-  };
   // A member that lags may not know yet that the place has run, so the list that knows most counts.
   const ranksOf = (cluster: SeenCluster): readonly boolean[] => [
     isExpected(cluster),
@@ -64,17 +57,13 @@ export function pickCluster(move: Move, sightings: readonly Sighting[]): SeenClu
   ];
   const rankOf = (cluster: SeenCluster): number =>
     ranksOf(cluster).reduce((rank, holds) => 2 * rank + Number(holds), 0);
-  return seen
-    .filter(counts)
-    .toSorted((a, b) => rankOf(b) - rankOf(a))
-    .at(0);
+  return seen.toSorted((a, b) => rankOf(b) - rankOf(a)).at(0);
 }
 
 /** Returns why this process must not enter that cluster, or undefined if its flags describe it. The leader checks the token. */
 export function findMismatch(move: Move, cluster: SeenCluster): string | undefined {
-  const { entry, name, peerUrls, listedUrls, isCareful } = move.flags;
+  const { entry, name, peerUrls, listedUrls } = move.flags;
   const { clusterId, members, place } = cluster;
-  if (!isCareful) return undefined;
   const difference = place && placeRules.findMismatch({ name, peerUrls }, place);
   if (difference !== undefined || expectedIds(move).includes(clusterId)) return difference;
   if (entry.type === 'join') {

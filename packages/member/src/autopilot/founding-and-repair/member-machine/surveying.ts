@@ -2,7 +2,13 @@
 import type { MemberId } from '../../../ports/ids.js';
 import { ask, pleaOf, unanswered } from './asking.js';
 import { enter } from './entering.js';
-import { followFounding, foundBeside, foundUnlessKnown, hasUnusedPlace } from './founding.js';
+import {
+  followFounding,
+  foundBeside,
+  foundLate,
+  foundUnlessKnown,
+  hasUnusedPlace,
+} from './founding.js';
 import type { Move } from './moves.js';
 import { findMismatch, hasPublished, isAdded, isUnrelated, pickCluster } from './seen-cluster.js';
 import { NO_DATA_HINT, otherCluster, silenceIn, unfinishedFounding } from './texts.js';
@@ -54,17 +60,16 @@ export function surveyed(
     return cluster.isEstablished ? move.end({ type: 'found' }) : foundBeside(move, entry);
   }
   // The founding had another data directory in this place. That one may have voted, even if the cluster has no record of it.
+  // A founding with an initial state is always a strict one, even if the members that remember its nonces are gone.
   const isDecided = sightings.some(
-    ({ standing }) => standing?.type === 'founded' && standing.clusterId === entry.clusterId,
+    ({ standing }) =>
+      standing?.type === 'founded' &&
+      standing.clusterId === entry.clusterId &&
+      (standing.nonces.length > 0 || entry.hasInitialState === true),
   );
   return isDecided
     ? withCluster(move, cluster, entry.memberId)
-    : move
-        .remembering({ clusterId: entry.clusterId })
-        .waiting(
-          'the other founders have not responded whether this data directory is one of theirs',
-        )
-        .survey();
+    : foundLate(move, cluster, sightings);
 }
 
 function rulesOutFounding(move: Move, cluster: SeenCluster | undefined): boolean {

@@ -24,8 +24,12 @@ export const EMPTY_NO_LEADER_HINT: string =
   'If a majority has lost its data, see "Recover from a lost quorum" in the manual';
 export const WITHDRAWN_HINT =
   'do not stop this member before you have saved its data with "kvctl snapshot save": its open store may be the last copy';
-export const STRICT_HINT =
-  'start every member of --initial-cluster, each with the same --initial-cluster, --initial-cluster-token and --strict-founding';
+export const STRICT_HINT: string =
+  `start every member of --initial-cluster, each with the same list and token. If this member should have data, ${CHECK_MOUNT}. ` +
+  'If this is the first start of the cluster, and a listed member cannot start yet or runs etcd or release 0.7.0, use --strict-founding=false for this one start';
+export const LATE_HINT: string =
+  `start the other members. If this member should have data, ${CHECK_MOUNT}. ` +
+  'Only if it has never run in this cluster, use --strict-founding=false for this one start';
 export const OTHER_STATE = 'the founders have built different initial states';
 export const OTHER_STATE_HINT: string =
   'restart all founders with the same --initial-restore- flags and the same password for root. If the backup is still being written, ' +
@@ -55,7 +59,9 @@ export function unfinishedFounding(
     message: `the member at ${url} has founded or restored ${how}. It has not had a quorum yet`,
     hint:
       'compare the flags with those of that member. If it was restored from a backup, restore this one too: see "Restore a cluster" in the manual. ' +
-      'If it has founded too early or with other flags, stop it, move the folder member out of its data directory, and start it with the release and the flags of this one',
+      (clusterId === entry.clusterId
+        ? 'If this is the first start of the cluster, and that member runs etcd, release 0.7.0 or --strict-founding=false, use --strict-founding=false for this one start too'
+        : 'If it has founded with other flags, stop it, move the folder member out of its data directory, and start it with the flags of this one'),
   };
 }
 
@@ -78,15 +84,13 @@ export function cannotRepair(
 
 /** `address` is that of the backup, if it is what shows the cluster. */
 export function clusterExists(
-  { memberDir, entry }: Flags,
+  { memberDir, entry, hasBackup }: Flags,
   clusterId: ClusterId | undefined,
   address: string | undefined,
 ): Refusal & { readonly hint: string } {
   const cluster = clusterId === undefined ? 'its cluster' : `its cluster ${hexOf(clusterId)}`;
   const isStrict = entry.type === 'found' && entry.isStrict;
-  const change = isStrict
-    ? 'another --initial-cluster-token and an empty --backup-dir'
-    : 'another --initial-cluster-token';
+  const change = `another --initial-cluster-token${hasBackup ? ' and an empty --backup-dir' : ''}`;
   return {
     code: 'damaged_data',
     message:
@@ -111,15 +115,6 @@ export function hasRunBefore({ listedUrls, memberDir }: Flags, id: MemberId): Re
     code: 'bootstrap_failed',
     message: `member ${hex} has founded its cluster before, and other members of that cluster are running, but ${memberDir} has none of its data`,
     hint: `${CHECK_MOUNT}. If the data is lost, run "kvctl member remove ${hex}" against the other members, and start this member with --join. To found a new cluster instead, move ${memberDir} away and use another --initial-cluster-token`,
-  };
-}
-
-export function wasAdded({ peerUrls }: Flags, clusterId: ClusterId, id: MemberId): Refusal {
-  return {
-    code: 'bootstrap_failed',
-    message:
-      `member ${hexOf(id)} with the peer URLs ${peerUrls.toSorted().join()} was added to the running cluster ${hexOf(clusterId)}, but ` +
-      '--initial-cluster-state is "new": start it with --initial-cluster-state=existing',
   };
 }
 

@@ -16,6 +16,7 @@ export interface FounderEntry {
   readonly clusterId: ClusterId;
   readonly memberId: MemberId;
   readonly otherIds: readonly MemberId[];
+  /** False with `--strict-founding=false`: the founder then does not wait for the word of the other founders. */
   readonly isStrict: boolean;
   /** Whether the cluster begins with a restored backup or with the user root. Only a strict founding can agree on that. */
   readonly hasInitialState?: boolean;
@@ -50,8 +51,10 @@ export interface Flags {
   readonly memberDir: string;
   /** Whether the member may ask for a repair. */
   readonly repairs: boolean;
-  /** Whether every existing cluster counts, and not only the one that the flags would found, as in etcd. The member then also waits. */
-  readonly isCareful: boolean;
+  /** Whether the process exchanges standings with its peers. A program that opens a member without a `SelfRepair` has no means to. */
+  readonly hasStanding: boolean;
+  /** Whether a member that knows no peer first gives former ones the time to connect to it. */
+  readonly listens: boolean;
   readonly hasBackup: boolean;
   readonly canLogIn: boolean;
   readonly electionTimeoutMs: number;
@@ -195,6 +198,8 @@ export type Action =
   /** Sets the store aside, and makes the WAL refer to the one that was fetched. */
   | { readonly type: 'installStore'; readonly offered: Offered }
   | { readonly type: 'wait'; readonly progress: StartProgress; readonly ms: number }
+  /** Tells the host that a majority of the founders waits for the rest. */
+  | { readonly type: 'reportMajority' }
   | {
       readonly type: 'log';
       readonly level: LogLevel;

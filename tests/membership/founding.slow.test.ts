@@ -1,0 +1,82 @@
+/**
+ * Goal: with the flags of any tutorial, members that start far apart found one cluster, and a member that returns empty loses no write.
+ * Method: real processes with default flags.
+ * Promise: founded
+ */
+import { Cluster, etcdPath, eventually, need, needs, READY, type Member } from '@kv/harness';
+import { expect, it } from 'vitest';
+
+const SETTINGS = { timeout: 180_000 };
+const NOTIFIES = 'notifying init daemon';
+
+function waitsFor({ process }: Member, ...missing: readonly Member[]): Promise<void> {
+  const urls = missing.map(({ peerUrl }) => peerUrl).join(', ');
+  return eventually(() => {
+    const line = process.lines.find(({ reason }) => String(reason).endsWith(`empty: ${urls}`));
+    expect(line?.['hint']).toContain('--strict-founding=false');
+  });
+}
+
+it('founds with all members, and then never again while one has the data', SETTINGS, async () => {
+  await using cluster = await Cluster.create();
+  const [a, b, c] = cluster.three;
+  a.launch('--initial-cluster-state=new');
+  await waitsFor(a, b, c);
+  expect(a.process.stderr).not.toContain(NOTIFIES);
+  // This is what systemd does when a start times out.
+  await a.stop();
+  a.launch();
+  b.launch();
+  // etcd would be ready now, so a script may wait for that before it starts the third member.
+  await Promise.all([a, b].map(({ process }) => process.line(NOTIFIES)));
+  await waitsFor(a, c);
+  expect(a.process.stderr).not.toContain(READY);
+  await cluster.start();
+
+  await cluster.lead(a);
+  await c.stop();
+  await a.client.put('paid', 'yes');
+  await Promise.all([a.kill(), b.kill()]);
+  b.deleteData();
+  b.launch();
+  await waitsFor(b, a, c);
+  c.launch();
+  expect(await b.process.refusal()).toContain('has already been bootstrapped');
+  await a.start();
+  expect(await eventually(() => c.client.get('paid'))).toBe('yes');
+});
+
+it(
+  'takes its unused place beside etcd only once every other member has confirmed it',
+  { ...SETTINGS, ...needs(need.etcd()) },
+  async () => {
+    const program = etcdPath();
+    await using cluster = await Cluster.create({ members: [{ program }, { program }, {}] });
+    const [a, b, late] = cluster.three;
+    await Promise.all([a.start(), b.start()]);
+    await a.client.put('k', 'v');
+    await b.kill();
+    late.foundsWithOthers = () => false;
+    late.launch();
+    await eventually(() => {
+      expect(late.process.stderr).toContain(`that this member has never run: ${b.peerUrl}`);
+    });
+    await cluster.start();
+    expect(await eventually(() => late.client.get('k'))).toBe('v');
+  },
+);
+
+it(
+  'refuses --force-new-cluster beside a quorum of etcd',
+  { ...SETTINGS, ...needs(need.etcd()) },
+  async () => {
+    const program = etcdPath();
+    await using cluster = await Cluster.start({ members: [{}, { program }, { program }] });
+    const [ours] = cluster.three;
+    await ours.kill();
+    const refusal = await ours.launch('--force-new-cluster').refusal();
+    expect(refusal).toMatch(/has a leader and a quorum.*--strict-reconfig-check=false/);
+    await ours.start();
+    expect(await ours.client.members()).toHaveLength(3);
+  },
+);
