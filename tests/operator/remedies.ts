@@ -2,7 +2,6 @@
  * Reads advice as an operator would: sentence by sentence, doing what a sentence says if its condition is true. The operator knows the
  * truth about the disks. A sentence that no row of these tables matches fails the seed, so new advice has to be added here.
  */
-import { initialClusterArgs } from '@kv/harness';
 import type { Advice } from './advice.js';
 import type { Machine } from './machine.js';
 import {

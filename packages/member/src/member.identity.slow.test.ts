@@ -274,7 +274,11 @@ describe('--force-new-cluster', () => {
     const before = identityOf(at(0));
     await cluster.stop();
     const identities = [before];
-    for (const survivor of [at(1), at(0), at(2)]) {
+    for (const survivor of [at(1), at(0), at(0)]) {
+      // The flag acts only after a start without it.
+      survivor.reconfigure({ forceNewCluster: false });
+      await survivor.start();
+      await survivor.stop();
       survivor.reconfigure({ forceNewCluster: true });
       identities.push(...(await startAll([survivor])));
       await survivor.stop();
@@ -289,7 +293,7 @@ describe('--force-new-cluster', () => {
     const peerURLs = [MemoryCluster.peerUrl('d')];
     const request = MemberAddRequest.create({ peerURLs, isLearner: true });
     await at(0).call(clusterService.memberAdd, request);
-    expect(await startAll([cluster.joiner('d', ['a'])])).toEqual([identities[2]]);
+    expect(await startAll([cluster.joiner('d', ['a'])])).toEqual([identities[3]]);
 
     // A member from before gets as far as the check of its removal, so that it can be told to exit.
     await at(2).start();

@@ -103,6 +103,7 @@ beforeEach(async () => {
     log: StableLog.fromRecovered(recovered),
     recovered: { ...recovered, entriesBytes: 0, entriesCount: recovered.entries.length },
     introduced: [],
+    isForced: false,
   };
   const observer = new ApplyMetrics(clock, silentLogger, noMetrics, 100);
   const requests = new RequestMetrics(clock, silentLogger, noMetrics, 300);
