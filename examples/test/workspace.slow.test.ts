@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT, run } from '@kv/harness';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { blockOf, checkReadme, CORE_PACKAGES, EXAMPLES, extractProgram } from './scenarios.ts';
+import { checkReadme, CORE_PACKAGES, EXAMPLES, extractProgram } from './scenarios.ts';
 
 // The folder is inside this package, so that the names of our packages resolve.
 const folder = join(ROOT, 'examples', 'test-results', 'readme');
