@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { checkPeerCertificates } from './certificates.js';
 import { enforce, resultsOf } from './result.js';
-import { checkRules } from './rules.js';
+import { checkQuotaRules, checkRules } from './rules.js';
 import { checkSameData } from './same-data.js';
 import { checkFreeSpace, checkQuota } from './space.js';
 import { checkDirectoryUsers, checkTakeover } from './takeover.js';
@@ -159,3 +159,24 @@ it.each([
     expect(results.map(({ outcome }) => outcome)).toEqual(outcomes);
   },
 );
+
+it.each([
+  ['3.5.32', '3.5.33'],
+  ['3.6.13', '3.6.14'],
+  ['3.7.0', '3.7.1'],
+])('names etcd %s for its quota rule, also without authentication', (version, fixed) => {
+  const member = { peerUrls: [REMOTE], clientUrls: [], isLearner: false, version };
+  const results = checkTakeover({
+    members: ['a', 'b', 'c'].map((id) => ({ ...member, id, label: id })),
+    ownId: 'a',
+    certificates: [],
+    space: { place: '/data', freeBytes: 1, neededBytes: 1 },
+    alarms: [],
+    access: { isEnabled: false, restrictedUsers: [] },
+  });
+  const result = results.find(({ check }) => check === 'quota-rules');
+  expect(result?.outcome).toBe('warning');
+  expect(result?.cause).toContain(`b, c run etcd ${version}`);
+  expect(result?.remedy).toContain(`upgrade etcd to ${fixed}`);
+  expect(checkQuotaRules([{ label: 'b', version: fixed }]).outcome).toBe('passed');
+});

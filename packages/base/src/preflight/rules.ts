@@ -1,6 +1,6 @@
 /**
- * Checks that etcd and this store get the same result from each log entry. Patch releases of etcd have added permission checks to the code
- * that applies entries, and this store has all of them. A request that only the older release lets pass takes effect on its members alone.
+ * Checks that etcd and this store get the same result from each log entry. Patch releases of etcd have added checks of permissions and of
+ * the quota to the code that applies entries, and this store has all of them. A request that only the older release lets pass takes effect on its members alone.
  */
 import { resultsOf, type CheckResult } from './result.js';
 
@@ -42,6 +42,9 @@ const CHANGES: readonly RuleChange[] = [
   },
 ];
 
+/** From the history of etcd's `storage/quota.go`: `costTxnReq` used to ignore a nested transaction. This applies without authentication too. */
+const NESTED_PUTS_COUNT: Pick<RuleChange, 'since'> = { since: { '3.5': 33, '3.6': 14, '3.7': 1 } };
+
 const NAMES_MAX = 20;
 const NAME_LENGTH_MAX = 64;
 
@@ -63,7 +66,7 @@ function minorAndPatchOf(version: string | undefined): readonly [string, number]
   return [minor, Number(patch)];
 }
 
-function lacks(version: string | undefined, { since }: RuleChange): boolean {
+function lacks(version: string | undefined, { since }: Pick<RuleChange, 'since'>): boolean {
   const [minor, patch] = minorAndPatchOf(version);
   return patch < (since[minor] ?? 0);
 }
@@ -71,6 +74,33 @@ function lacks(version: string | undefined, { since }: RuleChange): boolean {
 /** Whether this release of etcd applies some requests differently from this store while authentication is on. */
 export function hasOlderRules(version: string | undefined): boolean {
   return CHANGES.some((change) => lacks(version, change));
+}
+
+/** Says which releases the members run, and which ones have all of `changes`. */
+function describe(
+  old: RuleFacts['others'],
+  changes: readonly Pick<RuleChange, 'since'>[],
+): { readonly found: string; readonly upgrade: string } {
+  const versions = [...new Set(old.map(({ version }) => version))].join(' or ');
+  const minors = [...new Set(old.map(({ version }) => minorAndPatchOf(version)[0]))];
+  const fixed = minors.map(
+    (minor) => `${minor}.${Math.max(...changes.map(({ since }) => since[minor] ?? 0))}`,
+  );
+  return {
+    found: `${old.map(({ label }) => label).join(', ')} ${old.length === 1 ? 'runs' : 'run'} etcd ${versions}`,
+    upgrade: `upgrade etcd to ${fixed.join(' or ')} or later first`,
+  };
+}
+
+export function checkQuotaRules(others: RuleFacts['others']): CheckResult {
+  const results = resultsOf('quota-rules');
+  const old = others.filter(({ version }) => lacks(version, NESTED_PUTS_COUNT));
+  if (old.length === 0) return results.passed('no member is known to apply other quota rules');
+  const { found, upgrade } = describe(old, [NESTED_PUTS_COUNT]);
+  return results.warning(
+    `if the store reaches its quota, this store can lack a write that etcd has acknowledged, because ${found}, which applies a put in a nested transaction while NOSPACE is active`,
+    `${upgrade}, or keep the store well below its quota until the last member is taken over`,
+  );
 }
 
 export function checkRules({ others, access }: RuleFacts): CheckResult {
@@ -84,13 +114,7 @@ export function checkRules({ others, access }: RuleFacts): CheckResult {
   );
   const old = others.filter(({ version }) => changes.some((change) => lacks(version, change)));
   if (old.length === 0) return results.passed('no member is known to apply other permission rules');
-  const versions = [...new Set(old.map(({ version }) => version))].join(' or ');
-  const found = `${old.map(({ label }) => label).join(', ')} ${old.length === 1 ? 'runs' : 'run'} etcd ${versions}`;
-  const minors = [...new Set(old.map(({ version }) => minorAndPatchOf(version)[0]))];
-  const fixed = minors.map(
-    (minor) => `${minor}.${Math.max(...CHANGES.map(({ since }) => since[minor] ?? 0))}`,
-  );
-  const upgrade = `upgrade etcd to ${fixed.join(' or ')} or later first`;
+  const { found, upgrade } = describe(old, CHANGES);
   if (access === undefined) {
     const cause = `${found}, which applies other permission rules than this store, and the users are unknown`;
     return results.notChecked(cause, `if authentication is on, ${upgrade}`);

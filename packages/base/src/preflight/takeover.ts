@@ -1,7 +1,7 @@
 /** The checks before the takeover of etcd's members. The daemon makes them for its own member, and the tools for all. */
 import { checkPeerCertificates, type CertificateVerdict } from './certificates.js';
 import { resultsOf, type CheckResult } from './result.js';
-import { checkRules, type AccessFacts } from './rules.js';
+import { checkQuotaRules, checkRules, type AccessFacts } from './rules.js';
 import { checkFreeSpace, type SpaceFacts } from './space.js';
 import { checkPeerUrls } from './urls.js';
 import { checkPeerVersions, checkWayBack, refuseNewerCluster } from './versions.js';
@@ -41,6 +41,7 @@ export function checkTakeover(facts: TakeoverFacts): readonly CheckResult[] {
       checkPeerVersions({ others: members.length > 1 ? others : [], clusterVersion }),
     checkWayBack([clusterVersion, ...taken.map(({ version }) => version)]),
     checkRules({ others: members.length > 1 ? others : [], access: facts.access }),
+    checkQuotaRules(members.length > 1 ? others : []),
     ...checkAvailability(members, others),
     checkAlarms(facts.alarms),
     ...taken

@@ -46,12 +46,28 @@ it.each<[string, string, Request, boolean]>([
   ['3.5.0', 'log', grant('*', '*'), false],
   ['3.6.0', 'root', grant('*', '*'), false],
 ])('in a cluster of %s, a request of %s (%#)', async (ver, username, request, isDoubtful) => {
+  expect(await isLastDoubtful(username, [{ clusterVersionSet: { ver } }, ...USERS, request])).toBe(
+    isDoubtful,
+  );
+});
+
+it.each<[Request, boolean]>([
+  [{ txn: nested }, true],
+  [{ txn: txn(put('a')) }, false],
+  [{ put: put('a') }, false],
+])('under NOSPACE, only a put in a nested transaction is doubtful (%#)', async (request, is) => {
+  const alarm = { action: 1, memberID: 1n, alarm: 1 };
+  expect(await isLastDoubtful('', [{ alarm }, request])).toBe(is);
+});
+
+async function isLastDoubtful(username: string, requests: readonly Request[]): Promise<boolean> {
   const header = { ID: 1n, username, authRevision: 100n };
-  const entries = [{ clusterVersionSet: { ver } }, ...USERS, request].map((each, at): Entry => ({
+  const entries = requests.map((each, at): Entry => ({
     ...{ type: 'normal', term: toTerm(1), index: toIndex(at + 1) },
     data: InternalRaftRequest.encode(InternalRaftRequest.create({ header, ...each })).finish(),
   }));
   await using store = await MvccStore.open(MemoryMember.unopened().backend);
   const { doubtfulIndexes } = rehearse(store, entries, defaultMemberConfig);
-  expect(doubtfulIndexes).toEqual(isDoubtful ? [entries.length] : []);
-});
+  expect(doubtfulIndexes.filter((index) => index !== entries.length)).toEqual([]);
+  return doubtfulIndexes.length > 0;
+}

@@ -33,6 +33,9 @@ export function isDoubtful(
   if (command.type === 'auth' && command.operation.type === 'roleGrantPermission') {
     if (outcome.reason === 'invalidAuthManagement') return isBefore('3.6.0');
   }
+  // Before 3.5.33, 3.6.14 and 3.7.1, etcd lets a Txn pass under NOSPACE if all its puts are nested.
+  if (outcome.reason === 'noSpace' && command.type === 'txn')
+    return ![...command.success, ...command.failure].some(({ type }) => type === 'put');
   if (!DENIALS.has(outcome.reason)) return false;
   // Before 3.5.36, etcd checks no permission while an alarm is active.
   if (state.alarms.isAny && isBefore('3.6.0')) return true;
