@@ -45,7 +45,8 @@ async function answersOf(blocks: readonly Block[], program?: string): Promise<re
     tls: { client: server, isMutual: true },
     args: [
       ...(isEtcd ? [`--listen-client-http-urls=${urls}`] : []),
-      ...['--bcrypt-cost=4', '--unsafe-no-fsync'],
+      // This is etcd's default. Ours refuses the request from a page of another origin.
+      ...['--cors=*', '--bcrypt-cost=4', '--unsafe-no-fsync'],
     ],
   });
   await member.start();

@@ -178,6 +178,25 @@ describe('a daemon', () => {
     expect(options).toMatchObject({ status: 200, body: '' });
   });
 
+  it.each(['0', '2'])(
+    'web pages of other origins, by default (%s I/O threads)',
+    async (threads) => {
+      const address = await start(`--io-threads=${threads}`).ready();
+      const status = async (path: string, headers: Record<string, string>, method = 'GET') =>
+        (await http(address, path, { method, headers })).status;
+      const origin = 'https://news.example';
+      const rebound = { host: 'news.example:2379', origin: 'http://news.example:2379' };
+      const upgrade = { origin, connection: 'Upgrade', upgrade: 'websocket' };
+      expect(await status('/v3/maintenance/status', { origin }, 'POST')).toBe(403);
+      expect(await status('/v3/maintenance/status', rebound, 'POST')).toBe(403);
+      expect(await status('/v3/watch', upgrade)).toBe(403);
+      expect(await status('/debug/vars', { host: rebound.host, 'accept-language': 'en' })).toBe(
+        421,
+      );
+      expect(await status('/v3/maintenance/status', { host: rebound.host }, 'POST')).toBe(200);
+    },
+  );
+
   it('the keys are refused to a foreign host on loopback, unless the member advertises it', async () => {
     const address = await start('--advertise-client-urls=http://kv.example:2379').ready();
     const status = async (path: string, host: string): Promise<number> =>

@@ -2,7 +2,6 @@
  * Runs a member as a process: parses the configuration, starts the daemon, and turns a signal or a failure into an exit
  * code.
  */
-import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { STOP_SIGNALS } from '@kv/base/signals';
@@ -13,17 +12,16 @@ import {
   isRepairable,
   processMemoryLimit,
   provokeCollection,
-  settingsAsVariables,
   StoreReplaced,
   type DaemonOptions,
 } from '@kv/server/daemon';
 import { spareMemorySwitch } from './allocator.js';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
 import { processBudgetBytes } from './budget.js';
+import { exitAfterFullCheck, exitAfterSettingsCheck } from './check-config.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
 import { exitBySignal } from './exit-by-signal.js';
 import { ExitCode, crash, fail, openLoggerOrExit, reportProblems } from './exits.js';
-import { readFile } from './files.js';
 import { HAS_LITTLE_MEMORY, postponeReducer, restoreReducerDelaysLater } from './heap.js';
 import { adviseHugePages } from './huge-pages.js';
 import { warnOfLowMemory } from './memory-limit.js';
@@ -215,27 +213,13 @@ async function serve(options: DaemonOptions): Promise<Ended> {
   return { error, title: 'member failed', isClosed };
 }
 
-/** Opens no log, because the caller may be another user than the member. */
-function exitAfterCheck(parsed: Extract<ParsedConfig, { type: 'run' | 'problems' }>): never {
-  if (parsed.type === 'run') {
-    if (env['KV_CHECK_SETTINGS'] === 'print')
-      writeSync(1, JSON.stringify(settingsAsVariables(process.argv.slice(2), env, readFile)));
-    process.exit(0);
-  }
-  const texts = parsed.problems.map((problem) => {
-    if ('text' in problem) return problem.text;
-    // The message of a fatal problem may be only etcd's title for all failed starts.
-    const error =
-      problem.type === 'invalid' ? problem.error : (problem.fields['error'] ?? problem.message);
-    return [error, problem.fields?.['hint']].filter((part) => typeof part === 'string').join('; ');
-  });
-  exitWith(ExitCode.failure, `${texts.join('\n')}\n`);
-}
-
 export async function serveMember(installation: Installation): Promise<void> {
   const parsed = loadConfig(process.argv.slice(2), env);
-  const onlyChecks = ['only', 'print'].includes(env['KV_CHECK_SETTINGS'] ?? '');
-  if (onlyChecks && (parsed.type === 'run' || parsed.type === 'problems')) exitAfterCheck(parsed);
+  if (parsed.type === 'run' || parsed.type === 'problems') {
+    const mode = env['KV_CHECK_SETTINGS'];
+    if (mode === 'only' || mode === 'print') exitAfterSettingsCheck(parsed, mode === 'print');
+    if (parsed.isCheckOnly === true) await exitAfterFullCheck(parsed);
+  }
   switch (parsed.type) {
     case 'version':
       printVersion();

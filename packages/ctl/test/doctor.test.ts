@@ -270,7 +270,8 @@ describe('a link between two followers', () => {
 
 it.each([
   ['3.4.23', 'warning', ['versions takeover-refused', 'takeover takeover-risk']],
-  ['3.5.17', 'ok', ['takeover takeover-risk']],
+  ['3.5.17', 'ok', ['takeover takeover-risk', 'takeover takeover-risk']],
+  ['3.7.0', 'ok', ['takeover takeover-risk']],
   ['3.7.5', 'ok', []],
 ])('makes the checks before a takeover of etcd %s', (version, status, found) => {
   const etcd: Change = { state: { isEtcd: true, version } };

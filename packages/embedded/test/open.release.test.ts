@@ -55,6 +55,8 @@ it('listens, logs and backs up if it is asked to, and reports an address in use'
   expect((await remote.kv.find('greeting'))?.text()).toBe('hello');
   expect(readFileSync(log, 'utf8')).toContain('ready to serve client requests');
   await expect.poll(() => readdirSync(backups, { recursive: true }).length).toBeGreaterThan(1);
+  const page = { method: 'POST', headers: { origin: 'https://news.example' } };
+  expect((await fetch(`${client.urls.join()}/v3/maintenance/status`, page)).status).toBe(403);
   await expect(openEmbedded({ dataDir: folder(), listen: client.urls })).rejects.toMatchObject({
     code: 'listen',
   });
@@ -160,6 +162,7 @@ it.each<readonly [object, RegExp]>([
   [{ client: { endpoints: ['a:1'] } }, /client.endpoints does not apply/],
   [{ client: { timeoutMs: -1 } }, /timeoutMs must be a positive number/],
   [{ memoryBytes: 512 }, /memoryBytes must be at least 268435456/],
+  [{ listen: ['http://127.0.0.1:0'], flags: { 'trusted-ca-file': 'ca' } }, /would serve everybody/],
   [{ listen: ['http://127.0.0.1'] }, /listen-client-urls/],
   [{ flags: { 'force-new-cluster': true } }, /could fork a cluster/],
   [{ flags: { 'log-levl': 'warn' } }, /did you mean --log-level/],

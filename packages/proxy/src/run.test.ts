@@ -35,6 +35,15 @@ describe('the command line of the proxies', () => {
     expect(await outcomeOf(line)).toEqual({ code: 1, out, err: '' });
   });
 
+  it.each([
+    ['--auto-tls --client-crl-file=list', '--client-crl-file needs --trusted-ca-file'],
+    ['--metrics-addr=https://127.0.0.1:1', 'the proxy has no certificate'],
+  ])('refuses %s, which would protect nothing', async (flags, text) => {
+    const { code, out, err } = await outcomeOf(`grpc-proxy start ${flags}`);
+    expect(code).toBe(1);
+    expect(out + err).toContain(text);
+  });
+
   it('shows the flags after a mistake, and the mistake again', async () => {
     const { code, err } = await outcomeOf('gateway start --bogus');
     expect(code).toBe(1);

@@ -43,7 +43,7 @@ export interface MemberHandlersOptions {
       >
     >;
   /**
-   * The URLs that the member advertises to clients. A loopback listener accepts their host names in the `Host` header.
+   * The URLs that the member advertises to clients. Browsers may use their host names in the `Host` header.
    */
   readonly advertisedUrls?: readonly string[];
   readonly logger: Logger;
@@ -82,16 +82,19 @@ const takesCertificateUsers = ({ daemon }: AccessOptions): boolean =>
   daemon.clientTls.clientCertAuth && daemon.gatewayCertAuth === true;
 
 export function accessOf(options: AccessOptions, isAuthEnabled: () => boolean): Access {
-  const { daemon, logger, isRestricted } = options;
-  const loopbackNames = loopbackNamesOf(options);
+  const { daemon, logger, isRestricted, advertisedUrls = [] } = options;
+  const urls = [...(daemon.listenClientUrls ?? []), ...(daemon.listenClientHttpUrls ?? [])];
   return new Access({
     hostWhitelist: daemon.hostWhitelist,
     corsOrigins: daemon.corsOrigins,
     logger,
     certificatesLogIn: () => daemon.clientTls.clientCertAuth && isAuthEnabled(),
     gatewayTakesUsers: takesCertificateUsers(options),
-    ...(loopbackNames && { loopbackNames }),
-    ...(isRestricted && { restriction: { isOn: isRestricted, names: ownNamesOf(options) } }),
+    names: [hostname(), ...advertisedUrls.map((url) => hostNameOf(URL.parse(url)?.host ?? ''))],
+    listensOnLoopback: urls.some(
+      ({ scheme, host }) => scheme === 'http' && isLoopback(host.toLowerCase()),
+    ),
+    ...(isRestricted && { isRestricted }),
   });
 }
 
@@ -151,20 +154,4 @@ export function handlersWith(
     upgrade: webSocketListener({ ...webSocket, bidiPaths: BIDI_PATHS, logger, budget }),
     webSocket,
   };
-}
-
-/**
- * Returns the member's own host names for the check against DNS rebinding: the machine's name and the hosts of the
- * advertised URLs. Returns undefined unless the member listens on loopback without TLS.
- */
-function loopbackNamesOf(options: AccessOptions): string[] | undefined {
-  const { daemon } = options;
-  const urls = [...(daemon.listenClientUrls ?? []), ...(daemon.listenClientHttpUrls ?? [])];
-  if (!urls.some(({ scheme, host }) => scheme === 'http' && isLoopback(host.toLowerCase())))
-    return undefined;
-  return ownNamesOf(options);
-}
-
-function ownNamesOf({ advertisedUrls = [] }: AccessOptions): string[] {
-  return [hostname(), ...advertisedUrls.map((url) => hostNameOf(URL.parse(url)?.host ?? ''))];
 }

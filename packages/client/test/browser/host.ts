@@ -16,7 +16,8 @@ export class Host implements AsyncDisposable {
   }
 
   async startServer(flags: readonly string[]): Promise<string> {
-    const server = await Member.start({ program: this.#program, args: flags });
+    // The page has another port than the member. A later `--cors` among the flags replaces this one.
+    const server = await Member.start({ program: this.#program, args: ['--cors=*', ...flags] });
     this.#servers.set(server.endpoint, server);
     return server.endpoint;
   }

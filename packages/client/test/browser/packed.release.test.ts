@@ -51,7 +51,7 @@ test(
   'in Chromium, the documented example runs and sets no global',
   needs(needChromium()),
   async () => {
-    const server = await serverForTest();
+    const server = await serverForTest({ args: ['--cors=*'] });
     const text = readFileSync(join(packageDir, 'docs', 'browser.md'), 'utf8');
     const [, code = '', prints = ''] =
       /^```ts\n(.*?)^```\n\n```text\n(.*?)\n```/ms.exec(text) ?? [];

@@ -17,6 +17,7 @@ import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { askPassword, type AuthConfig, type ClientConfig } from '../connect/config.js';
+import { refusePlaintext } from '../connect/plaintext.js';
 import type { Io } from '../io.js';
 import { askAnyMember } from './shared/any-member.js';
 import { oneArgument, orFail } from './shared/calls.js';
@@ -33,6 +34,7 @@ export async function makeMirror(context: CommandContext): Promise<ExitCode> {
   const auth = destinationAuth(flags, io);
   const configuration = await context.configure();
   const config = destinationConfig(flags, configuration, auth);
+  refusePlaintext([destination], config.tls, { allowsLocal: false, prefix: 'dest-' });
   const target = await configuration.connect([destination], config);
   const source = await configuration.connect(configuration.config.endpoints);
   if (flags.bool('no-dest-prefix') && flags.string('dest-prefix') !== '') {
@@ -79,6 +81,8 @@ function destinationConfig(
       serverName: '',
       insecureSkipVerify: false,
       insecureTransport: flags.bool('dest-insecure-transport'),
+      allowsPlaintext:
+        flags.isSet('dest-insecure-transport') && flags.bool('dest-insecure-transport'),
     },
   };
 }

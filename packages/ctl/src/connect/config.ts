@@ -24,6 +24,8 @@ export interface TlsConfig {
   readonly serverName: ByteString;
   readonly insecureSkipVerify: boolean;
   readonly insecureTransport: boolean;
+  /** Whether the user has set `--insecure-transport`, and so allows an `http://` endpoint beside TLS options. */
+  readonly allowsPlaintext?: boolean;
 }
 
 export interface ClientConfig {
@@ -122,6 +124,7 @@ function tlsOf(flags: FlagSet): TlsConfig {
     serverName: flags.bool('insecure-discovery') ? '' : flags.string('discovery-srv'),
     insecureSkipVerify: flags.bool('insecure-skip-tls-verify'),
     insecureTransport: flags.bool('insecure-transport'),
+    allowsPlaintext: flags.isSet('insecure-transport') && flags.bool('insecure-transport'),
   };
 }
 

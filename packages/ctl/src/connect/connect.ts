@@ -37,6 +37,9 @@ import {
 } from './config.js';
 import { applyEnvironment, clusterDirOf, variableOf } from './environment.js';
 import { errorText, isAsideRefusal, statusText } from './error-text.js';
+import { refusePlaintext } from './plaintext.js';
+
+const TLS_FLAGS = ['cacert', 'cert', 'key', 'insecure-transport'];
 
 /** Variables that `watch` reads itself. */
 const WATCH_VARIABLES = ['ETCDCTL_WATCH_KEY', 'ETCDCTL_WATCH_RANGE_END'];
@@ -61,6 +64,7 @@ export async function configure(
   } & ConfigureOptions,
 ): Promise<{ readonly configuration: Configuration; readonly close: () => Promise<void> }> {
   const known = nameOf(last(path)) === 'watch' ? WATCH_VARIABLES : [];
+  const hasTypedTls = TLS_FLAGS.some((name) => flags.isSet(name));
   const dir = clusterDirOf(flags, environment);
   const folder =
     dir === undefined
@@ -73,6 +77,7 @@ export async function configure(
   });
   if (flags.bool('debug')) printSettings(flags, withVariables, io);
   const given = await clientConfig(flags, io, asksPassword);
+  refusePlaintext(given.endpoints, given.tls, { allowsLocal: !hasTypedTls });
   // Without a password there is no login, and the command would run as the folder's user, who is usually root.
   if (isFromFolder('cert') && asksPassword && given.auth?.password === '')
     throw badArgs("--user needs a password when a cluster's folder gives the certificate");
@@ -188,6 +193,8 @@ export class Clients {
         `KeyFile and CertFile must both be present[key: ${files.key}, cert: ${files.cert}]`,
       );
     }
+    // With `--cluster`, these are the URLs that the members advertise.
+    refusePlaintext(endpoints, files, { allowsLocal: true });
     const secure = isSecure(first, files);
     const material = secure || hasTlsMaterial(files) ? await readMaterial(files) : undefined;
     // The scheme of the first endpoint applies to all. The TLS files are checked even if they are not used.

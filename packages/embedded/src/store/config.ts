@@ -19,7 +19,7 @@ const REFUSED_FLAGS: readonly (readonly [names: RegExp, reason: string])[] = [
   ],
   [/^(io-threads|enable-pprof)$/, "it affects the application's whole process"],
   [
-    /^(config-file|version|help|h|assume-etcd-stopped|accept-data-difference|enable-console|storage-engine)$/,
+    /^(config-file|check-config|version|help|h|assume-etcd-stopped|accept-data-difference|enable-console|storage-engine)$/,
     'only the daemon accepts it',
   ],
 ];
@@ -27,7 +27,10 @@ const REFUSED_FLAGS: readonly (readonly [names: RegExp, reason: string])[] = [
 const configError = (message: string): EmbeddedError => new EmbeddedError('config', message);
 
 function textOf(problem: Problem): string {
-  if (problem.type === 'invalid') return problem.error;
+  if (problem.type === 'invalid') {
+    const hint = problem.fields?.['hint'];
+    return typeof hint === 'string' ? `${problem.error}: ${hint}` : problem.error;
+  }
   if (problem.type === 'fatal')
     return `${problem.message}: ${Object.values(problem.fields).join(', ')}`;
   return problem.text;
@@ -38,7 +41,10 @@ function parse({ dataDir, listen, flags }: StoreSettings): StoreConfig {
   const all = {
     'data-dir': dataDir,
     'log-outputs': '/dev/null',
-    ...(urls === '' ? {} : { 'listen-client-urls': urls, 'advertise-client-urls': urls }),
+    // Without `listen`, the daemon's default URL is not opened, so it bypasses no TLS setting.
+    ...(urls === ''
+      ? { 'allow-plaintext': 'true' }
+      : { 'listen-client-urls': urls, 'advertise-client-urls': urls }),
     ...flags,
   };
   const words = Object.entries(all).map(([name, value]) => `--${name}=${value}`);

@@ -109,6 +109,17 @@ function check(flags: FlagSet): void {
   if (min === 'TLSv1.3' && flags.strings('listen-cipher-suites').length > 0) {
     refuse('cipher suites cannot be configured when only TLS1.3 is enabled');
   }
+  if (flags.string('client-crl-file') !== '' && flags.string('trusted-ca-file') === '') {
+    refuse(
+      '--client-crl-file needs --trusted-ca-file: without a CA, clients are not asked for a certificate, and all are admitted. Remove --client-crl-file if this is intended',
+    );
+  }
+  const hasTls = flags.string('cert-file') !== '' || flags.bool('auto-tls');
+  if (flags.string('metrics-addr').startsWith('https://') && !hasTls) {
+    refuse(
+      '--metrics-addr begins with https://, but the proxy has no certificate: set --cert-file and --key-file, or write http://',
+    );
+  }
   if (flags.string('experimental-leasing-prefix') !== '') {
     refuse('--experimental-leasing-prefix is not supported: reads go to the members');
   }

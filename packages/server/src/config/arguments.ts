@@ -65,11 +65,13 @@ function unitHint(value: string): string | undefined {
 export function nearestFlag(
   name: string,
   names: Iterable<string> = FLAG_BY_NAME.keys(),
+  distanceMax: number = Infinity,
 ): string | undefined {
   let best: { readonly name: string; readonly distance: number } | undefined;
   for (const known of names) {
     const distance = editDistance(name, known);
-    if (distance <= Math.max(1, known.length / 4) && distance < (best?.distance ?? Infinity)) {
+    const isNear = distance <= Math.min(distanceMax, Math.max(1, known.length / 4));
+    if (isNear && distance < (best?.distance ?? Infinity)) {
       best = { name: known, distance };
     }
   }

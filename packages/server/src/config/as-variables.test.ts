@@ -21,20 +21,24 @@ it('reads a configuration file, and ignores the flags beside it as the daemon do
   const file = `name: a
 listen-client-urls: http://127.0.0.1:1,http://127.0.0.1:2
 advertise-client-urls: http://127.0.0.1:1
-peer-transport-security: { allowed-cn: [x, z] }`;
+allow-plaintext: true
+peer-transport-security: { allowed-cn: [x, z], trusted-ca-file: ca }`;
   expect(convert(['--config-file=f', '--log-level=debug'], file)).toEqual({
     variables: {
       ETCD_NAME: 'a',
       ETCD_LISTEN_CLIENT_URLS: 'http://127.0.0.1:1,http://127.0.0.1:2',
       ETCD_ADVERTISE_CLIENT_URLS: 'http://127.0.0.1:1',
       ETCD_PEER_CERT_ALLOWED_CN: 'x,z',
+      ETCD_PEER_TRUSTED_CA_FILE: 'ca',
+      ETCD_ALLOW_PLAINTEXT: 'true',
     },
     lost: [],
   });
 });
 
 it('names what only a file can set, and returns nothing for an invalid configuration', () => {
-  const file = 'client-transport-security: { allowed-cn: [x] }';
+  const file =
+    'allow-plaintext: true\nclient-transport-security: { allowed-cn: [x], trusted-ca-file: ca }';
   expect(convert(['--config-file=f'], file)?.lost).toEqual(['clientTls']);
   expect(convert(['--name=a', 'b'])).toBeUndefined();
 });

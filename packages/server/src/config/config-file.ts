@@ -42,7 +42,7 @@ const SECTIONS: ReadonlySet<string> = new Set(
 export interface Outcome {
   readonly notes: Note[];
   readonly problems: Problem[];
-  readonly unknownKeys: IgnoredSetting[];
+  readonly ignoredKeys: IgnoredSetting[];
 }
 
 /** Fills `settings` from the file at `path`. */
@@ -63,7 +63,8 @@ export function applyConfigFile(
     outcome.problems.push({ type: 'invalid', error, fields: { file: path, line, hint } });
     return;
   }
-  const { tree, ignoredFrom, repeated } = found;
+  const { tree, ignoredFrom, ignoredEntries, repeated } = found;
+  outcome.ignoredKeys.push(...ignoredEntries.flatMap(({ key, value }) => settingsIn(key, value)));
   if (ignoredFrom !== undefined) {
     const message = 'only the first document of the configuration file is read';
     const fields = { path, 'ignored-from-line': ignoredFrom };
@@ -96,12 +97,13 @@ function withoutPassword(problem: YamlProblem, text: string): YamlProblem {
 
 const isNull = (tree: Tree): boolean => tree.type === 'scalar' && tree.value === null;
 
-/** Lists the texts below an unknown key, each with the path of its own key. */
+/** Lists the texts and the true switches below an ignored key, each with the path of its own key. */
 function settingsIn(path: string, tree: Tree): readonly IgnoredSetting[] {
   if (tree.type === 'list') return tree.items.flatMap((item) => settingsIn(path, item));
   if (tree.type === 'map') {
     return tree.entries.flatMap(({ key, value }) => settingsIn(`${path}.${key}`, value));
   }
+  if (tree.value === true) return [[path, ['true']]];
   return typeof tree.value === 'string' && tree.value !== '' ? [[path, [tree.value]]] : [];
 }
 
@@ -133,7 +135,7 @@ class FileReader {
       } else if (!WITHOUT_EFFECT.has(path)) {
         // etcd ignores unknown keys silently. We warn, because a mistyped key leaves its setting at a default that the
         // operator did not choose.
-        this.#outcome.unknownKeys.push(...settingsIn(key, value));
+        this.#outcome.ignoredKeys.push(...settingsIn(prefix + key, value));
         const near = nearestFlag(path, FLAG_BY_KEY.keys());
         this.#outcome.notes.push({
           level: 'warn',
@@ -203,7 +205,7 @@ class FileReader {
       return;
     }
     if (flag.type === 'origins') {
-      settings.setList(flag, asSet(text.split(',')));
+      settings.setList(flag, asSet(text === '' ? [] : text.split(',')));
       return;
     }
     const reason = settings.set(flag, text);

@@ -1,15 +1,11 @@
 /** Decides whether the member serves the web console, and at which address. */
-import type { EtcdUrl } from '@kv/base';
 import type { DaemonConfig } from './daemon-config.js';
-import { isLoopback } from './loopback.js';
+import { isLocal } from './loopback.js';
 import { invalid } from './report.js';
 import type { Problem } from './report.js';
 import type { Settings } from './settings.js';
 
 export const CONSOLE_PATH = '/console/';
-
-const isLocal = ({ host, port }: EtcdUrl): boolean =>
-  port === undefined || isLoopback(host.toLowerCase());
 
 /** A member that other machines can reach serves the console only if the operator asks for it. */
 export function servesConsole(settings: Settings): boolean {

@@ -100,10 +100,14 @@ export type ParsedConfig =
       readonly notes: readonly Note[];
       /** The settings of the log in which the problems are reported. */
       readonly logging: LoggingConfig;
+      /** True with `--check-config`. */
+      readonly isCheckOnly?: boolean;
     }
   | {
       readonly type: 'run';
       readonly member: MemberConfig;
       readonly daemon: DaemonConfig;
       readonly notes: readonly Note[];
+      /** True with `--check-config`. The member must then not be started. */
+      readonly isCheckOnly?: boolean;
     };

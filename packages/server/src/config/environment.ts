@@ -1,6 +1,6 @@
 /** Reads the `ETCD_<FLAG>` environment variables. They apply only if there is no configuration file. */
 import { quote } from '@kv/base';
-import { variableOf } from './flags/flag-spec.js';
+import { variableOf, type FlagSpec } from './flags/flag-spec.js';
 import { FORMER_FLAGS } from './flags/former.js';
 import { COMMAND_FLAGS } from './flags/table.js';
 import { shown, shownOfUnknown } from './secrets.js';
@@ -12,6 +12,13 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Variables of etcd that correspond to no flag. They cause no warning about an unrecognized variable. */
 const OTHER_VARIABLES: ReadonlySet<string> = new Set(['ETCD_UNSUPPORTED_ARCH', 'ETCD_VERIFY']);
+
+/**
+ * Scripts often set `ETCD_VERSION` to a release number. A variable for `--check-config` could stay in a unit's environment, and keep the
+ * member from ever running.
+ */
+export const hasVariable = ({ name }: FlagSpec): boolean =>
+  name !== 'version' && name !== 'check-config';
 
 /**
  * Fills `settings` from the variables. A variable whose flag is also on the command line is reported as a problem, as
@@ -31,8 +38,7 @@ export function applyEnvironment(
   for (const flag of flags) {
     const name = variableOf(flag.name);
     const value = environment[name];
-    // Scripts often set `ETCD_VERSION` to a release number, so that variable is never read as `--version`.
-    if (flag.name === 'version' || value === undefined || value === '') continue;
+    if (!hasVariable(flag) || value === undefined || value === '') continue;
     used.add(name);
     if (onCommandLine.has(flag.name)) continue;
     const reason = settings.set(flag, value);

@@ -48,16 +48,23 @@ const cases = COMMAND_FLAGS.flatMap((flag) => {
   });
 });
 
+const FOR_TLS = { ETCD_ALLOW_PLAINTEXT: 'true' };
+const FOR_CRL = { ...FOR_TLS, ETCD_TRUSTED_CA_FILE: 'ca', ETCD_PEER_TRUSTED_CA_FILE: 'ca' };
+
 describe('the declarations', () => {
   it('carry a flag, its variable and its key in the file to the same field', () => {
     expect(cases.length).toBeGreaterThan(30);
     for (const { flag, text, yaml, expected } of cases) {
-      expect(fieldsOf([`--${flag.name}=${text}`], {}), flag.name).toMatchObject(expected);
-      expect(fieldsOf([], { [variableOf(flag.name)]: text }), flag.name).toMatchObject(expected);
+      // Alone, a TLS setting would protect nothing, and be refused.
+      const beside = flag.name.endsWith('crl-file') ? FOR_CRL : FOR_TLS;
+      const variables = { ...beside, [variableOf(flag.name)]: text };
+      expect(fieldsOf([`--${flag.name}=${text}`], beside), flag.name).toMatchObject(expected);
+      expect(fieldsOf([], variables), flag.name).toMatchObject(expected);
       if (fileKeyOf(flag) === '') continue;
-      const file = fileKeyOf(flag)
+      const entry = fileKeyOf(flag)
         .split('.')
         .reduceRight((inner, key) => `{ ${key}: ${inner} }`, yaml);
+      const file = `{ allow-plaintext: true, ${entry.slice(1)}`;
       expect(fieldsOf(['--config-file=f'], {}, file), flag.name).toMatchObject(expected);
     }
   });

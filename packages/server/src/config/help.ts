@@ -22,6 +22,9 @@ export const synopsis = `Usage:
     Durations in the file are whole nanoseconds (600000000000 for 10m); words like "10m" are for the command line only.
     --heartbeat-interval and --election-timeout are milliseconds in both.
 
+  etcd --check-config [flags]
+    Check the configuration and the files that it names, and exit without starting the member.
+
   etcd gateway
     Run the stateless pass-through TCP proxy (not supported yet).
 

@@ -16,11 +16,20 @@ const RECIPIENT = 'backup-recipient';
 /** A flag, variable or key as the operator wrote it, with its values. */
 export type IgnoredSetting = readonly [name: string, values: readonly string[]];
 
+/** The places in which an operator may have written a setting that does not count. */
+export interface IgnoredSources {
+  readonly commandLine: Settings;
+  readonly environment: Environment;
+  /** The keys of the file that are unknown, or that stand in a replaced section or a later document. Each is named by its path. */
+  readonly ignoredKeys: readonly IgnoredSetting[];
+  readonly hasFile: boolean;
+}
+
 /** Names what the configuration file overrides. The values are left out, because they may be secret. */
 export function noteIgnored(commandLine: Settings, environment: Environment, notes: Note[]): void {
   const names = [...COMMAND_FLAGS, ...FORMER_FLAGS]
     .map(({ name }) => name)
-    .filter((name) => name !== 'config-file' && name !== 'version');
+    .filter((name) => !['config-file', 'check-config', 'version'].includes(name));
   const ignored = [
     ...names.filter((name) => commandLine.given(name)).map((name) => `--${name}`),
     ...names.map(variableOf).filter((name) => (environment[name] ?? '') !== ''),
@@ -37,27 +46,20 @@ function meansRecipient(written: string): boolean {
   const name = written
     .replace(/^(--|ETCD_)/, '')
     .toLowerCase()
-    .replaceAll('_', '-');
+    .replaceAll('_', '-')
+    .replace(/^.*\.(?=backup)/, '');
   return /^(backup.*)?recipient/.test(name) || nearestFlag(name, [RECIPIENT]) !== undefined;
 }
 
 /** If the backup would be plain, gives it the recipients that are set elsewhere. They are validated like any others. */
-export function adoptRecipients(
-  settings: Settings,
-  sources: {
-    readonly commandLine: Settings;
-    readonly environment: Environment;
-    readonly unknownKeys: readonly IgnoredSetting[];
-  },
-  notes: Note[],
-): void {
+export function adoptRecipients(settings: Settings, sources: IgnoredSources, notes: Note[]): void {
   if (settings.text('backup-dir') === '' || settings.list(RECIPIENT).length > 0) return;
   const candidates: readonly IgnoredSetting[] = [
     [`--${RECIPIENT}`, sources.commandLine.list(RECIPIENT)],
     ...Object.entries(sources.environment)
       .filter(([name, value]) => name.startsWith('ETCD_') && (value ?? '') !== '')
       .map(([name, value = '']): IgnoredSetting => [name, [value]]),
-    ...sources.unknownKeys,
+    ...sources.ignoredKeys,
   ];
   const found = candidates.filter(([name, values]) => values.length > 0 && meansRecipient(name));
   if (found.length === 0) return;

@@ -13,12 +13,12 @@ it.each([
   ['unix:/run/s', '', ['unix:///run/s']],
   ['\ufeff# one, two\r\na:1\r\n\r\n b:2\r\n', '', ['http://a:1', 'http://b:2']],
 ])('--follow and --join take %j with the CA %j', (value, ca, addresses) => {
-  expect(parse([`--follow=${value}`, `--follow-cacert=${ca}`])).toMatchObject({
+  expect(parse([`--follow=${value}`, `--follow-cacert=${ca}`, '--allow-plaintext'])).toMatchObject({
     daemon: { follow: { source: { addresses } } },
   });
   const peer = '--initial-advertise-peer-urls=http://c:2380';
   for (const flag of ['join-cacert', 'trusted-ca-file']) {
-    expect(parse([`--join=${value}`, `--${flag}=${ca}`, peer])).toMatchObject({
+    expect(parse([`--join=${value}`, `--${flag}=${ca}`, peer, '--allow-plaintext'])).toMatchObject({
       daemon: { join: { addresses } },
     });
   }

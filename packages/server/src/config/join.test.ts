@@ -44,7 +44,7 @@ describe('--join', () => {
   });
 
   it("falls back to the member's own TLS files", () => {
-    const own = ['--trusted-ca-file=ca', '--cert-file=c', '--key-file=k'];
+    const own = ['--trusted-ca-file=ca', '--cert-file=c', '--key-file=k', '--allow-plaintext'];
     expect(parse([...JOIN, ...own])).toMatchObject({
       daemon: { join: { caFile: 'ca', certFile: 'c', keyFile: 'k' } },
     });

@@ -86,7 +86,9 @@ describe('defaults', () => {
 
   it('every flag is in the help with its default, and in the file at most once', () => {
     const help = flagListing();
-    for (const flag of COMMAND_FLAGS.filter((f) => !['version', 'config-file'].includes(f.name))) {
+    for (const flag of COMMAND_FLAGS.filter(
+      (f) => !['version', 'check-config', 'config-file'].includes(f.name),
+    )) {
       expect(help).toContain(`\n  --${flag.name} '${flag.default}'\n    `);
     }
     const keys = ALL_FLAGS.map(fileKeyOf).filter((key) => key !== '');
@@ -477,7 +479,14 @@ describe('checks between settings', () => {
   });
 
   it('warns of TLS material beside plain addresses in the words of etcd', () => {
-    const found = notes(parse(['--cert-file=a', '--client-cert-auth', '--peer-client-cert-auth']));
+    const found = notes(
+      parse([
+        '--cert-file=a',
+        '--client-cert-auth',
+        '--peer-client-cert-auth',
+        '--allow-plaintext',
+      ]),
+    );
     expect(found).toContain(
       'scheme is http or unix while key and cert files are present; ignoring key and cert files',
     );

@@ -15,6 +15,7 @@ import { applyEnvironment } from './environment.js';
 import type { Environment } from './environment.js';
 import { configFields } from './fields.js';
 import { applyFormerSettings } from './former-settings.js';
+import { checkIgnoredProtections } from './ignored-protections.js';
 import { adoptRecipients, noteIgnored, type IgnoredSetting } from './ignored-settings.js';
 import { FALLBACK_LOGGING, loggingConfig } from './logging-config.js';
 import { noteDeprecations, noteIneffective } from './notes.js';
@@ -63,15 +64,18 @@ export function parseSettings(
   if (settings.isOn('version')) return { type: 'version' };
 
   const path = settings.text('config-file') || (environment['ETCD_CONFIG_FILE'] ?? '');
-  const unknownKeys: IgnoredSetting[] = [];
+  const ignoredKeys: IgnoredSetting[] = [];
   const chosen =
-    path === '' ? settings : fromFile(path, readFile, { notes, problems, unknownKeys });
+    path === '' ? settings : fromFile(path, readFile, { notes, problems, ignoredKeys });
   if (path === '') applyEnvironment(environment, settings, notes, problems);
   else noteIgnored(settings, environment, notes);
-  adoptRecipients(chosen, { commandLine: settings, environment, unknownKeys }, notes);
+  const sources = { commandLine: settings, environment, ignoredKeys, hasFile: path !== '' };
+  adoptRecipients(chosen, sources, notes);
+  // A value that failed to parse has left its flag at the default, and would look like a protection that is missing.
+  if (problems.length === 0) checkIgnoredProtections(chosen, sources, problems);
   const parsed = conclude(chosen, path !== '', notes, problems);
   if (parsed.type === 'run') inspect(chosen);
-  return parsed;
+  return settings.isOn('check-config') ? { ...parsed, isCheckOnly: true } : parsed;
 }
 
 function fromFile(path: string, readFile: ReadFile, outcome: Outcome): Settings {
@@ -97,7 +101,7 @@ function conclude(
   isFile: boolean,
   notes: Note[],
   problems: Problem[],
-): ParsedConfig {
+): Extract<ParsedConfig, { type: 'run' | 'problems' }> {
   applyFormerSettings(settings, notes, problems);
   const logging = loggingConfig(settings, problems);
   const derived = derive(settings, isFile);

@@ -4,6 +4,7 @@
  */
 import { it } from 'vitest';
 import { checkPart, code, prose, section } from '../../../../scripts/test/reference-page.mjs';
+import { hasVariable } from './environment.js';
 import { FEATURE_GATES } from './feature-gates.js';
 import { FILE_ONLY_FLAGS } from './flags/file-only.js';
 import { fileKeyOf, variableOf, type FlagSpec, type FlagType } from './flags/flag-spec.js';
@@ -38,8 +39,7 @@ function fileText(flag: FlagSpec): string {
 
 function flagSection(heading: string, flags: readonly FlagSpec[]): string {
   const rows = flags.map((flag) => [
-    // The daemon never reads ETCD_VERSION as a flag.
-    code(`--${flag.name}`) + (flag.name === 'version' ? '' : `<br>${code(variableOf(flag.name))}`),
+    code(`--${flag.name}`) + (hasVariable(flag) ? `<br>${code(variableOf(flag.name))}` : ''),
     TYPE_NAMES[flag.type],
     code(flag.default),
     prose(descriptionOf(flag)) + fileText(flag) + (flag.isOwn === true ? ' Not in etcd.' : ''),

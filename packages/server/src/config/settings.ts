@@ -39,6 +39,11 @@ export class Settings {
   /** Starts with every flag at its default. */
   constructor() {
     for (const flag of ALL_FLAGS) {
+      // The default is no origin, which cannot be written: etcd refuses an empty `--cors`.
+      if (flag.type === 'origins') {
+        this.#lists.set(flag.name, []);
+        continue;
+      }
       const reason = this.#parse(flag, flag.default);
       invariant(reason === undefined, 'defaults parse', { flag: flag.name });
     }
@@ -47,6 +52,13 @@ export class Settings {
   /** Returns whether any source set the flag, even if it set the default value. */
   given(name: string): boolean {
     return this.#given.has(name);
+  }
+
+  /** Returns whether a switch is on, or a text or a list is not empty. */
+  hasValue(name: NameOf<'bool' | 'string' | 'list' | 'set'>): boolean {
+    return (
+      this.#switches.get(name) ?? (this.#texts.get(name) ?? found(this.#lists, name)).length > 0
+    );
   }
 
   /** Parses the text and stores it as the flag's value. If the text is invalid, returns Go's error message. */

@@ -109,7 +109,7 @@ describe('settings of TLS', () => {
   it('of which only the file knows: common names of clients', () => {
     const inFile = (names: string): ParsedConfig => {
       const urls = secure.slice(0, 2).map((word) => word.slice(2).replace('=', ': '));
-      const security = `client-transport-security: { cert-file: c, key-file: k, ${names} }`;
+      const security = `client-transport-security: { cert-file: c, key-file: k, trusted-ca-file: ca, ${names} }`;
       const text = [...urls, security].join('\n');
       return parseConfig(['--config-file=f'], {}, () => ({ text }));
     };
@@ -186,7 +186,12 @@ describe('settings of TLS', () => {
       'ClientKeyFile and ClientCertFile must both be present or both absent: key: , cert: c]',
     ],
     [
-      ['--peer-auto-tls', '--peer-cert-allowed-cn=a', '--peer-cert-allowed-hostname=b,c'],
+      [
+        '--peer-auto-tls',
+        '--peer-trusted-ca-file=ca',
+        '--peer-cert-allowed-cn=a',
+        '--peer-cert-allowed-hostname=b,c',
+      ],
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a"], hostnames=["b" "c"])',
     ],
   ])('of members end the start where they cannot work: %j', (words, error) => {

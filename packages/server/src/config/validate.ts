@@ -15,6 +15,7 @@ import { ALL_FLAGS } from './flags/table.js';
 import { checkFollow } from './follow.js';
 import { checkFounding } from './founding.js';
 import { checkJoin } from './join.js';
+import { checkPlaintext } from './plaintext.js';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
 import type { Settings } from './settings.js';
@@ -50,6 +51,7 @@ export function validate(settings: Settings, derived: Derived, findings: Finding
   checkJoin(settings, findings.problems);
   checkFollow(settings, findings.problems);
   checkFounding(settings, findings.problems);
+  checkPlaintext(settings, findings.problems);
 }
 
 /** Applies the `min` and the `check` of each flag's declaration. */

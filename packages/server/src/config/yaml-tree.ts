@@ -38,6 +38,8 @@ export interface ParsedYaml {
   readonly tree: Tree | undefined;
   /** The line at which a second YAML document begins, if there is one. Only the first document is read. */
   readonly ignoredFrom: number | undefined;
+  /** The entries of the later documents, and the mappings that a repeated key has replaced as a whole. */
+  readonly ignoredEntries: readonly Entry[];
   readonly repeated: readonly RepeatedKey[];
 }
 
@@ -76,15 +78,33 @@ export function parseYaml(text: string): ParsedYaml | YamlProblem {
   try {
     const { contents } = document;
     const reader = new Reader(document, lineOf);
+    const tree = contents === null ? undefined : reader.tree(contents, 0);
     return {
-      tree: contents === null ? undefined : reader.tree(contents, 0),
+      tree,
       ignoredFrom: further === undefined ? undefined : lineOf(further.pos[0]),
+      ignoredEntries: [...reader.replaced, ...(further === undefined ? [] : laterEntries(text))],
       repeated: reader.repeated,
     };
   } catch (error) {
     if (error instanceof Stop) return error.problem;
     throw error;
   }
+}
+
+/** etcd never reads the later documents, so a mistake in them is no error. Aliases are not expanded there. */
+function laterEntries(text: string): readonly Entry[] {
+  const { parseAllDocuments, visit } = library();
+  const documents = parseAllDocuments(text, { schema: 'failsafe', uniqueKeys: false });
+  return documents.slice(1).flatMap((document) => {
+    visit(document, { Alias: () => visit.REMOVE });
+    try {
+      const tree = new Reader(document, () => 0).tree(document.contents, 0);
+      return tree.type === 'map' ? tree.entries : [];
+    } catch (error) {
+      if (error instanceof Stop) return [];
+      throw error;
+    }
+  });
 }
 
 /**
@@ -110,6 +130,7 @@ const CORE = 'tag:yaml.org,2002:';
 
 class Reader {
   readonly repeated: RepeatedKey[] = [];
+  readonly replaced: Entry[] = [];
   readonly #yaml = library();
   readonly #document: Document;
   readonly #lineOf: (at: number) => number;
@@ -198,6 +219,8 @@ class Reader {
       const before = lines.get(folded);
       if (before !== undefined) this.repeated.push({ key: source, line, before });
       lines.set(folded, line);
+      const earlier = own.get(source);
+      if (earlier?.value.type === 'map') this.replaced.push(earlier);
       own.set(source, { key: source, line, value: tree });
     }
     const others = merged.filter(({ key }) => !lines.has(key.toLowerCase()));

@@ -3,6 +3,7 @@
  * starting member that queries this one does not wait for a timeout.
  */
 import type { RequestListener } from 'node:http';
+import { mayBeFromWebPage } from '../http/origins.js';
 import { peerUrlsOf } from '../peers/headers.js';
 
 const CALLERS_MAX = 64;
@@ -22,7 +23,11 @@ export class LateRoutes {
   };
 
   readonly listener: RequestListener = (request, response) => {
-    this.#routes(request, response);
+    // A peer can read and change all data, and no web page has a reason to act as one.
+    if (mayBeFromWebPage(request.headers)) {
+      response.writeHead(403, { 'Content-Type': 'text/plain; charset=utf-8', Connection: 'close' });
+      response.end('web pages may not use the peer URLs: use a client URL\n');
+    } else this.#routes(request, response);
   };
 
   /** The peer URLs of the members that tried to send Raft messages before this member was loaded. */

@@ -44,7 +44,8 @@ function server(rules: Partial<AccessRules>, handlerOf = clientHandler) {
     backup: { status: () => ({}) },
     access: new Access({
       hostWhitelist: ['*'],
-      corsOrigins: ['*'],
+      corsOrigins: [],
+      names: ['kv.example'],
       logger: silentLogger,
       ...rules,
     }),
@@ -72,13 +73,21 @@ describe('origins', () => {
     ['a page of another origin', { origin: 'https://evil.example' }, 403],
     ['a page without an origin', { origin: 'null' }, 403],
     ['the same host with another scheme', { origin: `https://${host}` }, 403],
+    [
+      'a page behind a proxy',
+      { origin: 'https://a.example', 'sec-fetch-site': 'same-origin' },
+      200,
+    ],
+    ['that without TLS', { origin: 'http://a.example', 'sec-fetch-site': 'same-origin' }, 403],
     ['an image on a page of another site', { 'sec-fetch-site': 'cross-site' }, 403],
   ])('%s', async (_, headers, status) => {
     const named = server({ corsOrigins: ['https://app.example'] });
     expect(await named.statuses([...ETCD_PATHS, ...OWN_PATHS], headers)).toEqual([status]);
-    // By default, only the routes that etcd does not have refuse other origins.
-    expect(await server({}).statuses(OWN_PATHS, headers)).toEqual([status]);
-    expect(await server({}).statuses(ETCD_PATHS, headers)).toEqual([200]);
+    expect(await server({}).statuses([...ETCD_PATHS, ...OWN_PATHS], headers)).toEqual([status]);
+    // `*` opens only the routes that etcd has.
+    const open = server({ corsOrigins: ['*'] });
+    expect(await open.statuses(OWN_PATHS, headers)).toEqual([status]);
+    expect(await open.statuses(ETCD_PATHS, headers)).toEqual([200]);
   });
 
   it.each([
@@ -115,7 +124,18 @@ describe('origins', () => {
     const { ask } = server({ corsOrigins: ['https://app.example'] });
     expect((await ask('/version', {})).headers['vary']).toBe('Origin');
     expect((await server({}).ask('/kv/a', {})).headers['vary']).toBe('Origin, Accept');
-    expect((await server({}).ask('/version', {})).headers['vary']).toBeUndefined();
+    expect((await server({}).ask('/version', {})).headers['vary']).toBe('Origin');
+    const open = server({ corsOrigins: ['*'] });
+    expect((await open.ask('/version', {})).headers['vary']).toBeUndefined();
+  });
+
+  it("by default, a program gets etcd's headers and the member's own page gets none", async () => {
+    const allowed = async (headers: Record<string, string>) =>
+      (await server({}).ask('/v3/kv/put', headers)).headers['access-control-allow-origin'];
+    expect([await allowed({}), await allowed({ origin: `http://${host}` })]).toEqual([
+      '*',
+      undefined,
+    ]);
   });
 
   it('a link to the metrics may be followed, and a link to a key may not', async () => {
@@ -138,8 +158,46 @@ describe('origins', () => {
   });
 });
 
+describe("under a name that is not the member's", () => {
+  const { statuses } = server({ names: [] });
+  const elsewhere = { remoteAddress: '172.17.0.1:1' };
+  const post = { ...elsewhere, method: 'POST' };
+  const PRIVATE = [...OWN_PATHS, '/debug/vars'];
+
+  it.each([
+    { 'user-agent': 'curl/8.5.0' },
+    { 'user-agent': 'Patroni/4.0.4 Python/3.12.3 Linux' },
+    { 'user-agent': 'node', 'accept-language': '*', 'sec-fetch-mode': 'cors' },
+  ])('a program is served: %j', async (headers) => {
+    expect(await statuses(['/v3/kv/put'], headers, post)).toEqual([200]);
+    expect(await statuses(PRIVATE, headers, elsewhere)).toEqual([200]);
+  });
+
+  it.each([{ 'user-agent': 'Mozilla/5.0' }, { 'user-agent': 'curl', 'accept-language': '' }])(
+    'a page reads only health, version and metrics: %j',
+    async (headers) => {
+      const withOrigin = { ...headers, origin: `http://${host}` };
+      expect(await statuses(['/v3/kv/put'], withOrigin, post)).toEqual([403]);
+      expect(await statuses(PRIVATE, headers, elsewhere)).toEqual([421]);
+      expect(await statuses(['/health', '/version', '/metrics'], headers)).toEqual([200]);
+    },
+  );
+
+  it.each<Partial<AccessRules>>([
+    { hostWhitelist: ['*', 'kv.example'] },
+    { hostWhitelist: ['kv.example'] },
+    { corsOrigins: [`http://${host}`] },
+  ])('a page is served once the operator has named it: %j', async (rules) => {
+    const named = server({ names: [], ...rules });
+    const page = { 'user-agent': 'Mozilla/5.0' };
+    expect(await named.statuses(PRIVATE, page, elsewhere)).toEqual([200]);
+    const withOrigin = { ...page, origin: `http://${host}` };
+    expect(await named.statuses(['/v3/kv/put'], withOrigin, post)).toEqual([200]);
+  });
+});
+
 describe('on a loopback listener', () => {
-  const { statuses } = server({ loopbackNames: ['Node1'] });
+  const { statuses } = server({ names: ['Node1'], listensOnLoopback: true });
 
   it.each([
     ['localhost:2379', 200],
@@ -158,12 +216,16 @@ describe('on a loopback listener', () => {
   it('any host is accepted with TLS, from other machines, and if --host-whitelist names it', async () => {
     expect(await statuses(OWN_PATHS, {}, { secure: true })).toEqual([200]);
     expect(await statuses(OWN_PATHS, {}, { remoteAddress: '10.0.0.1:1' })).toEqual([200]);
-    const listed = server({ loopbackNames: [], hostWhitelist: ['*', 'kv.example'] });
+    const listed = server({
+      names: [],
+      listensOnLoopback: true,
+      hostWhitelist: ['*', 'kv.example'],
+    });
     expect(await listed.statuses(OWN_PATHS, {})).toEqual([200]);
   });
 
   it('a page cannot get past --cors by pointing its own name at the member', async () => {
-    const named = server({ loopbackNames: [], corsOrigins: ['https://app.example'] });
+    const named = server({ names: [], corsOrigins: ['https://app.example'] });
     expect(await named.statuses(ETCD_PATHS, { origin: `http://${host}` })).toEqual([403]);
   });
 });

@@ -1,47 +1,53 @@
 /**
  * Checks the `Host` and `Origin` headers of HTTP requests. All routes and WebSocket upgrades go through this one check.
  */
-import { isIP } from 'node:net';
 import { hostNameOf, type Logger } from '@kv/base';
 import { isLoopback } from '../config/loopback.js';
 import { replyText } from './answers.js';
 import { hasCommonName, type HttpReply, type HttpRequest } from './exchange.js';
-import { normalizedOrigin } from './origins.js';
+import {
+  hostOf,
+  isSameOriginByBrowser,
+  isUnspoofableHost,
+  mayBeReboundBrowser,
+  normalizedOrigin,
+} from './origins.js';
 import { ReplyWithFields } from './reply-with-fields.js';
 
 export interface AccessRules {
   /** The host names of `--host-whitelist`. An empty list, or one that contains `*`, allows every host. */
   readonly hostWhitelist: readonly string[];
-  /** The origins of `--cors`. An empty list, or one that contains `*`, allows every origin on etcd's routes. */
+  /** The origins of `--cors`. With `*` among them, every web page may use etcd's routes. */
   readonly corsOrigins: readonly string[];
   readonly logger: Logger;
-  /**
-   * The host names by which the member is known, besides `localhost` and IP addresses. Present only if the member
-   * listens on a loopback address without TLS.
-   */
-  readonly loopbackNames?: readonly string[];
+  /** The host names by which the member is known, besides `localhost` and IP addresses. */
+  readonly names?: readonly string[];
+  /** Whether the member listens on a loopback address without TLS. */
+  readonly listensOnLoopback?: boolean;
   /** Returns whether gRPC currently authenticates users by the common name in their client certificate. */
   readonly certificatesLogIn?: () => boolean;
   /** Whether the gateway does so too, as with `--gateway-cert-auth`. */
   readonly gatewayTakesUsers?: boolean;
   /**
-   * While it is on, a client without a certificate was admitted for its UID. A browser lends that UID to every web page, so the gateway
-   * then refuses origins that `--cors` does not name, and host names other than the member's `names`.
+   * While this returns true, a client without a certificate was admitted for its UID. A browser lends that UID to every web page, so the gateway
+   * then refuses origins that `--cors` does not name, and host names other than the member's own, even with `--cors=*`.
    */
-  readonly restriction?: { readonly isOn: () => boolean; readonly names: readonly string[] };
+  readonly isRestricted?: () => boolean;
 }
 
 /**
- * The access rules that apply to a route. If `--cors` lists origins, every guard refuses web pages from other origins.
+ * The access rules that apply to a route. Every guard refuses web pages from origins that `--cors` does not name.
  *
- * - `etcd`: a route that etcd also has. By default any web page may use it, as in etcd.
+ * - `etcd`: a route that etcd also has. `--cors=*` opens it to every web page, which is etcd's default.
+ * - `probe`: like `etcd`, but it accepts any host that `--host-whitelist` allows. Health, version and metrics hold no keys, and
+ * monitoring reaches them under many names.
  * - `gateway`: like `etcd`, but a client certificate with a common name is refused, because the gateway would ignore
  * the name. Where the gateway takes the name as the user, such a request gets the origin checks of `own` instead.
  * - `own`: a route that etcd does not have. `--cors=*` does not open it to other origins. Otherwise any web page could
  * read and write the store on its visitor's machine.
  * - `metrics`: a route of `--listen-metrics-urls`. As in etcd, it accepts any host and sends no CORS headers.
  */
-export type Guard = 'etcd' | 'gateway' | 'own' | 'metrics';
+export type Guard = 'etcd' | 'probe' | 'gateway' | 'own' | 'metrics';
 
 type Fields = Readonly<Record<string, string>>;
 
@@ -53,6 +59,11 @@ const ETCD_CORS: Fields = {
   'Access-Control-Allow-Origin': '*',
   'Access-Control-Allow-Headers': 'accept, content-type, authorization',
 };
+/**
+ * Without `--cors`, a program gets the headers that etcd sends. They grant nothing: a browser reads them only in the response to a request
+ * with an origin, and `Vary` keeps it from taking this response from its cache for such a request.
+ */
+const FOR_PROGRAMS: Fields = { ...ETCD_CORS, ...VARY };
 const OWN_CORS: Fields = {
   'Access-Control-Allow-Methods': OWN_METHODS,
   'Access-Control-Allow-Headers':
@@ -65,23 +76,24 @@ const OWN_CORS: Fields = {
 const NAMED_CERTIFICATE =
   'CommonName of client sending a request against gateway will be ignored and not used as expected\n';
 
-const allowsAll = (list: readonly string[]): boolean => list.length === 0 || list.includes('*');
-
 export class Access {
   readonly #rules: AccessRules;
   readonly #allowsAnyHost: boolean;
   readonly #allowsAnyOrigin: boolean;
   readonly #origins: ReadonlySet<string>;
-  readonly #loopbackNames: ReadonlySet<string> | undefined;
+  readonly #names: ReadonlySet<string>;
 
   constructor(rules: AccessRules) {
-    const { hostWhitelist, corsOrigins, loopbackNames } = rules;
+    const { hostWhitelist, corsOrigins, names = [] } = rules;
     this.#rules = rules;
-    this.#allowsAnyHost = allowsAll(hostWhitelist);
-    this.#allowsAnyOrigin = allowsAll(corsOrigins);
-    this.#origins = new Set(corsOrigins.filter((origin) => origin !== '*').map(normalizedOrigin));
-    const names = [...(loopbackNames ?? []), ...hostWhitelist].filter((name) => name !== '*');
-    this.#loopbackNames = loopbackNames && new Set(names.map((name) => name.toLowerCase()));
+    this.#allowsAnyHost = hostWhitelist.length === 0 || hostWhitelist.includes('*');
+    this.#allowsAnyOrigin = corsOrigins.includes('*');
+    const origins = corsOrigins.filter((origin) => origin !== '*' && origin !== '');
+    this.#origins = new Set(origins.map(normalizedOrigin));
+    // The operator trusts the pages of a named origin, so its name may lead to the member too, as it does behind a reverse proxy.
+    const trusted = origins.flatMap((origin) => URL.parse(origin)?.hostname ?? []);
+    const all = [...names, ...hostWhitelist, ...trusted].filter((name) => name !== '*');
+    this.#names = new Set(all.map((name) => name.toLowerCase()));
   }
 
   /**
@@ -133,40 +145,40 @@ export class Access {
   #restsOnUid(guard: Guard, { commonName, remoteAddress }: HttpRequest): boolean {
     if (guard !== 'gateway' && guard !== 'own') return false;
     if (commonName !== undefined || remoteAddress === 'unix') return false;
-    return this.#rules.restriction?.isOn() === true;
+    return this.#rules.isRestricted?.() === true;
   }
 
   #isKnownHost(guard: Guard, request: HttpRequest): boolean {
     // DNS rebinding does not work over TLS: the browser would reject our certificate, which is not valid for the
     // attacker's name.
     if (request.secure) return true;
-    if (this.#allowsAnyHost && this.#restsOnUid(guard, request)) {
-      const host = hostNameOf(request.headers['host'] ?? '').toLowerCase();
-      const names = ['', ...(this.#rules.restriction?.names ?? []), ...this.#rules.hostWhitelist];
-      return (
-        isIP(host) !== 0 || isLoopback(host) || names.some((name) => name.toLowerCase() === host)
-      );
-    }
-    if (this.#allowsAnyHost) return guard !== 'own' || !this.#mayBeRebound(request);
-    return this.#rules.hostWhitelist.includes(hostNameOf(request.headers['host'] ?? ''));
+    const { headers, remoteAddress } = request;
+    if (!this.#allowsAnyHost)
+      return this.#rules.hostWhitelist.includes(hostNameOf(headers['host'] ?? ''));
+    if (guard === 'probe' || !this.#hasForeignName(request)) return true;
+    if (this.#restsOnUid(guard, request)) return false;
+    if (guard === 'own' && this.#rules.listensOnLoopback === true)
+      if (isLoopback(hostNameOf(remoteAddress))) return false;
+    if (guard !== 'own' && this.#allowsAnyOrigin) return true;
+    // Programs may use any name. A request with an origin is judged by that, and a browser omits it only from a GET or a HEAD.
+    const isRead = request.method === 'GET' || request.method === 'HEAD';
+    return !isRead || headers['origin'] !== undefined || !mayBeReboundBrowser(headers);
   }
 
   /**
-   * Returns whether the request came over loopback with a `Host` header that is not one of the member's names. This
-   * indicates DNS rebinding: a web site points its own name at 127.0.0.1, so that the browser treats the member as part
-   * of that site.
+   * Returns whether the `Host` header is not one of the member's names. In a browser's request this indicates DNS rebinding: a web site
+   * points its own name at the member's address, so that the browser treats the member as part of that site.
    */
-  #mayBeRebound({ secure, headers, remoteAddress }: HttpRequest): boolean {
-    if (secure || this.#loopbackNames === undefined) return false;
-    const host = hostNameOf(headers['host'] ?? '').toLowerCase();
-    if (host === '' || isIP(host) !== 0 || isLoopback(host)) return false;
-    return !this.#loopbackNames.has(host) && isLoopback(hostNameOf(remoteAddress));
+  #hasForeignName({ secure, headers }: HttpRequest): boolean {
+    const host = hostOf(headers);
+    return !secure && !isUnspoofableHost(host) && !this.#names.has(host);
   }
 
   /** Returns the CORS headers for the response, or undefined if the web page that sent the request must be refused. */
   #corsFields(guard: Guard, request: HttpRequest): Fields | undefined {
     const isStrict = guard === 'own' || this.#restsOnCertificate(guard, request);
-    if (!isStrict && this.#allowsAnyOrigin && !this.#restsOnUid(guard, request)) return ETCD_CORS;
+    const isOrdinary = !isStrict && !this.#restsOnUid(guard, request);
+    if (isOrdinary && this.#allowsAnyOrigin) return ETCD_CORS;
     const { origin, host = '' } = request.headers;
     if (origin === undefined || origin === '') {
       // Browsers send no `Origin` header for images, scripts and links, so `Sec-Fetch-Site` decides. Following a link
@@ -174,7 +186,8 @@ export class Access {
       // response.
       const isForeign = /^(cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? '');
       const isLink = !isStrict && request.headers['sec-fetch-mode'] === 'navigate';
-      return isForeign && !isLink ? undefined : VARY;
+      if (isForeign && !isLink) return undefined;
+      return isOrdinary && this.#origins.size === 0 ? FOR_PROGRAMS : VARY;
     }
     const normalized = normalizedOrigin(origin);
     if (this.#origins.has(normalized)) {
@@ -185,8 +198,9 @@ export class Access {
       const credentials = lendsUser ? { 'Access-Control-Allow-Credentials': 'true' } : {};
       return { ...cors, ...VARY, ...credentials, 'Access-Control-Allow-Origin': origin };
     }
+    if (isSameOriginByBrowser(request.headers)) return VARY;
     const own = normalizedOrigin(`${request.secure ? 'https' : 'http'}://${host}`);
-    return normalized === own && !this.#mayBeRebound(request) ? VARY : undefined;
+    return normalized === own && !this.#hasForeignName(request) ? VARY : undefined;
   }
 
   #refuseHost({ headers }: HttpRequest, reply: HttpReply): void {
@@ -198,7 +212,7 @@ export class Access {
       reply,
       421,
       `\nThe Host header of this request, ${JSON.stringify(host)}, is not one that this server answers to.\n` +
-        'That protects against DNS rebinding. Add the name with --host-whitelist if it is yours.\n',
+        `That protects against DNS rebinding. Add the name with --host-whitelist if it is yours${this.#allowsAnyHost ? ", after '*,' so that programs may still use any name" : ''}.\n`,
     );
   }
 }

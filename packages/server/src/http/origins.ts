@@ -1,4 +1,47 @@
-/** Normalizes the origins of web pages and the names in `Host` headers. */
+/** Reads what the headers of a request say about the web page that may have sent it. */
+import { isIP } from 'node:net';
+import { hostNameOf } from '@kv/base';
+import { isLoopback } from '../config/loopback.js';
+
+type Headers = Readonly<
+  Partial<Record<'host' | 'origin' | 'user-agent' | 'accept-language', string | undefined>> &
+    Record<string, unknown>
+>;
+
+/** Returns the name or address in the `Host` header, in lower case and without the port. */
+export const hostOf = (headers: Headers): string => hostNameOf(headers.host ?? '').toLowerCase();
+
+/** Returns whether no web site can own this host, because DNS does not resolve it. */
+export const isUnspoofableHost = (host: string): boolean =>
+  host === '' || isIP(host) !== 0 || isLoopback(host);
+
+/**
+ * Returns whether a request without an origin may come from a page that is served over plain HTTP under a DNS name. Such a page can change
+ * `Accept-Language`, but cannot remove it. It cannot add `Sec-Fetch-Mode`, which browsers send only to https and loopback URLs, and which
+ * Node's `fetch` always sends.
+ */
+export function mayBeReboundBrowser(headers: Headers): boolean {
+  if (headers['sec-fetch-mode'] !== undefined) return false;
+  return (
+    headers['accept-language'] !== undefined ||
+    headers['user-agent']?.startsWith('Mozilla/') === true
+  );
+}
+
+/**
+ * Returns whether the browser vouches that the page has called its own origin, and DNS rebinding cannot have led it here. That is how a
+ * page looks behind a reverse proxy that ends TLS or rewrites `Host`.
+ */
+export function isSameOriginByBrowser(headers: Headers): boolean {
+  const url = headers['sec-fetch-site'] === 'same-origin' ? URL.parse(headers.origin ?? '') : null;
+  return url !== null && (url.protocol === 'https:' || isLoopback(hostNameOf(url.host)));
+}
+
+/** Returns whether a web page may have sent this request and could write with it or read its response. */
+export function mayBeFromWebPage(headers: Headers): boolean {
+  if (headers.origin !== undefined) return true;
+  return mayBeReboundBrowser(headers) && !isUnspoofableHost(hostOf(headers));
+}
 
 /**
  * Normalizes an origin as browsers do: lower case, and no default port. A string that is not an HTTP URL is returned

@@ -107,8 +107,8 @@ export function clientRoutes(parts: ClientParts): Route[] {
     // Without the query parameter `time`, this path refers to the key named `revision`.
     { path: '/kv/revision', guard: 'own', handler: revision, ...(keys && { parameter: 'time' }) },
     { path: '/kv/', guard: 'own', handler: keys, isVerbatim: true },
-    ...observationRoutes(parts, 'etcd'),
-    { path: '/version', guard: 'etcd', handler: versionHandler(member) },
+    ...observationRoutes(parts, 'probe'),
+    { path: '/version', guard: 'probe', handler: versionHandler(member) },
     { path: '/debug/vars', guard: 'etcd', handler: variables, share: 'diagnostics' },
     { path: '/debug/pprof', guard: 'etcd', handler: profiles, share: 'diagnostics' },
     { path: '/debug/pprof/', guard: 'etcd', handler: profiles, share: 'diagnostics' },
@@ -135,7 +135,7 @@ export const metricsHandler = (parts: ObservationParts): HttpHandler =>
  * request is screened again, and waits if it is not a probe.
  */
 export function probeHandler(parts: ObservationParts): HttpHandler {
-  const routes = observationRoutes(parts, 'etcd');
+  const routes = observationRoutes(parts, 'probe');
   const route = router({ routes, otherwise: 'etcd', access: parts.access });
   return (request, reply) => route(request, new ReplyWithFields(reply, { Connection: 'close' }));
 }

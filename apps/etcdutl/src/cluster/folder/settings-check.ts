@@ -87,16 +87,20 @@ function hasDaemon(): boolean {
   }
 }
 
-/** `before` has the settings that were accepted earlier. A workstation may have no daemon, and the plan then completes the check. */
+/**
+ * `before` has the settings that were accepted earlier. A workstation may have no daemon, and the plan then completes the check.
+ * `isUpgrade` says that other programs have accepted them, which proves nothing about these.
+ */
 export async function settingsProblem(
   settings: Settings,
   before: Settings,
+  isUpgrade: boolean = false,
 ): Promise<string | undefined> {
   const harm = harmOf(settings, before);
   const names = [...settings.keys()];
   const isSame =
     settings.size === before.size && names.every((name) => settings.get(name) === before.get(name));
-  if (harm !== undefined || isSame || !hasDaemon()) return harm;
+  if (harm !== undefined || (isSame && !isUpgrade) || !hasDaemon()) return harm;
   const env = Object.fromEntries([...inheritedVariables(), ...settings]);
   const [misspelling, refusal] = await Promise.all([
     misspellingAmong(names.filter((name) => !before.has(name))),

@@ -1,13 +1,18 @@
 /** Goal: settings that would fail are refused before a member stops for them. Method: ask the real daemon, and buckets on this machine. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { join } from 'node:path';
 import { BucketServer, freePort, temporaryDirectory } from '@kv/harness';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { kvutl } from '../../testing/directories.js';
 import { withBucketSettings } from '../../bucket-settings.js';
 import { createCluster } from '../folder/open.js';
 import { settingsProblem } from '../folder/settings-check.js';
-import { checkBucket } from './check-settings.js';
+import { describePrograms } from '../installation.js';
+import { localSettings } from '../model/installed.js';
+import { checkBucket, checkSettings, requireRestartable } from './check-settings.js';
+import { practiceMachine } from './laptop/machines.js';
+import { readMemberCopy } from './member-copy.js';
 
 const CREDENTIALS = {
   AWS_ACCESS_KEY_ID: 'folder',
@@ -34,6 +39,26 @@ it.each([
   expect((await settingsProblem(new Map([[name, value]]), new Map())) ?? 'accepted').toContain(
     text,
   );
+});
+
+it('asks new programs about settings that the former ones have accepted', async () => {
+  using directory = temporaryDirectory();
+  await createCluster(directory.path, { members: ['m1=127.0.0.1'], backup: '/backup' });
+  const { places } = practiceMachine(directory.path, 'm1');
+  const given = readMemberCopy(join(directory.path, 'm1'));
+  const url = 'http://127.0.0.1:2379';
+  const copy = { ...given, settings: new Map(given.settings).set('ETCD_LISTEN_CLIENT_URLS', url) };
+  const installedBy = (programs: string) => ({
+    manifest: { ...copy.manifest, programs },
+    settings: localSettings(copy.settings, places),
+    text: '',
+    isEdited: false,
+  });
+  const [former, same] = [installedBy('0.7.0 (3b2a462)'), installedBy(describePrograms())];
+  const refusal = `${url} has no TLS`;
+  expect((await checkSettings(copy, former, places)).obstacles.join()).toContain(refusal);
+  await expect(requireRestartable(former)).rejects.toThrow(refusal);
+  await requireRestartable(same);
 });
 
 it('refuses a bucket that denies access, but only if its settings change', async () => {

@@ -5,8 +5,10 @@ import { errorOf } from '@kv/base';
 import { certificatesIn, TrustedAuthorities, verifyChain } from '@kv/rpc/tls';
 import { redactUrls } from '@kv/wire';
 import { withBucketSettings } from '../../bucket-settings.js';
+import { failure } from '../../utility.js';
 import { readCertificates } from '../certificates/credentials.js';
 import { settingsProblem } from '../folder/settings-check.js';
+import { describePrograms } from '../installation.js';
 import { localSettings, type Installed } from '../model/installed.js';
 import type { MemberCopy } from '../model/member-copy.js';
 import type { Places } from '../model/places.js';
@@ -93,13 +95,27 @@ export async function checkBucket(
   }
 }
 
+const hasOtherPrograms = (installed: Installed | undefined): boolean =>
+  installed?.manifest.programs !== describePrograms();
+
+/** After an upgrade of the package, a restart is the first start of the new programs. Throws if they would refuse the installed settings. */
+export async function requireRestartable(installed: Installed): Promise<void> {
+  if (!hasOtherPrograms(installed)) return;
+  const problem = await settingsProblem(installed.settings, installed.settings, true);
+  if (problem === undefined) return;
+  throw failure(
+    `${installed.manifest.name} keeps running, because the installed programs would not start with its settings: ${problem}`,
+  );
+}
+
 export async function checkSettings(
   copy: MemberCopy,
   installed: Installed | undefined,
   places: Places,
 ): Promise<Findings> {
   const settings = localSettings(copy.settings, places);
-  let problem = await settingsProblem(settings, installed?.settings ?? new Map());
+  const before = installed?.settings ?? new Map<string, string>();
+  let problem = await settingsProblem(settings, before, hasOtherPrograms(installed));
   try {
     checkTlsFiles(settingsInPlace(copy, places));
   } catch (error) {

@@ -17,6 +17,7 @@ import {
 import { forceNewCluster } from './force-new-cluster.js';
 import { requireQuorumWithout, requireStillListed } from './guards.js';
 import { startAndAwait } from './install-member.js';
+import { requireRestartable } from './check-settings.js';
 import { ensureStarted, isRestartDue, lockMachine, markForRestart } from './install.js';
 import { ownLogFile, printLogFile } from './log-file.js';
 import type { Machine, Print } from './machine.js';
@@ -125,7 +126,9 @@ async function restart(target: Target, waitMs: number, print: Print): Promise<Ou
   }
   if (service.currentRun() === undefined)
     return startMembers([target], { type: 'start', waitMs }, print);
-  const { settings } = requireInstalled(machine);
+  const installed = requireInstalled(machine);
+  await requireRestartable(installed);
+  const { settings } = installed;
   const check = (): Promise<void> => requireQuorumWithout(machine, folder);
   const isSafe = (): Promise<boolean> =>
     check().then(

@@ -335,7 +335,7 @@ export const UNSAFE_FLAGS = [
   },
 ] as const;
 
-/** The two flags that `--help` shows in its synopsis and not in a group of flags. */
+/** The flags that `--help` shows in its synopsis and not in a group of flags. */
 export const GENERAL_FLAGS = [
   {
     name: 'config-file',
@@ -343,6 +343,14 @@ export const GENERAL_FLAGS = [
     default: '',
     file: '',
     text: 'Path of a configuration file in YAML or JSON. If set, all other flags and environment variables are ignored.',
+  },
+  {
+    name: 'check-config',
+    type: 'bool',
+    default: 'false',
+    file: '',
+    text: 'Check the configuration and the certificates and keys that it names, print what is wrong, and exit. No port or data directory is opened. It works beside --config-file, and has no variable.',
+    isOwn: true,
   },
   {
     name: 'version',

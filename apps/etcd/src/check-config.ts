@@ -1,0 +1,58 @@
+/** Checks a configuration without starting its member. It opens no log, because the caller may be another user than the member. */
+import { writeSync } from 'node:fs';
+import { fieldsOf } from '@kv/base';
+import type { Note, ParsedConfig, Problem } from '@kv/server';
+import { checkNamedFiles, settingsAsVariables } from '@kv/server/daemon';
+import { redactUrls } from '@kv/wire';
+import { ExitCode } from './exits.js';
+import { readFile } from './files.js';
+import { nodeProblem } from './node-version.js';
+
+type Checked = Extract<ParsedConfig, { type: 'run' | 'problems' }>;
+
+const withHint = (error: unknown, hint: unknown): string =>
+  [error, hint].filter((part) => typeof part === 'string').join('; ');
+
+function textOf(problem: Problem): string {
+  if ('text' in problem) return problem.text;
+  // The message of a fatal problem may be only etcd's title for all failed starts.
+  const error =
+    problem.type === 'invalid' ? problem.error : (problem.fields['error'] ?? problem.message);
+  const variable = problem.fields?.['environment-variable'];
+  return withHint(error, problem.fields?.['hint'] ?? variable);
+}
+
+function warningOf({ message, fields }: Note): string {
+  return `Warning: ${message}${fields === undefined ? '' : ` ${JSON.stringify(fields)}`}`;
+}
+
+function exitWith(errors: readonly string[], warnings: readonly string[] = []): never {
+  for (const line of [...warnings, ...errors]) writeSync(2, `${redactUrls(line)}\n`);
+  process.exit(errors.length === 0 ? ExitCode.success : ExitCode.failure);
+}
+
+/** `KV_CHECK_SETTINGS` reads no file that the settings name, because `kvutl cluster` asks before it has installed them. */
+export function exitAfterSettingsCheck(parsed: Checked, prints: boolean): never {
+  if (parsed.type === 'problems') exitWith(parsed.problems.map(textOf));
+  if (prints)
+    writeSync(1, JSON.stringify(settingsAsVariables(process.argv.slice(2), process.env, readFile)));
+  exitWith([]);
+}
+
+/** `--check-config` */
+export async function exitAfterFullCheck(parsed: Checked): Promise<never> {
+  const warnings = parsed.notes.filter(({ level }) => level === 'warn').map(warningOf);
+  const errors =
+    parsed.type === 'problems'
+      ? parsed.problems.map(textOf)
+      : (await checkNamedFiles(parsed.daemon)).map((error) =>
+          withHint(error.message, fieldsOf(error)['hint']),
+        );
+  const ofNode = nodeProblem(process.versions.node, process.execPath);
+  if (ofNode !== undefined) errors.push(ofNode.trim());
+  if (errors.length === 0) writeSync(1, 'The configuration is valid.\n');
+  exitWith(
+    errors.map((text) => `Error: ${text}`),
+    warnings,
+  );
+}

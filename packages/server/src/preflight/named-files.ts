@@ -1,0 +1,44 @@
+/** The part of `--check-config` that reads files. It loads them with the code of a start, but writes nothing and opens no socket. */
+import { errorOf, isSecure, silentLogger } from '@kv/base';
+import { openTokens } from '../auth/auth-ports.js';
+import type { DaemonConfig } from '../config/daemon-config.js';
+import { checkBackupAddress, checkRecipients } from '../daemon/backup.js';
+import { TlsMaterial } from '../tls/tls-material.js';
+import type { TlsSettings } from '../tls/tls-settings.js';
+
+/** Returns the TLS settings whose files a start would load. A self-signed certificate may not exist yet. */
+function loadedTls(daemon: DaemonConfig): readonly TlsSettings[] {
+  const { clientTls, peerTls, peerClientFiles } = daemon;
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = daemon;
+  const hasPair = ({ certFile, keyFile }: typeof peerClientFiles): boolean =>
+    certFile !== '' && keyFile !== '';
+  const servesClients = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(
+    isSecure,
+  );
+  const reachesPeers = listenPeerUrls.some(isSecure) || hasPair(peerTls);
+  return [
+    ...(servesClients && daemon.clientAutoTls === undefined ? [clientTls] : []),
+    ...(reachesPeers && daemon.peerAutoTls === undefined ? [peerTls] : []),
+    ...(reachesPeers && hasPair(peerClientFiles) ? [{ ...peerTls, ...peerClientFiles }] : []),
+  ];
+}
+
+/** Returns an error for each setting whose file or address a start would refuse. */
+export async function checkNamedFiles(daemon: DaemonConfig): Promise<readonly Error[]> {
+  const { authTokens = { type: 'simple' } } = daemon;
+  const checks: readonly (() => unknown)[] = [
+    ...loadedTls(daemon).map((settings) => () => new TlsMaterial(settings, silentLogger)),
+    () => openTokens(authTokens, silentLogger),
+    () => checkRecipients(daemon),
+    () => checkBackupAddress(daemon),
+  ];
+  const errors: Error[] = [];
+  for (const check of checks) {
+    try {
+      await check();
+    } catch (error) {
+      errors.push(errorOf(error));
+    }
+  }
+  return errors;
+}

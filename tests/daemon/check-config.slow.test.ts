@@ -1,0 +1,36 @@
+/** Goal: `--check-config` gives the verdict of a start, and changes nothing. Method: run it beside a member that has the port and the data. */
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Authority, DAEMON, Member, run } from '@kv/harness';
+import { expect, it } from 'vitest';
+import { testFolder } from '../support/per-test.js';
+
+it('checks the settings and their files while the member runs', async () => {
+  const folder = testFolder();
+  const authority = new Authority(folder);
+  const [own, other] = [authority.issue('own'), authority.issue('other')];
+  await using member = await Member.start({ tls: { client: own } });
+  const file = join(folder, 'etcd.yaml');
+  const check = (keyFile: string, ...more: readonly string[]): ReturnType<typeof run> => {
+    const settings = {
+      'data-dir': join(folder, 'data'),
+      'listen-client-urls': member.clientUrl,
+      'advertise-client-urls': member.clientUrl,
+      'client-transport-security': { 'cert-file': own.certFile, 'key-file': keyFile },
+      'log-levl': 'debug',
+    };
+    writeFileSync(file, JSON.stringify(settings));
+    return run(DAEMON, ['--check-config', `--config-file=${file}`, ...more]);
+  };
+
+  const valid = await check(own.keyFile);
+  expect(valid).toMatchObject({ code: 0, stdout: 'The configuration is valid.\n' });
+  expect(valid.stderr).toContain('did you mean log-level?');
+  const wrongKey = await check(other.keyFile);
+  expect(wrongKey).toMatchObject({ code: 1, stdout: '' });
+  expect(wrongKey.stderr).toMatch(/^Error: .*key/m);
+  const ignored = await check(own.keyFile, '--client-cert-auth');
+  expect(ignored.code).toBe(1);
+  expect(ignored.stderr).toContain('would serve clients without a certificate');
+  expect(readdirSync(folder)).not.toContain('data');
+});
