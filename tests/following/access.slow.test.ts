@@ -113,6 +113,8 @@ async function start(cluster: Cluster, { source: protection, flags = [], env = {
     name: 'follower',
     listenClientUrl: `http://0.0.0.0:${PLAIN},https://0.0.0.0:${TLS},unix://${shared}`,
     listenPeerUrl: `http://0.0.0.0:${PEER}`,
+    // The tests try the URLs without TLS too.
+    args: [...common.args, '--allow-plaintext'],
   });
   const { dataDir } = follower;
   await follower.start(

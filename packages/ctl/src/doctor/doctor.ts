@@ -48,7 +48,9 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
     if (isExposed && (config.auth ?? config.token) !== undefined) {
       return Promise.reject(new Error('credentials are not sent to a URL without TLS'));
     }
-    return clients.connect([fromText(place.url)], { ...config, dialTimeoutMs: roundMs });
+    // Without credentials, such a member is still examined, so that the missing TLS is reported as a finding.
+    const tls = { ...config.tls, allowsPlaintext: true };
+    return clients.connect([fromText(place.url)], { ...config, tls, dialTimeoutMs: roundMs });
   };
   try {
     const facts = await gather({

@@ -67,6 +67,8 @@ export function webSocketListener(options: WebSocketOptions): UpgradeListener {
   return (message, socket, head) => {
     // This response is used only if the upgrade is refused.
     const response = new (process.getBuiltinModule('node:http').ServerResponse)(message);
+    // The socket closes after a refusal, so the client must not send its next request there.
+    response.shouldKeepAlive = false;
     response.assignSocket(socket);
     response.once('finish', () => {
       socket.destroySoon();
