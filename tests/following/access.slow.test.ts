@@ -217,11 +217,14 @@ it(
       [{ host: 'page.example' }, '--host-whitelist'],
     ] as const) {
       const { gateway, webSocket, keys, peer } = await visit('owner', { headers });
-      if ('origin' in headers) expect(peer).toBe('refused');
+      if ('origin' in headers) expect(peer).toContain('web pages may not');
       for (const outcome of [gateway, webSocket, keys]) expect(outcome).toContain(flag);
     }
     const ownPage = { host: `localhost:${PLAIN}`, origin: `http://localhost:${PLAIN}` };
-    expect(await visit('owner', { headers: ownPage })).toEqual(onEachRoute('served', 'refused'));
+    expect(await visit('owner', { headers: ownPage })).toEqual({
+      ...onEachRoute('served', 'refused'),
+      peer: expect.stringContaining('web pages may not') as unknown,
+    });
   },
 );
 

@@ -108,8 +108,7 @@ export class CopyAccess {
       verdicts.set(socket, verdict);
       void verdict.then((admitted) => {
         if (socket.destroyed) return;
-        // Only a web page sends an origin, and the owner's browser must not lend it its UID.
-        if (admitted && request.headers.origin === undefined) routes(request, response);
+        if (admitted) routes(request, response);
         else refuse(response.setHeader('Connection', 'close'), 401, PEER_REFUSAL);
       });
     };
