@@ -194,16 +194,10 @@ type ReceivedTextKey =
   | 'messageTooLarge'
   | 'messageTooLargeToSend'
   | 'unknownRpc'
-  | 'invalidSizeVariable'
-  | 'backupWriteFailed'
-  | 'backupOutdated'
-  | 'backupVerificationFailed'
-  | 'backupCheckFailed'
-  | 'backupLacksRecipient'
-  | 'backupLacksSpace';
+  | 'invalidSizeVariable';
 
 // prettier-ignore
-/** Texts that are only received: those of etcd and grpc-go, some of which `@kv/rpc` imitates, and those of older releases. */
+/** Texts that are only received: those of etcd and grpc-go, some of which `@kv/rpc` imitates. */
 const receivedTexts: Readonly<Record<ReceivedTextKey, RegExp>> = {
   /** The text of etcd's auth store, which a member may send without translating it to `authOldRevision`. */
   untranslatedOldRevision: /^auth: revision in header is old$/,
@@ -215,14 +209,6 @@ const receivedTexts: Readonly<Record<ReceivedTextKey, RegExp>> = {
   unknownRpc: /^unknown (service|method)/,
   /** The daemon's refusal of a variable that takes a size. */
   invalidSizeVariable: /for ETCD_\w+_BYTES/,
-
-  // Releases up to 0.5.0 report the problems of a backup only as text, in which a failure to write has no prefix and comes first.
-  backupWriteFailed: /^(?!$|the last (restore verification|check of the encrypted files) failed)/,
-  backupOutdated: /the backup is older than --backup-interval/,
-  backupVerificationFailed: /the last restore verification failed/,
-  backupCheckFailed: /the last check of the encrypted files failed/,
-  backupLacksRecipient: /has no --backup-recipient/,
-  backupLacksSpace: /ENOSPC/,
 };
 
 const texts: Readonly<Record<WireTextKey, string | RegExp>> = { ...wireTexts, ...receivedTexts };

@@ -8,8 +8,8 @@ const holdsData = ({ kind }: BackupFile): boolean => kind === 'db' || kind === '
 
 export const allNotesOf = ({
   notes,
-  encryptionNotes = [],
-  lagNotes = [],
+  encryptionNotes,
+  lagNotes,
 }: BackupHistory): readonly AnyNote[] => [...notes, ...lagNotes, ...encryptionNotes];
 
 /** Whether a restore of this run needs a key. */
@@ -24,7 +24,7 @@ const newest = (notes: readonly AnyNote[]): AnyNote | undefined =>
   notes.toSorted((a, b) => a.timeMs - b.timeMs).at(-1);
 
 /** Returns the note of the leader's last successful check of the ciphertext. */
-export const lastCheckOf = ({ encryptionNotes = [] }: BackupHistory): AnyNote | undefined =>
+export const lastCheckOf = ({ encryptionNotes }: BackupHistory): AnyNote | undefined =>
   newest(encryptionNotes.filter(({ kind }) => kind === 'checked'));
 
 /**
@@ -32,7 +32,7 @@ export const lastCheckOf = ({ encryptionNotes = [] }: BackupHistory): AnyNote | 
  * does not show that anybody has a key for the new files.
  */
 export function lastKeyedVerificationOf({
-  encryptionNotes = [],
+  encryptionNotes,
   runs,
 }: BackupHistory): AnyNote | undefined {
   const current = runs[0]?.end.encryption?.recipients;

@@ -235,7 +235,7 @@ it('continues after a leader that stopped between a file and its digest, and exp
   await site.stopBackup();
   target.write = write;
   const unfinished = async () =>
-    (await historyOf(target)).encryptionNotes?.filter(({ kind }) => kind === 'unfinished');
+    (await historyOf(target)).encryptionNotes.filter(({ kind }) => kind === 'unfinished');
   expect(await unfinished()).not.toEqual([]);
   expect(await problemsOf(target)).toEqual([]);
 

@@ -81,7 +81,7 @@ export function expiredFiles(
     ({ kind, index }) => kind === 'unfinished' && index <= expiredIndex,
   );
   // The last of the earlier notes says whether a follower lagged when it wrote the oldest full backup.
-  const lags = (history.lagNotes ?? []).filter(({ index }) => index < oldest.index).slice(0, -1);
+  const lags = history.lagNotes.filter(({ index }) => index < oldest.index).slice(0, -1);
   // If a target refused to delete replaced idle files, those of a cluster that stays idle would never fall behind a full backup.
   const idle = files.filter(({ kind, index }) => kind === 'idle' && index === oldest.index);
   const replaced = idle.filter(

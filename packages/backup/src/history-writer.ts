@@ -261,7 +261,7 @@ export class HistoryWriter {
     const { marks } = this.#parts;
     const changes = [...marks.lagChanges];
     for (const change of changes) {
-      const last = this.#lastLag?.folder === folder ? this.#lastLag : history?.lagNotes?.at(-1);
+      const last = this.#lastLag?.folder === folder ? this.#lastLag : history?.lagNotes.at(-1);
       if (change.kind === (last?.kind ?? 'current')) continue;
       await this.#writeNote(folder, change, change);
       this.#lastLag = { folder, kind: change.kind };

@@ -70,10 +70,9 @@ export class BackupHistory {
   /** The files of this backup history, sorted by the index of their last log entry. */
   readonly files: readonly BackupFile[];
   readonly notes: readonly Note[];
-  /** These are apart from `notes`, whose kinds were released as a closed type. */
-  readonly encryptionNotes?: readonly EncryptionNote[];
+  readonly encryptionNotes: readonly EncryptionNote[];
   /** The beginnings and ends of a follower's lags, in the order in which they were recorded. */
-  readonly lagNotes?: readonly LagNote[];
+  readonly lagNotes: readonly LagNote[];
   readonly runs: readonly Run[];
 
   constructor(folder: string, files: readonly BackupFile[], notes: readonly AnyNote[]) {
@@ -142,7 +141,7 @@ export class BackupHistory {
   without(names: ReadonlySet<string>): BackupHistory {
     if (names.size === 0) return this;
     const files = this.files.filter(({ name }) => !names.has(name));
-    const { notes, encryptionNotes = [], lagNotes = [] } = this;
+    const { notes, encryptionNotes, lagNotes } = this;
     return new BackupHistory(this.folder, files, [...notes, ...encryptionNotes, ...lagNotes]);
   }
 

@@ -113,7 +113,7 @@ async function goalOf(
   if (end === undefined) throw new BackupError('missing', `the history ${id} holds no data`);
   if (query === undefined) return { index: end.index };
   if (!('timeMs' in query)) return query;
-  assertNoLagAt(history.lagNotes ?? [], query.timeMs);
+  assertNoLagAt(history.lagNotes, query.timeMs);
   const index = await entryAtTime(target, files, query.timeMs, systemClock.wallMs());
   // The time marks in the oldest log file may refer to states from before the oldest full backup, which cannot be
   // restored.

@@ -35,7 +35,7 @@ export interface BackupStatus {
    * outdated. It is empty if all is well.
    */
   readonly error: string;
-  /** What is wrong, for programs. It is empty if all is well. Releases up to 0.5.0 do not send it. */
+  /** What is wrong, for programs. It is empty if all is well. */
   readonly problems?: readonly BackupProblem[];
   /** The newest range of older restore points whose files are missing. Only the leader reports it. */
   readonly loss?: string;

@@ -25,7 +25,7 @@ export {
   textOf,
 } from './doctor/gather/responses.js';
 export { healthText } from './doctor/judge/health.js';
-export { diagnose } from './doctor/judge/released-ids.js';
+export { diagnose } from './doctor/judge/diagnose.js';
 export { durationText, printable, shellWord } from './doctor/judge/text.js';
 export { EVERYTHING, grantsOfUser, permissionsOf } from './grants.js';
 export { hasCode, RpcStore } from './rpc-store.js';
@@ -41,7 +41,7 @@ export type { Bytes, Content, Pair, Span, Step } from './changes/store.js';
 export type { Families } from './doctor/gather/metrics.js';
 export type { Page } from './doctor/gather/responses.js';
 export type { CheckResult } from './doctor/judge/diagnose.js';
-export type { Diagnosis, ReportedFinding } from './doctor/judge/released-ids.js';
+export type { Diagnosis, ReportedFinding } from './doctor/judge/diagnose.js';
 export type { Backup, Member, Observed, Sample, Status } from './doctor/judge/facts.js';
 export type { Grants, Permission } from './grants.js';
 export type { QuotaRow } from './top/quotas.js';

@@ -357,7 +357,12 @@ describe('an encrypted backup', () => {
         'backup-outdated': 'same --backup-recipient',
         'backup-recipients-differ': 'same --backup-recipient',
       },
-      [having({ recipients: undefined }, { error: refusal })],
+      [
+        having(
+          { recipients: undefined },
+          { error: refusal, problems: ['write-failed', 'no-recipient'] },
+        ),
+      ],
     ],
     [
       'was only checked against its digests',
@@ -372,7 +377,12 @@ describe('an encrypted backup', () => {
     [
       'is damaged',
       { 'backup-verification-failed': 'snapshot save --recipient' },
-      [having({}, { error: 'the last check of the encrypted files failed: x' })],
+      [
+        having(
+          {},
+          { error: 'the last check of the encrypted files failed: x', problems: ['check-failed'] },
+        ),
+      ],
     ],
   ])('that %s gets the right advice', (_, expected, [first = usual, second = usual]) => {
     const { findings } = judge(first, second, usual);
@@ -542,7 +552,12 @@ describe('the judgement', () => {
     ['backup-unverified', { backup: { verifiedAtMs: NOW_MS - 50 * HOUR_MS } }],
     [
       'backup-verification-failed',
-      { backup: { error: 'the last restore verification failed: x' } },
+      {
+        backup: {
+          error: 'the last restore verification failed: x',
+          problems: ['verification-failed'],
+        },
+      },
     ],
     ['backup-files-missing', { backup: { loss: 'a full backup is missing' } }],
     ['store-damaged', damage('a', 'damaged'), damage('a', 'damaged')],
@@ -634,7 +649,7 @@ describe('the judgement', () => {
     const text = '\u001b]0;x\u0007\u009b\u202e\n';
     const { findings, examined } = judge({
       member: { name: text },
-      backup: { target: text, error: text },
+      backup: { target: text, error: text, problems: ['write-failed'] },
     });
     const shown = [
       ...examined,
@@ -1072,14 +1087,22 @@ it.each([
 
 it('finds that the backup has stopped, although its verification fails too', () => {
   const diagnosis = judge({
-    backup: { error: 'ENOSPC; the last restore verification failed: ENOSPC' },
+    backup: {
+      error: 'ENOSPC; the last restore verification failed: ENOSPC',
+      problems: ['write-failed', 'verification-failed', 'no-space'],
+    },
   });
   expect(idsOf(diagnosis)).toEqual(['backup-verification-failed', 'backup-outdated']);
   for (const { advice } of diagnosis.findings) expect(advice).toMatch(/target .*has free space/);
 });
 
 it('still names the target after a verification has run out of space', () => {
-  const { findings } = judge({ backup: { error: 'the last restore verification failed: ENOSPC' } });
+  const { findings } = judge({
+    backup: {
+      error: 'the last restore verification failed: ENOSPC',
+      problems: ['verification-failed', 'no-space'],
+    },
+  });
   expect(findings[0]?.advice).toMatch(/target .*has free space/);
 });
 
@@ -1300,7 +1323,12 @@ describe("with a cluster's folder", () => {
 });
 
 describe('a backup folder that the members do not share', () => {
-  const stale = { backup: { error: 'the backup is older than --backup-interval: ask the leader' } };
+  const stale = {
+    backup: {
+      error: 'the backup is older than --backup-interval: ask the leader',
+      problems: ['outdated'],
+    },
+  };
 
   it('is reported if a follower finds no new files while the leader writes', () => {
     expect(idsOf(judge({}, stale))).toEqual(['backup-partial']);

@@ -42,7 +42,7 @@ afterEach(async () => {
 });
 
 const everyone = (): readonly MemoryMember[] => [...cluster.members, ...strangers];
-const identityOf = (m: MemoryMember): string | undefined => m.member.peerApi.clusterIdentity?.();
+const identityOf = (m: MemoryMember): string | undefined => m.member.peerApi.clusterIdentity();
 const refusals = () => lines.filter(({ message }) => message === REFUSAL);
 const readOwn = async (member: MemoryMember) =>
   pairs((await member.call(kvService.range, range('\0', '\0', { serializable: true }))).kvs);

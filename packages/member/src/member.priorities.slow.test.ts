@@ -232,7 +232,7 @@ describe('a preferred member', () => {
   it('gets nothing while it reports that it is not healthy', async () => {
     const [a] = await open([1, 0, 0], { leaderProbationMs: 10_000 });
     await crashAndReturn(a);
-    const report = { ...a.member.peerApi.healthReport?.(), isHealthy: false };
+    const report = { ...a.member.peerApi.healthReport(), isHealthy: false };
     vi.spyOn(a.member.peerApi, 'healthReport').mockReturnValue(report as never);
     expect(await secondsUntilItLeads(a, MINUTE)).toBe(Infinity);
   });

@@ -34,7 +34,6 @@ import { rpcErrorOf } from './pipeline/status.js';
 import { isLocked, lockedError } from './pipeline/follower-rules.js';
 import { linearizableRead } from './pipeline/linearizable-read.js';
 import { memberServices } from './member-services.js';
-import { promotionAccess } from './peer-api/promotion-access.js';
 import type { PeerApi } from './peer-api/peer-api.js';
 import type { BackupSource } from './ports/backup-source.js';
 import type { RevisionAnswer, RevisionSource } from './ports/revision-source.js';
@@ -149,7 +148,10 @@ export class Member implements MemberHandle, RevisionSource {
       isStarted: () => this.#started,
       leases: this.#parts.leases.primary,
       promotion: this.#parts.cluster.promotion,
-      promotionAccess: promotionAccess(this.#parts.auth.access, membership, ports),
+      promotionAccess: (token) =>
+        new Promise((resolve) => {
+          this.#parts.auth.access.admitToken(token, 'root', resolve);
+        }),
       hasher: this.#parts.hashes.hasher,
       members: () => membership.members(),
       isRemoved: (id) => membership.isRemoved(id),
@@ -503,51 +505,6 @@ export class Member implements MemberHandle, RevisionSource {
     const failures = await closeInReverse(this.#lifecycles);
     reminder.cancel();
     if (failures.length > 0) throw new AggregateError(failures, 'the member did not close cleanly');
-  }
-
-  /** @deprecated Call `member.remainingLeaseTimes()`. */
-  static leaseTimes(member: Member): LeaseTimes | undefined {
-    return member.remainingLeaseTimes();
-  }
-
-  /** @deprecated Call `member.quotas()`. */
-  static prefixQuotas(member: Member): readonly Readonly<PrefixQuota>[] {
-    return member.quotas();
-  }
-
-  /** @deprecated Call `member.beforeExtendingLease()`. */
-  static beforeLeaseExtension(member: Member, listener: (id: bigint) => void): void {
-    member.beforeExtendingLease(listener);
-  }
-
-  /** @deprecated Call `member.resumeLeaseTimes()`. */
-  static resumeLeases(member: Member, times: LeaseTimes): Promise<void> {
-    return member.resumeLeaseTimes(times);
-  }
-
-  /** @deprecated Call `member.context()`. */
-  static contextOf(member: Member): MemberContext {
-    return member.context();
-  }
-
-  /** @deprecated Call `member.isFollowing()`. */
-  static isFollower(member: Member): boolean {
-    return member.isFollowing();
-  }
-
-  /** @deprecated Call `member.startProgress()`. */
-  static progress(member: Member): StartProgress | undefined {
-    return member.startProgress();
-  }
-
-  /** @deprecated Call `member.whenWithdrawn()`. */
-  static withdrawn(member: Member): Promise<Withdrawal> {
-    return member.whenWithdrawn();
-  }
-
-  /** @deprecated Call `member.loss()`. */
-  static lossOf(member: Member): Error | undefined {
-    return member.loss();
   }
 }
 

@@ -124,7 +124,7 @@ async function examine(
   const cluster = clusterOf(member);
   const { network } = ports;
   const { clusterId, hasher } = member.peerApi;
-  const outline = member.peerApi.divergenceReport?.().outline;
+  const outline = member.peerApi.divergenceReport().outline;
   if (network === undefined || outline === undefined || config.forceNewCluster) {
     return { cluster, compared: [] };
   }

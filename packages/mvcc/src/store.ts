@@ -973,59 +973,6 @@ export class MvccStore {
       `${backend.name}: the store was closed inside a batch, which is lost together with the ${lost} before it. End each batch, or use write()`,
     );
   }
-
-  /** @deprecated Call `store.hashKvLike()`. */
-  static hashLike(store: MvccStore, hash: ForeignHash): SlicedTask<KeyValueHash> | undefined {
-    return store.hashKvLike(hash);
-  }
-
-  /** @deprecated Call `store.generation()`. */
-  static generationOf(
-    store: MvccStore,
-    key: Key,
-  ): { readonly createRevision: number; readonly version: number } | undefined {
-    return store.generation(key);
-  }
-
-  /** @deprecated Call `store.trimCaches()`. */
-  static trimMemory(store: MvccStore): void {
-    store.trimCaches();
-  }
-
-  /** @deprecated Call `store.setUseTracker()`. */
-  static trackUse(store: MvccStore, tracker: UseTracker | undefined): void {
-    store.setUseTracker(tracker);
-  }
-
-  /** @deprecated Call `store.usedBytesOf()`. */
-  static usedBytes(store: MvccStore, key: Key): number {
-    return store.usedBytesOf(key);
-  }
-
-  /** @deprecated Call `store.visitUsedBytes()`. */
-  static visitUse(
-    store: MvccStore,
-    range: { readonly start: Key; readonly end: Key | undefined },
-    meter: WorkMeter,
-    visit: (key: Key, bytes: number) => void,
-  ): Steps<void> {
-    return store.visitUsedBytes(range, meter, visit);
-  }
-
-  /** @deprecated Call `store.hasPausedRequest()`. */
-  static isPaused(store: MvccStore): boolean {
-    return store.hasPausedRequest();
-  }
-
-  /** @deprecated Call `store.isFileGone()`. */
-  static isGone(store: MvccStore): boolean {
-    return store.isFileGone();
-  }
-
-  /** @deprecated Call `store.contents()`. */
-  static contentsOf(store: MvccStore): StoreContents {
-    return store.contents();
-  }
 }
 
 function indexFileProblem(error: unknown): string {

@@ -55,7 +55,7 @@ export type { DaemonConfig, ParsedConfig } from './config/daemon-config.js';
 export type { LoggingConfig } from './logging/logging-settings.js';
 export type { Note, Problem } from './config/report.js';
 export type { EtcdUrl } from '@kv/base';
-export { flagListing, synopsis, usage } from './config/help.js';
+export { flagListing, usage } from './config/help.js';
 export { goArchOf, goPlatformOf, versionText } from './config/version.js';
 export { openTracing } from './tracing/tracing.js';
 export type { StartSpan, Tracing, TracingSettings } from './tracing/tracing.js';
@@ -99,13 +99,7 @@ export { warmUpMember } from './warm-up.js';
 export { PrometheusMetrics } from './http/prometheus.js';
 export { grpcMetrics } from './http/grpc-metrics.js';
 export { descriptorsMax, processMetrics } from './http/process-metrics.js';
-export {
-  clientRoutes,
-  healthRoutes,
-  metricsRoutes,
-  peerRoutes,
-  withAccess,
-} from './http/node-routes.js';
+export { peerRoutes } from './http/peer-routes.js';
 export { memberHandlers } from './handlers.js';
 export type { MemberHandlers, MemberHandlersOptions } from './handlers.js';
 export type { HttpHandler, HttpReply, HttpRequest } from './http/exchange.js';

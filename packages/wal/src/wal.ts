@@ -498,9 +498,4 @@ export class Wal implements AsyncDisposable {
       this.#writer.close();
     }
   }
-
-  /** @deprecated Call `wal.isInPlace()`. */
-  static isInPlace(wal: Wal): boolean {
-    return wal.isInPlace();
-  }
 }

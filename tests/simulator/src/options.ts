@@ -50,7 +50,7 @@ export const faultKinds = [
   'reject',
 ] as const;
 
-/** The faults that damage a disk. They hit only a minority of the members. The list above was released, and must not grow. */
+/** The faults that damage a disk. They hit only a minority of the members. */
 export const damageKinds = [
   /** A member is restarted on an earlier copy of its disk. */
   'rollback',

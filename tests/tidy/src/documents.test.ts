@@ -68,17 +68,6 @@ describe('the pages', () => {
     expect(folders.filter((name) => !words.has(name))).toEqual([]);
   });
 
-  it('warn before the first command of an upgrade that the files in deploy/ raise the data format', () => {
-    expect(readFileSync(join(root, 'deploy', 'etcd.service'), 'utf8')).toMatch(
-      /^Environment=ETCD_AUTOPILOT=true$/m,
-    );
-    const guide = pages.find(({ path }) => path === 'docs/guides/upgrade.md')?.text ?? '';
-    const [introduction] = guide.split('```');
-    expect(introduction).toMatch(
-      /Warning:.*`deploy\/` turn on `--autopilot`.*data format rises.*ETCD_AUTOPILOT=false/s,
-    );
-  });
-
   it('cite no codes of documents that are not here', () => {
     const code = /\b(?:(?:G|F|CP|B|J|S)-\d+|H-[A-Z]\d+)\b/g;
     const cited = pages.flatMap(({ path, text }) =>

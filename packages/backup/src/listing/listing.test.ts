@@ -64,7 +64,7 @@ const recordsOf = (history: BackupHistory): unknown[] => [
   // A log file and a full backup may share the first index. An outline keeps either, because a member needs only these two fields.
   history.files[0]?.index,
   history.files[0]?.cluster,
-  history.lagNotes?.at(-1),
+  history.lagNotes.at(-1),
   lastCheckOf(history),
   lastVerificationOf(history),
 ];

@@ -7,7 +7,7 @@ import { IsolatedFolder } from '../target/isolated-folder.js';
 import { MountedFolder } from '../target/mounted-folder.js';
 import { openPlace, type TargetPlace } from '../target/open-target.js';
 import { PAGE_FILES } from '../target/scan.js';
-import { runTrial, type TrialResult, type TrialTask } from './restore-and-hash.js';
+import { runTrial, type TrialTask } from './restore-and-hash.js';
 
 /**
  * The parameters of a restore verification, and the argument of `openPlace` with which the worker thread opens the
@@ -18,11 +18,6 @@ export interface ThreadTask extends TrialTask, TargetPlace {}
 export interface ListingTask extends TargetPlace {
   readonly job: ListingJob;
 }
-
-/** @deprecated The thread reports its result and its errors through `@kv/threads`. */
-export type ThreadAnswer =
-  | { readonly result: TrialResult }
-  | { readonly message: string; readonly code: string | undefined };
 
 /** A verification runs at a low priority, because nothing waits for it. The backup itself may wait for a listing. */
 const NICENESS = 10;

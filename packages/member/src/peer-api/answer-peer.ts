@@ -64,7 +64,7 @@ export async function answerPeer(
   }
   // This exchange is how two connected members find out that their identities differ, so it is not refused for that.
   if (path === IDENTITY_PATH && method === 'POST') return answerIdentity(api, question);
-  if (identitiesDiffer(question.headers[IDENTITY_HEADER], api.clusterIdentity?.())) {
+  if (identitiesDiffer(question.headers[IDENTITY_HEADER], api.clusterIdentity())) {
     return refusal(412, IDENTITY_MISMATCH);
   }
   if (isLeasePath(path)) {
@@ -91,11 +91,11 @@ export async function answerPeer(
 }
 
 function reportAt(api: PeerApi, path: string): object | undefined {
-  if (path === PURGE_PATH) return api.purgeReport?.();
-  if (path === STATUS_PATH) return api.statusReport?.();
-  if (path === DIVERGENCE_PATH) return api.divergenceReport?.();
-  if (path === SPACE_PATH) return api.spaceReport?.();
-  return path === HEALTH_PATH ? api.healthReport?.() : undefined;
+  if (path === PURGE_PATH) return api.purgeReport();
+  if (path === STATUS_PATH) return api.statusReport();
+  if (path === DIVERGENCE_PATH) return api.divergenceReport();
+  if (path === SPACE_PATH) return api.spaceReport();
+  return path === HEALTH_PATH ? api.healthReport() : undefined;
 }
 
 async function answerAboutCluster(
@@ -136,8 +136,7 @@ function answerIdentity(api: PeerApi, { headers, body }: PeerQuestion): PeerRepl
   if (isOfAnotherCluster(api, headers)) return refusal(412, 'cluster ID mismatch');
   const report = decodeIdentityReport(body);
   if (report === undefined) return refusal(400, 'error unmarshalling request');
-  const own = api.identityReport?.(report);
-  if (own === undefined) return refusal(404, '404 page not found');
+  const own = api.identityReport(report);
   return reply('application/json', encodeIdentityReport(own));
 }
 
@@ -145,14 +144,14 @@ function answerIntegrity(api: PeerApi, { headers, body }: PeerQuestion): PeerRep
   if (isOfAnotherCluster(api, headers)) return refusal(412, 'cluster ID mismatch');
   const report = decodeReport(body);
   if (report === undefined) return refusal(400, 'error unmarshalling request');
-  const own = api.integrityReport?.(report);
+  const own = api.integrityReport(report);
   if (own === undefined) return refusal(412, 'the sender is not a member of this cluster');
   return reply('application/json', encodeReport(own));
 }
 
 function answerHold(api: PeerApi, { headers }: PeerQuestion): PeerReply {
   if (isOfAnotherCluster(api, headers)) return refusal(412, 'cluster ID mismatch');
-  api.holdLeadership?.();
+  api.holdLeadership();
   return reply('application/json', utf8('{}'));
 }
 
@@ -190,7 +189,7 @@ async function promote(
   const id = /^\d{1,20}$/.test(text) ? BigInt(text) : undefined;
   if (id === undefined || id > ID_MAX) return refusal(404, `member ${text} not found in cluster`);
   const token = headers['authorization'] === '' ? undefined : headers['authorization'];
-  const problem = await api.promotionAccess?.(token, headers['x-server-from']);
+  const problem = await api.promotionAccess(token);
   const isCheck = problem === 'userEmpty' && bufferOver(body).equals(utf8(OFFER_TO_PROPOSE));
   if (problem !== undefined && !isCheck) return denial(problem);
   if (signal.aborted) return promotionRefusal('timedOut');

@@ -15,7 +15,7 @@ import type { StatusReport } from '../services/cluster/status-report.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
 import type { SpaceReport } from '../autopilot/space/space-report.js';
 import type { PrimaryAnswers } from '../tasks/leases/primary-answers.js';
-import type { PromotionAccess } from './promotion-access.js';
+import type { AccessProblem } from '../pipeline/access/access.js';
 
 export type LeaseAuthority = Pick<PrimaryAnswers, 'renew' | 'timeToLive'>;
 
@@ -29,8 +29,8 @@ export interface PeerApi {
   isStarted(): boolean;
   readonly leases: LeaseAuthority;
   readonly promotion: Pick<Promotion, 'promote'>;
-  /** Authorizes the promotion of a learner. If absent, every promotion is allowed. */
-  readonly promotionAccess?: PromotionAccess;
+  /** Resolves to the reason for denying a promotion, or to undefined. With access control it needs an administrator's token, as in etcd. */
+  promotionAccess(token: string | undefined): Promise<AccessProblem | undefined>;
   readonly hasher: StoreHasher;
   /** Responds to a member that asks for a repair. */
   readonly repair?: RepairApi;
@@ -39,25 +39,25 @@ export interface PeerApi {
   /** Returns all members in ascending order of id. */
   members(): readonly MemberRecord[];
   /** Returns whether the cluster has removed the member with this id. */
-  isRemoved?(id: MemberId): boolean;
+  isRemoved(id: MemberId): boolean;
   /** Resolves to whether a downgrade is enabled, using a linearizable read. Rejects if that read fails. */
   downgradeEnabled(): Promise<boolean>;
   /** Reports up to which index this member has discarded its Raft log since a feature was disabled. */
-  purgeReport?(): PurgeReport;
+  purgeReport(): PurgeReport;
   /** Reports this member's version, and how far it has committed and applied the log. */
-  statusReport?(): StatusReport;
+  statusReport(): StatusReport;
   /** Reports how well this member's disk and its link to the leader work. */
-  healthReport?(): HealthReport;
+  healthReport(): HealthReport;
   /** Records that an operator is moving the leadership to this member. */
-  holdLeadership?(): void;
+  holdLeadership(): void;
   /** Reports how full this member's store and memory are. */
-  spaceReport?(): SpaceReport;
+  spaceReport(): SpaceReport;
   /** Responds to a peer that compares its store with this member's. Returns undefined if the peer is not a member. */
-  integrityReport?(report: Report): Report | undefined;
+  integrityReport(report: Report): Report | undefined;
   /** Reports an outline of this member's state, and the members from which it is known to differ. */
-  divergenceReport?(): DivergenceReport;
+  divergenceReport(): DivergenceReport;
   /** Returns the identity of this member's cluster, or undefined if it knows none. */
-  clusterIdentity?(): string | undefined;
+  clusterIdentity(): string | undefined;
   /** Responds to a peer that reports the identity of its cluster. */
-  identityReport?(report: IdentityReport): IdentityReport;
+  identityReport(report: IdentityReport): IdentityReport;
 }

@@ -2,14 +2,11 @@
  * Goal: while access control is on, the peer port promotes a learner only for an administrator, and an administrator can promote through
  * any member. Method: three members and a learner in memory.
  */
-import { silentLogger } from '@kv/base';
 import { authService, clusterService, MemberAddRequest } from '@kv/proto';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { MemberId } from '../ports/ids.js';
 import { FakeUnaryCall } from '../testing/fake-calls.js';
 import { MemoryCluster, type MemoryMember } from '../testing/index.js';
 import { answerPeer } from './answer-peer.js';
-import { promotionAccess } from './promotion-access.js';
 
 let cluster: MemoryCluster;
 let leader: MemoryMember;
@@ -100,24 +97,4 @@ it('an administrator with a certificate promotes through a follower', async () =
   await cluster.until(() => call.end !== undefined, 'the promotion ends');
   await cluster.clock.advance(500);
   expect([call.end, isLearner()]).toEqual([{ type: 'ok' }, false]);
-});
-
-it('a request without a token is accepted only in the name of a member of release 0.2.0', async () => {
-  const [old, current] = leader.member.peerApi.members();
-  const featuresOf = (id: MemberId): readonly string[] =>
-    id === current?.id ? ['users-and-roles', 'feature-set'] : ['users-and-roles'];
-  const problemOf = promotionAccess(
-    {
-      isEnabled: true,
-      admitToken: (_token, _requirement, then) => {
-        then('userEmpty');
-        return () => undefined;
-      },
-    },
-    leader.member.peerApi,
-    { peers: { featuresOf }, logger: silentLogger },
-  );
-  const senders = [old?.id.toString(16), current?.id.toString(16), '1234', undefined];
-  const problems = await Promise.all(senders.map((sender) => problemOf(undefined, sender)));
-  expect(problems).toEqual([undefined, 'userEmpty', 'userEmpty', 'userEmpty']);
 });

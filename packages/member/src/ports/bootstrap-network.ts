@@ -9,6 +9,8 @@ export interface LookupAnswer {
   readonly status: number;
   /** The value of the response header `X-Etcd-Cluster-ID`, or an empty string if it is missing. */
   readonly clusterId: string;
+  /** All response headers, with names in lower case. Only HTTP has them. */
+  readonly headers?: Readonly<Record<string, string | readonly string[] | undefined>>;
   readonly body: Buffer;
 }
 

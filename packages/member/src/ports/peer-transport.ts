@@ -13,7 +13,7 @@ export interface LocalMember {
   readonly clusterId: ClusterId;
   /** This member's peer URLs, sent so that peers that do not know the member yet can connect to it. */
   readonly peerUrls: readonly string[];
-  /** The names of the features that this member supports and that older releases lack. The default is none. */
+  /** The names of the features that this member supports and that a peer may lack. The default is none. */
   readonly features?: readonly string[];
   /**
    * Returns the current fingerprint of this member's starting state (the data that it held before it applied the log:
@@ -38,8 +38,8 @@ export interface LocalMember {
 export interface PeerReceiver {
   /** Delivers a Raft message to this member. The receiver takes ownership of the message's bytes. */
   receive(message: Message): void;
-  /** Delivers the messages of one `PeerTransport.sendCopies`. If the method is absent, they are dropped. */
-  receiveCopies?(messages: readonly Message[]): void;
+  /** Delivers the messages of one `PeerTransport.sendCopies`. */
+  receiveCopies(messages: readonly Message[]): void;
   /** Reports that a message to the given peer could not be sent. */
   unreachable(id: MemberId): void;
   /**
@@ -63,13 +63,13 @@ export interface PeerReceiver {
   ): Promise<void>;
   /**
    * Returns whether Raft messages may be exchanged with a peer that has sent this fingerprint of its starting state, or
-   * none. The transport calls it for every connection, before it acts on anything else from that peer. If the method is
-   * absent, every peer is admitted. `seen` is the result of the peer's `LocalMember.seenOf`, and `identity` that of its
+   * none. The transport calls it for every connection, before it acts on anything else from that peer.
+   * `seen` is the result of the peer's `LocalMember.seenOf`, and `identity` that of its
    * `LocalMember.clusterIdentity`, if it sent them.
    */
-  admits?(id: MemberId, fingerprint: string | undefined, seen?: string, identity?: string): boolean;
-  /** Reports the leader priority that an admitted peer has sent on a connection. It is undefined for etcd and our older releases. */
-  announcedPriority?(id: MemberId, priority: number | undefined): void;
+  admits(id: MemberId, fingerprint: string | undefined, seen?: string, identity?: string): boolean;
+  /** Reports the leader priority that an admitted peer has sent on a connection. It is undefined for etcd. */
+  announcedPriority(id: MemberId, priority: number | undefined): void;
   /**
    * Returns whether the given peer has been removed from the cluster. The transport accepts nothing from a removed
    * peer.
@@ -134,7 +134,7 @@ export interface PeerTransport {
    * Sends messages for one peer on new connections, so that they do not wait behind lost packets. They arrive together and in order, any
    * number of times, or not at all. A failure is not reported.
    */
-  sendCopies?(messages: readonly Message[]): void;
+  sendCopies(messages: readonly Message[]): void;
   /**
    * Sends a snapshot message and its copy of the store, as fast as the peer reads it. Resolves once the peer has stored
    * it durably. Rejects with a PeerError on failure, or with the reason of `signal` if it aborts.
@@ -143,25 +143,24 @@ export interface PeerTransport {
   /** Returns whether a peer can install snapshots in our format, or undefined if it has never connected. */
   takesSnapshots(id: MemberId): boolean | undefined;
   /**
-   * Returns whether a peer is an etcd member, which needs snapshots in etcd's database format. If the method is absent,
-   * no such snapshot is sent.
+   * Returns whether a peer is an etcd member, which needs snapshots in etcd's database format.
    */
-  takesDatabases?(id: MemberId): boolean;
+  takesDatabases(id: MemberId): boolean;
   /**
    * Returns the features that a peer last announced, even if it is disconnected now, or undefined if it has never
-   * connected. If the method is absent, features that need the peers' support are never used.
+   * connected.
    */
-  featuresOf?(id: MemberId): readonly string[] | undefined;
+  featuresOf(id: MemberId): readonly string[] | undefined;
   /**
    * Sets the features that every member must support, replacing the previous list. The transport exchanges no messages
    * with a peer that lacks one of them, and tells that peer why.
    */
-  requireFeatures?(features: readonly string[]): void;
+  requireFeatures(features: readonly string[]): void;
   /**
    * Ends the connections with the peers that `isStale` selects. Both sides connect again, and exchange the current
    * fingerprints of their starting states and the identities of their clusters.
    */
-  reconnect?(isStale: (id: MemberId) => boolean): void;
+  reconnect(isStale: (id: MemberId) => boolean): void;
   /** Sets the members to stay connected to, replacing the previous list. The list does not include this member. */
   setPeers(peers: readonly MemberRecord[]): void;
   /**
@@ -182,7 +181,12 @@ export const noPeers: PeerTransport = Object.freeze({
   start: () => undefined,
   send: () => undefined,
   sendSnapshot: () => Promise.reject(new PeerError('unreachable', 'this member is alone')),
+  sendCopies: () => undefined,
   takesSnapshots: () => undefined,
+  takesDatabases: () => false,
+  featuresOf: () => undefined,
+  requireFeatures: () => undefined,
+  reconnect: () => undefined,
   setPeers: () => undefined,
   connectedSinceMs: () => undefined,
   call: () => Promise.reject(new PeerError('unreachable', 'this member is alone')),

@@ -163,7 +163,7 @@ export class Replica {
       members: () => state.membership.members(),
       clock,
       logger,
-      reconnect: (isStale) => ports.peers.reconnect?.(isStale),
+      reconnect: (isStale) => ports.peers.reconnect(isStale),
     });
     this.identityGuard = new IdentityGuard({
       self: memberId,
@@ -171,7 +171,7 @@ export class Replica {
       membership: state.membership,
       clock,
       logger,
-      reconnect: (isStale) => ports.peers.reconnect?.(isStale),
+      reconnect: (isStale) => ports.peers.reconnect(isStale),
     });
     this.#peerStates = new PeerStates({
       fileSystem: ports.fileSystem,
@@ -363,7 +363,7 @@ export class Replica {
 
   #makeTransferCopies({ peers }: ReplicaPorts): TransferCopies {
     const copies = this.conflicts.wrap(
-      this.rollback.wrap({ send: (messages) => peers.sendCopies?.(messages) }),
+      this.rollback.wrap({ send: (messages) => peers.sendCopies(messages) }),
     );
     return new TransferCopies({
       node: this.#node,
@@ -516,8 +516,7 @@ export class Replica {
         isMemoryShort: () => quota.isMemoryShort,
         others: () => this.#membership.others(this.#memberId).map(({ id }) => id),
         isConnected: (id) => this.#peers.connectedSinceMs(id) !== undefined,
-        takesSnapshots: (id) =>
-          this.#peers.takesDatabases?.(id) === true || this.#peers.takesSnapshots(id),
+        takesSnapshots: (id) => this.#peers.takesDatabases(id) || this.#peers.takesSnapshots(id),
         progress: () => this.status().progress,
         heldFrom: () => this.#snapshots.sender.heldFrom,
         confState: () => this.confState(),

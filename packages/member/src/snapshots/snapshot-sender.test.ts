@@ -69,6 +69,7 @@ beforeEach(() => {
     },
     peers: {
       takesSnapshots: () => true,
+      takesDatabases: () => false,
       sendSnapshot: () => (there === undefined ? Promise.resolve() : Promise.reject(there)),
     },
     appliedIndex: () => toIndex(5),

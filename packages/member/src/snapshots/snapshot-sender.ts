@@ -104,7 +104,7 @@ export class SnapshotSender {
   }
 
   #isEtcdMember(id: MemberId): boolean {
-    return this.#parts.peers.takesDatabases?.(id) === true;
+    return this.#parts.peers.takesDatabases(id);
   }
 
   /** Aborts the transfer in progress and waits until it has been cleaned up. */

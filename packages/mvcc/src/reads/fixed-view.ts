@@ -293,9 +293,4 @@ export class FixedView {
     this.#core.guard();
     this.#core.assertReadable(this.revision);
   }
-
-  /** @deprecated Call `view.readRun()`. */
-  static loadRun(view: FixedView, group: IndexMatches, meter: WorkMeter): StoredRun {
-    return view.readRun(group, meter);
-  }
 }

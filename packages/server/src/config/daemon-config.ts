@@ -16,10 +16,7 @@ import type { BackupConfig } from './backup.js';
 import type { ConfigFields } from './fields.js';
 import type { Note, Problem } from './report.js';
 
-/**
- * The fields of `DaemonConfig` that the first release required. Every later field is optional, so that programs which
- * build a `DaemonConfig` by hand still compile.
- */
+/** The fields that every `DaemonConfig` must have. A caller that builds one by hand may leave out the others. */
 type RequiredField =
   | 'listenPeerUrls'
   | 'listenClientUrls'

@@ -3,10 +3,7 @@ import { FEATURE_GATES } from './feature-gates.js';
 import type { FlagSpec } from './flags/flag-spec.js';
 import { FLAG_GROUPS } from './flags/table.js';
 
-/**
- * The usage synopsis as the first release exported it, kept for compatibility. The daemon prints {@link usage} instead.
- */
-export const synopsis = `Usage:
+export const usage: string = `Usage:
 
   etcd [flags]
     Start an etcd server.
@@ -26,18 +23,12 @@ export const synopsis = `Usage:
     Check the configuration and the files that it names, and exit without starting the member.
 
   etcd gateway
-    Run the stateless pass-through TCP proxy (not supported yet).
+    Run the stateless pass-through TCP proxy.
 
   etcd grpc-proxy
-    Run the stateless gRPC proxy (not supported yet).
+    Run the stateless gRPC proxy.
 
 `;
-
-/**
- * The usage synopsis that the daemon prints. {@link synopsis} cannot change, because it was released with its exact
- * text as a string literal type.
- */
-export const usage: string = synopsis.replaceAll(' (not supported yet)', '');
 
 const ignoredText = (reason: string | undefined): string =>
   reason === undefined ? '' : ` Accepted and ignored: ${reason}.`;

@@ -4,7 +4,8 @@
  */
 import type { RequestListener } from 'node:http';
 import { mayBeFromWebPage } from '../http/origins.js';
-import { peerUrlsOf } from '../peers/headers.js';
+import { HEADER_RELEASE, peerUrlsOf } from '../peers/headers.js';
+import { PACKAGE_VERSION } from '../peers/release-version.js';
 
 const CALLERS_MAX = 64;
 
@@ -23,6 +24,7 @@ export class LateRoutes {
   };
 
   readonly listener: RequestListener = (request, response) => {
+    response.setHeader(HEADER_RELEASE, PACKAGE_VERSION);
     // A peer can read and change all data, and no web page has a reason to act as one.
     if (mayBeFromWebPage(request.headers)) {
       response.writeHead(403, { 'Content-Type': 'text/plain; charset=utf-8', Connection: 'close' });

@@ -54,7 +54,7 @@ export function guardFounding(
   const failed = new Promise<Error>((resolve) => {
     fail = resolve;
   });
-  const isRemoved = (other: MemberId): boolean => api.isRemoved?.(other) === true;
+  const isRemoved = (other: MemberId): boolean => api.isRemoved(other);
   const view = { memberId, memberCount: () => api.members().length, isRemoved };
   const senderOf = ({ url = '', headers }: IncomingMessage): MemberId | undefined =>
     url.startsWith('/raft') && headers[CLUSTER_ID_HEADER] === hexOf(api.clusterId)

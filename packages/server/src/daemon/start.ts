@@ -101,8 +101,10 @@ async function prepareStage(
   const promoter = joiner ?? (await prepare.loadPromoter(host));
   if (follow === undefined) prepare.listenToPeers(host, promoter);
   const config = await prepare.discoverCluster(host, plan);
+  // The peer port responds by now, so members that start together do not wait for each other here.
+  const window = await prepare.refuseOldPeers(host, plan, config);
   const repair = await prepare.repairDamage(host, plan, config);
-  return { plan, config, following, joiner, promoter, repair };
+  return { plan, config, following, joiner, promoter, repair, window };
 }
 
 /** Stage 4: open. Afterwards the WAL holds the member's identity, but the member has sent no Raft message. */
@@ -114,6 +116,7 @@ async function openStage(host: Host, prepared: prepare.Prepared): Promise<open.R
   // Only the open store says who the other members are, and whether a follower has been promoted.
   if (plan.isStandalone) await refuseCluster(loaded.member, config.dataDir);
   if (plan.follow === undefined) await open.refuseFollower(loaded.member, config.dataDir);
+  await open.refuseOldPeers(loaded.member, prepared);
   return open.connectMember(host, prepared, loaded);
 }
 

@@ -11,9 +11,11 @@ import type { MemberHealth } from '@kv/member';
 import { RpcCode, RpcError } from '@kv/rpc';
 import { formatNumber } from './exposition.js';
 import { grpcMetrics } from './grpc-metrics.js';
-import type { HealthView } from './health.js';
+import { Health, type HealthView } from './health.js';
 import { PrometheusMetrics } from './prometheus.js';
-import { clientRoutes, healthRoutes, metricsRoutes, peerRoutes } from './node-routes.js';
+import { requestListener } from './http1.js';
+import { peerRoutes } from './peer-routes.js';
+import { clientHandler, metricsHandler, type ClientParts } from './routes.js';
 import type { RevisionAnswer, RevisionSource } from '@kv/member';
 
 const well = {
@@ -43,6 +45,9 @@ async function serve(
   return (path, init) => fetch(`http://127.0.0.1:${port.toString()}${path}`, init);
 }
 
+const clientListener = (parts: ClientParts): RequestListener =>
+  requestListener(clientHandler(parts), silentLogger);
+
 async function member(
   view: Partial<HealthView>,
   read: () => Promise<void> = () => Promise.resolve(),
@@ -54,8 +59,8 @@ async function member(
     linearizableRead: read,
     health: () => judged,
   };
-  const health = healthRoutes(source, metrics, silentLogger);
-  const get = await serve(clientRoutes({ member: source, health, metrics, gateway: false }));
+  const health = new Health(source, metrics, silentLogger);
+  const get = await serve(clientListener({ member: source, health, metrics }));
   return async (path) => {
     const response = await get(path);
     return { status: response.status, body: await response.text() };
@@ -77,9 +82,9 @@ describe('/kv/revision', () => {
       asked.push(timeMs);
       return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
     };
-    const health = healthRoutes(member, metrics, silentLogger);
-    const sources = { member, health, metrics, gateway: false, revisions: { revisionAt } };
-    const response = await (await serve(clientRoutes(sources)))(`/kv/revision${path}`);
+    const health = new Health(member, metrics, silentLogger);
+    const sources = { member, health, metrics, revisions: { revisionAt } };
+    const response = await (await serve(clientListener(sources)))(`/kv/revision${path}`);
     return [response.status, await response.text()];
   }
 
@@ -127,7 +132,7 @@ describe('/kv/revision', () => {
 it('/kv/revision authenticates the caller through the member, and refuses other callers', async () => {
   const metrics = new PrometheusMetrics();
   const member = { view: () => well, linearizableRead: () => Promise.resolve() };
-  const health = healthRoutes(member, metrics, silentLogger);
+  const health = new Health(member, metrics, silentLogger);
   const tokens: (string | undefined)[] = [];
   const revisions: RevisionSource = {
     revisionAt: () => Promise.resolve({ type: 'known', revision: 123 }),
@@ -137,8 +142,8 @@ it('/kv/revision authenticates the caller through the member, and refuses other 
       return token === 'Bearer good' ? Promise.resolve() : Promise.reject(refusal);
     },
   };
-  const sources = { member, health, metrics, gateway: false, revisions };
-  const get = await serve(clientRoutes(sources));
+  const sources = { member, health, metrics, revisions };
+  const get = await serve(clientListener(sources));
   const path = '/kv/revision?time=2026-12-22T15:00:00Z';
   const refused = await get(path);
   expect([refused.status, await refused.text()]).toEqual([401, 'etcdserver: invalid auth token\n']);
@@ -324,8 +329,8 @@ describe('metrics', () => {
   it('are compressed for clients that accept gzip', async () => {
     const metrics = new PrometheusMetrics({ withProcess: true });
     const source = { view: () => well, linearizableRead: () => Promise.resolve() };
-    const health = healthRoutes(source, metrics, silentLogger);
-    const get = await serve(metricsRoutes({ member: source, health, metrics, gateway: false }));
+    const health = new Health(source, metrics, silentLogger);
+    const get = await serve(requestListener(metricsHandler({ health, metrics }), silentLogger));
     const response = await get('/metrics');
     expect(response.headers.get('content-encoding')).toBe('gzip');
     expect(await response.text()).toContain('process_resident_memory_bytes ');

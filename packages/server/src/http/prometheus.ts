@@ -181,20 +181,6 @@ export class PrometheusMetrics implements Metrics {
     }
     return [...all.keys()].sort().flatMap((name) => all.get(name) ?? []);
   }
-
-  /** @deprecated Call `metrics.beginScrape()`. */
-  static scraped(metrics: PrometheusMetrics): (status: 200 | 500) => void {
-    return metrics.beginScrape();
-  }
-
-  /** @deprecated Call `metrics.textChunks()`. */
-  static chunks(
-    metrics: PrometheusMetrics,
-    form: ExpositionForm,
-    pause?: () => Promise<void>,
-  ): AsyncGenerator<string> {
-    return metrics.textChunks(form, pause);
-  }
 }
 
 interface ScrapeCounts {

@@ -52,6 +52,7 @@ beforeEach(async () => {
   promotionFailure = undefined;
   promotedIds = [];
   started = true;
+  const unused = (): never => expect.unreachable();
   const routes = clusterRoutes({
     clusterId: 0xcdn as ClusterId,
     isStarted: () => started,
@@ -98,6 +99,17 @@ beforeEach(async () => {
       },
     ],
     downgradeEnabled: () => downgrade(),
+    promotionAccess: () => Promise.resolve(undefined),
+    clusterIdentity: () => undefined,
+    isRemoved: unused,
+    purgeReport: unused,
+    statusReport: unused,
+    healthReport: unused,
+    holdLeadership: unused,
+    spaceReport: unused,
+    integrityReport: unused,
+    divergenceReport: unused,
+    identityReport: unused,
   });
   server = createServer(routes);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -3,6 +3,7 @@
  * and the sender's version and features.
  */
 import { hexOf } from '@kv/base';
+import { OLDEST_RELEASE } from '@kv/base/build';
 import {
   CLUSTER_ID_HEADER,
   FIRST_SNAPSHOT_FORM,
@@ -27,27 +28,31 @@ const HEADER_PEER_URLS = 'x-peerurls';
 const HEADER_TO = 'x-raft-to';
 /**
  * The header that names the format of the snapshot in a snapshot request. In all other requests its value is
- * `sqlite-1`, which every release accepts and our first release requires. etcd members do not send this header; their
+ * `sqlite-1`. etcd members do not send this header; their
  * snapshots are bbolt databases.
  */
 const HEADER_SNAPSHOT = 'x-kv-snapshot';
 /**
- * The header that lists the features that the sender supports, in requests and responses. Our first release and etcd do
+ * The header that lists the features that the sender supports, in requests and responses. etcd does
  * not send it; see {@link featuresIn}.
  */
 export const HEADER_FEATURES = 'x-kv-features';
 /**
  * The header, in requests and responses, with the sender's fingerprint: an identifier of the data from which its
- * cluster started (an empty store or a restored snapshot). etcd and our older releases neither send nor read it.
+ * cluster started (an empty store or a restored snapshot). etcd neither sends nor reads it.
  */
 const HEADER_FINGERPRINT = 'x-kv-fingerprint';
 /**
  * The header, in requests and responses, with the latest durable state of the receiver that the sender has seen. The receiver learns from
- * it whether its disk was rolled back. etcd and our older releases neither send nor read it.
+ * it whether its disk was rolled back. etcd neither sends nor reads it.
  */
 const HEADER_SEEN = 'x-kv-seen';
-/** The header, in requests and responses, with the sender's leader priority. etcd and our older releases neither send nor read it. */
+/** The header, in requests and responses, with the sender's leader priority. etcd neither sends nor reads it. */
 const HEADER_PRIORITY = 'x-kv-leader-priority';
+/** The header with the sender's release, in every response of the peer port. etcd does not send it. */
+export const HEADER_RELEASE = 'x-kv-release';
+/** The last release that does not send {@link HEADER_RELEASE}, and the first that sends {@link HEADER_PRIORITY}. */
+const LAST_UNANNOUNCED_RELEASE = '0.7.0';
 
 /** The response body that refuses a peer whose cluster started from different data, so that its fingerprint differs. */
 const FINGERPRINT_MISMATCH = 'starting state mismatch';
@@ -55,11 +60,16 @@ const FINGERPRINT_MISMATCH = 'starting state mismatch';
 /** Headers as node:http provides them: names are in lower case, and the values of a repeated header are joined. */
 export type ReceivedHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 
+/** A peer refuses every request below `/raft` that lacks these headers. */
+export const VERSION_HEADERS: Readonly<Record<string, string>> = {
+  [HEADER_VERSION]: SERVER_VERSION,
+  [HEADER_CLUSTER_VERSION_MIN]: CLUSTER_VERSION_MIN,
+};
+
 export function headersOf(local: LocalMember, to?: MemberId): Readonly<Record<string, string>> {
   return {
     [HEADER_FROM]: hexOf(local.memberId),
-    [HEADER_VERSION]: SERVER_VERSION,
-    [HEADER_CLUSTER_VERSION_MIN]: CLUSTER_VERSION_MIN,
+    ...VERSION_HEADERS,
     [CLUSTER_ID_HEADER]: hexOf(local.clusterId),
     [HEADER_PEER_URLS]: local.peerUrls.join(','),
     [HEADER_SNAPSHOT]: FIRST_SNAPSHOT_FORM,
@@ -131,9 +141,9 @@ export function isAdmitted(receiver: PeerReceiver, headers: ReceivedHeaders): bo
       return text === '' ? undefined : text;
     },
   );
-  if (receiver.admits?.(from, fingerprint, seen, identity) === false) return false;
+  if (!receiver.admits(from, fingerprint, seen, identity)) return false;
   const priority = textOf(headers, HEADER_PRIORITY);
-  receiver.announcedPriority?.(from, /^-?\d{1,9}$/.test(priority) ? Number(priority) : undefined);
+  receiver.announcedPriority(from, /^-?\d{1,9}$/.test(priority) ? Number(priority) : undefined);
   return true;
 }
 
@@ -183,6 +193,18 @@ export function findIncompatibility(
 }
 
 /**
+ * Returns whether these headers come from one of our members whose release is older than `OLDEST_RELEASE`. Unless they announce the
+ * release, they must be those of the response to a stream request. etcd is told by its lack of features.
+ */
+export function isOfTooOldRelease(headers: ReceivedHeaders): boolean {
+  const hasPriority = textOf(headers, HEADER_PRIORITY) !== '';
+  const release = textOf(headers, HEADER_RELEASE) || (hasPriority ? LAST_UNANNOUNCED_RELEASE : '');
+  if (release === '') return namedFeaturesIn(headers) !== undefined;
+  const [theirs, oldest] = [release, OLDEST_RELEASE].map(majorMinorOf);
+  return theirs !== undefined && oldest !== undefined && isBelow(theirs, oldest);
+}
+
+/**
  * Returns the peer URLs that the sender advertises, so that a receiver that does not know the sender yet can connect to
  * it.
  */
@@ -210,18 +232,12 @@ export function snapshotFormIn(headers: ReceivedHeaders): string {
   return textOf(headers, HEADER_SNAPSHOT);
 }
 
-/**
- * Returns the features that the sender of a request supports. A sender that lists none is either etcd or our first
- * release, and only the latter sends the snapshot header.
- */
+/** Returns the features that the sender of a request supports. A sender that lists none is etcd, unless it sends our snapshot header. */
 export function featuresIn(headers: ReceivedHeaders): readonly string[] {
   return namedFeaturesIn(headers) ?? (snapshotFormIn(headers) === '' ? featuresOfEtcd : []);
 }
 
-/**
- * Returns the features that the headers list explicitly, or undefined if they list none. That is the case in responses
- * from etcd and from our first release, which cannot be told apart.
- */
+/** Returns the features that the headers list explicitly, or undefined if they list none, as etcd's do. */
 export function namedFeaturesIn(headers: ReceivedHeaders): readonly string[] | undefined {
   const names = textOf(headers, HEADER_FEATURES)
     .split(',')

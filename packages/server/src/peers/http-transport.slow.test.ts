@@ -41,6 +41,8 @@ class Site implements PeerReceiver {
     logger: silentLogger,
     metrics: noMetrics,
   });
+  readonly receiveCopies = (): void => undefined;
+  readonly announcedPriority = (): void => undefined;
   #listener: Listener | undefined;
 
   constructor(id: number) {

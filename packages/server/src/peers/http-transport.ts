@@ -21,6 +21,7 @@ import type {
   SnapshotImage,
 } from '@kv/member';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
+import { VERSION_HEADERS } from './headers.js';
 import { HttpClient } from './http-client.js';
 import { LINK_HEARTBEAT_MS, REMOTES_MAX } from './limits.js';
 import { PeerLink, type PeerLinkParts } from './peer-link.js';
@@ -203,6 +204,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
   async get(url: string, timeoutMs: number, question?: LookupQuestion): Promise<LookupAnswer> {
     const identity = question?.clusterIdentity;
     const requestHeaders = {
+      ...VERSION_HEADERS,
       ...(question !== undefined && { [CLUSTER_ID_HEADER]: hexOf(question.clusterId) }),
       ...(identity !== undefined && { [IDENTITY_HEADER]: identity }),
     };
@@ -213,7 +215,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       body: question?.body ?? NO_BODY,
       timeoutMs,
     });
-    return { status, clusterId: headers[CLUSTER_ID_HEADER]?.toString() ?? '', body };
+    return { status, clusterId: headers[CLUSTER_ID_HEADER]?.toString() ?? '', headers, body };
   }
 
   close(): Promise<void> {
@@ -252,8 +254,8 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       receive: (message) => {
         if (!this.#features.isLeftOut(message.from)) receiver.receive(message);
       },
-      receiveCopies: (messages) => receiver.receiveCopies?.(messages),
-      announcedPriority: (id, priority) => receiver.announcedPriority?.(id, priority),
+      receiveCopies: (messages) => receiver.receiveCopies(messages),
+      announcedPriority: (id, priority) => receiver.announcedPriority(id, priority),
       unreachable: (id) => {
         receiver.unreachable(id);
       },
@@ -261,7 +263,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
         receiver.peerRefused(id);
       },
       receiveSnapshot: (...snapshot) => receiver.receiveSnapshot(...snapshot),
-      admits: (...greeting) => receiver.admits?.(...greeting) ?? true,
+      admits: (...greeting) => receiver.admits(...greeting),
       isRemoved: (id) => receiver.isRemoved(id),
       removed: () => {
         if (this.#hasReportedRemoval) return;

@@ -94,7 +94,7 @@ function post(
       }
       if (isLeftOut(parts, message.from, request, response)) return;
       if (copies === undefined) receiver.receive(message);
-      else receiver.receiveCopies?.(copies);
+      else receiver.receiveCopies(copies);
       response.statusCode = 204;
       response.end();
     })

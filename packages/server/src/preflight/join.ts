@@ -13,6 +13,7 @@ import type { DaemonConfig } from '../config/daemon-config.js';
 import type { StoreSize } from '../join/cluster-client.js';
 import { freeBytesAt, WAL_ROOM_BYTES } from './disk.js';
 import { ownCertificateVerdicts } from './own-certificates.js';
+import { checkPeerReleases } from './peer-releases.js';
 import { surveyPeers, type Network } from './survey.js';
 
 /** `size` is undefined if no member has reported it. */
@@ -23,9 +24,13 @@ export async function examineJoin(
   network: Network,
 ): Promise<readonly CheckResult[]> {
   const own = ownCertificateVerdicts(daemon, config.initialAdvertisePeerUrls, systemClock.wallMs());
-  const survey = await surveyPeers(cluster.members, own, network);
+  const [survey, releases] = await Promise.all([
+    surveyPeers(cluster.members, own, network),
+    checkPeerReleases(cluster.members, network),
+  ]);
   return [
     checkPeerVersions(survey),
+    ...releases,
     ...checkPeerCertificates(survey.certificates),
     ...checkRoom(cluster.size, config),
   ];

@@ -12,6 +12,7 @@ import type { ConvertedData, MemberConfig, StoredCluster } from '@kv/member';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { freeBytesAt, WAL_ROOM_BYTES } from './disk.js';
 import { ownCertificateVerdicts } from './own-certificates.js';
+import { checkPeerReleases } from './peer-releases.js';
 import { factsOf, surveyPeers, type Network } from './survey.js';
 
 export async function examineTakeover(
@@ -32,7 +33,10 @@ export async function examineTakeover(
   const others = forceNewCluster ? [] : members.filter((member) => member !== own);
   const dialled = others.length === 0 ? [] : own.peerUrls;
   const verdicts = ownCertificateVerdicts(daemon, dialled, systemClock.wallMs());
-  const survey = await surveyPeers(others, verdicts, network);
+  const [survey, releases] = await Promise.all([
+    surveyPeers(others, verdicts, network),
+    checkPeerReleases(others, network),
+  ]);
   const place = walDir === '' ? dataDir : walDir;
   return [
     ...checkTakeover({
@@ -45,6 +49,7 @@ export async function examineTakeover(
       // The converted copy is on the disk by now, so only the WAL needs more.
       space: { place, freeBytes: freeBytesAt(place), neededBytes: 0, advisedBytes: WAL_ROOM_BYTES },
     }),
+    ...releases,
     ...checkSameData({
       compared: survey.others.flatMap(({ id, label }) =>
         compared

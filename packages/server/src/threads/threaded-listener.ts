@@ -123,11 +123,6 @@ export class ThreadedListener {
     );
     return this.#closed;
   }
-
-  /** @deprecated Call `listener.serveProbes()`. */
-  static serveProbes(listener: ThreadedListener, handler: HttpHandler): void {
-    listener.serveProbes(handler);
-  }
 }
 
 /**

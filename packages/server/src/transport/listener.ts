@@ -531,11 +531,6 @@ export class Listener implements AsyncDisposable {
     this.#rejections.log(socket, `the client speaks ${what}; this listener does not`);
     socket.destroy();
   }
-
-  /** @deprecated Call `listener.serveProbes()`. */
-  static serveProbes(listener: Listener, handler: HttpHandler): void {
-    listener.serveProbes(handler);
-  }
 }
 
 /**

@@ -10,9 +10,6 @@ export interface ImportTask {
   readonly changes: StoreChanges;
 }
 
-/** @deprecated The thread reports its errors through `@kv/threads`. */
-export type ImportResult = { readonly code: string; readonly message: string } | undefined;
-
 async function run({ path, target, changes }: ImportTask): Promise<void> {
   using source = new FileSource(path);
   const backend = await SqliteBackend.open(target, { locked: false, isDraft: true });

@@ -113,8 +113,7 @@ function knowsOf({ member }: Machine, { index, config }: Machine): boolean | und
   const founderId = foundingMemberId([url], config.initialClusterToken);
   const place = member.peerApi.members().find(({ peerUrls }) => peerUrls.includes(url));
   // To a founder, the removal of its ID shows that the cluster has existed.
-  if (config.initialClusterState === 'new' && member.peerApi.isRemoved?.(founderId) === true)
-    return true;
+  if (config.initialClusterState === 'new' && member.peerApi.isRemoved(founderId)) return true;
   return place && place.clientUrls.length > 0;
 }
 

@@ -40,10 +40,7 @@ export function Findings({
       )}
       {findings.map((finding) => (
         <details
-          key={
-            (finding.exactId ?? finding.id) +
-            (finding.severity === 'info' ? '' : finding.summary.replace(/\d/g, ''))
-          }
+          key={finding.id + (finding.severity === 'info' ? '' : finding.summary.replace(/\d/g, ''))}
           class="finding"
           open={finding.severity === 'critical'}
         >

@@ -302,7 +302,7 @@ export interface Backup {
   readonly verifiedAtMs: number | undefined;
   /** Empty if the member reports no problem. */
   readonly error: string;
-  /** The kinds of problem that `error` describes. Releases up to 0.5.0 do not report them. */
+  /** The kinds of problem that `error` describes. */
   readonly problems?: readonly string[];
   /** The newest range of older restore points whose files the leader has found missing. */
   readonly loss?: string;

@@ -47,7 +47,7 @@ export function assembleFeatures(context: MemberContext): FeatureParts {
       ({ isWanted, needs }) => isWanted(config) && needs?.isPresent !== false,
     ),
     others: () => state.membership.others(identity.memberId),
-    featuresOf: (id) => peers.featuresOf?.(id),
+    featuresOf: (id) => peers.featuresOf(id),
   });
   const logPurge = new LogPurge({
     self: identity.memberId,

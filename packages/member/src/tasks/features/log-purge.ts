@@ -128,9 +128,7 @@ export class LogPurge {
   requireFeatures(): void {
     const { peers, store } = this.#parts;
     const used = featuresUsedIn(store);
-    peers.requireFeatures?.(
-      this.#isCut() ? used : [...new Set([...used, ...this.#featuresInLog()])],
-    );
+    peers.requireFeatures(this.#isCut() ? used : [...new Set([...used, ...this.#featuresInLog()])]);
   }
 
   /**

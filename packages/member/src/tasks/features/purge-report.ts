@@ -28,7 +28,7 @@ export async function askPurgeReport(
   peers: Pick<PeerTransport, 'call' | 'takesDatabases'>,
   id: MemberId,
 ): Promise<PurgeReport | undefined> {
-  if (peers.takesDatabases?.(id) === true) return REPORT_OF_ETCD;
+  if (peers.takesDatabases(id)) return REPORT_OF_ETCD;
   const body = await askPeer(peers, id, { path: PURGE_PATH });
   const { cutIndex, waitsForBackup, isSettled } = fieldsIn(body);
   if (typeof cutIndex !== 'number') return undefined;

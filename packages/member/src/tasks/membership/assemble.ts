@@ -66,7 +66,7 @@ export function assembleCluster(context: MemberContext, published: () => void): 
     ...askLeaderParts(context),
     call: (id, request) => {
       const { token } = request;
-      const isForEtcd = token !== undefined && peers.takesDatabases?.(id) === true;
+      const isForEtcd = token !== undefined && peers.takesDatabases(id);
       return peers.call(id, isForEtcd ? { ...request, token: tokenForEtcd(token) } : request);
     },
     metrics: promotionMetrics(ports.metrics),

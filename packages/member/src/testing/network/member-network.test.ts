@@ -44,6 +44,9 @@ function receiverOf(name: string): PeerReceiver {
     unreachable: (id) => lines.push(`${events.nowMs} ${name} misses ${id}`),
     peerRefused: (id) => lines.push(`${events.nowMs} ${name} is refused by ${id}`),
     receiveSnapshot: () => Promise.resolve(),
+    receiveCopies: () => undefined,
+    admits: () => true,
+    announcedPriority: () => undefined,
     isRemoved: () => false,
     removed: () => undefined,
   };
@@ -83,8 +86,8 @@ const heartbeat = (term: number): Message =>
 
 test('members that connect know what each other knows', () => {
   const [a, b] = twoMembers();
-  expect(a.transport.featuresOf?.(B)).toEqual(['b']);
-  expect(b.transport.featuresOf?.(A)).toEqual(['a']);
+  expect(a.transport.featuresOf(B)).toEqual(['b']);
+  expect(b.transport.featuresOf(A)).toEqual(['a']);
 });
 
 test('a message arrives in a later turn, and is missed where the link is cut', async () => {

@@ -60,8 +60,8 @@ function admits<H extends Host>(
   site: Site<H>,
   { from, fingerprint, seen, identity, priority }: Greeting,
 ): boolean {
-  if (site.receiver.admits?.(from, fingerprint, seen, identity) === false) return false;
-  site.receiver.announcedPriority?.(from, priority);
+  if (!site.receiver.admits(from, fingerprint, seen, identity)) return false;
+  site.receiver.announcedPriority(from, priority);
   return true;
 }
 
@@ -113,6 +113,8 @@ export class MemberNetwork<H extends Host> {
         const from = started();
         await sendSnapshot(this.#ways, from, this.#find(from, message.to), message, image);
       },
+      takesDatabases: () => false,
+      reconnect: () => undefined,
       takesSnapshots: () => true,
       featuresOf: (id) => features.of(id),
       requireFeatures: (names) => {
@@ -235,7 +237,7 @@ export class MemberNetwork<H extends Host> {
     const greeting = greetingOf(from, first.to);
     const answer = (): Promise<void> => {
       if (to !== undefined && admits(to, greeting) && !to.receiver.isRemoved(first.from))
-        to.receiver.receiveCopies?.(encoded.map((bytes) => decodeMessage(bytes)));
+        to.receiver.receiveCopies(encoded.map((bytes) => decodeMessage(bytes)));
       return Promise.resolve();
     };
     const request = { path: 'copies', timeoutMs: COPIES_TIMEOUT_MS, answer };

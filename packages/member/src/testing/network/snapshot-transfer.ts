@@ -50,7 +50,7 @@ export async function sendSnapshot<H extends Host>(
         fail('the way is cut');
         return;
       }
-      if (to.receiver.admits?.(from.local.memberId, fingerprint, undefined, identity) === false) {
+      if (!to.receiver.admits(from.local.memberId, fingerprint, undefined, identity)) {
         fail(new PeerError('refused', 'starting state mismatch'));
         return;
       }

@@ -34,8 +34,7 @@ export function processOn(clock: FakeClock, name: string): ProcessClock {
 }
 
 export class FakeClock implements Clock {
-  // `eventsOf` and `processOn` reach the private fields through this function, so that the public shape of this
-  // released class stays the same.
+  // `eventsOf` and `processOn` reach the private fields through this function, which keeps them out of the class's public shape.
   static {
     partsOf = (clock) => ({ events: clock.#events, machine: clock.#machine });
   }

@@ -87,21 +87,6 @@ export class Changes {
     this.#steps.push({ type: 'delete', first, last });
   }
 
-  /** @deprecated Use `deletedRecords`. Subclasses of the released `SqliteBackend` can reach this and the next two methods. */
-  deletes(seq: number): boolean {
-    return this.deletedRecords.find(seq) !== undefined;
-  }
-
-  /** @deprecated Use `deletedRecords`. */
-  deletesFrom(seq: number): boolean {
-    return this.deletedRecords.next(seq) !== undefined;
-  }
-
-  /** @deprecated Use `rows`. */
-  hasRowsOf(bucket: string): boolean {
-    return this.rows.has(bucket);
-  }
-
   writeTime(row: RevisionTime): void {
     this.times.push(row);
   }

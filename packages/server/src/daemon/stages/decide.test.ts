@@ -18,6 +18,7 @@ const RESTART: Plan = {
   join: undefined,
   buildsInitialState: false,
   repair: undefined,
+  checksPeerReleases: true,
   isStandalone: false,
 };
 const addresses = ['http://127.0.0.1:1'];
@@ -40,6 +41,7 @@ it.each<[string, keyof typeof FOUND, Partial<Record<keyof Plan, unknown>>]>([
   ['', 'nothing', { phase: 'founding' }],
   ['', 'no WAL', { phase: 'founding' }],
   ['', 'a WAL', {}],
+  ['--force-new-cluster', 'a WAL', { checksPeerReleases: false }],
   ['--initial-cluster-state=existing', 'nothing', { phase: 'joining' }],
   ['--initial-cluster-state=existing', 'a WAL', {}],
   [JOIN, 'nothing', { phase: 'joining', join: { addresses } }],
@@ -49,8 +51,8 @@ it.each<[string, keyof typeof FOUND, Partial<Record<keyof Plan, unknown>>]>([
     'nothing',
     { phase: 'founding', join: { addresses } },
   ],
-  [FOLLOW, 'nothing', { follow }],
-  [FOLLOW, 'a WAL', { follow }],
+  [FOLLOW, 'nothing', { follow, checksPeerReleases: false }],
+  [FOLLOW, 'a WAL', { follow, checksPeerReleases: false }],
   [TOKEN, 'nothing', { phase: 'founding', discovery: 'run' }],
   [TOKEN, 'a WAL', { discovery: 'warn' }],
   ['--discovery-srv=kv.test', 'no WAL', { phase: 'founding', discovery: 'run' }],
@@ -73,13 +75,18 @@ it('never lets an embedded member take over from etcd', () => {
   expect(planOf('', 'a WAL', { isStandalone: true })).toEqual({
     ...RESTART,
     isStandalone: true,
+    checksPeerReleases: false,
     takeover: 'refuse',
   });
 });
 
 it('repairs the failure of the previous daemon', () => {
   const failure = new Error('damage');
-  expect(planOf('--autopilot', 'a WAL', { failure })).toEqual({ ...RESTART, repair: failure });
+  expect(planOf('--autopilot', 'a WAL', { failure })).toEqual({
+    ...RESTART,
+    repair: failure,
+    checksPeerReleases: false,
+  });
 });
 
 it("does not take a follower's new store for damage", () => {

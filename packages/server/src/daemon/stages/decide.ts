@@ -24,6 +24,8 @@ export interface Plan {
   readonly buildsInitialState: boolean;
   /** The damage to repair before the member is opened. */
   readonly repair: Error | undefined;
+  /** Whether the start is refused beside a peer that is too old. A member that restarts within its process has been running. */
+  readonly checksPeerReleases: boolean;
   /** Whether the member is embedded in an application. See `standalone.ts`. */
   readonly isStandalone: boolean;
 }
@@ -49,6 +51,11 @@ export function decide(
     join: daemon.join,
     buildsInitialState: daemon.initialState !== undefined,
     repair: damageOf(failure),
+    checksPeerReleases:
+      failure === undefined &&
+      !member.forceNewCluster &&
+      daemon.follow === undefined &&
+      !isStandalone,
     isStandalone,
   };
 }

@@ -11,7 +11,7 @@ import {
   type Withdrawal,
 } from '@kv/member';
 import type { DaemonConfig } from '../../config/daemon-config.js';
-import { peerRoutes } from '../../http/node-routes.js';
+import { peerRoutes } from '../../http/peer-routes.js';
 import { openAuditFile } from '../../logging/audit-file.js';
 import { clusterRoutes } from '../../peers/cluster-routes.js';
 import type { Tracing } from '../../tracing/tracing.js';
@@ -85,6 +85,15 @@ export async function refuseFollower(member: Member, dataDir: string): Promise<v
   throw new StartError('failed to start', `data directory ${dataDir} belongs to a follower`, {
     hint: 'start it with --follow, even if the source is gone. It then serves reads, and can be promoted',
   });
+}
+
+export async function refuseOldPeers(member: Member, { window }: Prepared): Promise<void> {
+  try {
+    await window?.checkStored(member.peerApi, member.view().memberId);
+  } catch (error) {
+    await member.close();
+    throw error;
+  }
 }
 
 /** Attaches the follower, the peer routes with their guards, and the backup, and collects the ways in which the member can fail. */

@@ -17,6 +17,7 @@ import { refuseMarkedDataDir } from '../second-founding.js';
 import { refuseEtcdData } from '../standalone.js';
 import { StartError } from '../start-error.js';
 import { tracingPort } from '../tracing.js';
+import { UpgradeWindow } from '../upgrade-window.js';
 import type { Plan } from './decide.js';
 import type { Host } from './host.js';
 
@@ -28,6 +29,7 @@ export interface Prepared {
   readonly joiner: Joiner | undefined;
   readonly promoter: Joiner | Promoter | undefined;
   readonly repair: SelfRepair;
+  readonly window: UpgradeWindow | undefined;
 }
 
 /** What a member reports until a step of its start has more to say. */
@@ -145,6 +147,17 @@ export async function discoverCluster(
   const serverName = expectedServerName(daemon.discovery, found, daemon.peerTls);
   if (serverName !== undefined) listeners.toPeers?.expectServerName(serverName);
   return found;
+}
+
+/** Throws if the flags name a peer that is too old. The result later checks the peers that the store names. */
+export async function refuseOldPeers(
+  { network }: Host,
+  plan: Plan,
+  config: MemberConfig,
+): Promise<UpgradeWindow | undefined> {
+  const window = plan.checksPeerReleases ? new UpgradeWindow(network) : undefined;
+  await window?.checkConfigured(config);
+  return window;
 }
 
 /** Repairs the damage that the plan names, or completes an interrupted repair. The result later finds the identity of a member without a WAL. */

@@ -113,7 +113,7 @@ export class Divergence {
   roundEnded(verdict: Verdict): void {
     const { others, peers, mark } = this.#parts;
     const ids = others();
-    const etcd = ids.filter((id) => peers.takesDatabases?.(id) === true);
+    const etcd = ids.filter((id) => peers.takesDatabases(id));
     const current = new Set<Subject>([
       'voters',
       ...etcd.map(keysOf),
