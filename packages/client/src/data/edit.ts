@@ -60,7 +60,8 @@ export class Edit<Value, Input> {
   /** Returns undefined if the codec refuses the stored value, or makes something of it that has a cycle. */
   #snapshot(): string | undefined {
     try {
-      return snapshotOf(this.value);
+      const { value } = this;
+      return value instanceof Uint8Array && !isJson(this.#codec) ? latin1(value) : snapshotOf(value);
     } catch {
       return undefined;
     }

@@ -339,9 +339,9 @@ export class TopicPublisher {
   }
 }
 
-function isIdempotencyKey(pair: readonly [string, string]): boolean {
+function isIdempotencyKey(pair: unknown): boolean {
   // The metadata has not been checked yet.
-  return Array.isArray(pair) && String(pair[0] as unknown).toLowerCase() === IDEMPOTENCY_KEY;
+  return Array.isArray(pair) && String(pair[0]).toLowerCase() === IDEMPOTENCY_KEY;
 }
 
 /** For the requests before the one that publishes: whatever became of them, the message was not published. */
