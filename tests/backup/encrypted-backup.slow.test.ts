@@ -184,10 +184,12 @@ describe('while the member runs', () => {
     expect(leftovers()).toEqual([]);
   });
 
-  it('warns of a plain snapshot whose name says that it is encrypted', async () => {
-    const saved = await kvctl('snapshot', 'save', at('plain.age'));
-    expect(saved.stderr).toContain('plain.age will not be encrypted');
-    expect((await kvutl('verify', at('plain.age'), KEY)).stderr).toContain('is not encrypted');
+  it('refuses a plain snapshot whose name says that it is encrypted', async () => {
+    const refused = await kvctl('snapshot', 'save', at('plain.age'));
+    expect(refused.stderr).toContain('plain.age has the name of an encrypted file');
+    expect(existsSync(at('plain.age'))).toBe(false);
+    await kvctl('snapshot', 'save', at('plain.db'));
+    expect((await kvutl('verify', at('plain.db'), KEY)).stderr).toContain('is not encrypted');
   });
 
   it('encrypts for every line of --recipient, and takes an identity from a pipe', async () => {

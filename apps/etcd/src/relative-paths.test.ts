@@ -109,3 +109,19 @@ it('makes only those folders absolute that lie outside the working directory', (
     daemon: { backup: { address: `${join(former, 'var/link')}/../backup` } },
   });
 });
+
+it('creates no store in the default directory while an ignored setting names another', () => {
+  const refusal = 'names data but is ignored, so the member would create an empty store';
+  const unit = { ETCD_DATA_DIR: 'data' };
+  writeFileSync('plain.yaml', 'log-level: info');
+  writeFileSync('misspelt.yaml', 'data_dir: data');
+  expect(start('--config-file=plain.yaml --data-dir=data')).toContain(`--data-dir ${refusal}`);
+  expect(start('--config-file=misspelt.yaml')).toContain(`data_dir ${refusal}`);
+  expect(start('', { ETCD_DATADIR: 'data' })).toContain(`ETCD_DATADIR ${refusal}`);
+  expect(start('--config-file=plain.yaml', unit)).toBe(current);
+  make(current, 'data/member');
+  expect(start('--config-file=plain.yaml', unit)).toContain(`ETCD_DATA_DIR ${refusal}`);
+  // A member that has always run in the default directory goes on.
+  make(current, 'default.etcd/member');
+  expect(start('--config-file=plain.yaml --data-dir=data', unit)).toBe(current);
+});

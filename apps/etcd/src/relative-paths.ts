@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { enterDirectoryOf, workingDirectories } from '@kv/cli/working-directory';
 import { parseConfig, type ParsedConfig } from '@kv/server';
 import { readFile } from './files.js';
+import { refuseIgnoredDataDir } from './ignored-data-dir.js';
 
 const LOG_STREAMS = ['default', 'stderr', 'stdout', 'systemd/journal'];
 
@@ -45,14 +46,14 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Loa
   if (parsed.type !== 'run') return parsed;
   const { member, daemon } = parsed;
   const { backup } = daemon;
-  return {
+  return refuseIgnoredDataDir({
     ...parsed,
     member: { ...member, dataDir: anchored(member.dataDir), walDir: anchored(member.walDir) },
     daemon: {
       ...daemon,
       ...(backup && { backup: { ...backup, address: anchored(backup.address) } }),
     },
-  };
+  });
 }
 
 function parseInDirectory(args: readonly string[], env: NodeJS.ProcessEnv): LoadedConfig {

@@ -107,9 +107,13 @@ it('warns of an alarm and of a silent peer, but not of the stopped member itself
   ]);
 });
 
-it('recognizes the data directory of RKE2', () => {
-  expect(checkDirectoryUsers('/var/lib/rancher/rke2/server/db/etcd')).toHaveLength(1);
-  expect(checkDirectoryUsers('/var/lib/etcd')).toEqual([]);
+it.each([
+  ['/var/lib/rancher/rke2/server/db/etcd', false, ['refused']],
+  ['/var/etcd/data/new.etcd', false, ['refused']],
+  ['/var/etcd/data/new.etcd', true, ['warning']],
+  ['/var/lib/etcd', false, []],
+])('the data directory %s, accepted: %s', (dataDir, isAccepted, outcomes) => {
+  expect(checkDirectoryUsers(dataDir, isAccepted).map(({ outcome }) => outcome)).toEqual(outcomes);
 });
 
 it('logs the warnings, and throws all refusals at once', () => {

@@ -93,13 +93,27 @@ function checkAlarms(alarms: readonly string[] | undefined): CheckResult {
   );
 }
 
-/** Recognizes the data directory of k3s and RKE2 by its absolute path, which ends alike whatever their own `--data-dir` is. */
-export function checkDirectoryUsers(dataDir: string): readonly CheckResult[] {
-  if (!dataDir.endsWith('/server/db/etcd')) return [];
+/** Programs that open etcd's database themselves, by how their data directory ends. For k3s and RKE2 that holds whatever their own `--data-dir` is. */
+const DIRECTORY_USERS: readonly (readonly [ending: string, user: string])[] = [
+  ['/server/db/etcd', 'k3s or RKE2, whose built-in etcd cannot open the converted store'],
+  [
+    '/var/etcd/data/new.etcd',
+    'Gardener, whose etcd-backup-restore takes the converted store for corrupt and deletes it',
+  ],
+];
+
+/** `dataDir` is absolute. `isAccepted` says that the operator has given `--assume-etcd-stopped`. */
+export function checkDirectoryUsers(dataDir: string, isAccepted: boolean): readonly CheckResult[] {
+  const user = DIRECTORY_USERS.find(([ending]) => dataDir.endsWith(ending))?.[1];
+  if (user === undefined) return [];
+  const results = resultsOf('other-programs');
+  const cause = `${dataDir} seems to belong to ${user}`;
   return [
-    resultsOf('other-programs').warning(
-      `${dataDir} seems to belong to k3s or RKE2, whose built-in etcd cannot open the converted store`,
-      'go back with "kvutl export" before that program starts again',
-    ),
+    isAccepted
+      ? results.warning(cause, 'go back with "kvutl export" before that program starts again')
+      : results.refused(
+          cause,
+          'make sure that this program never opens the directory again. --assume-etcd-stopped then overrides this refusal',
+        ),
   ];
 }

@@ -48,8 +48,8 @@ export async function save(context: CommandContext): Promise<ExitCode> {
   const messages = isInPlace ? withoutStandardOutput(context.io) : context.io;
   const encrypter = await encrypterOf(context);
   if (encrypter === undefined && path.endsWith('.age')) {
-    context.io.stderr(
-      `Warning: ${path} will not be encrypted, because --recipient is not given.\n`,
+    throw badArgs(
+      `${path} has the name of an encrypted file, but --recipient is not given\nHint: Add --recipient, or choose a name without .age for a plain snapshot.`,
     );
   }
   const configuration = await context.configure({ needsOneMember: true, io: messages });

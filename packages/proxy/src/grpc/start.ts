@@ -1,5 +1,6 @@
 /** `etcd grpc-proxy start`: assembles the proxy, from its listener to its client for the members. */
 import { readFileSync } from 'node:fs';
+import { setTimeout as wait } from 'node:timers/promises';
 import { systemClock, systemRandom, type Logger } from '@kv/base';
 import type { MemoryBudget } from '@kv/load';
 import { RawClient, proxyAwareTransport } from '@kv/client/raw';
@@ -21,6 +22,7 @@ import type { RunningProxy, StartProxy } from '../ports.js';
 import { systemResolver } from '../resolver.js';
 import { sharedWatches } from '../watch/watches.js';
 import { cachedReads, linearized } from './kv.js';
+import { refuseOpenRelay } from './lent-certificate.js';
 import { ProxyRegistry, memberList } from './members.js';
 import { namespaceTranslations } from './namespace.js';
 import { readOptions, type GrpcProxyOptions } from './options.js';
@@ -106,6 +108,7 @@ async function serve(setup: Setup, opened: Opened[]): Promise<RunningProxy> {
   // The proxy invents no idempotency keys. It repeats a write only under the key of its caller.
   const client = await RawClient.open({ ...clientOptions, exactlyOnce: false });
   opened.push(client);
+  await refuseOpenRelay(flags, client, logger, wait);
   const registry =
     options.resolverPrefix === ''
       ? undefined

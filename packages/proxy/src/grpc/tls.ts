@@ -65,12 +65,6 @@ export function upstreamTls(flags: FlagSet, logger: Logger): TlsOptions | undefi
     throw new ProxyError('tls', text);
   }
   if (cert !== '') refuseName(cert);
-  if (cert !== '' && flags.string('trusted-ca-file') === '') {
-    logger.log('warn', 'every client that reaches this proxy uses its certificate at the members', {
-      address: flags.string('listen-addr'),
-      hint: 'unless the cluster requires users, demand client certificates with --cert-file, --key-file and --trusted-ca-file',
-    });
-  }
   if (insecureSkipVerify) {
     logger.log(
       'warn',

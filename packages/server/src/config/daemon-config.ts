@@ -105,6 +105,8 @@ export type ParsedConfig =
       readonly member: MemberConfig;
       readonly daemon: DaemonConfig;
       readonly notes: readonly Note[];
+      /** If the member uses the default data directory: the settings that name another one and do not count, each with its values. */
+      readonly ignoredDataDirs?: readonly (readonly [name: string, values: readonly string[]])[];
       /** True with `--check-config`. The member must then not be started. */
       readonly isCheckOnly?: boolean;
     };

@@ -103,16 +103,12 @@ function remedyFor(flag: FlagSpec, hasFile: boolean): string {
   return `set ${place} of the configuration file`;
 }
 
-/** `settings` are those that count. */
-export function checkIgnoredProtections(
-  settings: Settings,
-  { commandLine, environment, ignoredKeys, hasFile }: IgnoredSources,
-  problems: Problem[],
-): void {
-  // Without a file, the command line and the variables of flags count, even if they turn a protection off.
+/** Lists the flags and variables that do not count. Without a file, those of flags do count, even if they turn a protection off. */
+function ignoredOutsideFile(sources: IgnoredSources): readonly IgnoredSetting[] {
+  const { commandLine, environment, hasFile } = sources;
   const counted = new Set(hasFile ? [] : Array.from(FLAG_BY_NAME.keys(), variableOf));
-  const outside: readonly IgnoredSetting[] = [
-    ...(hasFile ? [...PROTECTIONS.keys()] : []).map((name): IgnoredSetting => [
+  return [
+    ...(hasFile ? [...FLAG_BY_NAME.keys()] : []).map((name): IgnoredSetting => [
       `--${name}`,
       [commandLine.written(name) ?? ''],
     ]),
@@ -120,8 +116,24 @@ export function checkIgnoredProtections(
       .filter(([name]) => /^ETCD_/i.test(name) && !counted.has(name))
       .map(([name, value = '']): IgnoredSetting => [name, [value]]),
   ];
+}
+
+/** Returns the settings that name a data directory and do not count. */
+export function ignoredDataDirs(sources: IgnoredSources): readonly IgnoredSetting[] {
+  return [...ignoredOutsideFile(sources), ...sources.ignoredKeys].filter(
+    ([written, [value = '']]) => value !== '' && flagMeantBy(written)?.name === 'data-dir',
+  );
+}
+
+/** `settings` are those that count. */
+export function checkIgnoredProtections(
+  settings: Settings,
+  sources: IgnoredSources,
+  problems: Problem[],
+): void {
+  const { ignoredKeys, hasFile } = sources;
   const reported = new Set<string>();
-  for (const setting of [...outside, ...ignoredKeys]) {
+  for (const setting of [...ignoredOutsideFile(sources), ...ignoredKeys]) {
     const [written, values] = setting;
     const given = values.filter((value) => !FALSE.test(value));
     const flag = given.length === 0 ? undefined : flagMeantBy(written);

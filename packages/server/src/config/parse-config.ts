@@ -15,7 +15,7 @@ import { applyEnvironment } from './environment.js';
 import type { Environment } from './environment.js';
 import { configFields } from './fields.js';
 import { applyFormerSettings } from './former-settings.js';
-import { checkIgnoredProtections } from './ignored-protections.js';
+import { checkIgnoredProtections, ignoredDataDirs } from './ignored-protections.js';
 import { adoptRecipients, noteIgnored, type IgnoredSetting } from './ignored-settings.js';
 import { FALLBACK_LOGGING, loggingConfig } from './logging-config.js';
 import { noteDeprecations, noteIneffective } from './notes.js';
@@ -75,7 +75,12 @@ export function parseSettings(
   if (problems.length === 0) checkIgnoredProtections(chosen, sources, problems);
   const parsed = conclude(chosen, path !== '', notes, problems);
   if (parsed.type === 'run') inspect(chosen);
-  return settings.isOn('check-config') ? { ...parsed, isCheckOnly: true } : parsed;
+  const isDefaulted = parsed.type === 'run' && parsed.daemon.dataDirDefaulted;
+  return {
+    ...parsed,
+    ...(isDefaulted && { ignoredDataDirs: ignoredDataDirs(sources) }),
+    ...(settings.isOn('check-config') && { isCheckOnly: true }),
+  };
 }
 
 function fromFile(path: string, readFile: ReadFile, outcome: Outcome): Settings {

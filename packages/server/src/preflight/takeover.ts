@@ -60,6 +60,6 @@ export async function examineTakeover(
       isAccepted: daemon.acceptsDataDifference === true,
     }),
     ...(dialled.length === 0 ? [] : [checkPeerListeners(dialled, daemon.listenPeerUrls)]),
-    ...checkDirectoryUsers(resolve(dataDir)),
+    ...checkDirectoryUsers(resolve(dataDir), daemon.assumeEtcdStopped === true),
   ];
 }

@@ -314,7 +314,7 @@ export const UNSAFE_FLAGS = [
     name: 'assume-etcd-stopped',
     type: 'bool',
     default: 'false',
-    text: 'Take over an etcd data directory even on a system where the file lock of etcd cannot be taken. First make sure that etcd is stopped.',
+    text: 'Take over an etcd data directory even on a system where the file lock of etcd cannot be taken, or if it seems to belong to k3s, RKE2 or Gardener. First make sure that etcd and those programs are stopped for good.',
     isOwn: true,
     fields: { daemon: 'assumeEtcdStopped' },
   },
