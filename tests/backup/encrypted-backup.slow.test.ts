@@ -187,7 +187,7 @@ describe('while the member runs', () => {
   it('refuses a plain snapshot whose name says that it is encrypted', async () => {
     const refused = await kvctl('snapshot', 'save', at('plain.age'));
     expect(refused.stderr).toContain('plain.age has the name of an encrypted file');
-    expect(existsSync(at('plain.age'))).toBe(false);
+    expect(fs.existsSync(at('plain.age'))).toBe(false);
     await kvctl('snapshot', 'save', at('plain.db'));
     expect((await kvutl('verify', at('plain.db'), KEY)).stderr).toContain('is not encrypted');
   });

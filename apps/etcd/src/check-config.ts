@@ -1,6 +1,5 @@
 /** Checks a configuration without starting its member. It opens no log, because the caller may be another user than the member. */
 import { writeSync } from 'node:fs';
-import { fieldsOf } from '@kv/base';
 import type { Note, ParsedConfig, Problem } from '@kv/server';
 import { checkNamedFiles, settingsAsVariables } from '@kv/server/daemon';
 import { redactUrls } from '@kv/wire';
@@ -46,7 +45,7 @@ export async function exitAfterFullCheck(parsed: Checked): Promise<never> {
     parsed.type === 'problems'
       ? parsed.problems.map(textOf)
       : (await checkNamedFiles(parsed.daemon)).map((error) =>
-          withHint(error.message, fieldsOf(error)['hint']),
+          withHint(error.message, 'hint' in error ? error.hint : undefined),
         );
   const ofNode = nodeProblem(process.versions.node, process.execPath);
   if (ofNode !== undefined) errors.push(ofNode.trim());

@@ -10,4 +10,4 @@ export { codesOf, hintFor, StartError } from './start-error.js';
 export { StoreReplaced } from './store-replaced.js';
 export { isRepairable } from '@kv/member';
 export { settingsAsVariables } from '../config/as-variables.js';
-export { checkNamedFiles } from '../preflight/named-files.js';
+export { checkNamedFiles } from './named-files.js';

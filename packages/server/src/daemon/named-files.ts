@@ -2,9 +2,9 @@
 import { errorOf, isSecure, silentLogger } from '@kv/base';
 import { openTokens } from '../auth/auth-ports.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
-import { checkBackupAddress, checkRecipients } from '../daemon/backup.js';
 import { TlsMaterial } from '../tls/tls-material.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
+import { checkBackupAddress, checkRecipients } from './backup.js';
 
 /** Returns the TLS settings whose files a start would load. A self-signed certificate may not exist yet. */
 function loadedTls(daemon: DaemonConfig): readonly TlsSettings[] {
