@@ -92,17 +92,30 @@ test.each([
 
 test('a watch stays on a slow link while a large message arrives', async () => {
   await using cluster = await createTestCluster({ members: 3 });
-  const { client, seen } = await observedClient(cluster, ({ endpoint }) =>
-    endpoint.text === 'm1:2379' ? 60_000 : 0,
-  );
+  const { client, seen } = await observedClient(cluster);
   await watchMany(client, 3);
-  const slow = seen.channels[0] as { heardCount?: number };
+  const slow = seen.channels[0] as Channel & { heardCount?: number };
+  // Every response waits behind the message.
+  slow.unary = () => new Promise(() => undefined);
   for (let step = 0; step < 200; step++) {
     slow.heardCount = step;
     await cluster.advance(100);
   }
   expect(seen.streams).toHaveLength(3);
   await cluster.advance('10s');
+  expect(seen.streams).toHaveLength(4);
+});
+
+test('a watch leaves a member that keeps sending, if a later request overtakes the probe', async () => {
+  await using cluster = await createTestCluster({ members: 3 });
+  const { client, seen } = await observedClient(cluster, ({ endpoint }) =>
+    endpoint.text === 'm1:2379' ? 60_000 : 0,
+  );
+  await watchMany(client, 3);
+  for (let step = 0; step < 50; step++) {
+    (seen.channels[0] as { heardCount?: number }).heardCount = step;
+    await cluster.advance(100);
+  }
   expect(seen.streams).toHaveLength(4);
 });
 

@@ -5,10 +5,10 @@
 import { findWireErrorKey } from '@kv/proto/errors';
 import type { CallOptions, Channel, Endpoint, LargeResponseListener } from '@kv/rpc/client';
 import { RpcCode, StatusError } from '@kv/rpc/port';
-import { pause } from './clock.js';
+import { pause, type Timer } from './clock.js';
 import { CallScope, DeadlineReached } from './deadline.js';
 import { describeUnconnected, withOutcome } from './errors.js';
-import { hedgedRead } from './hedge.js';
+import { hedgedRead } from './health/hedge.js';
 import type { Hooks } from './hooks.js';
 import { IdempotencySupport, notSent } from './idempotency-support.js';
 import { IdempotencyKeys, KeyedWrite, hasOwnKeyAndSince, takesKey } from './keyed-write.js';
@@ -153,8 +153,7 @@ export class Caller {
 
   #mayRepeat(call: Call, error: StatusError): boolean {
     // One name that has led to a voter before will do so again, because the pool replaces a connection to a learner.
-    if (isOfLearner(error) && call.named === undefined && this.#pool.supervisor.wasServed)
-      return true;
+    if (isOfLearner(error) && call.named === undefined && this.#pool.monitor.wasServed) return true;
     return mayRepeat(call.path, error, this.#endpointCount(call));
   }
 
@@ -182,40 +181,34 @@ export class Caller {
     const keyed = found instanceof Promise ? await found : found;
     call.handedOver = true;
     const limited =
-      keyed !== undefined || isRepeatable(call.path) ? this.#limited(call) : undefined;
-    if (lent.monitored !== undefined) {
-      lent.monitored.onFrozen = (error) => {
-        if (!call.isInParts) limited?.abort(error);
-      };
-    }
+      keyed !== undefined || isRepeatable(call.path) ? this.#limited(call, lent) : undefined;
+    lent.use.onFrozen = (error) => {
+      if (!call.isInParts) limited?.scope.abort(error);
+    };
     const common = this.#metadata(call, token);
     const metadata = keyed === undefined ? common : [...common, ...keyed];
-    const options = callOptions(call.scope, metadata, limited?.signal);
+    const options = callOptions(call.scope, metadata, limited?.scope.signal);
     if (limited !== undefined || call.onLargeResponse !== undefined) {
       options.onLargeResponse = (byteLength, resume) => {
         // The endpoint is responding. A large response can take longer than an attempt may, and would do so on every other endpoint, too.
-        limited?.liftLimit();
+        limited?.limit?.cancel();
         const take = call.onLargeResponse?.(byteLength, resume);
         call.isInParts = take !== undefined;
         return take;
       };
     }
     // An attempt with a limit of its own soon finds another member by itself.
-    const unsupervise =
-      call.named === undefined && limited === undefined
-        ? this.#pool.supervisor.addCall(lent.channel)
-        : undefined;
+    if (call.named === undefined && limited === undefined) lent.use.supervisedAs = 'call';
     try {
       const answer = await this.#exchange(call, lent, options);
       lent.release('answered');
-      if (call.named === undefined && needsVoter(call.path)) this.#pool.supervisor.wasServed = true;
+      if (call.named === undefined && needsVoter(call.path)) this.#pool.monitor.wasServed = true;
       return answer;
     } catch (error) {
       if (options.neverSent === true) call.handedOver = false;
       throw this.#judge(call, lent, error);
     } finally {
-      unsupervise?.();
-      limited?.[Symbol.dispose]();
+      endAttempt(limited);
     }
   }
 
@@ -227,19 +220,19 @@ export class Caller {
   ): Metadata | undefined | Promise<Metadata | undefined> {
     const support = this.#support.of(lent.channel, write.isRetry, call.timeoutMs);
     if (!(support instanceof Promise) && !write.needsConfirmation) return write.begin(support);
-    const limited = this.#limited(call);
-    if (lent.monitored !== undefined) {
-      lent.monitored.onFrozen = (error) => limited?.abort(notSent(error.message));
-    }
-    return unlessAborted(Promise.resolve(support), (limited ?? call.scope).signal)
+    const limited = this.#limited(call, lent);
+    lent.use.onFrozen = (error) => limited?.scope.abort(notSent(error.message));
+    return unlessAborted(Promise.resolve(support), (limited ?? call).scope.signal)
       .then((known) => write.begin(known))
       .catch((error: unknown) => {
         const isLimit = error instanceof DeadlineReached;
-        lent.release(isLimit || error instanceof StatusError ? 'lost' : 'abandoned');
+        lent.release(isLimit ? 'late' : error instanceof StatusError ? 'lost' : 'abandoned');
         if (!isLimit || call.scope.signal.aborted) throw error;
         throw notSent(`no answer from ${lent.channel.endpoint.text} in time`, error);
       })
-      .finally(() => limited?.[Symbol.dispose]());
+      .finally(() => {
+        endAttempt(limited);
+      });
   }
 
   /**
@@ -261,9 +254,9 @@ export class Caller {
       if (listener !== undefined) own.onLargeResponse = listener;
       return on.unary(path, request, own);
     };
+    const delayMs = Math.max(HEDGE_MS_MIN, isAlone ? partMs : partMs / 2);
     return hedgedRead(channel, read, {
-      clock: this.#options.clock,
-      delayMs: Math.max(HEDGE_MS_MIN, isAlone ? partMs : partMs / 2),
+      whenOverdue: (callback) => this.#pool.monitor.whenOverdue(lent.use, delayMs, callback),
       signal: options.signal,
       spare: () => (call.isInParts ? undefined : lent.spare()),
     });
@@ -293,21 +286,27 @@ export class Caller {
       return isLimit ? new DeadlineReached('deadline reached', { cause: error }) : error;
     }
     const isLimit = error instanceof DeadlineReached;
-    lent.release(isLimit ? 'lost' : 'abandoned');
-    if (!isLimit || call.scope.signal.aborted) return error;
-    this.#pool.supervisor.gaveUp(lent.channel, READ_ATTEMPT_MS_MIN);
+    const movesOn = isLimit && !call.scope.signal.aborted;
+    if (movesOn) this.#pool.monitor.gaveUp(lent.use);
+    lent.release(isLimit ? 'late' : 'abandoned');
+    if (!movesOn) return error;
     const message = `no answer from ${lent.channel.endpoint.text} in time to ask another endpoint`;
     return new StatusError(RpcCode.unavailable, message, { cause: error });
   }
 
   /** The scope of an attempt that can be repeated at another endpoint. A write without a key gets none, because it cannot be repeated. */
-  #limited({ named, timeoutMs, scope, startMs }: Call): CallScope | undefined {
+  #limited({ named, timeoutMs, scope, startMs }: Call, { use }: Lent): LimitedAttempt | undefined {
     if (named !== undefined || this.#pool.endpointCount < 2) return undefined;
     const partMs = Math.max(READ_ATTEMPT_MS_MIN, timeoutMs * READ_ATTEMPT_PART);
     const { clock } = this.#options;
     // The upper bound grows with each attempt that reaches it. Otherwise a request that needs longer would start again and again.
     const attemptMs = Math.min(READ_ATTEMPT_MS_MAX + clock.monotonicMs() - startMs, partMs);
-    return new CallScope(clock, scope.remainingMs > attemptMs ? attemptMs : Infinity, scope.signal);
+    const own = new CallScope(clock, Infinity, scope.signal);
+    if (scope.remainingMs <= attemptMs) return { scope: own };
+    const limit = this.#pool.monitor.whenOverdue(use, attemptMs, () => {
+      own.abort(new DeadlineReached('deadline reached'));
+    });
+    return { scope: own, limit };
   }
 
   /**
@@ -318,6 +317,17 @@ export class Caller {
     if (!(cause instanceof DeadlineReached) || this.#pool.problems.length === 0) return cause;
     return new DeadlineReached(describeUnconnected(this.#pool.problems), { cause });
   }
+}
+
+/** An attempt that can end before its call does. */
+interface LimitedAttempt {
+  readonly scope: CallScope;
+  readonly limit?: Timer;
+}
+
+function endAttempt(attempt: LimitedAttempt | undefined): void {
+  attempt?.limit?.cancel();
+  attempt?.scope[Symbol.dispose]();
 }
 
 /** Only one of two concurrent attempts can deliver parts, and the other must not collect them. */

@@ -1,8 +1,8 @@
 /** A stream of decoded messages on top of a transport's stream of encoded ones. */
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import type { StreamCall } from '@kv/rpc/client';
+import type { Timer } from './clock.js';
 import { KvError } from './errors.js';
-import type { MonitoredCall } from './liveness.js';
 
 /**
  * An open gRPC stream. Iterate over it to read the responses. Read it to its end or call `cancel`, or it stays open.
@@ -14,10 +14,17 @@ export interface MessageStream<Request, Response> extends AsyncIterable<Response
   finish(): void;
   /** Ends the stream in both directions. */
   cancel(): void;
+  /**
+   * Calls `callback` after `delayMs` milliseconds, or later if a request that is sent now is then still waiting behind the client's own traffic.
+   *
+   * @internal
+   */
+  whenOverdue(delayMs: number, callback: () => void): Timer;
 }
 
 export interface StreamOwner {
-  readonly monitored?: MonitoredCall | undefined;
+  readonly whenOverdue: (delayMs: number, callback: () => void) => Timer;
+  sent(): void;
   received(): void;
   /** Converts a failure into the error that the reader gets. */
   explain(error: unknown): unknown;
@@ -36,8 +43,9 @@ export function decodedStream<Request, Response>(
   return {
     send: (request) => {
       call.send(method.request.encode(request));
-      owner.monitored?.sent();
+      owner.sent();
     },
+    whenOverdue: owner.whenOverdue,
     finish: () => {
       call.finish();
     },

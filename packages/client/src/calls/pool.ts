@@ -1,25 +1,20 @@
 /**
- * The connections of a client. Calls go round robin to those that are ready and healthy, and wait if none is ready.
- *
- * An endpoint is healthy if it responded to its last call. One that lost a call or let it time out is skipped for a
- * while, as long as another is available. A member that hangs or has no quorum then fails one call instead of every
- * third. An endpoint that is frozen (`liveness.ts`) or lags (`supervisor.ts`) is the last choice until it responds again. If no other endpoint is
- * healthy, one that fails gets a new connection, because its name or a load balancer may lead to other members too.
+ * The connections of a client. Calls go round robin to those that are ready and have the best rank (`health/judge.ts`), and wait if none is ready.
+ * A member that hangs or has no quorum then fails one call instead of every third. If no other endpoint is healthy, one that fails gets a new
+ * connection, because its name or a load balancer may lead to other members too.
  */
 import type { Channel, ChannelOptions, ChannelState, Endpoint, Transport } from '@kv/rpc/client';
 import { ConnectionError, isLasting, obstacleOf } from '@kv/rpc/port';
 import { DELAY_MS_MAX, type Clock, type Timer } from './clock.js';
 import { KvError, type Unconnected } from './errors.js';
-import type { Spare } from './hedge.js';
-import { openLiveness, type Liveness, type MonitoredCall } from './liveness.js';
+import { EndpointHealth } from './health/endpoint-health.js';
+import type { Spare } from './health/hedge.js';
+import { Rank } from './health/judge.js';
+import { Monitor, type Outcome, type Use } from './health/monitor.js';
 import { OneCluster } from './one-cluster.js';
-import { Supervisor } from './supervisor.js';
 import { Throttle } from './throttle.js';
 import { unlessAborted } from './wait.js';
 
-/** How long an unhealthy endpoint is skipped. The time doubles with each consecutive failure, and has 20% jitter. */
-const AVOID_FIRST_MS = 1_000;
-const AVOID_LAST_MS = 30_000;
 /** The limit on connections to endpoints that only single calls have named. Above it, the oldest is closed. */
 const EXTRA_SLOTS_MAX = 32;
 /** While a call with a deadline waits, the pause between attempts to connect is half of its remaining time, within these bounds; milliseconds. */
@@ -32,8 +27,6 @@ const HURRY_LAST_MS = 400;
 /** The least time between two replacements of a connection whose calls fail. It grows, because the whole cluster may be in trouble. */
 const REPLACE_FIRST_MS = 500;
 const REPLACE_LAST_MS = 5_000;
-/** A message that takes more reads from the socket than this is large, or the link is slow. */
-const READS_PER_MESSAGE_MAX = 5;
 
 export interface PoolOptions {
   readonly transport: Transport;
@@ -47,60 +40,37 @@ export interface PoolOptions {
   readonly onFirstWait?: () => void;
 }
 
-/** `lost` means that no response arrived. `interrupted` is the same, but says that an election was the cause, and not the member. */
-type Outcome = 'answered' | 'lost' | 'interrupted' | 'abandoned';
-
 /** A connection that is lent for one call. The borrower must call `release`. */
 export interface Lent {
   readonly channel: Channel;
-  /** Undefined if the call has no other endpoint to go to. `release` ends it. */
-  readonly monitored?: MonitoredCall | undefined;
-  /** A second connection to the endpoint, unless responses to other calls have shown that this one is alive. */
+  /** The call as `Pool.monitor` knows it. `release` ends it. */
+  readonly use: Use;
+  /** A second connection to the endpoint, unless other responses have shown that this one is alive. */
   spare(): Spare | undefined;
-  /** A message has arrived on the borrower's stream. */
-  received(): void;
   /** Returns the connection to the pool. Only the first call counts. */
   release(outcome: Outcome): void;
 }
 
-class Slot {
-  readonly channel: Channel;
+class Slot extends EndpointHealth<Use> {
   callCount = 0;
-  connectionCount = 0;
-  failureCount = 0;
-  avoidUntilMs = 0;
-  isRetired = false;
   isConnecting = false;
   readonly hurries = new Throttle(RECONNECT_MS_MIN, HURRY_LAST_MS);
   readonly replacements = new Throttle(REPLACE_FIRST_MS, REPLACE_LAST_MS);
-  /** Calls that were answered, and reads that were repeated on the spare connection. */
-  answerCount = 0;
-  doubtCount = 0;
-  streamMessageCount = 0;
   spare: { readonly channel: Channel; readCount: number } | undefined;
-
-  constructor(channel: Channel) {
-    this.channel = channel;
-  }
-
-  /** Grows while bytes arrive that complete few messages. */
-  get excessReads(): number {
-    const messageCount = this.answerCount + this.streamMessageCount;
-    return (this.channel.heardCount ?? 0) - READS_PER_MESSAGE_MAX * messageCount;
-  }
 }
 
 export class Pool {
-  readonly supervisor: Supervisor;
+  readonly monitor: Monitor;
   readonly #options: PoolOptions;
   #slots: readonly Slot[] = [];
   /** The connections to endpoints that single calls have named, and that are not among the client's own. */
   readonly #extra = new Map<string, Slot>();
+  /** The connections that are closed when their last call ends. */
+  readonly #retired = new Set<Slot>();
   readonly #lifetime = new AbortController();
   /** Callbacks that wake the callers who wait for a connection, so that they check again after a change. */
   readonly #waiting = new Set<() => void>();
   readonly #oneCluster: OneCluster;
-  readonly #liveness: Liveness | undefined;
   #hold: NodeJS.Timeout | undefined;
   #next = 0;
   /** Whether a connection has ever been lent. */
@@ -110,26 +80,14 @@ export class Pool {
     this.#options = options;
     const channels = (): Channel[] => this.#slots.map(({ channel }) => channel);
     this.#oneCluster = new OneCluster(options.clock, channels);
-    this.#liveness = openLiveness(options.clock, channels);
-    this.supervisor = new Supervisor(options.clock, {
-      channels,
+    this.monitor = new Monitor(options.clock, options.random, {
+      endpoints: () => [...this.#slots, ...this.#retired],
       connect: () => {
         for (const slot of this.#slots) this.#connect(slot);
         this.#hurry(undefined);
       },
-      replace: (channel) => {
-        for (const slot of this.#slots) if (slot.channel === channel) this.#replace(slot);
-      },
-      measure: () => {
-        const before = new Map(
-          this.#slots.map((slot) => [slot.channel, { slot, excess: slot.excessReads }]),
-        );
-        return (channel) => {
-          const known = before.get(channel);
-          return (
-            known !== undefined && known.slot.excessReads - known.excess > READS_PER_MESSAGE_MAX
-          );
-        };
+      replace: (endpoint) => {
+        for (const slot of this.#slots) if (slot === endpoint) this.#replace(slot);
       },
     });
     this.setEndpoints(endpoints);
@@ -169,24 +127,24 @@ export class Pool {
   }
 
   #makeSlot(endpoint: Endpoint): Slot {
-    const { transport, channel, onConnection } = this.#options;
+    const { transport, channel, clock, onConnection } = this.#options;
     const onState = (state: ChannelState): void => {
       this.#oneCluster.forget(endpoint);
-      if (state.kind === 'connected') {
-        slot.connectionCount += 1;
-        this.supervisor.connected(slot.channel);
-      }
+      if (state.kind === 'connected') this.monitor.connected(slot);
       onConnection(endpoint, state);
       this.#wakeAll();
     };
-    const slot = new Slot(transport.channel(endpoint, { ...channel, onState, isBackground: true }));
+    const slot = new Slot(
+      transport.channel(endpoint, { ...channel, onState, isBackground: true }),
+      clock,
+    );
     return slot;
   }
 
   #retire(slot: Slot): void {
-    slot.isRetired = true;
     this.#oneCluster.forget(slot.channel.endpoint);
     if (slot.callCount === 0) slot.channel.close();
+    else this.#retired.add(slot);
   }
 
   /** The reason why each endpoint is not connected, for the message of a timeout. */
@@ -275,7 +233,6 @@ export class Pool {
       readCount: 0,
     });
     spare.readCount += 1;
-    slot.doubtCount += 1;
     return {
       channel: spare.channel,
       release: () => {
@@ -307,7 +264,7 @@ export class Pool {
     const slots = named === undefined ? this.#slots : [this.#slotOf(named)];
     for (const slot of slots) this.#connect(slot);
     const slot = this.#choose(slots);
-    return slot === undefined ? undefined : this.#lend(slot, slots.length > 1);
+    return slot === undefined ? undefined : this.#lend(slot, named !== undefined, slots.length > 1);
   }
 
   /**
@@ -353,84 +310,49 @@ export class Pool {
     slot.channel.whenReady(this.#lifetime.signal).then(done, done);
   }
 
-  /** Chooses the next connection that is ready and healthy, or else the next that is ready. */
+  /** Chooses the next connection among those that are ready and have the best rank. */
   #choose(slots: readonly Slot[]): Slot | undefined {
-    const now = this.#options.clock.monotonicMs();
-    let unwell: { readonly slot: Slot; readonly at: number } | undefined;
-    let lagging: Slot | undefined;
-    let frozen: Slot | undefined;
-    for (let i = 0; i < slots.length; i++) {
-      const at = (this.#next + i) % slots.length;
-      const slot = slots[at];
+    const nowMs = this.#options.clock.monotonicMs();
+    let best: Slot | undefined;
+    let bestRank = Infinity;
+    for (let i = 0; i < slots.length && bestRank > Rank.healthy; i++) {
+      const slot = slots[(this.#next + i) % slots.length];
       if (slot?.channel.isReady !== true) continue;
-      if (slots.length > 1 && this.#liveness?.isFrozen(slot.channel) === true) {
-        frozen ??= slot;
-        continue;
-      }
-      if (slots.length > 1 && this.supervisor.isLagging(slot.channel)) {
-        lagging ??= slot;
-        continue;
-      }
-      if (slot.avoidUntilMs <= now) {
-        this.#next = at + 1;
-        // Only this call tests whether the endpoint has recovered. Other calls skip it until the result is known.
-        if (slot.failureCount > 0) slot.avoidUntilMs = now + AVOID_FIRST_MS;
-        return slot;
-      }
-      unwell ??= { slot, at };
+      const rank = slots.length > 1 ? this.monitor.rank(slot, nowMs) : Rank.healthy;
+      if (rank >= bestRank) continue;
+      best = slot;
+      bestRank = rank;
     }
-    if (unwell !== undefined) this.#next = unwell.at + 1;
-    return unwell?.slot ?? lagging ?? frozen;
+    if (best !== undefined) this.#next = slots.indexOf(best) + 1;
+    best?.chosen(nowMs);
+    return best;
   }
 
-  #lend(slot: Slot, hasChoice: boolean): Lent {
+  #lend(slot: Slot, isNamed: boolean, hasChoice: boolean): Lent {
     this.wasUsed = true;
     slot.callCount += 1;
     let isReleased = false;
-    const { answerCount, doubtCount, connectionCount } = slot;
-    const monitored = hasChoice ? this.#liveness?.monitor(slot.channel) : undefined;
+    const use = this.monitor.begin(slot, isNamed);
     return {
       channel: slot.channel,
-      monitored,
+      use,
       spare: () => {
-        // Once a read has been repeated, responses may have come over other connections.
-        const isAlive = slot.answerCount > answerCount && slot.doubtCount === doubtCount;
-        return isAlive || monitored?.isAlive() === true ? undefined : this.#lendSpare(slot);
-      },
-      received: () => {
-        slot.streamMessageCount += 1;
-        monitored?.received();
+        // With one endpoint a check is no reason to stay: the spare connection is the read's only way to a member that has a leader.
+        const aliveAtMs = Math.max(slot.answeredAtMs, hasChoice ? slot.check.atMs : -Infinity);
+        use.isRepeated = aliveAtMs <= (use.sentAtMs ?? -Infinity);
+        return use.isRepeated ? this.#lendSpare(slot) : undefined;
       },
       release: (outcome) => {
         if (isReleased) return;
         isReleased = true;
         slot.callCount -= 1;
-        if (outcome === 'answered') monitored?.received();
-        monitored?.end();
-        this.#judge(slot, outcome);
+        if (outcome === 'answered') slot.hurries.reset();
         // A call that was lost on an earlier connection says nothing against the present one.
-        const isOfPresent = slot.connectionCount === connectionCount;
-        if (outcome === 'lost' && isOfPresent && this.#slots.includes(slot))
-          this.#seekOtherMember(slot);
-        if (slot.isRetired && slot.callCount === 0) slot.channel.close();
+        const isAgainst = this.monitor.end(use, outcome) && use.strandedAtMs === undefined;
+        if (isAgainst && this.#slots.includes(slot)) this.#seekOtherMember(slot);
+        if (slot.callCount === 0 && this.#retired.delete(slot)) slot.channel.close();
       },
     };
-  }
-
-  #judge(slot: Slot, outcome: Outcome): void {
-    if (outcome === 'abandoned') return;
-    this.supervisor.callEnded(outcome === 'answered');
-    if (outcome === 'answered') {
-      slot.answerCount += 1;
-      slot.failureCount = 0;
-      slot.avoidUntilMs = 0;
-      slot.hurries.reset();
-      return;
-    }
-    const forMs = Math.min(AVOID_LAST_MS, AVOID_FIRST_MS * 2 ** slot.failureCount);
-    slot.failureCount += 1;
-    slot.avoidUntilMs =
-      this.#options.clock.monotonicMs() + forMs * (0.8 + 0.4 * this.#options.random());
   }
 
   /** A member without a leader, or a frozen one, keeps its connection open, so the transport would stay with it. */
@@ -472,8 +394,7 @@ export class Pool {
 
   close(): void {
     this.#lifetime.abort();
-    this.#liveness?.close();
-    this.supervisor.close();
+    this.monitor.close();
     for (const { channel } of [...this.#slots, ...this.#extra.values()]) channel.close();
     this.#wakeAll();
   }

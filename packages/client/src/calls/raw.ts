@@ -25,6 +25,7 @@ import {
 import { Farewells, type Farewell } from './farewells.js';
 import { EarlyWarning, FirstContact } from './first-contact.js';
 import type { Freshness } from './freshness.js';
+import { LATE_MS } from './health/judge.js';
 import { Hooks } from './hooks.js';
 import { checkMetadata } from './metadata.js';
 import { decoded, decodedStream, type MessageStream } from './message-stream.js';
@@ -71,6 +72,7 @@ export class RawClient implements AsyncDisposable {
    */
   onConnectionProblem?: () => void;
   #earlyWarning: EarlyWarning | undefined;
+  #isProbing = false;
   #closed: Promise<void> | undefined;
   readonly #token: TokenSource;
   readonly #hooks: Hooks;
@@ -126,9 +128,8 @@ export class RawClient implements AsyncDisposable {
     this.#caller = new Caller(options, this.#pool, this.#token, this.#hooks);
     if (options.hooks.onFreshness === undefined) return;
     // The first change comes with the first response, so a client that is never used does not connect.
-    const { supervisor } = this.#pool;
-    supervisor.freshness.onChange((freshness) => {
-      supervisor.keepProbing();
+    this.#pool.monitor.freshness.onChange((freshness) => {
+      this.#keepProbing();
       this.#hooks.freshness(freshness);
     });
   }
@@ -197,19 +198,25 @@ export class RawClient implements AsyncDisposable {
 
   /** Whether the client follows the store. See `Client.freshness`. */
   get freshness(): Freshness {
-    const { supervisor } = this.#pool;
-    supervisor.keepProbing();
-    return supervisor.freshness.value;
+    this.#keepProbing();
+    return this.#pool.monitor.freshness.value;
+  }
+
+  /** The application wants to know whether the client is current, so the probes run until the client closes. */
+  #keepProbing(): void {
+    if (!this.#isProbing) this.#pool.monitor.retain(0);
+    this.#isProbing = true;
   }
 
   /** Calls `listener` whenever `freshness` changes, and returns a function that removes it. */
   onFreshness(listener: (freshness: Freshness) => void): () => void {
-    const { supervisor } = this.#pool;
-    const remove = supervisor.freshness.onChange(listener);
-    const release = supervisor.retain();
+    const { monitor } = this.#pool;
+    const remove = monitor.freshness.onChange(listener);
+    let release: (() => void) | undefined = monitor.retain(LATE_MS);
     return () => {
       remove();
-      release();
+      release?.();
+      release = undefined;
     };
   }
 
@@ -436,10 +443,8 @@ export class RawClient implements AsyncDisposable {
     const scope = new CallScope(this.clock, Infinity, this.#closing.signal, settings.signal);
     let endpoint: Endpoint | undefined;
     let release = (): void => undefined;
-    let unsupervise = (): void => undefined;
     let isOver = false;
     const end = (error: unknown): void => {
-      unsupervise();
       scope[Symbol.dispose]();
       if (isOver) return;
       isOver = true;
@@ -470,27 +475,25 @@ export class RawClient implements AsyncDisposable {
       release = () => {
         lent.release('abandoned');
       };
-      const { monitored } = lent;
-      monitored?.stream(method.path, settings, scope);
+      const { monitor } = this.#pool;
+      const { use } = lent;
       const isMovable = named === undefined && isResumable(method.path, settings);
-      if (isMovable) unsupervise = this.#supervise(lent, scope, settings);
+      this.#follow(lent, scope, isMovable, settings);
       const judged = (error: unknown): unknown =>
-        isMovable && isOfLearner(error)
-          ? this.#pool.supervisor.refusedByLearner(lent.channel, error)
-          : error;
-      let silentSinceMs: number | undefined = this.clock.monotonicMs();
+        isMovable && isOfLearner(error) ? monitor.refusedByLearner(use, error) : error;
+      let isSilent = true;
       const stream = decodedStream(method, lent.channel.stream(method.path, options), {
-        monitored,
+        whenOverdue: (delayMs, callback) => monitor.whenOverdue(use, delayMs, callback),
+        sent: () => {
+          monitor.sent(use);
+        },
         received: () => {
-          silentSinceMs = undefined;
-          lent.received();
+          isSilent = false;
+          monitor.received(use);
         },
         explain: (error) => this.#explain(judged(error), method.path, Infinity, true),
         ended: (error) => {
-          const isCancelled = !isOver && error === undefined && !scope.signal.aborted;
-          if (isMovable && isCancelled && silentSinceMs !== undefined)
-            this.#pool.supervisor.gaveUp(lent.channel, this.clock.monotonicMs() - silentSinceMs);
-          unsupervise();
+          if (isMovable && isSilent && error === undefined) monitor.gaveUp(use);
           lent.release(isLost(error) ? 'lost' : 'abandoned');
           end(error);
         },
@@ -505,20 +508,32 @@ export class RawClient implements AsyncDisposable {
     }
   }
 
-  /** Lets the supervisor end the stream, until the returned function is called. */
-  #supervise(lent: Lent, scope: CallScope, settings: StreamSettings): () => void {
-    const remove = this.#pool.supervisor.add(lent.channel, {
-      requireLeader: settings.requireLeader === true,
-      abort: (error) => {
-        // A lost stream would make the pool replace the connection, which may be the one that the stream is to move to.
-        lent.release('abandoned');
+  /** Lets the monitor end a stream that can move, and returns the connection as soon as the stream is aborted, because it may never be read again. */
+  #follow(lent: Lent, scope: CallScope, isMovable: boolean, settings: StreamSettings): void {
+    const { signal } = scope;
+    const release = (): void => {
+      // The owner of a stream aborts it with this status if a response is overdue.
+      const reason: unknown = signal.reason;
+      const isLate = reason instanceof StatusError && reason.grpcCode === RpcCode.unavailable;
+      lent.release(isLate ? 'late' : 'abandoned');
+    };
+    if (isMovable) {
+      lent.use.onFrozen = (error) => {
+        lent.release('lost');
         scope.abort(error);
-      },
-    });
-    // A stream that was aborted may never be read again.
-    if (scope.signal.aborted) remove();
-    else scope.signal.addEventListener('abort', remove, { once: true });
-    return remove;
+      };
+      lent.use.supervisedAs = 'stream';
+      lent.use.stream = {
+        requireLeader: settings.requireLeader === true,
+        abort: (error) => {
+          // A lost stream would make the pool replace the connection, which may be the one that the stream is to move to.
+          lent.release('abandoned');
+          scope.abort(error);
+        },
+      };
+    }
+    if (signal.aborted) release();
+    else signal.addEventListener('abort', release, { once: true });
   }
 
   /**

@@ -4,6 +4,9 @@
  * The client chooses the watch IDs. A server that assigns its own (etcd before 3.4, and its grpc-proxy) may confirm
  * watches in any order, so its IDs cannot be matched to the requests. The first watch is therefore created alone. If it
  * gets another ID than it asked for, it keeps the stream for itself, and the other watches move to other streams.
+ *
+ * The others are created through a window. Otherwise thousands of requests would hold up every later call on a slow link, and all of them would be
+ * sent again if the stream broke.
  */
 import { COMBINE_REVISIONS } from '@kv/proto/combine-revisions';
 import {
@@ -22,6 +25,8 @@ import { SharedProgress } from './shared-progress.js';
 
 /** This is above the first IDs that a server assigns itself, so the two cannot be confused. */
 const FIRST_WATCH_ID = 1_000n;
+/** The limit on create requests that have had no response. */
+const CREATING_MAX = 64;
 /** The watch ID of a response that applies to the whole stream. */
 const STREAM_WIDE = -1n;
 
@@ -48,8 +53,8 @@ export class SharedStream implements LaneOwner {
    */
   readonly #byId = new Map<bigint, Lane>();
   readonly #unanswered: Lane[] = [];
-  /** The watches that wait until the first one has been created. */
-  #waiting: Lane[] = [];
+  /** The watches that wait for room in the window, with the revision at which each is to start. */
+  readonly #waiting = new Map<Lane, bigint>();
   readonly #abort = new AbortController();
   readonly #progress: SharedProgress;
   call: MessageStream<WatchRequest, WatchResponse> | undefined;
@@ -82,7 +87,7 @@ export class SharedStream implements LaneOwner {
       return lane;
     }
     this.#lanes.add(lane);
-    this.#waiting.push(lane);
+    this.#waiting.set(lane, lane.next);
     if (this.#lanes.size === 1 && this.call === undefined) void this.#run();
     else this.#makeWaiting();
     return lane;
@@ -115,15 +120,24 @@ export class SharedStream implements LaneOwner {
 
   #makeWaiting(): void {
     if (this.call === undefined) return;
-    if (!this.#takesIds && this.#unanswered.length > 0) return;
-    const now = this.#takesIds ? this.#waiting.length : 1;
-    for (const lane of this.#waiting.splice(0, now)) this.#make(lane, lane.next);
+    const creatingMax = this.#takesIds ? CREATING_MAX : 1;
+    for (const [lane, startRevision] of this.#waiting) {
+      if (this.#unanswered.length >= creatingMax) return;
+      this.#waiting.delete(lane);
+      this.#make(lane, startRevision);
+    }
+  }
+
+  /** Creates a watch again that the server no longer has. */
+  #remake(lane: Lane, startRevision: bigint): void {
+    lane.made = undefined;
+    this.#waiting.set(lane, startRevision);
+    this.#makeWaiting();
   }
 
   #make(lane: Lane, startRevision: bigint): void {
     lane.watchId = this.#lastId += 1n;
     lane.askedFrom = startRevision;
-    lane.made = undefined;
     this.#byId.set(lane.watchId, lane);
     this.#unanswered.push(lane);
     this.#silence ??= this.#listen();
@@ -131,9 +145,8 @@ export class SharedStream implements LaneOwner {
     this.call?.send(WatchRequest.create({ requestUnion: { $case: 'createRequest', value } }));
   }
 
-  #listen(): Timer {
-    const { raw, patienceMs } = this.#options;
-    return raw.clock.after(patienceMs(), () => {
+  #listen(): Timer | undefined {
+    return this.call?.whenOverdue(this.#options.patienceMs(), () => {
       this.#giveWay();
     });
   }
@@ -174,7 +187,7 @@ export class SharedStream implements LaneOwner {
     } else if (answer.compactRevision > 0n && isAhead(lane, answer)) {
       // See `#beginAll`.
       this.#byId.delete(lane.watchId);
-      this.#make(lane, lane.next);
+      this.#remake(lane, lane.next);
     } else this.#ended(lane, answer);
   }
 
@@ -211,11 +224,11 @@ export class SharedStream implements LaneOwner {
     this.#byId.set(watchId, lane);
     this.#options.onOwnIds();
     this.#close();
-    for (const other of this.#waiting) {
+    for (const other of this.#waiting.keys()) {
       this.#lanes.delete(other);
       other.end();
     }
-    this.#waiting = [];
+    this.#waiting.clear();
     if (this.#lanes.size === 0) this.#end();
   }
 
@@ -236,7 +249,7 @@ export class SharedStream implements LaneOwner {
   leave(lane: Lane): void {
     if (!this.#lanes.delete(lane)) return;
     this.#progress.forget(lane);
-    this.#waiting = this.#waiting.filter((other) => other !== lane);
+    this.#waiting.delete(lane);
     this.#unmake(lane);
     if (this.#lanes.size > 0) return;
     this.#end();
@@ -277,7 +290,7 @@ export class SharedStream implements LaneOwner {
     this.#scout = undefined;
     for (const lane of this.#mayBeLate()) {
       this.#unmake(lane);
-      this.#make(lane, lane.next - 1n);
+      this.#remake(lane, lane.next - 1n);
     }
   }
 }

@@ -7,9 +7,9 @@ import { PROBE_REQUEST } from '@kv/proto/probe';
 import { watchService } from '@kv/proto/watch';
 import { PulledStream, type CallOptions, type Channel, type Endpoint } from '@kv/rpc/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { ManualClock } from '../../test/manual-clock.js';
-import { pause } from './clock.js';
-import { RawClient } from './raw.js';
+import { ManualClock } from '../../../test/manual-clock.js';
+import { pause } from '../clock.js';
+import { RawClient } from '../raw.js';
 
 const nothing = (): void => undefined;
 
@@ -44,7 +44,7 @@ class ScriptedMember implements Channel {
     request: Uint8Array,
     { metadata, signal }: CallOptions,
   ): Promise<Uint8Array> {
-    // The supervisor's probes are no attempts of a call.
+    // Probes are no attempts of a call.
     if (request !== PROBE_REQUEST) this.requests.push({ path, metadata });
     await pause(this.frozenUntilMs - this.#clock.nowMs, signal, this.#clock);
     if (path === kvService.range.path) await pause(this.readMs, signal, this.#clock);

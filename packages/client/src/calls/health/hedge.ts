@@ -3,8 +3,8 @@
  * server. Cancelling the first attempt would starve reads that need most of their time limit, so both run and the first response is used.
  */
 import type { Channel } from '@kv/rpc/client';
-import type { Clock } from './clock.js';
-import { DeadlineReached } from './deadline.js';
+import type { Timer } from '../clock.js';
+import { DeadlineReached } from '../deadline.js';
 
 /** A second connection to an endpoint. The borrower must call `release` exactly once. */
 export interface Spare {
@@ -13,9 +13,8 @@ export interface Spare {
 }
 
 export interface Hedge {
-  readonly clock: Clock;
-  /** How long the first attempt runs alone. */
-  readonly delayMs: number;
+  /** Starts the timer at which the first attempt has run alone for long enough. */
+  readonly whenOverdue: (callback: () => void) => Timer;
   readonly signal: AbortSignal;
   /** Lends another connection to the same endpoint; undefined if the first is known to be alive. */
   readonly spare: () => Spare | undefined;
@@ -25,7 +24,7 @@ export interface Hedge {
 export async function hedgedRead(
   channel: Channel,
   read: (channel: Channel, signal: AbortSignal) => Promise<Uint8Array>,
-  { clock, delayMs, signal, spare }: Hedge,
+  { whenOverdue, signal, spare }: Hedge,
 ): Promise<Uint8Array> {
   const first = new AbortController();
   const onAbort = (): void => {
@@ -45,7 +44,7 @@ export async function hedgedRead(
     // With this reason the transport stops using the first connection, if it has received nothing on it since the read began.
     first.abort(new DeadlineReached('the read was answered on a new connection'));
   };
-  const timer = clock.after(delayMs, () => {
+  const timer = whenOverdue(() => {
     repeat().catch(() => undefined);
   });
   try {
