@@ -414,6 +414,9 @@ importers:
       '@kv/proto':
         specifier: workspace:*
         version: link:../proto
+      '@kv/rpc':
+        specifier: workspace:*
+        version: link:../packages/rpc
       '@kv/threads':
         specifier: workspace:*
         version: link:../packages/threads
@@ -427,6 +430,9 @@ importers:
         specifier: 'catalog:'
         version: 6.2.0(supports-color@7.2.0)
     devDependencies:
+      '@kv/testing':
+        specifier: workspace:*
+        version: link:../packages/testing
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6

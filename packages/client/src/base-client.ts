@@ -38,7 +38,7 @@ export abstract class BaseClient implements AsyncDisposable {
     raw.firstContact.onMissing = (text) => {
       platform.warn(text);
     };
-    RawClient.warnEarly(raw);
+    raw.warnEarly();
   }
 
   /** The endpoints that the client currently uses. */

@@ -34,7 +34,7 @@ export function explainWaiting(client: RawClient, io: Io, followsStore: boolean)
   }, LOOK_MS);
   timer.unref();
   // This covers failures without an error code, such as a frozen member, or a port that accepts connections and closes them.
-  RawClient.warnEarly(client);
+  client.warnEarly();
   client.firstContact.onMissing = (text) => {
     if (client.problem.cause === undefined) io.stderr(`Hint: ${fromText(text)}\n`);
   };

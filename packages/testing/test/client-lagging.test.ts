@@ -11,7 +11,7 @@ import { RangeRequest } from '@kv/proto/kv';
 import { assert, describe, expect, onTestFinished, test } from 'vitest';
 import { clusterParts } from '../dist/cluster-parts.js';
 import { createTestCluster, type TestCluster } from '../dist/index.js';
-import { Links, Usage } from './models/stalls/links.js';
+import { Links, Totals, Usage } from './models/stalls/links.js';
 
 /** A client whose requests are counted. Each endpoint's unary responses take `delayOf` milliseconds. */
 async function observedClient(
@@ -117,6 +117,25 @@ test('a watch leaves a member that keeps sending, if a later request overtakes t
     await cluster.advance(100);
   }
   expect(seen.streams).toHaveLength(4);
+});
+
+test('watches that take seconds to pass a slow link are requested once, and a call gets in between', async () => {
+  await using cluster = await createTestCluster({ members: 1 });
+  const parts = clusterParts.get(cluster);
+  assert(parts !== undefined);
+  const totals = new Totals();
+  const link = { members: cluster.members, hasOneName: true, latencyMs: 1, bytesPerSecond: 5_000 };
+  await using client = await Client.open(
+    new Links(cluster, parts).connect(link, new Usage(), totals),
+  );
+  const watches = Array.from({ length: 800 }, (_, n) =>
+    client.watch(`key-${n}`, { startRevision: 1 }),
+  );
+  await cluster.advance('1s');
+  await cluster.waitFor(client.kv.get('key'), '2s');
+  await cluster.waitFor(Promise.all(watches.map((watch) => watch.created())), '15s');
+  expect(totals.connections).toBe(1);
+  expect(totals.requests).toBeLessThan(820);
 });
 
 test('without a quorum, or without another endpoint, a watch stays and goes on afterwards', async () => {

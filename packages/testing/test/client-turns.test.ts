@@ -3,7 +3,7 @@
  * Method: loops of `update`, `stm` and `counter.add` in virtual time, with a delay on the way to the member and back.
  * Promise: live
  */
-import { Client, json } from '@kv/client';
+import { Client, json, text } from '@kv/client';
 import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { createTestCluster } from '../src/index.js';
 import { intercepted } from './client-faults.js';
@@ -102,10 +102,83 @@ describe.each(Object.entries(increments))('%s', (_name, increment) => {
   });
 });
 
-test('a crowd of 150 updates succeeds within the default number of attempts', async () => {
-  await using client = await cluster.client({ random: fixedRandom(1) });
-  const numbers = client.withCodec(json<number>());
-  const crowd = Array.from({ length: 150 }, () => numbers.update('n', (n = 0) => n + 1));
-  await cluster.waitFor(Promise.all(crowd));
-  expect(await client.counter('n').get()).toBe(150);
+describe('concurrent calls of one client', () => {
+  async function countingClient(): Promise<{ client: Client; sent: { count: number } }> {
+    const sent = { count: 0 };
+    const hooks = { onRequest: () => (sent.count += 1) };
+    return { client: await cluster.client({ hooks, random: fixedRandom(1) }), sent };
+  }
+
+  test.each([
+    ['update', 2],
+    ['stm', 4],
+    ['counter', 0.1],
+  ])('600 calls of %s succeed with at most %d requests each', async (name, requestsMax) => {
+    const { client, sent } = await countingClient();
+    const crowd = Array.from({ length: 600 }, async () => increments[name]?.(client));
+    await cluster.waitFor(Promise.all(crowd));
+    expect(sent.count).toBeLessThanOrEqual(600 * requestsMax);
+    expect(await client.counter('n').get()).toBe(600);
+  });
+
+  test('run in order, each with its own result or error, also through different namespaces', async () => {
+    await using client = await cluster.client();
+    const [whole, part] = [client.withCodec(text), client.namespace('a/').withCodec(text)];
+    const [mistake, stop] = [new Error('a mistake'), new AbortController()];
+    const calls = Promise.allSettled([
+      whole.update('a/n', (value = '') => `${value}1`),
+      part.update('n', () => Promise.reject(mistake)),
+      part.update('n', (value = '') => `${value}2`, { signal: stop.signal }),
+      whole.update('a/n', () => undefined),
+      part.update('n', (value = '') => `${value}3`, { attemptsMax: 1 }),
+    ]);
+    stop.abort('given up');
+    expect(await calls).toMatchObject([
+      { value: { prevKv: undefined } },
+      { reason: mistake },
+      { reason: 'given up' },
+      { status: 'fulfilled', value: undefined },
+      { value: { prevKv: { value: '1' } } },
+    ]);
+    expect((await part.find('n'))?.value).toBe('13');
+  });
+
+  test('do not wait long for a function that waits for a later call', async () => {
+    await using client = await cluster.client();
+    const texts = client.withCodec(text);
+    const outer = texts.update('n', async (value) => {
+      if (value === undefined) await texts.update('n', () => 'inner');
+      return `${value ?? ''} outer`;
+    });
+    await cluster.waitFor(outer, '2s');
+    expect((await texts.find('n'))?.value).toBe('inner outer');
+  });
+
+  test('wait beyond their time limit while the queue moves', async () => {
+    await using client = await distantClient(50);
+    const numbers = client.withCodec(json<number>());
+    const crowd = Array.from({ length: 20 }, () =>
+      numbers.update('n', (n = 0) => n + 1, { timeoutMs: 500 }),
+    );
+    await cluster.waitFor(Promise.all(crowd));
+    expect(await cluster.waitFor(client.counter('n').get())).toBe(20);
+  });
+
+  test('all fail within about one time limit if the store does not respond', async () => {
+    await using client = await cluster.client({ timeoutMs: 2_000 });
+    cluster.pause('m1');
+    const crowd = Array.from({ length: 100 }, () => client.kv.update('n', () => ''));
+    const results = await cluster.waitFor(Promise.allSettled(crowd), '4100ms');
+    for (const result of results)
+      expect(result).toMatchObject({ reason: { code: 'deadline', outcome: 'definite' } });
+    cluster.resume('m1');
+  });
+
+  test('end when the client closes', async () => {
+    const client = await cluster.client();
+    void client.kv.update('n', () => new Promise<never>(() => undefined)).catch(() => undefined);
+    const waiting = client.kv.update('n', () => '').catch((error: unknown) => error);
+    await client.close();
+    expect(await waiting).toMatchObject({ code: 'closed' });
+  });
 });

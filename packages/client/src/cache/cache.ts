@@ -11,7 +11,6 @@ import type { Timer } from '../calls/clock.js';
 import { bytesOf, revisionToWire, type Bytes } from '../data/data.js';
 import { KvError } from '../calls/errors.js';
 import { FreshnessTracker, type Freshness } from '../calls/freshness.js';
-import { RawClient } from '../calls/raw.js';
 import type { KeyValue } from '../data/key-value.js';
 import { backoff, unlessAborted, WaitScope, type WaitLimits } from '../calls/wait.js';
 import { isMistakenSetting, isPassing } from '../calls/troubles.js';
@@ -112,10 +111,10 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     // A caller that never awaits `ready` gets the error from its next read.
     this.#listed.catch(() => undefined);
     this.#freshness = new FreshnessTracker(source.ambient.clock);
-    const unfollow = source.ambient.onFreshness?.((freshness) => {
+    const unfollow = source.ambient.onFreshness((freshness) => {
       this.#clientChanged(freshness);
     });
-    this.#lifetime.signal.addEventListener('abort', () => unfollow?.());
+    this.#lifetime.signal.addEventListener('abort', unfollow);
     const { signal } = options;
     const stop = (): void => {
       this.#end('closed', signal?.reason);
@@ -134,7 +133,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
    */
   get ready(): Promise<void> {
     if (this.#ready === undefined) {
-      this.#ready = RawClient.unlessUnreachable(this.#source.ambient, this.#listed);
+      this.#ready = this.#source.ambient.unlessUnreachable(this.#listed);
       this.#ready.catch(() => {
         this.#ready = undefined;
       });

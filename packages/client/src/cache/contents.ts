@@ -2,10 +2,9 @@
  * The contents of a cache: the key-value pairs of a range at one revision, in byte order and within size limits. This
  * file does no I/O; `cache.ts` passes it the listings and events.
  *
- * `#keys` is always sorted and has exactly the keys of `#kvs`. `revision` decreases only when a restored store is
+ * The keys are sorted only when a caller asks for their order, so a change costs the same however many there are. `revision` decreases only when a restored store is
  * listed. After a method has thrown, the contents must not be used.
  */
-import { partitionPoint } from '@kv/wire';
 import { isSameBytes, latin1 } from '../calls/bytes.js';
 import { KvError } from '../calls/errors.js';
 import type { KeyValue } from '../data/key-value.js';
@@ -30,7 +29,9 @@ export class Contents<Value> {
   readonly #limits: ContentLimits;
   readonly #name: string;
   #kvs = new Map<string, KeyValue<Value>>();
+  /** The keys at the last listing or sort, some of which may be gone, and those that were created since. */
   #keys: string[] = [];
+  readonly #created = new Set<string>();
   #bytes = 0;
   #revision = 0;
   #sorted: readonly KeyValue<Value>[] | undefined;
@@ -46,7 +47,7 @@ export class Contents<Value> {
   }
 
   get size(): number {
-    return this.#keys.length;
+    return this.#kvs.size;
   }
 
   /** A pair with the highest mod revision. */
@@ -63,12 +64,12 @@ export class Contents<Value> {
 
   /** Returns all pairs in byte order. Later changes do not affect the array. */
   all(): readonly KeyValue<Value>[] {
-    this.#sorted ??= Object.freeze(
-      this.#keys.flatMap((key) => {
-        const kv = this.#kvs.get(key);
-        return kv === undefined ? [] : [kv];
-      }),
-    );
+    if (this.#sorted !== undefined) return this.#sorted;
+    const kept = this.#keys.filter((key) => this.#kvs.has(key) && !this.#created.has(key));
+    // The sort is linear for the part that is in order already.
+    this.#keys = [...kept, ...this.#created].sort();
+    this.#created.clear();
+    this.#sorted = Object.freeze(this.#keys.flatMap((key) => this.#kvs.get(key) ?? []));
     return this.#sorted;
   }
 
@@ -91,7 +92,8 @@ export class Contents<Value> {
       if (!kvs.has(key)) changes.push({ key: before.key, before, after: undefined });
     }
     this.#kvs = kvs;
-    this.#keys = [...kvs.keys()].sort();
+    this.#keys = [...kvs.keys()];
+    this.#created.clear();
     this.#bytes = bytes;
     this.#revision = revision;
     this.#sorted = undefined;
@@ -112,16 +114,17 @@ export class Contents<Value> {
       const after = type === 'put' ? kv : undefined;
       this.#bytes += (after === undefined ? 0 : sizeOf(after)) - (before ? sizeOf(before) : 0);
       if (after === undefined) {
-        if (kvs.delete(key)) this.#keys.splice(placeOf(this.#keys, key), 1);
+        kvs.delete(key);
+        this.#created.delete(key);
       } else {
         kvs.set(key, after);
-        if (before === undefined) this.#keys.splice(placeOf(this.#keys, key), 0, key);
+        if (before === undefined) this.#created.add(key);
       }
       if (after !== before) changes.push({ key: (after ?? before ?? kv).key, before, after });
     }
     this.#revision = Math.max(this.#revision, revision);
     if (changes.length > 0) this.#sorted = undefined;
-    this.#check(this.#keys.length, this.#bytes);
+    this.#check(kvs.size, this.#bytes);
     return changes;
   }
 
@@ -151,9 +154,4 @@ export function isSamePair(a: KeyValue<unknown>, b: KeyValue<unknown>): boolean 
 
 function sizeOf({ key, bytes }: KeyValue<unknown>): number {
   return OVERHEAD_BYTES + 2 * key.length + bytes.length;
-}
-
-/** Returns the index of the first element of the sorted `keys` that is not less than `key`. */
-function placeOf(keys: readonly string[], key: string): number {
-  return partitionPoint(keys.length, (at) => (keys[at] ?? '') < key);
 }

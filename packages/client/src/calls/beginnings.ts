@@ -8,6 +8,9 @@ const HOLD_MS_MAX = 500;
 
 export class Beginnings {
   readonly #all = new Set<() => Promise<unknown>>();
+  /** Those for which no write has waited yet. `#settled` stands for the others, so that a write costs the same however many there are. */
+  readonly #unawaited = new Set<() => Promise<unknown>>();
+  #settled: Promise<unknown> = Promise.resolve();
 
   get isEmpty(): boolean {
     return this.#all.size === 0;
@@ -18,9 +21,8 @@ export class Beginnings {
    * missed any more, and they go ahead too.
    */
   add(beginning: Promise<unknown>, secure?: () => Promise<unknown>): void {
-    let waiting: Promise<void> | undefined;
     const wait = (): Promise<void> =>
-      (waiting ??= new Promise((resolve) => {
+      new Promise((resolve) => {
         const timer = secure && setTimeout(() => void secure().then(done, done), HOLD_MS_MAX);
         const done = (): void => {
           clearTimeout(timer);
@@ -28,14 +30,22 @@ export class Beginnings {
           resolve();
         };
         beginning.then(done, done);
-      }));
-    const remove = (): void => void this.#all.delete(wait);
+      });
+    const remove = (): void => {
+      this.#all.delete(wait);
+      this.#unawaited.delete(wait);
+    };
     this.#all.add(wait);
+    this.#unawaited.add(wait);
     beginning.then(remove, remove);
   }
 
   /** Resolves when none of the watches that have been added so far can miss a write. */
   async settled(): Promise<void> {
-    await Promise.all(Array.from(this.#all, (wait) => wait()));
+    const added = Array.from(this.#unawaited, (wait) => wait());
+    this.#unawaited.clear();
+    if (added.length > 0)
+      this.#settled = Promise.all([this.#settled, ...added]).then(() => undefined);
+    await this.#settled;
   }
 }

@@ -1,4 +1,5 @@
 /** Combines the caller's signal, a time limit and the closing of the client into one signal for a call. */
+import { offAbort, onAbort } from './abort-listeners.js';
 import type { Clock, Timer } from './clock.js';
 
 /** The reason with which a call's signal aborts at its time limit. */
@@ -18,8 +19,8 @@ export class CallScope implements Disposable {
   #endsAtMs: number;
   readonly #clock: Clock;
   #timer: Timer | undefined;
-  readonly #onAbort = (event: Event): void => {
-    this.#controller.abort((event.target as AbortSignal).reason);
+  readonly #onAbort = (reason: unknown): void => {
+    this.#controller.abort(reason);
   };
 
   /** `timeoutMs` may be Infinity for no limit. */
@@ -27,10 +28,7 @@ export class CallScope implements Disposable {
     this.#sources = sources;
     this.#clock = clock;
     this.#endsAtMs = clock.monotonicMs() + timeoutMs;
-    for (const source of sources) {
-      if (source?.aborted === true) this.#controller.abort(source.reason);
-      else source?.addEventListener('abort', this.#onAbort, { once: true });
-    }
+    for (const source of sources) onAbort(source, this.#onAbort);
     if (timeoutMs !== Infinity) this.#arm();
   }
 
@@ -69,6 +67,6 @@ export class CallScope implements Disposable {
 
   [Symbol.dispose](): void {
     this.#timer?.cancel();
-    for (const source of this.#sources) source?.removeEventListener('abort', this.#onAbort);
+    for (const source of this.#sources) offAbort(source, this.#onAbort);
   }
 }

@@ -75,7 +75,8 @@ export class RawClient implements AsyncDisposable {
   #isProbing = false;
   #closed: Promise<void> | undefined;
   readonly #token: TokenSource;
-  readonly #hooks: Hooks;
+  /** @internal */
+  readonly hooks: Hooks;
   readonly #caller: Caller;
   /**
    * The token with which each stream was opened. Many streams may be refused for the same old token, and one renewal
@@ -96,7 +97,7 @@ export class RawClient implements AsyncDisposable {
 
   private constructor(options: CheckedOptions) {
     this.#options = options;
-    this.#hooks = new Hooks(options.hooks);
+    this.hooks = new Hooks(options.hooks);
     const channel = {
       tls: options.tls,
       keepAliveMs: options.keepAliveMs,
@@ -109,7 +110,7 @@ export class RawClient implements AsyncDisposable {
       const error = state.kind === 'connected' ? undefined : state.error;
       const info = { endpoint: endpoint.text, state: state.kind, error };
       this.#caller.connectionChanged(endpoint);
-      this.#hooks.connection(info);
+      this.hooks.connection(info);
       if (error !== undefined) this.onConnectionProblem?.();
       this.firstContact.note(info, clock.monotonicMs(), this.#pool.isAwaited);
     };
@@ -125,38 +126,29 @@ export class RawClient implements AsyncDisposable {
       this.#closing.signal,
       options.clock,
     );
-    this.#caller = new Caller(options, this.#pool, this.#token, this.#hooks);
+    this.#caller = new Caller(options, this.#pool, this.#token, this.hooks);
     if (options.hooks.onFreshness === undefined) return;
     // The first change comes with the first response, so a client that is never used does not connect.
     this.#pool.monitor.freshness.onChange((freshness) => {
       this.#keepProbing();
-      this.#hooks.freshness(freshness);
+      this.hooks.freshness(freshness);
     });
   }
 
   /**
-   * The hooks of a client, or undefined for an object that stands in for one.
+   * Makes the client report a missing first connection after the time limit of a call. Tools that print their own hints do not ask for this.
    *
    * @internal
    */
-  static hooksOf(client: object): Hooks | undefined {
-    return #hooks in client ? client.#hooks : undefined;
-  }
-
-  /**
-   * Makes `client` report a missing first connection after the time limit of a call. Tools that print their own hints do not ask for this.
-   *
-   * @internal
-   */
-  static warnEarly(client: RawClient): void {
-    const pool = client.#pool;
-    client.#earlyWarning = new EarlyWarning(client.timeoutMs, () => {
+  warnEarly(): void {
+    const pool = this.#pool;
+    this.#earlyWarning = new EarlyWarning(this.timeoutMs, () => {
       if (!pool.isAwaited || pool.wasUsed) return;
       const { problems } = pool;
-      client.firstContact.report(
+      this.firstContact.report(
         problems.length > 0
           ? describeUnconnected(problems)
-          : `${client.endpoints.join(', ')}: no response`,
+          : `${this.endpoints.join(', ')}: no response`,
       );
     });
   }
@@ -314,7 +306,7 @@ export class RawClient implements AsyncDisposable {
     this.#checkSize(method.path, bytes.length);
     const named = settings.endpoint === undefined ? undefined : this.#parse(settings.endpoint);
     const headers = headersOf(settings);
-    const hookState = this.#hooks.begin(method.path, 'unary', bytes.length, headers);
+    const hookState = this.hooks.begin(method.path, 'unary', bytes.length, headers);
     const startMs = this.clock.monotonicMs();
     const scope = new CallScope(this.clock, timeoutMs, closing, settings.signal);
     const call: Call = {
@@ -358,11 +350,11 @@ export class RawClient implements AsyncDisposable {
   }
 
   #ended(call: Call, responseBytes: number, error: unknown): void {
-    if (!this.#hooks.wantsResponses) return;
+    if (!this.hooks.wantsResponses) return;
     const { path, attempts, endpoint, startMs, hookState } = call;
     const durationMs = this.clock.monotonicMs() - startMs;
     const info = { methodPath: path, endpoint: endpoint?.text, durationMs, responseBytes };
-    this.#hooks.end({ ...info, attempts, error }, hookState);
+    this.hooks.end({ ...info, attempts, error }, hookState);
   }
 
   #checkSize(methodPath: string, bytes: number): void {
@@ -413,21 +405,19 @@ export class RawClient implements AsyncDisposable {
 
   /**
    * Adds the user's name and a remedy to the error of a request that was refused for lack of one of the permissions in
-   * `needs`. It is static, so that an object that stands in for a client need not implement it.
+   * `needs`.
+   *
+   * @internal
    */
-  static async denied(
-    client: object,
-    error: KvError,
-    needs: readonly NeededPermission[],
-  ): Promise<KvError> {
+  async denied(error: KvError, needs: readonly NeededPermission[]): Promise<KvError> {
     const { remedyOfDenied } = await import('./denied.js');
-    const denied = { user: #token in client ? client.#token.user : undefined, needs };
+    const denied = { user: this.#token.user, needs };
     return changed(error, { denied, remedy: remedyOfDenied(denied) });
   }
 
   async #denied(error: KvError, request: Uint8Array): Promise<KvError> {
     const { permissionsFor } = await import('./denied.js');
-    return RawClient.denied(this, error, permissionsFor(error.methodPath, request));
+    return this.denied(error, permissionsFor(error.methodPath, request));
   }
 
   /**
@@ -438,7 +428,7 @@ export class RawClient implements AsyncDisposable {
     settings: StreamSettings = {},
   ): Promise<MessageStream<Request, Response>> {
     const headers = headersOf(settings);
-    const hookState = this.#hooks.begin(method.path, 'stream', 0, headers);
+    const hookState = this.hooks.begin(method.path, 'stream', 0, headers);
     const startMs = this.clock.monotonicMs();
     const scope = new CallScope(this.clock, Infinity, this.#closing.signal, settings.signal);
     let endpoint: Endpoint | undefined;
@@ -449,7 +439,7 @@ export class RawClient implements AsyncDisposable {
       if (isOver) return;
       isOver = true;
       const durationMs = this.clock.monotonicMs() - startMs;
-      this.#hooks.end(
+      this.hooks.end(
         {
           methodPath: method.path,
           endpoint: endpoint?.text,
@@ -564,24 +554,23 @@ export class RawClient implements AsyncDisposable {
 
   /**
    * Settles as `waiting` does, but rejects if the client has still never been connected after
-   * `firstConnectionTimeoutMs`. It is static, so that an object that stands in for a client need not implement it.
+   * `firstConnectionTimeoutMs`.
    *
    * @internal
    */
-  static unlessUnreachable<T>(client: object, waiting: Promise<T>): Promise<T> {
-    if (!(#options in client)) return waiting;
-    const limitMs = client.#options.firstConnectionTimeoutMs;
-    if (client.wasConnected || limitMs === Infinity) return waiting;
+  unlessUnreachable<T>(waiting: Promise<T>): Promise<T> {
+    const limitMs = this.#options.firstConnectionTimeoutMs;
+    if (this.wasConnected || limitMs === Infinity) return waiting;
     const what = (): Unfulfilled => ({
-      what: `no connection to ${client.endpoints.join(', ')}`,
-      ...client.problem,
+      what: `no connection to ${this.endpoints.join(', ')}`,
+      ...this.problem,
     });
-    const scope = new WaitScope(client.clock, limitMs, what);
+    const scope = new WaitScope(this.clock, limitMs, what);
     return unlessAborted(waiting, scope.signal)
       .catch((error: unknown) => {
         if (!scope.signal.aborted) throw error;
-        if (client.wasConnected) return waiting;
-        throw client.#pool.connectionProblem() ?? error;
+        if (this.wasConnected) return waiting;
+        throw this.#pool.connectionProblem() ?? error;
       })
       .finally(() => {
         scope[Symbol.dispose]();

@@ -63,8 +63,8 @@ export function isPassing(error: unknown): boolean {
  * Like `isPassing`, for long waits. Once the client has been connected, a configuration error also counts as transient:
  * a certificate may be in the middle of a renewal, with its CA still to follow.
  */
-export function mayPass(error: unknown, client: { readonly wasConnected?: boolean }): boolean {
-  return isPassing(error) || (client.wasConnected === true && isMistakenSetting(error));
+export function mayPass(error: unknown, client: { readonly wasConnected: boolean }): boolean {
+  return isPassing(error) || (client.wasConnected && isMistakenSetting(error));
 }
 
 /** Returns whether connecting has failed for a reason that needs a change of configuration. */

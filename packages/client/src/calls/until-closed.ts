@@ -33,7 +33,7 @@ export function untilClosed<T>(
 }
 
 async function* quietly<T>(ambient: Ambient, loop: Loop<T>, left: AbortSignal): Loop<T> {
-  const isMistake = ambient.isClosed === true;
+  const isMistake = ambient.isClosed;
   try {
     yield* loop;
   } catch (error) {
@@ -44,5 +44,5 @@ async function* quietly<T>(ambient: Ambient, loop: Loop<T>, left: AbortSignal): 
 
 /** Returns whether the error can be put down to the closing of the client. */
 export function isEndOf(ambient: Ambient, error: unknown): boolean {
-  return ambient.isClosed === true && error instanceof KvError;
+  return ambient.isClosed && error instanceof KvError;
 }

@@ -1,7 +1,9 @@
 /** Waits with time limits, and retries after transient errors. */
+import { offAbort, onAbort } from './abort-listeners.js';
 import { pause, type Clock, type Timer } from './clock.js';
 import { KvError, type ErrorReason } from './errors.js';
 import type { Freshness } from './freshness.js';
+import type { Hooks } from './hooks.js';
 import { checkTimeout } from './options.js';
 import { mayPass } from './troubles.js';
 
@@ -11,19 +13,50 @@ export interface Ambient {
   /** Returns a random number in [0, 1). */
   random(): number;
   /** Waits on the clock. Rejects with the signal's reason, or with `closed` if the client closes. */
-  pause?(delayMs: number, signal?: AbortSignal): Promise<void>;
+  pause(delayMs: number, signal?: AbortSignal): Promise<void>;
   /** Whether the client was closed. */
-  readonly isClosed?: boolean;
+  readonly isClosed: boolean;
   /** Whether the client has ever been connected. If so, a configuration error may be temporary, and is retried. */
-  readonly wasConnected?: boolean;
+  readonly wasConnected: boolean;
   /**
    * Makes the client's later writes wait until `begun` has settled, so that a watch that is being created sees them.
    */
-  beginning?(begun: Promise<unknown>): void;
+  beginning(begun: Promise<unknown>): void;
   /** Calls `listener` whenever the client begins or ceases to follow the store. Returns a function that removes it. */
-  onFreshness?(listener: (freshness: Freshness) => void): () => void;
+  onFreshness(listener: (freshness: Freshness) => void): () => void;
+  /** @internal */
+  readonly hooks: Hooks;
+  /**
+   * Settles as `waiting` does, but rejects if the client has still never been connected after `firstConnectionTimeoutMs`.
+   *
+   * @internal
+   */
+  unlessUnreachable<T>(waiting: Promise<T>): Promise<T>;
   /** Called with the error of each attempt that will be retried, and with undefined when an attempt succeeds. */
   onTrouble?(trouble: KvError | undefined): void;
+}
+
+/** Returns a view of `ambient` that passes the results of retried calls to `onTrouble`. */
+export function reportingTo(
+  ambient: Ambient,
+  onTrouble: (trouble: KvError | undefined) => void,
+): Ambient {
+  return {
+    clock: ambient.clock,
+    hooks: ambient.hooks,
+    get isClosed(): boolean {
+      return ambient.isClosed;
+    },
+    get wasConnected(): boolean {
+      return ambient.wasConnected;
+    },
+    random: ambient.random.bind(ambient),
+    pause: ambient.pause.bind(ambient),
+    beginning: ambient.beginning.bind(ambient),
+    onFreshness: ambient.onFreshness.bind(ambient),
+    unlessUnreachable: ambient.unlessUnreachable.bind(ambient),
+    onTrouble,
+  };
 }
 
 /** Options that limit a wait. */
@@ -106,7 +139,10 @@ export interface Unfulfilled {
  */
 export class WaitScope implements Disposable {
   readonly #controller = new AbortController();
-  readonly #undo: (() => void)[] = [];
+  readonly #sources: readonly (AbortSignal | undefined)[];
+  readonly #stop = (reason: unknown): void => {
+    this.#controller.abort(reason);
+  };
   #timer: Timer | undefined;
 
   /**
@@ -120,17 +156,8 @@ export class WaitScope implements Disposable {
     ...sources: readonly (AbortSignal | undefined)[]
   ) {
     checkTimeout('timeoutMs', timeoutMs);
-    for (const source of sources) {
-      if (source === undefined) continue;
-      const stop = (): void => {
-        this.#controller.abort(source.reason);
-      };
-      if (source.aborted) stop();
-      source.addEventListener('abort', stop, { once: true });
-      this.#undo.push(() => {
-        source.removeEventListener('abort', stop);
-      });
-    }
+    this.#sources = sources;
+    for (const source of sources) onAbort(source, this.#stop);
     if (timeoutMs !== Infinity) this.#arm(clock, timeoutMs, what);
   }
 
@@ -157,7 +184,7 @@ export class WaitScope implements Disposable {
 
   [Symbol.dispose](): void {
     this.#timer?.cancel();
-    for (const undo of this.#undo) undo();
+    for (const source of this.#sources) offAbort(source, this.#stop);
   }
 }
 

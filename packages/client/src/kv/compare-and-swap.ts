@@ -5,6 +5,7 @@ import type { CallSettings, RawClient } from '../calls/raw.js';
 import { bytesOf, type Bytes } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { Scope } from '../data/scope.js';
+import type { Position } from './key-queue.js';
 import type { DeleteOptions, KvClient, PutOptions } from './kv.js';
 import {
   del,
@@ -94,6 +95,7 @@ export async function updateValue<Value, Input>(
   kv: KvClient<Value, Input>,
   scope: Scope<Value, Input>,
   raw: RawClient,
+  position: Position,
   key: Bytes,
   change: (
     value: Value | undefined,
@@ -106,17 +108,23 @@ export async function updateValue<Value, Input>(
   const fullKey = scope.keyToWire(key);
   const turn = new Turn(raw, options.signal);
   await turn.waitFor(fullKey);
-  let current = await kv.find(key, callSettings(options));
+  const read = (): Promise<KeyValue<Value> | undefined> =>
+    position.observe(kv.find(key, callSettings(options)));
+  let current = await read();
   for (let attempt = 1; ; attempt++) {
     const value = await change(current?.value, current);
     if (value === undefined) return undefined;
-    const swap = await compareAndPut(kv, key, current?.modRevision ?? 0, value, settings);
+    const swap = await position.observe(
+      compareAndPut(kv, key, current?.modRevision ?? 0, value, settings),
+    );
     if (swap.succeeded) {
       turn.won(fullKey, current, swap.revision);
       return { revision: swap.revision, prevKv: current };
     }
     if (attempt >= attemptsMax) throw conflict(attempt);
-    current = (await turn.lost()) ? await kv.find(key, callSettings(options)) : swap.current;
+    const hasWaited = await position.takeTurn();
+    if (hasWaited) turn.restart();
+    current = hasWaited || (await turn.lost()) ? await read() : swap.current;
   }
 }
 

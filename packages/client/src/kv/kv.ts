@@ -55,6 +55,7 @@ import type {
 } from '../operations/operation.js';
 import { Range, type RangeOptions } from '../operations/range.js';
 import { KeyLeases, writesOf, type ExpiryOptions } from './expiring.js';
+import { Position } from './key-queue.js';
 import { runStm, type Stm, type StmOptions, type StmResult } from './stm.js';
 import { Txn } from './txn.js';
 
@@ -241,7 +242,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   /**
    * Changes a value with a function of the current value, which is undefined if the key does not exist. The function is
    * called again after a conflict. If it returns undefined, nothing is written. The key keeps its lease unless the
-   * options name one (`0n` for none). Rejects with `conflict` after `attemptsMax` conflicts (default 100).
+   * options name one (`0n` for none). Concurrent updates of one key in this client run one after another. Rejects with `conflict` after `attemptsMax` conflicts (default 100).
    *
    * With a `json` codec, what the function has not changed is stored as it was, including fields that the schema strips.
    * Where that is ambiguous, the update rejects with `codec`.
@@ -255,9 +256,18 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     options: UpdateOptions = {},
   ): Promise<PutResult<Value> | undefined> {
     checkFunction('change', change);
-    return this.#leases.withExpiry(checked(options, 'update'), (own) =>
-      updateValue(this, this.#scope, this.#raw, key, exactly(this.#scope.codec, change), own),
-    );
+    const settings = checked(options, 'update');
+    const exact = exactly(this.#scope.codec, change);
+    const position = new Position(this.#raw, this.#scope.keyToWire(key), settings);
+    try {
+      // The turn comes first, because a lease for `ttlSeconds` could expire in the queue.
+      await position.takeTurn();
+      return await this.#leases.withExpiry(settings, (own) =>
+        updateValue(this, this.#scope, this.#raw, position, key, exact, own),
+      );
+    } finally {
+      position.leave();
+    }
   }
 
   /**

@@ -23,6 +23,7 @@ import {
   type Operation,
   type WriteOptions,
 } from '../operations/operation.js';
+import { Position } from './key-queue.js';
 import { Turn } from './turns.js';
 
 /**
@@ -200,6 +201,15 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     }
   }
 
+  /** Returns a key that this attempt wanted to change, and that has another revision in `fresh`, which were read after its conflict. */
+  contestedKey(fresh: ReadonlyMap<string, Read<Value>>): Bytes | undefined {
+    for (const [name, { key, kv }] of this.reads) {
+      const isChanged = !fresh.has(name) || fresh.get(name)?.kv?.modRevision !== kv?.modRevision;
+      if (isChanged && this.writes.has(name)) return key;
+    }
+    return undefined;
+  }
+
   conditions(): readonly Condition<Input>[] {
     const isolation = this.#options.isolation ?? 'serializableSnapshot';
     if (isolation === 'readCommitted') {
@@ -239,13 +249,30 @@ export async function runStm<Value, Input, Result>(
   const turn = new Turn(raw, options.signal);
   for (const key of prefetch) await turn.waitFor(scope.keyToWire(key));
   let { reads, revision } = await fetchTogether(kv, prefetch, options);
-  for (let attempts = 1; ; attempts++) {
-    const attempt = new Attempt(kv, scope, options, turn, reads, revision);
-    const done = await tryOnce(kv, attempt, body, options);
-    if (done.succeeded) return { value: done.value, revision: done.revision, attempts };
-    if (attempts >= attemptsMax) throw conflict(attempts);
-    const keys = [...done.reads.values()].map(({ key }) => key);
-    ({ reads, revision } = (await turn.lost()) ? await fetchTogether(kv, keys, options) : done);
+  // The keys are not known in advance, so a call joins a queue only after a conflict. It joins only one, so that no two calls wait for each other.
+  let position: Position | undefined;
+  try {
+    for (let attempts = 1; ; attempts++) {
+      const attempt = new Attempt(kv, scope, options, turn, reads, revision);
+      const done = await tryOnce(kv, attempt, body, options);
+      if (done.succeeded) return { value: done.value, revision: done.revision, attempts };
+      if (attempts >= attemptsMax) throw conflict(attempts);
+      const contested = attempt.contestedKey(done.reads);
+      if (contested !== undefined)
+        position ??= new Position(raw, scope.keyToWire(contested), options);
+      const hasWaited = (await position?.takeTurn()) === true;
+      if (hasWaited) turn.restart();
+      if (hasWaited || (await turn.lost())) {
+        const fetched = fetchTogether(
+          kv,
+          [...done.reads.values()].map(({ key }) => key),
+          options,
+        );
+        ({ reads, revision } = await (position?.observe(fetched) ?? fetched));
+      } else ({ reads, revision } = done);
+    }
+  } finally {
+    position?.leave();
   }
 }
 

@@ -84,8 +84,13 @@ export class Turn {
     }
     if (delayMs === 0) return undefined;
     return this.#raw.pause(delayMs, this.#signal).then(() => {
-      this.#firstAttemptAtMs = this.#attemptAtMs = this.#raw.clock.monotonicMs();
+      this.restart();
     });
+  }
+
+  /** Call it in place of `lost` if the call has waited in the client's own queue, because that time says nothing about other clients. */
+  restart(): void {
+    this.#firstAttemptAtMs = this.#attemptAtMs = this.#raw.clock.monotonicMs();
   }
 
   /** Call it after a conflict. Resolves with true if it has backed off, so that the values which the conflict returned are stale. */

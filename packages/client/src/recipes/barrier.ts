@@ -119,14 +119,30 @@ export class DoubleBarrier {
     start: { isSent: boolean },
     signal: AbortSignal,
   ): Promise<boolean> {
-    const first = { keysOnly: true, limit: this.count, sortBy: 'createRevision' } as const;
+    const newest = {
+      keysOnly: true,
+      limit: 1,
+      sortBy: 'createRevision',
+      order: 'descending',
+    } as const;
     const state = await this.#client.kv.transact(
-      { if: [stillThere(position)], then: [get(this.#waiters, first), find(this.#readyKey)] },
+      { if: [stillThere(position)], then: [get(this.#waiters, newest), find(this.#readyKey)] },
       { signal },
     );
     if (!state.succeeded) throw lost(`the place ${position.key}`);
-    const [{ kvs }, ready] = state.results;
-    const last = kvs[this.count - 1];
+    const [{ kvs, count }, ready] = state.results;
+    let last = count === this.count ? kvs[0] : undefined;
+    // Only if too many have entered does it take all their keys to find the last participant.
+    if (count > this.count) {
+      const first = {
+        ...newest,
+        limit: this.count,
+        order: 'ascending',
+        revision: state.revision,
+        signal,
+      } as const;
+      last = (await this.#client.kv.get(this.#waiters, first)).kvs.at(-1);
+    }
     if (last !== undefined && last.createRevision < position.createRevision) {
       const message = `barrier "${this.name}" has its ${this.count} participants already`;
       throw new KvError('limit', message, { outcome: 'definite' });
@@ -157,17 +173,22 @@ export class DoubleBarrier {
   async #leave(position: QueuePosition, signal: AbortSignal): Promise<void> {
     await leaveQueue(this.#client, position, signal);
     this.#position = undefined;
+    let round = 0;
+    // The barrier is not empty before any one participant has left, so it is enough to watch one. That is the newest and the oldest in turn,
+    // because participants tend to leave in the order of their arrival, or in reverse.
     const isEmpty = async (): Promise<boolean> => {
-      const { succeeded, revision } = await this.#client.kv.transact(
+      const order = round++ % 2 === 0 ? 'descending' : 'ascending';
+      const state = await this.#client.kv.transact(
         {
           if: [when.createRevision(this.#waiters, '=', 0)],
           then: [del(this.#readyKey)],
+          else: [get(this.#waiters, { keysOnly: true, limit: 1, sortBy: 'createRevision', order })],
         },
         { signal },
       );
-      if (succeeded) return true;
-      const options = { afterRevision: revision, only: 'delete', signal } as const;
-      await untilChanged(this.#client, this.#waiters, options);
+      if (state.succeeded) return true;
+      const options = { afterRevision: state.revision, only: 'delete', signal } as const;
+      await untilChanged(this.#client, state.results[0].kvs[0]?.key ?? this.#waiters, options);
       return false;
     };
     while (!(await patiently(isEmpty, signal, this.#client.raw)));

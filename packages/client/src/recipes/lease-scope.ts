@@ -9,6 +9,7 @@ import {
   backoff,
   GIVE_UP_MS_MAX,
   patiently,
+  reportingTo,
   WaitScope,
   type Unfulfilled,
   type WaitLimits,
@@ -97,15 +98,7 @@ class Listening {
       this.#trouble = trouble;
       this.#hasAnswer ||= trouble === undefined;
     };
-    const ambient = {
-      clock: raw.clock,
-      random: (): number => raw.random(),
-      get wasConnected(): boolean {
-        return raw.wasConnected === true;
-      },
-      onTrouble,
-    };
-    this.client = { kv, lease, raw: ambient };
+    this.client = { kv, lease, raw: reportingTo(raw, onTrouble) };
   }
 
   /**

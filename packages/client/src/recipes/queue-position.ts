@@ -50,7 +50,7 @@ export async function readWaiters(
   client: RecipeClient,
   name: string,
   count: number,
-  options: CallSettings & Pick<ReadOptions, 'order' | 'maxCreateRevision'>,
+  options: CallSettings & Pick<ReadOptions, 'order' | 'maxCreateRevision' | 'revision'>,
   isWaiter: (kv: KeyValue) => boolean = waiterTest({ name, folders: [''] }),
 ): Promise<{ readonly waiters: readonly KeyValue[]; readonly revision: number }> {
   const prefix = `${name}/`;
@@ -59,7 +59,7 @@ export async function readWaiters(
     const read = {
       ...options,
       sortBy: 'createRevision',
-      limit: limit === Infinity ? 0 : limit,
+      limit,
     } as const;
     const { kvs, more, revision } = await client.kv.get({ prefix }, read);
     const waiters = kvs.filter(isWaiter).slice(0, count);
@@ -147,23 +147,47 @@ async function waitForTurn(
   position: QueuePosition,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = {
-    signal,
-    order: 'descending',
-    maxCreateRevision: position.createRevision,
-  } as const;
-  const blocks = waiterTest(blockers);
-  const isWaiter = (kv: KeyValue): boolean => blocks(kv) || isPosition(kv, position);
   const isFirst = async (): Promise<boolean> => {
-    // One read shows both this position and the one ahead of it, so a restore cannot come between the two.
-    const { waiters, revision } = await readWaiters(client, blockers.name, 2, options, isWaiter);
-    const [own, ahead] = waiters;
+    const { own, ahead, revision } = await readNeighbour(client, blockers, position, signal);
     if (own === undefined || !isPosition(own, position)) throw lost(`the place ${position.key}`);
     if (ahead === undefined) return true;
     await untilChanged(client, ahead.key, { afterRevision: revision, only: 'delete', signal });
     return false;
   };
   while (!(await patiently(isFirst, signal, client.raw)));
+}
+
+/** Reads the position's key and the nearest blocker ahead of it at one revision, so that a restore cannot come between the two. */
+async function readNeighbour(
+  client: RecipeClient,
+  blockers: Blockers,
+  position: QueuePosition,
+  signal: AbortSignal,
+): Promise<{ own: KeyValue | undefined; ahead: KeyValue | undefined; revision: number }> {
+  const options = {
+    signal,
+    order: 'descending',
+    maxCreateRevision: position.createRevision,
+  } as const;
+  const { name, folders } = blockers;
+  const [folder = ''] = folders;
+  const blocks = waiterTest(blockers);
+  if (folders.length > 1 || folder === '') {
+    const isWaiter = (kv: KeyValue): boolean => blocks(kv) || isPosition(kv, position);
+    const { waiters, revision } = await readWaiters(client, name, 2, options, isWaiter);
+    return { own: waiters[0], ahead: waiters[1], revision };
+  }
+  // A reader may have any number of other readers ahead of it. It skips them by a second read, of the writers alone.
+  const nearest = { ...options, sortBy: 'createRevision', limit: 2 } as const;
+  const { kvs, more, revision } = await client.kv.get({ prefix: `${name}/` }, nearest);
+  const [own] = kvs;
+  const ahead = kvs.find(blocks);
+  if (ahead !== undefined || !more) return { own, ahead, revision };
+  const { waiters } = await readWaiters(client, `${name}/${folder.slice(0, -1)}`, 1, {
+    ...options,
+    revision,
+  });
+  return { own, ahead: waiters[0], revision };
 }
 
 /** The revision alone does not identify a key: a restored store gives it to another write. */

@@ -3,6 +3,9 @@ import { checkName } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import { patiently, WaitScope, type WaitLimits } from '../calls/wait.js';
+import type { KeyValue } from '../data/key-value.js';
+import type { WatchEvent } from '../watch/watch.js';
+import { coveringRanges } from './covering-ranges.js';
 import { Held } from './held.js';
 import { underLease, type LeaseOptions } from './lease-scope.js';
 import type { QueuePosition } from './owner-key.js';
@@ -16,8 +19,8 @@ import {
 } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
-/** With more permits than this, one watch of all keys is cheaper than a watch for each key ahead. */
-const WATCHED_KEYS_MAX = 8;
+/** The most watches of one waiter, however many permits there are. */
+const WATCHES_MAX = 8;
 
 /** Options of `Semaphore.acquire`. `timeoutMs` limits the wait for a permit, and defaults to Infinity. */
 export interface PermitOptions extends LeaseOptions, WaitLimits {}
@@ -74,7 +77,7 @@ export class Semaphore {
    */
   async #isAmongFirst(position: QueuePosition, signal: AbortSignal): Promise<boolean> {
     const { permits } = this;
-    const count = permits > WATCHED_KEYS_MAX ? Infinity : 2 * permits + 1;
+    const count = 2 * permits + 1;
     const { waiters, revision } = await readWaiters(this.#client, this.name, count, {
       signal,
       order: 'descending',
@@ -88,23 +91,37 @@ export class Semaphore {
     const [own, ...ahead] = waiters;
     if (own === undefined || !isPosition(own, position)) throw lost(`the place ${position.key}`);
     if (ahead.length < permits) return true;
-    const keys = ahead.map((kv) => kv.keyText());
     if (waiters.length === count)
-      await this.#untilAnyLeaves([position.key, ...keys.slice(0, permits)], revision, signal);
-    else await this.#untilFewAhead(position, keys, revision, signal);
+      await this.#untilAnyLeaves(waiters.slice(0, permits + 1), revision, signal);
+    else
+      await this.#untilFewAhead(
+        position,
+        ahead.map((kv) => kv.keyText()),
+        revision,
+        signal,
+      );
     return false;
   }
 
   async #untilAnyLeaves(
-    keys: readonly string[],
+    waiters: readonly KeyValue[],
     afterRevision: number,
     signal: AbortSignal,
   ): Promise<void> {
     const over = new AbortController();
     using scope = new WaitScope(this.#client.raw.clock, Infinity, () => '', signal, over.signal);
     const options = { afterRevision, only: 'delete', signal: scope.signal } as const;
+    const keys = new Set(waiters.map((kv) => kv.keyText()));
+    const hasLeft = (events: readonly WatchEvent[]): boolean =>
+      events.some(({ kv }) => keys.has(kv.keyText()));
+    const ranges = coveringRanges(
+      waiters.map(({ key }) => key),
+      WATCHES_MAX,
+    );
     try {
-      await Promise.race(keys.map((key) => untilChanged(this.#client, key, options)));
+      await Promise.race(
+        ranges.map((range) => untilChanged(this.#client, range, options, hasLeft)),
+      );
     } finally {
       over.abort();
     }

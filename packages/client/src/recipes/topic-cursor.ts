@@ -62,7 +62,7 @@ export class TopicCursor {
     };
     const first = attempt();
     // Later writes of this client, such as a `publish`, wait for the first attempt. A retry is a later write too, and must not wait for itself.
-    raw.beginning?.(first);
+    raw.beginning(first);
     try {
       return await first;
     } catch (error) {

@@ -6,7 +6,7 @@ import { kvService, RangeRequest, type RangeResponse } from '@kv/proto/kv';
 import { Event_EventType, type WatchResponse } from '@kv/proto/watch';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
-import { RawClient } from '../calls/raw.js';
+import type { RawClient } from '../calls/raw.js';
 import { isEndOf } from '../calls/until-closed.js';
 import {
   patiently,
@@ -232,7 +232,7 @@ export class Watch<Batch>
     try {
       const created = unlessAborted(this.#source.created, scope.signal);
       return await (limits.timeoutMs === undefined
-        ? RawClient.unlessUnreachable(this.#raw, created)
+        ? this.#raw.unlessUnreachable(created)
         : created);
     } finally {
       scope[Symbol.dispose]();

@@ -13,11 +13,12 @@ import {
 import { systemClock } from '../../src/calls/clock.js';
 import { keyValueFromWire } from '../../src/data/key-value.js';
 import type { CacheSource, ChangeFeed, Listing } from '../../src/cache/source.js';
+import { ambientOf } from '../ambient.js';
 
 const encoder = new TextEncoder();
 
 export class ModelStore implements CacheSource<Uint8Array> {
-  readonly ambient = { clock: systemClock, random: () => 0.5 };
+  readonly ambient = ambientOf(systemClock);
   readonly #history: WatchEvent[][] = [];
   #compacted = 0;
   readonly #feeds = new Set<ModelFeed>();

@@ -4,6 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { acquireLock, Held, KvError, Service, type RecipeClient } from '../../src/index.js';
+import { ambientOf } from '../ambient.js';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const broken = (): KvError =>
@@ -79,7 +80,7 @@ function clientOf(store: Store): RecipeClient {
       };
     },
   };
-  return { kv, lease, raw: { clock, random: () => 0.5 } } as unknown as RecipeClient;
+  return { kv, lease, raw: ambientOf(clock) } as unknown as RecipeClient;
 }
 
 const held = (store: Store, lease = new FakeLease()): Held =>

@@ -10,6 +10,7 @@ import { KvError } from '../../src/calls/errors.js';
 import type { NestedOperation, PutOperation, Transaction } from '../../src/operations/operation.js';
 import type { RecipeClient } from '../../src/recipes/recipe-client.js';
 import { startSchedule, type Schedule } from '../../src/recipes/schedule/schedule.js';
+import { ambientOf } from '../ambient.js';
 import { ManualClock } from '../manual-clock.js';
 
 const EVERY_MS = 3_000;
@@ -90,10 +91,10 @@ class Run {
         get: () => this.#send(read),
         transact: (transaction: Transaction) => this.#send(() => this.#transact(transaction)),
       },
-      raw: {
+      raw: ambientOf(
+        { monotonicMs: () => clock.nowMs, after: clock.after.bind(clock), wallMs },
         random,
-        clock: { monotonicMs: () => clock.nowMs, after: clock.after.bind(clock), wallMs },
-      },
+      ),
     } as unknown as RecipeClient;
     const queue = {
       name: 'q',

@@ -129,6 +129,7 @@ export class Monitor {
       if (use.isRepeated !== true) endpoint.answered(sentAtMs, nowMs);
       endpoint.failureCount = 0;
       endpoint.failingUntilMs = -Infinity;
+      if (nowMs < endpoint.laggingUntilMs) this.#suspect(endpoint, LATE_MS);
       // Ordinary calls count only where no probe says otherwise, because a member that is cut off still serves some of them.
       if (!this.#isInDoubt) this.freshness.confirm();
       return false;

@@ -1,6 +1,6 @@
 /** The transactions that add jobs. */
 import { KvError } from '../../calls/errors.js';
-import { RawClient, type CallSettings } from '../../calls/raw.js';
+import type { CallSettings } from '../../calls/raw.js';
 import { dispensable } from '../../operations/dispensable.js';
 import { put, when, type Transaction } from '../../operations/operation.js';
 import { wallMs, type QueueContext } from './context.js';
@@ -40,7 +40,7 @@ export function additionOf(
   const { priority = PRIORITY_DEFAULT, id = generated } = options;
   const job = checkedJobName({ priority, id });
   const dueMs = dueTimeOf(options, nowMs) ?? nowMs;
-  const trace = isTraced ? RawClient.hooksOf(client.raw)?.jobAdded(keys.name) : undefined;
+  const trace = isTraced ? client.raw.hooks.jobAdded(keys.name) : undefined;
   const note: Note = {
     ...(isOrdered && id !== generated && { order: generated }),
     ...(trace && { trace }),

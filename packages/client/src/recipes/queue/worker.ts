@@ -12,7 +12,7 @@ import {
   patiently,
   unlessAborted,
   WaitScope,
-  type Ambient,
+  reportingTo,
 } from '../../calls/wait.js';
 import type { Codec } from '../../data/codec.js';
 import { openLease } from '../lease-scope.js';
@@ -92,7 +92,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
   ) {
     checkFunction('handler', handler);
     this.#options = checked(options, 'queue.work');
-    if (context.client.raw.isClosed === true) {
+    if (context.client.raw.isClosed) {
       throw new KvError('closed', 'the client is closed', { outcome: 'definite' });
     }
     this.#context = context;
@@ -226,10 +226,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     const run = async (): Promise<unknown> => await this.#handler(job);
     const { id, traceContext } = job;
     const result =
-      RawClient.hooksOf(client.raw)?.runJob(
-        { queue: keys.name, id, attempt: count, traceContext },
-        run,
-      ) ?? run();
+      client.raw.hooks.runJob({ queue: keys.name, id, attempt: count, traceContext }, run) ?? run();
     result.then(
       () => {
         this.#complete(job);
@@ -289,16 +286,9 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
   /** The client, with the errors that are retried going to `onError`. */
   #reportingClient(): RecipeClient {
     const { kv, lease, raw } = this.#context.client;
-    const ambient: Ambient = {
-      clock: raw.clock,
-      random: () => raw.random(),
-      get wasConnected(): boolean {
-        return raw.wasConnected === true;
-      },
-      onTrouble: (error) => {
-        this.#trouble(error);
-      },
-    };
+    const ambient = reportingTo(raw, (error) => {
+      this.#trouble(error);
+    });
     return { kv, lease, raw: ambient };
   }
 
@@ -307,8 +297,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     const kind = error instanceof KvError ? error.code : error;
     if (kind === this.#reportedTrouble) return;
     this.#reportedTrouble = kind;
-    if (error !== undefined && this.#context.client.raw.isClosed !== true)
-      this.#report(error, undefined);
+    if (error !== undefined && !this.#context.client.raw.isClosed) this.#report(error, undefined);
   }
 
   #report(error: unknown, job: Job<Value> | undefined): void {

@@ -5,7 +5,6 @@
  */
 import { checkName } from '../../calls/arguments.js';
 import { checked } from '../../calls/call-options.js';
-import { pause } from '../../calls/clock.js';
 import { KvError } from '../../calls/errors.js';
 import { platform } from '../../calls/platform.js';
 import { isPassing, mayPass } from '../../calls/troubles.js';
@@ -199,7 +198,7 @@ class RunningSchedule<Input> implements Schedule {
       this.#options.signal,
     );
     const { signal } = scope;
-    const isOver = (): boolean => signal.aborted || raw.isClosed === true;
+    const isOver = (): boolean => signal.aborted || raw.isClosed;
     for (let failures = 0; !isOver();) {
       try {
         await this.#wait(await this.#round(signal), signal);
@@ -315,8 +314,7 @@ class RunningSchedule<Input> implements Schedule {
 
   /** The client's own pause ends when it closes, so that no timer outlives it. */
   #pause(delayMs: number, signal: AbortSignal): Promise<void> {
-    const { raw } = this.#client;
-    return raw.pause?.(delayMs, signal) ?? pause(delayMs, signal, raw.clock);
+    return this.#client.raw.pause(delayMs, signal);
   }
 
   /** Only the replica whose clock is behind can tell: the state was written in its future. */

@@ -1,5 +1,5 @@
 /**
- * The network between the application and the members. Requests take time, a member can be cut off from its clients, and one name can lead to all
+ * The network between the application and the members. Requests take time, a link can be slow, a member can be cut off from its clients, and one name can lead to all
  * members. Connections behave as those of the real transport, except that no ping ever finds a dead one.
  */
 import type { ClientOptions } from '@kv/client';
@@ -27,12 +27,17 @@ const ONE_NAME = 'store:2379';
 /** How long an attempt to connect takes if the member does not respond, and otherwise. */
 const HANDSHAKE_TIMEOUT_MS = 1_000;
 const HANDSHAKE_MS = 50;
+/** What HTTP/2 adds to a message, and the interval at which a slow link delivers what has passed. */
+const FRAME_BYTES = 30;
+const PACKET_MS = 10;
 
 export interface LinkSettings {
   /** The members that the client knows, in the order in which it tries them. */
   readonly members: readonly MemberName[];
   readonly hasOneName: boolean;
   readonly latencyMs: number;
+  /** The speed in each direction, which is divided among the endpoints. The default is no limit. */
+  readonly bytesPerSecond?: number;
 }
 
 /** What a client has open. All of it must be gone once its callers are. */
@@ -40,6 +45,36 @@ export class Usage {
   streams = 0;
   calls = 0;
   timers = 0;
+}
+
+/** What a client has done so far. */
+export class Totals {
+  connections = 0;
+  /** Unary requests, and messages on streams. */
+  requests = 0;
+}
+
+/** One direction of a connection. Messages pass it in order, and those of a cancelled call take their time all the same. */
+class Pipe {
+  readonly #clock: Clock;
+  readonly #bytesPerSecond: number;
+  #freeAtMs = 0;
+
+  constructor(clock: Clock, bytesPerSecond: number) {
+    this.#clock = clock;
+    this.#bytesPerSecond = bytesPerSecond;
+  }
+
+  carry(byteCount: number, arrive: () => void): void {
+    if (this.#bytesPerSecond === Infinity) {
+      arrive();
+      return;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    const takesMs = (1_000 * (FRAME_BYTES + byteCount)) / this.#bytesPerSecond;
+    this.#freeAtMs = Math.max(nowMs, this.#freeAtMs) + takesMs;
+    this.#clock.after(Math.ceil(this.#freeAtMs / PACKET_MS) * PACKET_MS - nowMs, arrive);
+  }
 }
 
 export class Links {
@@ -78,6 +113,7 @@ export class Links {
   connect(
     settings: LinkSettings,
     usage: Usage,
+    totals = new Totals(),
   ): { endpoints: readonly string[]; transport: Transport; clock: Clock } {
     const { transport, clock } = this.#cluster.connection();
     const endpointOf = (member: MemberName): string => `${member}:2379`;
@@ -87,7 +123,16 @@ export class Links {
       );
       const dial = (member: MemberName): Connection => {
         const inner = transport.channel(parseEndpoint(endpointOf(member), false), options);
-        return new Connection(this, member, inner, settings.latencyMs, usage);
+        const endpointCount = settings.hasOneName ? 1 : settings.members.length;
+        const bytesPerSecond = (settings.bytesPerSecond ?? Infinity) / endpointCount;
+        return new Connection(
+          this,
+          member,
+          inner,
+          { latencyMs: settings.latencyMs, bytesPerSecond },
+          usage,
+          totals,
+        );
       };
       return new Route(this, endpoint, options, members, dial);
     };
@@ -156,6 +201,10 @@ class Route implements Channel {
     return this.#all.at(-1)?.isOpen === true;
   }
 
+  get heardCount(): number {
+    return this.#all.reduce((sum, { heardCount }) => sum + heardCount, 0);
+  }
+
   whenReady(signal: AbortSignal): Promise<void> {
     if (this.isReady) return Promise.resolve();
     this.reconnect();
@@ -209,13 +258,28 @@ class Route implements Channel {
 
 class Connection {
   readonly member: MemberName;
+  heardCount = 0;
+  readonly #up: Pipe;
+  readonly #down: Pipe;
+  readonly #totals: Totals;
   readonly #links: Links;
   readonly #inner: Channel;
   readonly #latencyMs: number;
   readonly #usage: Usage;
   readonly #open = new Set<(error: StatusError) => void>();
 
-  constructor(links: Links, member: MemberName, inner: Channel, latencyMs: number, usage: Usage) {
+  constructor(
+    links: Links,
+    member: MemberName,
+    inner: Channel,
+    { latencyMs, bytesPerSecond }: { latencyMs: number; bytesPerSecond: number },
+    usage: Usage,
+    totals: Totals,
+  ) {
+    this.#up = new Pipe(links.clock, bytesPerSecond);
+    this.#down = new Pipe(links.clock, bytesPerSecond);
+    this.#totals = totals;
+    totals.connections += 1;
     this.#links = links;
     this.member = member;
     this.#inner = inner;
@@ -233,6 +297,20 @@ class Connection {
     return this.#links.reachOf(this.member) === 'silent';
   }
 
+  #send(byteCount: number, arrive: () => void): void {
+    this.#up.carry(byteCount, () => {
+      if (!this.#isSilent) arrive();
+    });
+  }
+
+  #receive(byteCount: number, arrive: () => void): void {
+    this.#down.carry(byteCount, () => {
+      if (this.#isSilent) return;
+      this.heardCount += 1;
+      arrive();
+    });
+  }
+
   break(): void {
     this.#links.connections.delete(this);
     for (const fail of [...this.#open]) fail(new StatusError(UNAVAILABLE, 'the connection broke'));
@@ -245,13 +323,30 @@ class Connection {
     let fail: (error: unknown) => void = () => undefined;
     const response = new Promise<Uint8Array>((resolve, reject) => {
       fail = reject;
-      this.#links.clock.after(this.#latencyMs, () => {
-        if (this.#isSilent) return;
+      const arrive = (): void => {
+        // The client has reset the stream of this call, so no response is sent.
+        if (signal.aborted) return;
         const arrived = this.#inner.unary(method, request, options);
-        const deliver = (): void => {
-          if (!this.#isSilent) resolve(arrived);
+        const deliver = (byteCount: number): void => {
+          if (signal.aborted) return;
+          this.#receive(byteCount, () => {
+            resolve(arrived);
+          });
         };
-        arrived.then(deliver, deliver);
+        arrived.then(
+          ({ length }) => {
+            deliver(length);
+          },
+          () => {
+            deliver(0);
+          },
+        );
+      };
+      this.#totals.requests += 1;
+      this.#send(request.length, () => {
+        this.#links.clock.after(this.#latencyMs, () => {
+          if (!this.#isSilent) arrive();
+        });
       });
     });
     const onAbort = (): void => {
@@ -277,10 +372,15 @@ class Connection {
     };
     const pulled = new PulledStream(options.signal, {
       send: (message) => {
-        if (!this.#isSilent) inner.send(message);
+        this.#totals.requests += 1;
+        this.#send(message.length, () => {
+          inner.send(message);
+        });
       },
       finish: () => {
-        if (!this.#isSilent) inner.finish();
+        this.#send(0, () => {
+          inner.finish();
+        });
       },
       cancel: () => {
         if (this.#open.delete(end)) this.#usage.streams -= 1;
@@ -291,10 +391,17 @@ class Connection {
     this.#open.add(end);
     this.#usage.streams += 1;
     const pump = async (): Promise<void> => {
-      for await (const message of inner) if (!this.#isSilent) pulled.message(message);
+      for await (const message of inner) {
+        this.#receive(message.length, () => {
+          pulled.message(message);
+        });
+      }
     };
     const ended = (error?: unknown): void => {
-      if (!this.#isSilent) end(error as StatusError | undefined);
+      if (!this.#open.has(end)) return;
+      this.#receive(0, () => {
+        end(error as StatusError | undefined);
+      });
     };
     pump().then(ended, ended);
     return pulled;

@@ -1,7 +1,7 @@
 /**
  * The search for stalls and leaks. After faults that heal, a minority of the members breaks for good. Every caller must then get what it waits
  * for within `LIMIT_MS` of its becoming true, whether it began to wait before the fault or after it. Finally callers give up in every possible
- * way, and nothing of them may be left.
+ * way, and nothing of them may be left. Some clients have a slow link, and some of those send thousands of calls, before the faults and after them.
  */
 import { Client, KvError, allKeys, prefix, type LeaseSession } from '@kv/client';
 import { clusterParts } from '../../../dist/cluster-parts.js';
@@ -9,9 +9,10 @@ import { TestCluster, type MemberName } from '../../../dist/index.js';
 import { planOf } from '../../../dist/options.js';
 import { seeded } from '../../outages.ts';
 import { TTL_SECONDS, World } from '../world.ts';
+import { CALL_COUNT, crowd, WATCH_COUNT } from './crowd.ts';
 import { defects } from './defects.ts';
 import { changes, faults, type Ground } from './faults.ts';
-import { Links, Usage, type LinkSettings } from './links.ts';
+import { Links, Totals, Usage, type LinkSettings } from './links.ts';
 import { scenarios, sessionOf } from './scenarios.ts';
 import { ENDINGS, Trial } from './trial.ts';
 
@@ -21,12 +22,15 @@ export const LIMIT_MS = 10_000;
 const CLEANUP_MS = 12_000;
 const STEP_MS = 250;
 const SCENARIOS_PER_SEED = 4;
+const SLOW_BYTES_PER_SECOND = 40_000;
 
 export interface SearchSettings {
   /** The names of the scenarios to choose from. The default is all. */
   readonly only?: readonly string[];
   /** The name of one of `defects`. */
   readonly defect?: string;
+  /** Whether the first application has a slow link and a crowd of calls. By default the seed decides. */
+  readonly isCrowded?: boolean;
   readonly print?: (line: string) => void;
 }
 
@@ -41,10 +45,20 @@ export interface SearchResult {
 interface Application {
   readonly client: Client;
   readonly usage: Usage;
+  readonly totals: Totals;
   session?: LeaseSession;
 }
 
-const EVENTS = ['oneName', 'stepAside', 'compaction', 'newPassword', 'noQuorum', 'report'];
+const EVENTS = [
+  'oneName',
+  'slowLink',
+  'crowd',
+  'stepAside',
+  'compaction',
+  'newPassword',
+  'noQuorum',
+  'report',
+];
 const hashOf = (password: string): Buffer => Buffer.from(`hash of ${password}`);
 const passwords = {
   hash: (password: string) => Promise.resolve(hashOf(password)),
@@ -140,12 +154,17 @@ class Run {
       SCENARIOS_PER_SEED,
     );
     if (random() < 0.4) await this.#enableAuth();
-    for (let count = 0; count < 2; count++) await this.#startApplication();
+    const isCrowded = this.#settings.isCrowded ?? random() < 0.1;
+    await this.#startApplication(isCrowded);
+    await this.#startApplication();
     const early = await this.#begin(names);
+    if (isCrowded) await this.#crowdWithoutFaults();
     await this.#pass(2_000);
     for (let count = this.world.pick([0, 1, 2]); count > 0; count--) await this.#faultThatHeals();
     await this.#breakMinority();
+    const crowded = isCrowded ? this.#crowd() : Promise.resolve();
     await this.#fulfil(early);
+    await this.#drive<unknown>(crowded);
     if (violations.length > 0) return;
     if (random() < 0.5) await this.#startApplication();
     const late = await this.#begin(names);
@@ -214,8 +233,8 @@ class Run {
     this.#password = 'app';
   }
 
-  async #connect(link: LinkSettings, usage = new Usage()): Promise<Client> {
-    const { transport, ...options } = this.#ground.links.connect(link, usage);
+  async #connect(link: LinkSettings, usage = new Usage(), totals = new Totals()): Promise<Client> {
+    const { transport, ...options } = this.#ground.links.connect(link, usage, totals);
     const defect = defects[this.#settings.defect ?? ''];
     const client = await Client.open({
       ...options,
@@ -233,18 +252,58 @@ class Run {
     return client;
   }
 
-  async #startApplication(): Promise<void> {
+  async #startApplication(mustBeSlow = false): Promise<void> {
     const { cluster, random } = this.world;
+    const isSlow = mustBeSlow || random() < 0.25;
     const link = {
       // The members that will break mostly come first, so that they get the first streams.
       members:
         random() < 0.5 ? [...this.#minority, ...this.#majority] : shuffled(cluster.members, random),
       hasOneName: random() < 0.3,
       latencyMs: this.world.pick([1, 5, 20]),
+      ...(isSlow && { bytesPerSecond: SLOW_BYTES_PER_SECOND }),
     };
+    if (isSlow) this.note('slowLink', `for application ${this.#applications.length}`);
     if (link.hasOneName) this.note('oneName', `for application ${this.#applications.length}`);
-    const usage = new Usage();
-    this.#applications.push({ client: await this.#connect(link, usage), usage });
+    const [usage, totals] = [new Usage(), new Totals()];
+    this.#applications.push({ client: await this.#connect(link, usage, totals), usage, totals });
+  }
+
+  get #crowded(): Application {
+    const [first] = this.#applications;
+    if (first === undefined) throw new Error('there is no application');
+    return first;
+  }
+
+  /** Resolves with the errors. The time that the link takes comes on top of the promise, and so does the same again after a move. */
+  async #crowd(): Promise<readonly string[]> {
+    const { cluster } = this.world;
+    this.note('crowd');
+    const beganMs = cluster.nowMs;
+    const errors = await crowd(this.#crowded.client);
+    const tookMs = Math.round(cluster.nowMs - beganMs);
+    this.note('crowdOver', `after ${tookMs} ms, with ${errors.length} errors`);
+    this.world.check(tookMs <= 2 * LIMIT_MS, `the crowd has waited for ${tookMs} ms`);
+    return errors;
+  }
+
+  /** The client must not take its own backlog for a fault of the members. */
+  async #crowdWithoutFaults(): Promise<void> {
+    const { client, totals } = this.#crowded;
+    await this.#drive(client.kv.get('unrelated'));
+    await this.#advance(1_000);
+    const before = { ...totals };
+    const errors = await this.#drive(this.#crowd());
+    this.world.check(
+      errors.length === 0,
+      `the crowd has failed with ${[...new Set(errors)].join()}`,
+    );
+    const connections = totals.connections - before.connections;
+    this.world.check(connections === 0, `the crowd has caused ${connections} new connections`);
+    // Each watch is created and cancelled. With authentication, a token can expire on its way.
+    const requestsMax = (CALL_COUNT + 2 * WATCH_COUNT) * (this.#password === undefined ? 1.05 : 2);
+    const requests = totals.requests - before.requests;
+    this.world.check(requests <= requestsMax, `the crowd has sent ${requests} requests`);
   }
 
   async #begin(names: readonly string[]): Promise<readonly Trial[]> {

@@ -28,15 +28,25 @@ test('a seed takes the same course again after other seeds', async () => {
 test.each(Object.keys(scenarios))('the scenario %s passes', async (name) => {
   const { violations, lines } = await searchSeed(Object.keys(scenarios).indexOf(name), {
     only: [name],
+    isCrowded: false,
   });
   expect(violations, lines.join('\n')).toEqual([]);
 });
+
+test.each([1, 2, 3])(
+  'a client with thousands of calls on a slow link passes seed %d',
+  async (seed) => {
+    const { violations, lines } = await searchSeed(seed, { isCrowded: true });
+    expect(violations, lines.join('\n')).toEqual([]);
+  },
+);
 
 test.each(Object.keys(defects))('the search finds the defect %s', async (defect) => {
   let violations: readonly string[] = [];
   for (let seed = 1; seed <= 40 && violations.length === 0; seed++)
     ({ violations } = await searchSeed(seed, {
       defect,
+      isCrowded: false,
       only: ['watch', 'observe', 'lock', 'barrier'],
     }));
   expect(violations.join('\n')).toMatch(/is stalled|has waited for|has left/);
