@@ -41,8 +41,10 @@ test.each(Object.entries(jobs))('the cost of %s is linear', async (_name, job) =
 
 test.each(Object.entries(rivalries))(
   'with 64 clients, one %s takes few requests',
-  async (_name, act) => {
-    const { requests } = await rivalryOf(await openStore(2), act, 64, 2_000);
+  async (name, act) => {
+    // Writers take seconds to spread out after their common start. A wait queue costs the same from the beginning.
+    const forMs = ['lock', 'permit'].includes(name) ? 200 : 4_000;
+    const { requests } = await rivalryOf(await openStore(2), act, 64, forMs);
     expect(requests).toBeLessThanOrEqual(REQUESTS_MAX);
   },
 );

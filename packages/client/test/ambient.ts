@@ -13,6 +13,7 @@ export function ambientOf(clock: Clock, random: () => number = () => 0.5): Ambie
     pause: (delayMs, signal = new AbortController().signal) => pause(delayMs, signal, clock),
     beginning: () => undefined,
     onFreshness: () => () => undefined,
+    onClose: () => () => undefined,
     unlessUnreachable: (waiting) => waiting,
   };
 }

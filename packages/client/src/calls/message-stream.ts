@@ -14,6 +14,10 @@ export interface MessageStream<Request, Response> extends AsyncIterable<Response
   finish(): void;
   /** Ends the stream in both directions. */
   cancel(): void;
+}
+
+/** A stream on one of the client's own connections. */
+export interface ClientStream<Request, Response> extends MessageStream<Request, Response> {
   /**
    * Calls `callback` after `delayMs` milliseconds, or later if a request that is sent now is then still waiting behind the client's own traffic.
    *
@@ -39,7 +43,7 @@ export function decodedStream<Request, Response>(
   method: BidiMethod<Request, Response> | ServerStreamMethod<Request, Response>,
   call: StreamCall,
   owner: StreamOwner,
-): MessageStream<Request, Response> {
+): ClientStream<Request, Response> {
   return {
     send: (request) => {
       call.send(method.request.encode(request));

@@ -28,7 +28,7 @@ import type { Freshness } from './freshness.js';
 import { LATE_MS } from './health/judge.js';
 import { Hooks } from './hooks.js';
 import { checkMetadata } from './metadata.js';
-import { decoded, decodedStream, type MessageStream } from './message-stream.js';
+import { decoded, decodedStream, type ClientStream } from './message-stream.js';
 import {
   checkOptions,
   checkTimeout,
@@ -42,7 +42,7 @@ import type { CallMetadata, RawCallSettings, StreamSettings } from './settings.j
 import { TokenSource, isRenewable } from './token.js';
 import { unlessAborted, WaitScope, type Unfulfilled } from './wait.js';
 
-export type { MessageStream } from './message-stream.js';
+export type { ClientStream, MessageStream } from './message-stream.js';
 export type { CallMetadata, CallSettings, RawCallSettings, StreamSettings } from './settings.js';
 
 /** The parts of a client that watches and lease renewals need in order to reopen their streams. */
@@ -426,7 +426,7 @@ export class RawClient implements AsyncDisposable {
   async stream<Request, Response>(
     method: BidiMethod<Request, Response> | ServerStreamMethod<Request, Response>,
     settings: StreamSettings = {},
-  ): Promise<MessageStream<Request, Response>> {
+  ): Promise<ClientStream<Request, Response>> {
     const headers = headersOf(settings);
     const hookState = this.hooks.begin(method.path, 'stream', 0, headers);
     const startMs = this.clock.monotonicMs();

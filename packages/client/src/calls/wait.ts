@@ -2,6 +2,7 @@
 import { offAbort, onAbort } from './abort-listeners.js';
 import { pause, type Clock, type Timer } from './clock.js';
 import { KvError, type ErrorReason } from './errors.js';
+import type { Farewell } from './farewells.js';
 import type { Freshness } from './freshness.js';
 import type { Hooks } from './hooks.js';
 import { checkTimeout } from './options.js';
@@ -26,6 +27,8 @@ export interface Ambient {
   onFreshness(listener: (freshness: Freshness) => void): () => void;
   /** @internal */
   readonly hooks: Hooks;
+  /** @internal Calls `farewell` when the client closes, and returns a function that removes it. */
+  onClose(farewell: Farewell): () => void;
   /**
    * Settles as `waiting` does, but rejects if the client has still never been connected after `firstConnectionTimeoutMs`.
    *
@@ -55,6 +58,7 @@ export function reportingTo(
     beginning: ambient.beginning.bind(ambient),
     onFreshness: ambient.onFreshness.bind(ambient),
     unlessUnreachable: ambient.unlessUnreachable.bind(ambient),
+    onClose: ambient.onClose.bind(ambient),
     onTrouble,
   };
 }

@@ -21,6 +21,12 @@ const DELAY_MS_MAX = 500;
 const BACKOFF_SHARE = 0.25;
 /** Each further conflict counts as a millisecond at least, so that a crowd also backs off on a virtual clock that stands still. */
 const CONFLICTS_WITHOUT_TIME = 20;
+/**
+ * A client that has seen more changes than this between its own, twice in a row, is one of a large crowd, and its delay is this much longer. In
+ * a small group that happens only once at a time, to a client that was unlucky.
+ */
+const CROWD_CHANGES = 56;
+const CROWD_FACTOR = 3;
 /** A client remembers its write to a key, and that others have changed the key, for this long. */
 const MEMORY_MS = 1_000;
 /** The most keys that a client remembers. */
@@ -36,6 +42,8 @@ interface LastWrite {
   readonly revision: number;
   readonly version: number;
   readonly atMs: number;
+  /** The number of changes by others since the write before. */
+  readonly changes: number;
   /** The duration of the successful attempt, and the estimate of a usual one. Both are 0 on a virtual clock that stands still. */
   readonly tookMs: number;
   readonly attemptMs: number;
@@ -124,12 +132,15 @@ export class Turn {
     // One slow attempt, such as one during an election, must not cause a long delay.
     const tookMs = nowMs - this.#attemptAtMs;
     const attemptMs = Math.min(tookMs, 2 * (last?.tookMs ?? Infinity));
-    const weight = nowMs - contendedAtMs < MEMORY_MS ? attemptsToRest(Math.max(1, changes)) : 0;
+    const factor = Math.min(changes, last?.changes ?? 0) > CROWD_CHANGES ? CROWD_FACTOR : 1;
+    const weight =
+      nowMs - contendedAtMs < MEMORY_MS ? factor * attemptsToRest(Math.max(1, changes)) : 0;
     this.#writes.delete(name);
     this.#writes.set(name, {
       revision,
       version: version + 1,
       atMs: nowMs,
+      changes,
       tookMs,
       attemptMs,
       restsUntilMs: nowMs + Math.min(DELAY_MS_MAX, attemptMs * weight),

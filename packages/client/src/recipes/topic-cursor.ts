@@ -134,7 +134,7 @@ export class TopicCursor {
     try {
       let next;
       do {
-        await this.#client.raw.pause?.(TRIM_DELAY_MS, signal);
+        await this.#client.raw.pause(TRIM_DELAY_MS, signal);
         next = this.#next;
         this.#trimmedTo = await this.#backlog.trim({ signal }, this.#trimmedTo);
       } while (next !== this.#next);

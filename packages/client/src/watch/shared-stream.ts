@@ -16,7 +16,7 @@ import {
   type WatchResponse,
 } from '@kv/proto/watch';
 import type { Timer } from '../calls/clock.js';
-import type { MessageStream, StreamClient } from '../calls/raw.js';
+import type { ClientStream, StreamClient } from '../calls/raw.js';
 import { isRenewable } from '../calls/token.js';
 import { Lane, type LaneOwner } from './lane.js';
 import { progressRequest, type LinkSettings, type OpenLink } from './link.js';
@@ -57,7 +57,7 @@ export class SharedStream implements LaneOwner {
   readonly #waiting = new Map<Lane, bigint>();
   readonly #abort = new AbortController();
   readonly #progress: SharedProgress;
-  call: MessageStream<WatchRequest, WatchResponse> | undefined;
+  call: ClientStream<WatchRequest, WatchResponse> | undefined;
   #takesIds = false;
   #isClosed = false;
   /** Runs while a create request has no response. */

@@ -26,6 +26,7 @@ function queueWithClock({ kv, lease, raw }: Client, wallMs: () => number): Queue
     beginning: raw.beginning.bind(raw),
     onFreshness: raw.onFreshness.bind(raw),
     unlessUnreachable: raw.unlessUnreachable.bind(raw),
+    onClose: raw.onClose.bind(raw),
     wasConnected: false,
     get isClosed() {
       return raw.isClosed;

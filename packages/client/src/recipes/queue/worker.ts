@@ -4,7 +4,6 @@ import { checked } from '../../calls/call-options.js';
 import type { Timer } from '../../calls/clock.js';
 import { KvError } from '../../calls/errors.js';
 import { platform } from '../../calls/platform.js';
-import { RawClient } from '../../calls/raw.js';
 import {
   atMost,
   backoff,
@@ -141,7 +140,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
       this.#ending.abort(reason);
       return Promise.resolve();
     };
-    const unregister = raw instanceof RawClient ? raw.onClose(end) : undefined;
+    const unregister = raw.onClose(end);
     signal?.addEventListener('abort', close, { once: true });
     if (signal?.aborted === true) close();
     const lease = await this.#claimUntilClosed();
@@ -151,7 +150,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
       timer?.cancel();
     if (lease !== undefined) await atMost(GIVE_UP_MS_MAX, lease.close(), raw);
     signal?.removeEventListener('abort', close);
-    unregister?.();
+    unregister();
     return isDrained;
   }
 

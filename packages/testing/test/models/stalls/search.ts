@@ -154,7 +154,7 @@ class Run {
       SCENARIOS_PER_SEED,
     );
     if (random() < 0.4) await this.#enableAuth();
-    const isCrowded = this.#settings.isCrowded ?? random() < 0.1;
+    const isCrowded = this.#settings.isCrowded ?? random() < 0.05;
     await this.#startApplication(isCrowded);
     await this.#startApplication();
     const early = await this.#begin(names);

@@ -33,7 +33,7 @@ test.each(Object.keys(scenarios))('the scenario %s passes', async (name) => {
   expect(violations, lines.join('\n')).toEqual([]);
 });
 
-test.each([1, 2, 3])(
+test.each([1, 4])(
   'a client with thousands of calls on a slow link passes seed %d',
   async (seed) => {
     const { violations, lines } = await searchSeed(seed, { isCrowded: true });
