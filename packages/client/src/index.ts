@@ -90,6 +90,7 @@ export type { Range, RangeOptions, RangePage } from './operations/range.js';
 export type {
   CallMetadata,
   CallSettings,
+  ClientStream,
   MessageStream,
   RawCallSettings,
   RawClient,

@@ -14,6 +14,7 @@ export type { ClientOptions, FailedAttempt } from './calls/options.js';
 export type {
   CallMetadata,
   CallSettings,
+  ClientStream,
   MessageStream,
   RawCallSettings,
   StreamSettings,
