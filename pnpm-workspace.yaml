@@ -22,7 +22,6 @@ catalog:
   '@lezer/highlight': 1.2.5
   '@lezer/json': 1.0.3
   '@lezer/yaml': 1.0.4
-  '@node-rs/bcrypt': 1.10.8
   '@opentelemetry/api': 1.9.1
   '@opentelemetry/otlp-transformer': 0.223.3
   '@opentelemetry/resources': 2.12.2

@@ -35,9 +35,9 @@ const REPLACEMENTS = {
     `exports.getBinding = () => ${HELD}.addon("better-sqlite3");`,
   '/fs-native-extensions/binding.js': () =>
     `module.exports = ${HELD}.addon("fs-native-extensions");`,
-  '/@node-rs/bcrypt/binding.js': () => `module.exports = ${HELD}.addon("@node-rs/bcrypt");`,
   '/backup/dist/target/import-package.js': () =>
     'export const importPackage = () => import("@aws-sdk/client-s3");',
+  '/server/dist/logging/caller.js': () => 'export const callerAt = () => undefined;',
   // OpenTelemetry is optional, and is loaded at the start.
   '/server/dist/tracing/import-package.js': (path) =>
     `let own; export const importPackage = async (name) => (own ??= await import(${installedUrl(path)})).importPackage(name);`,
@@ -74,7 +74,7 @@ function holdModules(onEntry) {
       },
     },
     load: {
-      filter: { id: /(absent|binding\.js|import-package\.js)$/ },
+      filter: { id: /(absent|binding\.js|caller\.js|import-package\.js)$/ },
       handler(path) {
         if (path === ABSENT) return 'throw new Error("not installed"); module.exports = {};';
         return Object.entries(REPLACEMENTS).find(([end]) => slashed(path).endsWith(end))?.[1](path);

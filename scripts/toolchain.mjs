@@ -34,10 +34,10 @@ const [major, minor] = process.versions.node.split('.').map(Number);
 /** What the machine's Node must be where it replaces the pinned one. The tests and the other tools use newer APIs than the build. */
 const FLOORS = {
   build: {
-    text: 'Node 22 from 22.14 on, or Node 24 or newer',
-    isMet: major >= 24 || (major === 22 && minor >= 14),
+    text: 'Node 22 from 22.19 on, or Node 24.6 or newer',
+    isMet: major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 19),
   },
-  tools: { text: 'Node 24.4 or newer', isMet: major > 24 || (major === 24 && minor >= 4) },
+  tools: { text: 'Node 24.6 or newer', isMet: major > 24 || (major === 24 && minor >= 6) },
 };
 
 /** A Node that crashes may wait for a debugger or a dialog instead of exiting. */

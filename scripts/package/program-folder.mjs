@@ -31,7 +31,6 @@ export const programs = {
 const ADDONS = [
   'better-sqlite3',
   'fs-native-extensions',
-  '@node-rs/bcrypt',
   'classic-level',
   '@harperfast/rocksdb-js',
 ];

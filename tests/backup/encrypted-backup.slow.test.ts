@@ -196,7 +196,7 @@ describe('while the member runs', () => {
     const file = at('both.age');
     const keys = `# Ann, and "Bob"\r\n${ann.recipient}\r\n\r\n${bob.recipient}\r`;
     expect(await kvctl('snapshot', 'save', file, `--recipient=${keys}`)).toMatchObject({ code: 0 });
-    const key = Buffer.from(`\ufeff${bob.identity}\r\n`, 'utf16le');
+    const key = Buffer.from(`\ufeff${bob.identity}\r\n`);
     const verify = ['snapshot', 'verify', file, '--identity=/dev/stdin'];
     expect(await runInWork(KVUTL, verify, key)).toMatchObject({ code: 0 });
     // Without --to, kvctl runs kvutl twice.

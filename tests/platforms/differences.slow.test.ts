@@ -34,39 +34,11 @@ it.each([
   expect(await member.launch(flag).refusal()).toContain(remedy);
 });
 
-it('a Node without zstd refuses to start only on a store that has a compressed value', async () => {
-  const withoutZstd = "delete require('node:zlib').createZstdCompress;";
-  await using member = await Member.start({ args: ['--compression'] });
-  await member.process.line('raised the data format of the store');
-  await member.client.put('short', 'plain');
-  await member.stop();
-  preload(member, withoutZstd);
-  await member.start();
-  await member.stop();
-  member.env = {};
-  await member.start();
-  await member.kvctl('put', 'long', 'value '.repeat(1000));
-  await member.kvctl('feature', 'disable', 'compression');
-  await member.stop();
-  preload(member, withoutZstd);
-  expect(await member.launch().refusal()).toContain('has compressed values, which need Node 22.15');
-  expect(member.process.stderr).not.toContain('ready to serve');
-});
-
 it(
-  "a password works without a shell for the prompt, and without bcrypt's addon",
+  'a password works without a shell for the prompt',
   needs(need.linux(), need.programs('script')),
   async () => {
     await using member = await Member.create({ args: ['--bcrypt-cost=4'] });
-    preload(
-      member,
-      `const { dlopen } = process;
-    process.dlopen = (...args) => {
-      if (!require('node:fs').realpathSync(args[1]).includes('bcrypt')) return dlopen(...args);
-      require('node:fs').writeSync(2, 'no addon\\n');
-      throw new Error('no addon');
-    };`,
-    );
     await member.start();
     const type = async (keys: string): Promise<string> => {
       const kvctl = `PATH=/none "${process.execPath}" "${KVCTL}" ${member.ctlArgs.join(' ')}`;
@@ -90,6 +62,5 @@ it(
     await expect(member.kvctl('--user=root:grun', 'get', 'key')).rejects.toThrow(
       'authentication failed',
     );
-    expect(member.process.stderr).toContain('no addon');
   },
 );

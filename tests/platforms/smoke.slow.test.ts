@@ -29,7 +29,7 @@ afterAll(() => {
   rmSync(work, { recursive: true, force: true, maxRetries: 5 });
 }, timeout);
 
-test.for(['22.14.0', '24.23.0'])(
+test.for(['22.19.0', '24.23.0'])(
   'the smoke test passes on Node %s',
   { timeout },
   async (version, { signal, skip }) => {

@@ -3,15 +3,7 @@
  * layout, with its own Node and addons, and use each part for the first time only after that copy is gone. The copy is also the
  * working directory, to which the member's paths are relative.
  */
-import {
-  cpSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { Cluster, eventually, Member, need, needs, ROOT } from '@kv/harness';
@@ -39,8 +31,6 @@ function install(): Record<'folder' | 'program' | 'archive' | 'node', string> {
     if (!['server', 'engine', 'mvcc'].includes(name)) copy(join(from, 'dist'), `@kv/${name}/dist`);
   }
   copy(join(ROOT, 'packages/mvcc/node_modules/better-sqlite3'), 'better-sqlite3');
-  const scope = dirname(realpathSync(join(ROOT, 'packages/server/node_modules/@node-rs/bcrypt')));
-  for (const name of readdirSync(scope)) copy(join(scope, name), `@node-rs/${name}`);
   // As in the release archive, Node and a library lie beside our packages.
   copy(NODE, '@kv/node');
   const library = /\/\S*libgcc_s\S*/.exec(readFileSync('/proc/self/maps', 'utf8'))?.[0] ?? '';

@@ -3,16 +3,16 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { nodeProblem } from './node-version.js';
 
-it.each(['20.20.2', '22.13.1', '23.5.0', '18.0.0', '0.12.18'])(
+it.each(['20.20.2', '22.18.1', '23.11.0', '24.5.0', '18.0.0', '0.12.18'])(
   'Node %s is refused, with what to do',
   (version) => {
     expect(nodeProblem(version, '/usr/bin/node')).toMatch(
-      `Node ${version} (/usr/bin/node) is too old: 22.14 or 23.6 or newer is needed`,
+      `Node ${version} (/usr/bin/node) is too old: 22.19 or 24.6 or newer is needed`,
     );
   },
 );
 
-it.each(['22.14.0', '22.20.1', '23.6.0', '24.0.0', '26.10.0'])('Node %s will do', (version) => {
+it.each(['22.19.0', '22.20.1', '24.6.0', '25.0.0', '26.10.0'])('Node %s will do', (version) => {
   expect(nodeProblem(version, '/usr/bin/node')).toBeUndefined();
 });
 
@@ -20,5 +20,5 @@ it('the bound is that of the package', () => {
   const { engines } = JSON.parse(
     readFileSync(new URL('../package.json', import.meta.url), 'utf8'),
   ) as { readonly engines: { readonly node: string } };
-  expect(engines.node).toBe('^22.14 || >=23.6');
+  expect(engines.node).toBe('^22.19 || >=24.6');
 });

@@ -1,17 +1,17 @@
 /**
- * Checks that Node is recent enough. On older versions the SQLite driver crashes with a segmentation fault and no
- * message.
+ * Checks that Node is recent enough. The zstd of older versions cannot read compressed values, and on some the SQLite driver crashes
+ * without a message.
  */
 
 /**
- * The lowest supported minor version of Node 22 and 23, as in `engines` of package.json. From `MAJOR_MIN` on, every
+ * The lowest supported minor version of Node 22 and 24, as in `engines` of package.json. From `MAJOR_MIN` on, every
  * version is supported.
  */
 const MINOR_MIN: ReadonlyMap<number, number> = new Map([
-  [22, 14],
-  [23, 6],
+  [22, 19],
+  [24, 6],
 ]);
-const MAJOR_MIN = 24;
+const MAJOR_MIN = 25;
 
 /**
  * Returns an error message with advice if this version of Node is too old, and otherwise undefined. `version` has the

@@ -161,7 +161,7 @@ for (const { binary, skipReason } of SERVERS) {
       expect(await ok('get x/ --prefix')).toBe('');
       await ok(`import ${fileWith(Buffer.from(windows))} --yes`);
       const utf16 = fileWith(Buffer.from(windows, 'utf16le'));
-      expect(await ok(`import ${utf16}`)).toBe('Nothing to change.\n');
+      await fails(`import ${utf16}`, 'is in UTF-16');
       const [exported, at, snapshot] = [await ok('export x/'), await revision(), newPath()];
       expect(Buffer.from(exported, 'latin1').toString()).toContain(lines);
       await ok('del x/ --prefix');

@@ -53,10 +53,12 @@ describe('a transaction', { timeout: 120_000 }, () => {
     ['without a newline at its end', lines.slice(0, -2)],
     ['with the line ends of Windows', lines.replaceAll('\n', '\r\n')],
     ['with a byte-order mark', `\ufeff${lines}`],
-    ['in UTF-16', utf16],
-    ['in UTF-16 of the other order', Buffer.from(utf16).swap16()],
   ])('from a file %s', async (_, input) => {
     expect(await kvctl([`--endpoints=${endpoint}`, 'txn'], input)).toBe('SUCCESS\n\na\n1\n');
+  });
+
+  test('in UTF-16 is refused with the cause', async () => {
+    expect(await kvctl([`--endpoints=${endpoint}`, 'txn'], utf16)).toContain('is in UTF-16');
   });
 
   test('that begins with a request quotes the line that is no comparison', async () => {

@@ -24,7 +24,10 @@ export async function readSecretKeys(paths: readonly string[]): Promise<readonly
       throw new AgeError('badKey', 'give the path of an identity file, and not the key itself');
     }
     try {
-      files.set(path === '-' ? 'on standard input' : path, textOfFile(await read(path)));
+      files.set(
+        path === '-' ? 'on standard input' : path,
+        textOfFile(await read(path), path === '-' ? 'standard input' : path),
+      );
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new AgeError('badKey', `cannot read the identity file: ${reason}`, { cause });

@@ -1,5 +1,5 @@
 /** Reads passwords and the files of credentials, in the same way for every program and flag. */
-import { textOfFile } from '@kv/wire';
+import { refuseUtf16 } from '@kv/wire';
 
 const readOnce = new Map<string, Buffer>();
 
@@ -17,50 +17,34 @@ export function readSecretFile(path: string | Buffer): Buffer {
   return bytes;
 }
 
-export interface Password {
-  readonly password: string;
-  /** Other readings of the same input. A login tries them in turn if the server rejects `password`. */
-  readonly fallbacks: readonly string[];
+function firstLineOf(text: string): { readonly password: string; readonly hasMoreText: boolean } {
+  const [password = '', ...rest] = text.split(/\r?\n/).filter((line) => line !== '');
+  return { password, hasMoreText: rest.some((line) => line.trim() !== '') };
 }
 
 /**
- * The password is the first line that is not empty, with any spaces in it, or '' if there is none. Members up to release 0.4.0 took
- * the whole file as UTF-8, less one line ending, and have founded clusters with that as root's password. So that is the fallback.
+ * The password is the first line that is not empty, with any spaces in it, or '' if there is none. Throws for a file in UTF-16. Other invalid
+ * bytes become U+FFFD, because clusters have been founded with that reading of a file of random bytes.
  */
-export function passwordOfFile(bytes: Uint8Array): Password & { readonly hasMoreText: boolean } {
-  const [password = '', ...rest] = textOfFile(bytes)
-    .split(/\r?\n/)
-    .filter((line) => line !== '');
-  const whole = Buffer.from(bytes)
-    .toString()
-    .replace(/\r?\n$/, '');
-  return {
-    password,
-    fallbacks: whole === password ? [] : [whole],
-    hasMoreText: rest.some((line) => line.trim() !== ''),
-  };
+export function passwordOfFile(bytes: Uint8Array): ReturnType<typeof firstLineOf> {
+  refuseUtf16(bytes, 'the password file');
+  return firstLineOf(new TextDecoder().decode(bytes));
 }
 
 /**
- * The value of a flag or variable is the password as it is. But Kubernetes fills a variable and a file from the same Secret, with any
- * final newline, so the readings of a file are the fallbacks.
+ * Logs in with the password as it is. Kubernetes fills a variable and a file from the same Secret, with any final newline, and the stored
+ * password may have come from either. So a password that is rejected is tried once more as a file's, if that reading differs.
  */
-export function passwordOfValue(password: string): Password {
-  const asFile = passwordOfFile(Buffer.from(password));
-  const readings = [asFile.password, ...asFile.fallbacks];
-  return { password, fallbacks: readings.filter((each) => each !== password && each !== '') };
-}
-
-/** Calls `logIn` with each reading until one is not rejected as wrong. */
-export async function tryPasswords<T>(
-  { password, fallbacks: [next, ...fallbacks] }: Password,
+export async function tryPassword<T>(
+  password: string,
   logIn: (password: string) => Promise<T>,
   isWrongPassword: (error: unknown) => boolean,
 ): Promise<T> {
   try {
     return await logIn(password);
   } catch (error) {
-    if (next === undefined || !isWrongPassword(error)) throw error;
-    return tryPasswords({ password: next, fallbacks }, logIn, isWrongPassword);
+    const line = passwordOfFile(Buffer.from(password)).password;
+    if (line === password || line === '' || !isWrongPassword(error)) throw error;
+    return logIn(line);
   }
 }

@@ -16,10 +16,8 @@ const SIGNALS: ReadonlySet<NodeJS.Signals> = new Set<NodeJS.Signals>(
   process.env['KV_NOHUP'] === '1' ? STOP_SIGNALS : [...STOP_SIGNALS, 'SIGHUP'],
 );
 
-/** Returns the flags that keep SIGUSR1 from opening the debugger of a Node process. Node has none before 22.14 and 23.7. */
-export function flagsAgainstDebugger(): readonly string[] {
-  return ['--disable-sigusr1'].filter((flag) => process.allowedNodeEnvironmentFlags.has(flag));
-}
+/** Keeps SIGUSR1 from opening the debugger of a Node process. */
+export const FLAG_AGAINST_DEBUGGER = '--disable-sigusr1';
 
 /**
  * Cleans up after a signal. A listener returns `later` if its work must not be interrupted, and must then raise the

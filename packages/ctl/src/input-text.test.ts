@@ -1,26 +1,14 @@
 import { expect, it } from 'vitest';
-import { InputText } from './input-text.js';
+import { withoutMark } from './input-text.js';
 
-const text = 'put "é" 1\n\n';
-const littleEndian = Buffer.from(`\ufeff${text}`, 'utf16le');
-
-it.each([
-  ['no mark', Buffer.from(text)],
-  ['a mark of UTF-8', Buffer.from(`\ufeff${text}`)],
-  ['UTF-16 of PowerShell', littleEndian],
-  ['UTF-16 of the other order', Buffer.from(littleEndian).swap16()],
-])('input with %s is the same text, also in pieces', (_, bytes) => {
-  for (const length of [3, bytes.length]) {
-    const input = new InputText();
-    const parts = [];
-    for (let at = 0; at < bytes.length; at += length) {
-      parts.push(input.decode(bytes.subarray(at, at + length)));
-    }
-    expect(Buffer.concat(parts).toString()).toBe(text);
-  }
+it('drops a byte-order mark at the start, and keeps all other bytes', () => {
+  const bytes = Buffer.from([0xff, 0x00, 0xef, 0xbb, 0xbf]);
+  expect(withoutMark(bytes)).toEqual(bytes);
+  expect(withoutMark(Buffer.concat([Buffer.from('\ufeff'), bytes]))).toEqual(bytes);
 });
 
-it('bytes that are no text stay as they are', () => {
-  const bytes = Buffer.from([0xff, 0x00, 0xef, 0xbb, 0xbf]);
-  expect(new InputText().decode(bytes)).toEqual(bytes);
+it('names UTF-16 in both byte orders as the cause', () => {
+  const littleEndian = Buffer.from('\ufeffput k v\r\n', 'utf16le');
+  for (const bytes of [littleEndian, Buffer.from(littleEndian).swap16()])
+    expect(() => withoutMark(bytes)).toThrow('the input is in UTF-16');
 });

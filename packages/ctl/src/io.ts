@@ -2,7 +2,7 @@
 import { interruptibly } from '@kv/base/process-one';
 import { readWithoutEcho } from '@kv/base/terminal';
 import { fromText, type ByteString } from '@kv/cli';
-import { InputText } from './input-text.js';
+import { withoutMark } from './input-text.js';
 
 /** The input and output of a run. Writes are synchronous and in order. */
 export interface Io {
@@ -114,8 +114,8 @@ function onStop(wanted: readonly StopSignal[], listener: () => void): void {
 class StandardInput {
   #pending: Buffer = Buffer.alloc(0);
   #isEnded = false;
-  /** Only lines are decoded. A value that is read as a whole may be any bytes. */
-  readonly #text = new InputText();
+  /** Only lines lose a byte-order mark. A value that is read as a whole may be any bytes. */
+  #hasBegun = false;
 
   all(): Uint8Array {
     const parts = [this.#pending];
@@ -129,7 +129,8 @@ class StandardInput {
       if (at >= 0) return this.#take(at + 1);
       const part = this.#read();
       if (part === undefined) return this.#take(this.#pending.length);
-      this.#pending = Buffer.concat([this.#pending, this.#text.decode(part)]);
+      this.#pending = Buffer.concat([this.#pending, this.#hasBegun ? part : withoutMark(part)]);
+      this.#hasBegun = true;
     }
   }
 

@@ -101,11 +101,9 @@ export { isTableName } from './api/tables.js';
 export type { RowReplacer, RowStamp, TableName, TableReader, TableWriter } from './api/tables.js';
 export { verifyStore } from './state/verification.js';
 export { borrowValue, valueOf } from './codec/record.js';
-export { HAS_ZSTD, hasZstdDictionaries } from './backend/sqlite/zstd.js';
 export {
   COMPRESSION_FEATURE,
   DICTIONARY_FEATURE,
-  findUnreadableCompression,
   followCompression,
   formatForFeatures,
 } from './state/compression.js';

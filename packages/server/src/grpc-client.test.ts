@@ -1,15 +1,11 @@
 /** Tests the client for other clusters, and discovery on top of it, against a server whose responses each test scripts. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Clock } from '@kv/base';
 import { AuthenticateResponse, RangeRequest, kvService } from '@kv/proto';
 import { Http2Transport, RpcCode, RpcError, type Method, type UnaryCall } from '@kv/rpc';
 import { DiscoveryClient } from './discovery/discovery-client.js';
 import { GrpcClient, TimeoutError, type GrpcClientOptions } from './grpc-client.js';
-import { readCredentials } from './join/credentials.js';
 
 const EMPTY = new Uint8Array(0);
 const RANGE = RangeRequest.create({});
@@ -75,7 +71,7 @@ function clientOf(port: number, options: Partial<GrpcClientOptions> = {}): GrpcC
       authority: host,
     },
     tls: {},
-    login: { name: 'root', password: 'secret', fallbacks: [] },
+    login: { name: 'root', password: 'secret' },
     metadata: [],
     loginTimeoutMs: 600_000,
     clock: stoppedClock,
@@ -161,16 +157,8 @@ it('lets discovery log in at the next endpoint if the first is a learner', async
   expect([learner.seen, voter.seen]).toEqual([['login -'], ['login -', 'range a']]);
 });
 
-it("logs in with an older release's reading of the password file if the first line is rejected", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'kv-login-'));
-  onTestFinished(() => {
-    rmSync(folder, { recursive: true });
-  });
-  const passwordFile = join(folder, 'password');
-  writeFileSync(passwordFile, '\ufeffsecret\n\n');
-  const unset = { addresses: [], password: '', caFile: '', certFile: '', keyFile: '' };
-  const { login = '' } = await readCredentials({ ...unset, user: 'root', passwordFile });
-  expect(login).toMatchObject({ password: 'secret', fallbacks: ['\ufeffsecret\n'] });
+it('logs in with the first line of a password whose final newline is rejected', async () => {
+  const login = { name: 'root', password: 'secret\n' };
   const wrong = 'etcdserver: authentication failed, invalid user ID or password';
   const { port } = await serve(new RpcError(RpcCode.invalidArgument, wrong), 'token');
   expect(await clientOf(port, { login }).logIn()).toBe('token');

@@ -4,7 +4,7 @@
  * never need it, so it must be reached only through dynamic imports.
  */
 import type { Clock } from '@kv/base';
-import { tryPasswords, type Password } from '@kv/base/secrets';
+import { tryPassword } from '@kv/base/secrets';
 import { authService, type UnaryMethod } from '@kv/proto';
 import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
 import { StatusError, proxyAwareTransport } from '@kv/rpc/client';
@@ -22,7 +22,7 @@ export interface GrpcClientOptions {
   readonly endpoint: Endpoint;
   readonly tls: TlsOptions;
   /** A user to log in as, or a token to send as it is. With an empty string, requests carry no token. */
-  readonly login: (Password & { readonly name: string }) | string;
+  readonly login: { readonly name: string; readonly password: string } | string;
   /** Metadata that every request carries. */
   readonly metadata: CallOptions['metadata'];
   /** With 0, only the timeout of the request limits the time to connect. */
@@ -92,8 +92,8 @@ export class GrpcClient {
   async logIn(): Promise<string> {
     const { login, loginTimeoutMs } = this.#options;
     if (typeof login === 'string') return login;
-    this.token ??= await tryPasswords(
-      login,
+    this.token ??= await tryPassword(
+      login.password,
       (password) =>
         this.#unary(authService.authenticate, { name: login.name, password }, '', loginTimeoutMs),
       (error) => wireKeyOf(error) === 'authFailed',

@@ -15,6 +15,7 @@
  * - R4 Until then an entry above it belongs on top of it exactly if the entry's term is not below the snapshot's:
  *   such a leader has the snapshot's entry, and the old log has not (Raft §5.4, leader completeness).
  */
+import { compareBytes } from '@kv/wire';
 import type { Entry, HardState, LogIndex, SnapshotMeta, Term } from '@kv/raft';
 import { RaftError } from '@kv/raft';
 import { decodeEntry, decodeHardState } from '@kv/raft/codec';
@@ -128,7 +129,7 @@ export class Replay {
   #takeMetadata(metadata: Uint8Array): ReplayProblem | undefined {
     const known = this.#metadata;
     this.#metadata ??= metadata;
-    if (known === undefined || sameBytes(known, metadata)) return undefined;
+    if (known === undefined || compareBytes(known, metadata) === 0) return undefined;
     return new ReplayProblem(
       'metadata-conflict',
       'metadata differs from that of an earlier segment',
@@ -268,8 +269,4 @@ function hasEntryData(bytes: Uint8Array, record: RecordBounds): boolean {
     at++;
   }
   return at < record.end && bytes[at] === 0x22;
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

@@ -48,8 +48,9 @@ export {
   writeVarint,
   writeVarint64,
 } from './varint.js';
+export { compareBytes } from './compare-bytes.js';
 export { keyFromText, keyToText } from './text-keys.js';
-export { textOfFile, utf8Decoder, utf8Encoder } from './utf8.js';
+export { refuseUtf16, textOfFile, utf8Decoder, utf8Encoder } from './utf8.js';
 export { WireError } from './wire-error.js';
 export type { WireErrorCode } from './wire-error.js';
 export { WireWriter } from './writer.js';

@@ -16,9 +16,18 @@ export const utf8Decoder: { decode(bytes: Uint8Array): string } = new TextDecode
 /** Half a surrogate pair becomes U+FFFD, for it has no UTF-8. */
 export const utf8Encoder: { encode(text: string): Uint8Array } = new TextEncoder();
 
-/** Decodes a file that an editor or PowerShell has saved: UTF-8, or UTF-16 with a byte-order mark. Invalid bytes become U+FFFD. */
-export function textOfFile(bytes: Uint8Array): string {
-  const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
-  const encoding = mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding, { fatal: false, ignoreBOM: false }).decode(bytes);
+/** Throws if the bytes begin with the byte-order mark of UTF-16, which `>` of Windows PowerShell writes. `what` names the input. */
+export function refuseUtf16([first, second]: Uint8Array, what: string): void {
+  if ((first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff))
+    throw new Error(`${what} is in UTF-16; save it as UTF-8`);
+}
+
+/** Decodes a file in UTF-8, without its byte-order mark. Throws an error that begins with `what` if it has another encoding. */
+export function textOfFile(bytes: Uint8Array, what: string): string {
+  refuseUtf16(bytes, what);
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: false }).decode(bytes);
+  } catch {
+    throw new Error(`${what} is not valid UTF-8; save it as UTF-8`);
+  }
 }

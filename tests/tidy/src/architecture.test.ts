@@ -193,7 +193,6 @@ const outside: Readonly<Record<string, readonly string[]>> = {
   '@peculiar/asn1-schema': ['@kv/etcdutl'],
   '@peculiar/asn1-x509': ['@kv/etcdutl'],
   jose: ['@kv/server'],
-  '@node-rs/bcrypt': ['@kv/server'],
   bcryptjs: ['@kv/server', '@kv/member'],
   commander: ['@kv/simulator', '@kv/bench'],
   yaml: ['@kv/server', '@kv/ctl'],

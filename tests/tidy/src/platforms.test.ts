@@ -26,12 +26,12 @@ describe('the lockfile', () => {
 
   it('would fail this check without one of them', () => {
     const lacking = read('pnpm-lock.yaml').replace(
-      /^ {6}'@node-rs\/bcrypt-(linux-x64-musl|darwin-arm64)'.*\n/gm,
+      /^ {6}'@harperfast\/rocksdb-js-(linux-x64-musl|darwin-arm64)'.*\n/gm,
       '',
     );
     expect(missingIn(lacking)).toEqual([
-      expect.stringMatching(/^@node-rs\/bcrypt@.* on linux-x64-musl$/),
-      expect.stringMatching(/^@node-rs\/bcrypt@.* on darwin-arm64$/),
+      expect.stringMatching(/^@harperfast\/rocksdb-js@.* on linux-x64-musl$/),
+      expect.stringMatching(/^@harperfast\/rocksdb-js@.* on darwin-arm64$/),
     ]);
   });
 });

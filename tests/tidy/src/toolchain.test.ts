@@ -64,21 +64,21 @@ describe(
     });
 
     it("builds on the machine's Node if the pinned one fails, and says what the tests need", async () => {
-      expect((await ensure('22.14.0', 'build', BROKEN)).stderr).toContain(
+      expect((await ensure('22.19.0', 'build', BROKEN)).stderr).toContain(
         'does not run here: libatomic.so.1 is missing',
       );
       expect(nodeOfClone()).toBe(realpathSync(process.execPath));
-      expect(await ensure('22.14.0', 'build', BROKEN)).toMatchObject({ code: 0, stderr: '' });
-      expect((await ensure('22.14.0', 'tools', BROKEN)).stderr).toContain(
-        'needs Node 24.4 or newer',
+      expect(await ensure('22.19.0', 'build', BROKEN)).toMatchObject({ code: 0, stderr: '' });
+      expect((await ensure('22.19.0', 'tools', BROKEN)).stderr).toContain(
+        'needs Node 24.6 or newer',
       );
     });
 
     it('refuses an old Node on Alpine, and accepts a newer one afterwards', async () => {
       const refused = await ensure('22.13.1', 'build', 'exit 0', ON_ALPINE);
-      expect(refused.stderr).toContain('needs Node 22 from 22.14 on');
+      expect(refused.stderr).toContain('needs Node 22 from 22.19 on');
       expect(refused.code).toBe(1);
-      expect(await ensure('24.4.0', 'tools', 'exit 0', ON_ALPINE)).toMatchObject({ code: 0 });
+      expect(await ensure('24.6.0', 'tools', 'exit 0', ON_ALPINE)).toMatchObject({ code: 0 });
       expect(nodeOfClone()).toBe(realpathSync(process.execPath));
     });
   },

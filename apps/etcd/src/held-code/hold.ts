@@ -1,5 +1,5 @@
 /** Opens every file of the installation that a member may need after its start. `scripts/bundle-daemon.mjs` writes the archive. */
-import { existsSync, openSync, readFileSync, readSync, readdirSync } from 'node:fs';
+import { existsSync, openSync, readSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -27,16 +27,12 @@ function findPackages(): Packages {
   return { etcd, server, engine, mvcc: find('mvcc', engine) };
 }
 
-function holdAddon(path: string, isLoaded: boolean): Addon {
-  return { ...originalOf(path), descriptor: openSync(path, 'r'), isLoaded };
-}
-
 /** Holds the file from which a package has loaded its addon. */
 function loadedAddon(exports: unknown): Addon | undefined {
   const module = Object.values(createRequire(import.meta.url).cache).find(
     (each) => each?.filename.endsWith('.node') === true && each.exports === exports,
   );
-  return module && holdAddon(module.filename, true);
+  return module && { ...originalOf(module.filename), descriptor: openSync(module.filename, 'r') };
 }
 
 const bindingOf = (name: string, from: string): unknown =>
@@ -46,21 +42,6 @@ function sqliteAddon(mvcc: string): Addon | undefined {
   const vendored = './vendor/better-sqlite3/lib/index.js';
   const name = existsSync(new URL(vendored, mvcc)) ? vendored : 'better-sqlite3';
   return loadedAddon((bindingOf(name, mvcc) as { getBinding(): unknown }).getBinding());
-}
-
-/** This addon is not loaded, which would take 3 MiB in a member that may never see a password. It comes in one package for each system. */
-function bcryptAddon(server: string): Addon | undefined {
-  const chosen = process.env['NAPI_RS_NATIVE_LIBRARY_PATH'];
-  if (chosen) return holdAddon(chosen, false);
-  const { resolve } = createRequire(createRequire(server).resolve('@node-rs/bcrypt'));
-  const isMusl = optional(() => readFileSync('/proc/self/maps', 'latin1'))?.includes('/ld-musl-');
-  for (const suffix of [isMusl === true ? '-musl' : '-gnu', '-msvc', '']) {
-    const path = optional(() =>
-      resolve(`@node-rs/bcrypt-${process.platform}-${process.arch}${suffix}`),
-    );
-    if (path !== undefined) return holdAddon(path, false);
-  }
-  return undefined;
 }
 
 function optional<T>(find: () => T): T | undefined {
@@ -93,11 +74,10 @@ export function holdCode(archive: Original, node: Original, canLoadAddons: boole
     addons: canLoadAddons
       ? {
           'better-sqlite3': sqliteAddon(packages.mvcc),
-          // The users of these two also work without them.
+          // The users of this one also work without it.
           'fs-native-extensions': optional(() =>
             loadedAddon(bindingOf('fs-native-extensions', packages.mvcc)),
           ),
-          '@node-rs/bcrypt': optional(() => bcryptAddon(packages.server)),
         }
       : {},
     node,

@@ -19,8 +19,6 @@ export interface Original {
 
 export interface Addon extends Original {
   readonly descriptor: number;
-  /** Whether the main thread has loaded it. */
-  readonly isLoaded: boolean;
 }
 
 /** What the daemon holds. It is passed to threads and helper processes as JSON. */
@@ -53,21 +51,10 @@ export const hasChanged = ({ path, stamp }: Original): boolean => stampOf(path) 
 const outdated = (what: string): Error =>
   new Error(`cannot load ${what}, because the installation has changed: restart the member`);
 
-/** `process.cwd()` would not notice, because it caches its result. */
-function isWorkingDirectoryGone(): boolean {
-  try {
-    fs.realpathSync.native('.');
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ENOENT';
-  }
-}
-
 export class HeldCode {
   readonly #held: Holdings;
   readonly #index: Readonly<Record<string, Extent | undefined>>;
   readonly #addons = new Map<string, unknown>();
-  #hasHookThread = false;
 
   /** The bundle and `@kv/threads` find the instance of their thread in the global object. */
   constructor(held: Holdings) {
@@ -100,12 +87,12 @@ export class HeldCode {
       if (hasChanged(this.#held.archive)) throw outdated(url);
       return import(url);
     }
-    const hooks = this.#registerHooks();
+    const hooks = modules.registerHooks({ resolve: this.resolve, load: this.load });
     try {
       return (await import(url)) as unknown;
     } finally {
       // Before Node 26, a hook changes how CommonJS packages are loaded.
-      hooks?.deregister();
+      hooks.deregister();
     }
   }
 
@@ -129,9 +116,8 @@ export class HeldCode {
     const addon = this.#held.addons[name];
     if (addon === undefined) throw new Error(`${name} has no addon for this system`);
     const byDescriptor = `/proc/self/fd/${addon.descriptor}`;
-    const path = fs.existsSync(byDescriptor) ? byDescriptor : addon.path;
     // Without /proc, the system's loader still recognizes the path of a library that the process has loaded.
-    if (path === addon.path && !addon.isLoaded && hasChanged(addon)) throw outdated(path);
+    const path = fs.existsSync(byDescriptor) ? byDescriptor : addon.path;
     const module = { exports: {} };
     process.dlopen(module, process.getBuiltinModule('node:path').toNamespacedPath(path));
     this.#addons.set(name, module.exports);
@@ -166,19 +152,6 @@ export class HeldCode {
       execArgv: [...(options.execArgv ?? []), '--eval', 'import(process.env.KV_HELPER)'],
       stdio: [...(options.stdio as 'ipc'[]), descriptor, ...libraries],
     });
-  }
-
-  #registerHooks(): { deregister(): void } | undefined {
-    const { resolve, load } = this;
-    if (Object.hasOwn(modules, 'registerHooks')) return modules.registerHooks({ resolve, load });
-    if (this.#hasHookThread) return undefined;
-    // Node cannot start its thread for hooks in a deleted directory, and would wait for it for ever.
-    if (isWorkingDirectoryGone()) throw outdated('code in a deleted working directory');
-    this.#hasHookThread = true;
-    const hooks = `export const { resolve, load } = new HeldCode(${JSON.stringify(this.#held)});`;
-    // eslint-disable-next-line @typescript-eslint/no-deprecated -- Node 22.14 has only these hooks, which take a thread.
-    modules.register(this.#selfWith(hooks));
-    return undefined;
   }
 
   #starter(held: Holdings, module: string | URL): string {

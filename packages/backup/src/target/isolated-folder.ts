@@ -4,7 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { flagsAgainstDebugger } from '@kv/base/signals';
+import { FLAG_AGAINST_DEBUGGER } from '@kv/base/signals';
 import { decodeError, forkHelper } from '@kv/threads';
 import { withSystemLimit } from '@kv/wire';
 import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
@@ -119,7 +119,7 @@ export class IsolatedFolder implements BackupTarget {
     // The module is resolved by its package name, because the helper runs compiled code only.
     const module = createRequire(import.meta.url).resolve('@kv/backup/folder-process');
     const helper = forkHelper(module, [this.address], {
-      execArgv: [...flagsAgainstDebugger(), ...NODE_FLAGS],
+      execArgv: [FLAG_AGAINST_DEBUGGER, ...NODE_FLAGS],
       env: { ...process.env, ...ALLOCATOR_ENV, NODE_OPTIONS: '' },
       serialization: 'advanced',
       // A helper that hangs must not keep the pipes of the member's output open.

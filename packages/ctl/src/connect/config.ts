@@ -3,6 +3,7 @@
  * command/global.go).
  */
 import { endpointsIn } from '@kv/base/lists';
+import { errorOf } from '@kv/base';
 import { passwordOfFile, readSecretFile } from '@kv/base/secrets';
 import { fromText, toBytes, toText, type ByteString, type FlagSet } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
@@ -12,8 +13,6 @@ import type { HttpUrl } from './http-urls.js';
 export interface AuthConfig {
   readonly user: ByteString;
   readonly password: ByteString;
-  /** Other readings of the password file, as text. Absent if the password comes from no file. */
-  readonly fallbacks?: readonly string[];
 }
 
 /** Paths of PEM files; empty when not given. */
@@ -156,9 +155,15 @@ async function authOf(flags: FlagSet, io: Io, asksPassword: boolean): Promise<Cr
 }
 
 async function authOfFile(user: ByteString, path: ByteString): Promise<AuthConfig> {
-  const { password, fallbacks } = passwordOfFile(await readFile(path));
+  const bytes = await readFile(path);
+  let password: string;
+  try {
+    ({ password } = passwordOfFile(bytes));
+  } catch (error) {
+    throw badArgs(`${path}: ${errorOf(error).message}`);
+  }
   if (password === '') throw badArgs(`no password in the first line of ${path}`);
-  return { user, password: fromText(password), fallbacks };
+  return { user, password: fromText(password) };
 }
 
 /** Asks on the terminal without echo; other input is read up to the newline. */

@@ -1,5 +1,5 @@
 /** From the global options to clients: the only place that opens one. */
-import { passwordOfValue, tryPasswords } from '@kv/base/secrets';
+import { tryPassword } from '@kv/base/secrets';
 import {
   fromText,
   last,
@@ -159,9 +159,8 @@ export class Clients {
     try {
       const { auth } = config;
       if (auth === undefined) return await this.#openClient(options);
-      const given = passwordOfValue(toText(auth.password));
-      return await tryPasswords(
-        { ...given, fallbacks: auth.fallbacks ?? given.fallbacks },
+      return await tryPassword(
+        toText(auth.password),
         (password) => this.#openClient({ ...options, auth: { user: toText(auth.user), password } }),
         (error) => error instanceof KvError && error.code === 'authFailed',
       );

@@ -7,13 +7,13 @@ it('declares the versions that it accepts', () => {
   const manifest: unknown = JSON.parse(
     readFileSync(new URL('../../package.json', import.meta.url), 'utf8'),
   );
-  expect(manifest).toMatchObject({ engines: { node: '^22.14 || >=23.6' } });
-  for (const version of ['22.14.0', '22.20.1', '23.6.0', '24.0.0', '26.10.0'])
+  expect(manifest).toMatchObject({ engines: { node: '^22.19 || >=24.6' } });
+  for (const version of ['22.19.0', '22.20.1', '24.6.0', '25.0.0', '26.10.0'])
     checkNodeVersion(version);
 });
 
-it.each(['18.20.0', '20.20.2', '22.13.1', '23.5.0'])('refuses Node %s', (version) => {
+it.each(['18.20.0', '20.20.2', '22.18.1', '23.11.0', '24.5.0'])('refuses Node %s', (version) => {
   expect(() => {
     checkNodeVersion(version);
-  }).toThrow(`needs Node 22.14 or newer (of Node 23, at least 23.6), but this is Node ${version}`);
+  }).toThrow(`needs Node 22.19 or a later 22, or 24.6 or newer, but this is Node ${version}`);
 });

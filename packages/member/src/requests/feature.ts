@@ -21,8 +21,6 @@ export interface Feature {
    * store to that format.
    */
   readonly storeFormat: number;
-  /** What the feature needs beside the release, such as a version of Node, and whether this process has it. */
-  readonly needs?: { readonly what: string; readonly isPresent: boolean };
   /** Whether a member of etcd can be part of a cluster that uses the feature. */
   readonly isInEtcd: boolean;
   /** Returns whether a store of data format 1 to 3, which has no stored set of features, uses this feature. */

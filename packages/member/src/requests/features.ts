@@ -44,19 +44,6 @@ export function featuresUpTo(storeFormat: number): readonly string[] {
 }
 
 /**
- * Returns the features that a member announces to its peers. It leaves out one that this process cannot run, so that the cluster does not
- * turn it on. If the store already uses such a feature, it is announced all the same: otherwise the members of a cluster that an earlier
- * release left in this state would all refuse each other.
- */
-export function featuresToAnnounce(store: FeatureSource, newestFormat: number): readonly string[] {
-  const used = storedFeatures(store) === undefined ? [] : featuresUsedIn(store);
-  const missing = FEATURES.filter(
-    ({ name, needs }) => needs?.isPresent === false && !used.includes(name),
-  );
-  return featuresUpTo(newestFormat).filter((name) => !missing.some((each) => each.name === name));
-}
-
-/**
  * Returns the set of features that is kept in the store, or undefined for data formats 1 to 3, where the features
  * follow from the format.
  */
@@ -125,7 +112,5 @@ export function snapshotFormsOf(known: readonly string[]): readonly string[] {
 export function releaseWith(lacking: readonly string[]): string {
   const newest = FEATURES.findLast(({ name }) => lacking.includes(name));
   if (newest === undefined) return 'the release that the other members run';
-  // A later feature needs at least what the earlier ones need.
-  const needs = FEATURES.findLast(({ name, needs }) => needs && lacking.includes(name))?.needs;
-  return `release ${newest.release} or newer${needs ? ` on ${needs.what}` : ''}`;
+  return `release ${newest.release} or newer`;
 }

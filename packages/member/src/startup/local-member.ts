@@ -3,13 +3,13 @@
  */
 import type { LocalMember } from '../ports/peer-transport.js';
 import type { MemberConfig } from '../ports/member-config.js';
-import { featuresToAnnounce } from '../requests/features.js';
+import { featuresUpTo } from '../requests/features.js';
 import type { Storage } from './storage.js';
 
 export function localMemberOf({ identity, store }: Storage, config: MemberConfig): LocalMember {
   return {
     ...identity,
     peerUrls: config.initialAdvertisePeerUrls,
-    features: featuresToAnnounce(store, store.newestFormat),
+    features: featuresUpTo(store.newestFormat),
   };
 }

@@ -7,7 +7,7 @@
  */
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
-import { defaultMvccLimits, findUnreadableCompression, MvccStore, type Backend } from '@kv/mvcc';
+import { defaultMvccLimits, MvccStore, type Backend } from '@kv/mvcc';
 import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
 import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
 import { toIndex, type Entry } from '@kv/raft';
@@ -119,12 +119,6 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
   const dirs = dataDirOf(config.dataDir, config.walDir);
   for (const directory of [dirs.memberDir, dirs.snapDir]) ports.fileSystem.makeDirectory(directory);
   const backend = await ports.openBackend(dirs.databasePath);
-  // Otherwise the member would acknowledge writes, and exit at the first read of such a value.
-  const unreadable = findUnreadableCompression(backend);
-  if (unreadable !== undefined) {
-    await backend.close();
-    throw unreadable;
-  }
   if (config.compression === true && backend.compressValues === undefined) {
     ports.logger.log(
       'warn',

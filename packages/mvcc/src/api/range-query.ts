@@ -3,7 +3,7 @@
  * `RangeTask` describes. The code is pure and independent of the wire format. It reads the store only through {@link
  * RangeSource}.
  */
-import { checkChoice, checkObject, checkWhole } from '@kv/wire';
+import { checkChoice, checkObject, checkWhole, compareBytes } from '@kv/wire';
 import { encodeKeyOnly, borrowValue } from '../codec/record.js';
 import type { KeyRange, Revision, StoredKeyValue } from '../model.js';
 import type { SlicedTask } from './options.js';
@@ -88,15 +88,6 @@ function passes(query: RangeQuery, kv: StoredKeyValue): boolean {
     (maxCreateRevision === 0 || kv.createRevision <= maxCreateRevision) &&
     (minCreateRevision === 0 || kv.createRevision >= minCreateRevision)
   );
-}
-
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const shorter = Math.min(a.length, b.length);
-  for (let i = 0; i < shorter; i++) {
-    const difference = (a[i] ?? 0) - (b[i] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
 }
 
 function compareKeys(a: StoredKeyValue, b: StoredKeyValue): number {

@@ -116,7 +116,7 @@ function verify(records: readonly StoredRecord[], found: Digest, where: string):
   if (first === undefined || last === undefined) return;
   const stored = first.bytes.subarray(first.start, last.start + last.headBytes + last.tailBytes);
   const head = new HeadReader();
-  const run = new JoinedRun(head, expandRecords(stored, where), true, first.seq - 1, where);
+  const run = new JoinedRun(head, expandRecords(stored), true, first.seq - 1, where);
   for (const { seq, headBytes } of records) {
     const start = run.end;
     if (!run.next() || run.seq !== seq || head.headEnd - start !== headBytes) {

@@ -170,7 +170,7 @@ export class PlanReader {
     const recordEnd = headEnd + storedTailBytes(bytes, headEnd, tailBytes);
     if (recordEnd > end) return VALUE_CUT_SHORT;
     const name = this.#fallback?.name ?? 'the store';
-    return writePair(bytes, head, recordEnd, into, at, name) ? undefined : VALUE_DAMAGED;
+    return writePair(bytes, head, recordEnd, into, at) ? undefined : VALUE_DAMAGED;
   }
 }
 

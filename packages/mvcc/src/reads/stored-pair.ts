@@ -30,8 +30,7 @@ export type PairLayout = Pick<
 >;
 
 /**
- * Writes a record's encoded KeyValue at `into[at]`, expanding its value on the way, and returns whether the value is intact. `where` names
- * the store in errors.
+ * Writes a record's encoded KeyValue at `into[at]`, expanding its value on the way, and returns whether the value is intact.
  */
 export function writePair(
   stored: Uint8Array,
@@ -39,12 +38,11 @@ export function writePair(
   recordEnd: number,
   into: Uint8Array,
   at: number,
-  where: string,
 ): boolean {
   const tailAt = at + headEnd - keyValueStart;
   if (isCompressed(stored, headEnd, tailBytes)) {
     copyBytes(stored, keyValueStart, headEnd, into, at);
-    expandTail(stored, headEnd, recordEnd, into, tailAt, tailAt + tailBytes, where);
+    expandTail(stored, headEnd, recordEnd, into, tailAt, tailAt + tailBytes);
   } else copyBytes(stored, keyValueStart, recordEnd, into, at);
   return crc32c(into, tailAt, tailAt + tailBytes) === tailChecksum;
 }

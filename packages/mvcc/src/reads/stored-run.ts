@@ -79,7 +79,7 @@ export class StoredRun implements PairRun {
       const recordEnd = layout[NUMBERS * i + RECORD_END] ?? 0;
       const pairBytes = pair.headEnd - pair.keyValueStart + pair.tailBytes;
       at = writeLengthPrefix(into, at, field, pairBytes);
-      if (!writePair(this.#stored, pair, recordEnd, into, at, name))
+      if (!writePair(this.#stored, pair, recordEnd, into, at))
         throw this.#core.corruptRecord(this.#seqs[i] ?? 0, VALUE_DAMAGED);
       at += pairBytes;
     }

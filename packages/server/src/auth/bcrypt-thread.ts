@@ -1,6 +1,6 @@
 /** The worker thread that computes bcrypt hashes, one at a time. `password-hasher.ts` starts it. */
 import { serveRequests } from '@kv/threads/worker';
-import { loadBcrypt } from './bcrypt.js';
+import { hashOf, matches } from './bcrypt.js';
 
 /** With `cost`, the reply is a new hash of the password. With `hash`, the reply is whether the password matches that hash. */
 export type BcryptTask =
@@ -9,10 +9,8 @@ export type BcryptTask =
 
 const SALT_BYTES = 16;
 
-const bcrypt = loadBcrypt();
-
 serveRequests((task: BcryptTask): string | boolean => {
-  if ('hash' in task) return bcrypt.matches(task.password, Buffer.from(task.hash).toString());
+  if ('hash' in task) return matches(task.password, Buffer.from(task.hash).toString());
   const salt = task.salt ?? crypto.getRandomValues(new Uint8Array(SALT_BYTES));
-  return bcrypt.hash(task.password, task.cost, salt);
+  return hashOf(task.password, task.cost, salt);
 });

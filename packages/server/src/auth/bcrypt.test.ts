@@ -1,27 +1,23 @@
-/** Goal: members with and without the native addon compute the same hashes, and accept the same passwords. */
+/** Goal: stored hashes keep matching. Method: compare with the hashes that `@node-rs/bcrypt` has computed, which stores may hold. */
 import { expect, it } from 'vitest';
-import { nativeBcrypt, portableBcrypt } from './bcrypt.js';
+import { hashOf, matches } from './bcrypt.js';
 
-const [native, portable] = [nativeBcrypt(), portableBcrypt()];
 const salt = Uint8Array.from({ length: 16 }, (_, n) => 17 * n);
 
 it.each([
-  '',
-  'grün',
-  'a\0b',
-  '\ufeffa',
-  'x'.repeat(71),
-  'x'.repeat(72),
-  `${'x'.repeat(71)}😀`,
-  'é'.repeat(40),
-])('both hash %j alike', (text) => {
+  ['', '$2a$04$./CgKyPTXlcGkYo5xL1s9uTVGtMfiX1h8aaHhqY4IvyvGtzgY7lrq'],
+  ['grün', '$2a$04$./CgKyPTXlcGkYo5xL1s9uzRVIsmJP2NfBdhYVNeSVvLnB.khwcMu'],
+  ['a\0b', '$2a$04$./CgKyPTXlcGkYo5xL1s9uOiJLnVNamZhq/BlMz8mmmzAU0PXEc5G'],
+  ['\ufeffa', '$2a$04$./CgKyPTXlcGkYo5xL1s9ujyy4X9rJFxFpwGz8fJ/sqb11Jw6Dccu'],
+  ['x'.repeat(71), '$2a$04$./CgKyPTXlcGkYo5xL1s9uBLOiqQXmR1pzSCLQiXuD70nOmXBI.zS'],
+  ['x'.repeat(72), '$2a$04$./CgKyPTXlcGkYo5xL1s9ur4.s8EOGshY8x/e3Gy8wC.0xOiE2wbu'],
+  [`${'x'.repeat(71)}😀`, '$2a$04$./CgKyPTXlcGkYo5xL1s9u5ogfUReIyUS1FTWBxwFgaBJe2VZcauu'],
+  ['é'.repeat(40), '$2a$04$./CgKyPTXlcGkYo5xL1s9uZ3ovrfeWhGUOpze/RPz9C4i5T52aFnq'],
+])('hashes %j', (text, hash) => {
   const password = Buffer.from(text).subarray(0, 75);
-  const hash = native.hash(password.subarray(0, 72), 4, salt);
-  for (const bcrypt of [native, portable]) {
-    expect(bcrypt.hash(password, 4, salt)).toBe(hash);
-    expect(bcrypt.matches(password, hash)).toBe(true);
-    expect(bcrypt.matches(Buffer.from(`y${text}`), hash)).toBe(false);
-  }
+  expect(hashOf(password, 4, salt)).toBe(hash);
+  expect(matches(password, hash)).toBe(true);
+  expect(matches(Buffer.from(`y${text}`), hash)).toBe(false);
 });
 
 it.each([
@@ -31,11 +27,7 @@ it.each([
   ['$2a$99', false],
   ['$9a$04', false],
   ['', false],
-])('both judge a hash that begins with %j alike', (start, isValid) => {
+])('judges a hash that begins with %j', (start, isValid) => {
   const password = Buffer.from('word');
-  const hash = start + native.hash(password, 4, salt).slice(6);
-  expect([native.matches(password, hash), portable.matches(password, hash)]).toEqual([
-    isValid,
-    isValid,
-  ]);
+  expect(matches(password, start + hashOf(password, 4, salt).slice(6))).toBe(isValid);
 });

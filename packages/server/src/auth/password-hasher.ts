@@ -1,6 +1,6 @@
 /**
- * Implements `PasswordHasher` with bcrypt, in dedicated worker threads. The library's asynchronous functions would use libuv's thread
- * pool, which also syncs the WAL: a flood of logins would delay every write, and could cost the member its leadership.
+ * Implements `PasswordHasher` with bcrypt, in dedicated worker threads. On the main thread, or in libuv's pool that
+ * also syncs the WAL, a flood of logins would delay every write, and could cost the member its leadership.
  */
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
@@ -18,7 +18,7 @@ const THREADS_MAX = 2;
 const COST = 10;
 /** bcrypt uses only this many bytes of a password, so a queued login keeps little more than these in memory. */
 const PASSWORD_BYTES_USED = 72;
-/** The library in JavaScript takes text, so it also needs the rest of a character that begins in the last used byte. */
+/** The library takes text, so it also needs the rest of a character that begins in the last used byte. */
 const PASSWORD_BYTES_KEPT = PASSWORD_BYTES_USED + 3;
 /** The number of characters that the salt and the digest take in a bcrypt hash. */
 const HASH_CHARACTERS = 53;

@@ -18,11 +18,14 @@ function read(content: string | Buffer): readonly [password: string, warnings: n
 it.each([
   ['#secret\n\n', '#secret', 0],
   ['\ufeffsecret\r\n', 'secret', 0],
-  [Buffer.from('\ufeffpw\r\n', 'utf16le'), 'pw', 0],
   ['secret\nuser: root\n', 'secret', 1],
   ['secret \n', 'secret ', 1],
 ])('founds with the password that kvctl reads from %j', (content, password, warnings) => {
   expect(read(content)).toEqual([password, warnings]);
+});
+
+it('refuses a file in UTF-16', () => {
+  expect(() => read(Buffer.from('\ufeffpw\r\n', 'utf16le'))).toThrow(/is in UTF-16/i);
 });
 
 it.each(['# root\nsecret\n', ' \nsecret', '-----BEGIN KEY-----\nabc\n', '\x01\nabc'])(

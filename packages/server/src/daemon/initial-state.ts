@@ -67,13 +67,13 @@ const NO_PASSWORD = /^#|^-----BEGIN |[\p{Cc}\ufffd]/u;
 export function readRootPassword(path: string, logger: Logger): string {
   const hint =
     "--initial-root-password-file must name a file that this user can read, with root's password as its only line";
-  let bytes: Uint8Array;
+  let read: ReturnType<typeof passwordOfFile>;
   try {
-    bytes = readSecretFile(path);
+    read = passwordOfFile(readSecretFile(path));
   } catch (error) {
     throw new StartError(TITLE, systemText('open', path, error), { hint });
   }
-  const { password, hasMoreText } = passwordOfFile(bytes);
+  const { password, hasMoreText } = read;
   if (password === '') throw new StartError(TITLE, `${path} is empty`, { hint });
   if (hasMoreText && (password.trim() === '' || NO_PASSWORD.test(password))) {
     const problem = `${path} has several lines, and the first does not look like a password`;

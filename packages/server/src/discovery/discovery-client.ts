@@ -2,7 +2,6 @@
 import { kvService, PutRequest, RangeRequest, type UnaryMethod } from '@kv/proto';
 import { errorOf, textOf, utf8, type Clock } from '@kv/base';
 import { endpointsIn } from '@kv/base/lists';
-import { passwordOfValue } from '@kv/base/secrets';
 import { MemberError } from '@kv/member';
 import { RpcCode, StatusError } from '@kv/rpc/client';
 import { GrpcClient } from '../grpc-client.js';
@@ -42,8 +41,7 @@ export class DiscoveryClient implements DiscoveryService {
     const options = {
       ...settings,
       // As in etcd, a user name without a password, or a password without a user name, is ignored.
-      login:
-        user === '' || password === '' ? authToken : { name: user, ...passwordOfValue(password) },
+      login: user === '' || password === '' ? authToken : { name: user, password },
       loginTimeoutMs: dialTimeoutMs || requestTimeoutMs,
       metadata: [],
       clock,

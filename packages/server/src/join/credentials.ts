@@ -1,5 +1,5 @@
 /** The settings of `--join`, and the reading of the files that they name. */
-import { passwordOfFile, passwordOfValue, readSecretFile, type Password } from '@kv/base/secrets';
+import { passwordOfFile, readSecretFile } from '@kv/base/secrets';
 import { tlsMistake, type TlsOptions } from '@kv/rpc/client';
 import { systemText } from '../logging/sink.js';
 import { CallError } from './ports.js';
@@ -18,7 +18,7 @@ export interface JoinSettings {
 
 export interface Credentials {
   readonly tls: TlsOptions;
-  readonly login: (Password & { readonly name: string }) | undefined;
+  readonly login: { readonly name: string; readonly password: string } | undefined;
 }
 
 /** Reads the files. They are needed only while a join is in progress, so an operator may delete them afterwards. `flag` begins the names in hints. */
@@ -27,13 +27,14 @@ export async function readCredentials(
   flag: '--join' | '--follow' = '--join',
 ): Promise<Credentials> {
   const filesHint = `${flag}-password-file, ${flag}-cacert, ${flag}-cert and ${flag}-key must name files that this user can read, the last three in PEM format`;
-  const read = (path: string): Buffer => {
+  const readAs = <T>(path: string, parse: (bytes: Buffer) => T): T => {
     try {
-      return readSecretFile(path);
+      return parse(readSecretFile(path));
     } catch (error) {
       throw new CallError('misconfigured', systemText('open', path, error), filesHint);
     }
   };
+  const read = (path: string): Buffer => readAs(path, (bytes) => bytes);
   const { user, passwordFile, caFile, certFile, keyFile } = settings;
   const tls = {
     ...(caFile !== '' && { ca: read(caFile) }),
@@ -52,7 +53,6 @@ export async function readCredentials(
     throw new CallError('misconfigured', text, hint);
   }
   if (user === '') return { tls, login: undefined };
-  const { password, fallbacks } =
-    passwordFile === '' ? passwordOfValue(settings.password) : passwordOfFile(read(passwordFile));
-  return { tls, login: { name: user, password, fallbacks } };
+  const { password } = passwordFile === '' ? settings : readAs(passwordFile, passwordOfFile);
+  return { tls, login: { name: user, password } };
 }

@@ -1,6 +1,7 @@
 /** Implements `Logger` with the same line format as etcd. */
 import type { LogFields, Logger, LogLevel } from '@kv/base';
 import { systemLimitOf } from '@kv/wire';
+import { callerAt } from './caller.js';
 import type { LoggingConfig } from './logging-settings.js';
 import { consoleLine, jsonLine } from './line.js';
 import { LogSampler } from './sampler.js';
@@ -21,40 +22,13 @@ const SEVERITY: Readonly<Record<LoggingConfig['level'], number>> = {
   fatal: 6,
 };
 
-interface CallSite {
-  readonly caller: string;
-  readonly stack: string;
-}
-
-/**
- * The number of stack frames that belong to the logger itself and are omitted from the reported caller and stack trace.
- */
-const OWN_FRAMES = 2;
-
-/**
- * Returns the source location that called the logger, and the stack trace. Like zap, it shortens the location to folder
- * and file; `dist` and `src` are skipped because they carry no information.
- */
-function callSite(hasStack: boolean): CallSite {
+/** Returns the stack trace of the code that has called the logger. */
+function stackOfCaller(): string {
   const holder: { stack?: string } = {};
-  const { stackTraceLimit } = Error;
-  // Formatting the frames is most of the cost of a line, and an overloaded member logs a warning for every request.
-  if (!hasStack) Error.stackTraceLimit = OWN_FRAMES + 1;
-  Error.captureStackTrace(holder);
-  Error.stackTraceLimit = stackTraceLimit;
-  const frames = (holder.stack ?? '').split('\n').slice(1 + OWN_FRAMES);
-  return {
-    caller: shortPlace(frames[0] ?? ''),
-    stack: frames.map((frame) => frame.trim()).join('\n'),
-  };
-}
-
-/** Shortens a stack frame such as `at run (file:///app/etcd/dist/main.js:33:12)` to `etcd/main.js:33`. */
-export function shortPlace(frame: string): string {
-  const place = /([^(\s]+:\d+):\d+\)?$/.exec(frame)?.[1];
-  if (place === undefined) return 'unknown';
-  const parts = place.split(/[/\\]/).filter((part) => part !== 'dist' && part !== 'src');
-  return parts.slice(-2).join('/');
+  Error.captureStackTrace(holder, stackOfCaller);
+  // The first line is the title, and the second is the logger's own frame.
+  const frames = (holder.stack ?? '').split('\n').slice(2);
+  return frames.map((frame) => frame.trim()).join('\n');
 }
 
 /** Any operation can hit a limit of the system, so the remedy is added here instead of at every place that logs an error. */
@@ -85,14 +59,13 @@ class LineLogger implements Logger {
     if (!this.enabled(level)) return;
     if (!this.#sampler.admits(level, message, performance.now())) return;
     const hasStack = SEVERITY[level] >= SEVERITY.error;
-    const { caller, stack } = callSite(hasStack);
     const line = {
       level,
       timeMs: performance.timeOrigin + performance.now(),
-      caller,
+      caller: callerAt(1),
       message,
       fields: withLimitHint(fields),
-      stack: hasStack ? stack : undefined,
+      stack: hasStack ? stackOfCaller() : undefined,
     };
     this.#sink.write(this.#format === 'json' ? jsonLine(line) : consoleLine(line), level);
   }

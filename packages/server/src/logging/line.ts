@@ -10,7 +10,7 @@ export interface LogLine {
   /** The time in milliseconds since the Unix epoch. It may have a fractional part. */
   readonly timeMs: number;
   /** The source location that logged the line, such as `folder/file.js:12`. */
-  readonly caller: string;
+  readonly caller: string | undefined;
   readonly message: string;
   readonly fields: LogFields;
   /** The stack trace. It is present for the level `error` and above. */
@@ -64,7 +64,12 @@ export function jsonLine(line: LogLine): string {
 
 /** Formats a log line as tab-separated columns. The last column holds the fields as JSON. */
 export function consoleLine(line: LogLine): string {
-  const columns = [timestamp(line.timeMs), line.level, line.caller, redactUrls(line.message)];
+  const columns = [
+    timestamp(line.timeMs),
+    line.level,
+    line.caller ?? [],
+    redactUrls(line.message),
+  ].flat();
   const fields = fieldsOf(line.fields);
   if (Object.keys(fields).length > 0) columns.push(JSON.stringify(fields));
   const stack = line.stack === undefined ? '' : `\n${line.stack}`;

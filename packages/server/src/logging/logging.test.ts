@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { LogFields } from '@kv/base';
-import { loggerTo, openLogger, shortPlace } from './json-logger.js';
+import { shortPlace } from './caller.js';
+import { loggerTo, openLogger } from './json-logger.js';
 import { consoleLine, jsonLine, timestamp } from './line.js';
 import { LogSampler } from './sampler.js';
 import { openSink, systemText } from './sink.js';
@@ -70,7 +71,7 @@ describe('lines', () => {
     logger.log('info', 'here');
     expect(written.join()).toMatch(/"caller":"logging\/logging\.test\.ts:\d+"/);
     expect(shortPlace('at run (file:///app/etcd/dist/main.js:33:12)')).toBe('etcd/main.js:33');
-    expect(shortPlace('at <anonymous>')).toBe('unknown');
+    expect(shortPlace('at <anonymous>')).toBeUndefined();
   });
 
   it('of level error and above say how the program got there', () => {

@@ -61,8 +61,13 @@ function linkOrCopy(from: string, to: string): void {
 const isBinary = (path: string): boolean => path.endsWith('.crl');
 
 /** Returns the text that stands for this file in a draft. */
-export const draftTextOf = (path: string, bytes: Buffer): string =>
-  isBinary(path) ? bytes.toString('base64') : textOfFile(bytes);
+export function draftTextOf(path: string, bytes: Buffer): string {
+  try {
+    return isBinary(path) ? bytes.toString('base64') : textOfFile(bytes, path);
+  } catch (error) {
+    throw failure(errorOf(error).message);
+  }
+}
 
 const modeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
 
@@ -86,7 +91,7 @@ export function diskFiles(dir: string): Files {
   return {
     read(path) {
       const bytes = unlessMissing(() => readFileSync(join(dir, path)));
-      return bytes && draftTextOf(path, bytes);
+      return bytes && draftTextOf(join(dir, path), bytes);
     },
     write(path, text) {
       const bytes = Buffer.from(text, isBinary(path) ? 'base64' : 'utf8');

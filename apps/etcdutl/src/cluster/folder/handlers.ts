@@ -68,7 +68,7 @@ function caOf(flags: FlagSet): Credentials | undefined {
     const path = textOf(flags, name);
     if (path === undefined) throw failure('--ca-cert and --ca-key must be given together');
     try {
-      return textOfFile(readSecretFile(path));
+      return textOfFile(readSecretFile(path), path);
     } catch (error) {
       throw failure(`--${name}: ${errorOf(error).message}`, error);
     }

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { editDistance, errorOf, fieldsOf, textIn } from '@kv/base';
-import { flagsAgainstDebugger } from '@kv/base/signals';
+import { FLAG_AGAINST_DEBUGGER } from '@kv/base/signals';
 import { hasWireText } from '@kv/proto/errors';
 import { findDaemon } from '../installation.js';
 import { SWITCHES, configOf, type Settings } from '../model/settings.js';
@@ -17,7 +17,7 @@ export async function askDaemon(
   env: NodeJS.ProcessEnv,
   cwd?: string,
 ): Promise<string> {
-  const line = [...flagsAgainstDebugger(), findDaemon(), ...args];
+  const line = [FLAG_AGAINST_DEBUGGER, findDaemon(), ...args];
   const options = { env, cwd, timeout: CHECK_MS_MAX, windowsHide: true };
   try {
     return (await promisify(execFile)(process.execPath, line, options)).stdout;

@@ -7,7 +7,7 @@ import { LineError } from '../../changes/json-lines.js';
 import { planLines, readPlan, type SavedPlan } from '../../changes/plan-format.js';
 import { isSame } from '../../changes/store.js';
 import { ExitCode, ExitError } from '../../exit.js';
-import { InputText } from '../../input-text.js';
+import { withoutMark } from '../../input-text.js';
 import type { Io } from '../../io.js';
 import { writeInPieces } from '../../print/pieces.js';
 
@@ -47,11 +47,13 @@ function* inputLines(io: Io): Generator<ByteString> {
 function* fileLines(path: ByteString): Generator<ByteString> {
   const fd = openSync(toText(path), 'r');
   try {
-    const text = new InputText();
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     let rest = '';
+    let isFirst = true;
     for (let length = readSync(fd, chunk); length > 0; length = readSync(fd, chunk)) {
-      const lines = text.decode(chunk.subarray(0, length)).toString('latin1').split('\n');
+      const bytes = chunk.subarray(0, length);
+      const lines = (isFirst ? withoutMark(bytes) : bytes).toString('latin1').split('\n');
+      isFirst = false;
       lines[0] = rest + (lines[0] ?? '');
       rest = lines.pop() ?? '';
       yield* lines;

@@ -7,8 +7,6 @@ import {
   DICTIONARY_FEATURE,
   dictionaryFormat,
   featureSetFormat,
-  HAS_ZSTD,
-  hasZstdDictionaries,
   releaseOf,
 } from '@kv/mvcc';
 import { defineFeature, type Decoders } from './define.js';
@@ -22,12 +20,6 @@ export const compressionDictionary: Feature & Decoders = {
   name: DICTIONARY_FEATURE,
   release: releaseOf(dictionaryFormat),
   storeFormat: dictionaryFormat,
-  needs: {
-    what: 'Node 22.19, 24.6 or newer',
-    get isPresent() {
-      return HAS_ZSTD && hasZstdDictionaries();
-    },
-  },
   isInEtcd: true,
   isImpliedBy: () => false,
   decoders: new Map(),
@@ -37,7 +29,6 @@ export const compression: SwitchableFeature & Decoders = defineFeature({
   name: COMPRESSION_FEATURE,
   release: releaseOf(featureSetFormat),
   flag: '--compression',
-  needs: { what: 'Node 22.15, 23.8 or newer', isPresent: HAS_ZSTD },
   isWanted: (config) => config.compression === true,
   extension: compressionDictionary,
   turnOnField: 20_030,

@@ -1,12 +1,6 @@
 /** Builds the background tasks that turn features on, purge a disabled feature's log entries, and record the times of revisions. */
 import type { Term } from '@kv/raft';
-import {
-  featuresUsedIn,
-  isReadyFor,
-  revisionTimes,
-  switchableFeatures,
-} from '../../requests/features.js';
-import { EXTENSIONS } from '../../requests/features/lookup.js';
+import { revisionTimes, switchableFeatures } from '../../requests/features.js';
 import { FeatureMonitor } from './feature-monitor.js';
 import type { MemberContext } from '../../context/context.js';
 import { RevisionMarks } from './revision-marks.js';
@@ -25,27 +19,13 @@ export function assembleFeatures(context: MemberContext): FeatureParts {
   const { proposer } = replica;
   const intervalMs = config.revisionTimesIntervalMs ?? 0;
   const leaderTerm = (): Term | undefined => replica.leaderTerm;
-  const used = featuresUsedIn(store);
-  const needed = [
-    ...switchableFeatures.filter((each) => each.isWanted(config) || isReadyFor(store, each)),
-    ...EXTENSIONS.filter(({ name }) => used.includes(name)),
-  ];
-  for (const { name, needs } of needed) {
-    if (needs?.isPresent !== false) continue;
-    logger.log('warn', 'this member cannot use a feature', {
-      feature: name,
-      hint: `start it on ${needs.what}`,
-    });
-  }
   const monitor = new FeatureMonitor({
     store,
     proposer,
     clock,
     logger,
     leaderTerm,
-    wanted: switchableFeatures.filter(
-      ({ isWanted, needs }) => isWanted(config) && needs?.isPresent !== false,
-    ),
+    wanted: switchableFeatures.filter(({ isWanted }) => isWanted(config)),
     others: () => state.membership.others(identity.memberId),
     featuresOf: (id) => peers.featuresOf(id),
   });

@@ -124,7 +124,7 @@ export class FeatureMonitor {
 
   #isSupportedByAll(feature: Feature): boolean {
     const isHere = feature.storeFormat <= this.#parts.store.newestFormat;
-    return isHere && feature.needs?.isPresent !== false && this.lacking(feature).length === 0;
+    return isHere && this.lacking(feature).length === 0;
   }
 
   #turnOn(feature: SwitchableFeature, term: Term): void {

@@ -1,4 +1,4 @@
-/** Refuses versions of SQLite with known corruption bugs, and versions of Node on which the SQLite driver crashes. */
+/** Refuses versions of SQLite with known corruption bugs, and versions of Node that cannot read every store. */
 import { MvccError } from '../../errors.js';
 
 /**
@@ -7,17 +7,15 @@ import { MvccError } from '../../errors.js';
  */
 const ENGINE_VERSION_MIN: readonly [number, number, number] = [3, 51, 3];
 
-/**
- * Matches the Node versions on which better-sqlite3 causes a segmentation fault: those below 22.14, and 23.0 to 23.5.
- */
-const CRASHING = /^(\d|1\d|2[01]|22\.(\d|1[0-3])|23\.[0-5])\./;
+/** Matches the versions of Node whose zstd ignores a dictionary: those below 22.19, and 23.0 to 24.5. On some, the SQLite driver also crashes. */
+const TOO_OLD = /^(\d|1\d|2[013]|22\.(\d|1[0-8])|24\.[0-5])\./;
 
 /**
  * Throws MvccError `old-engine` if Node is too old. Call it before the driver is loaded, with `process.versions.node`.
  */
 export function checkNodeVersion(version: string): void {
-  if (!CRASHING.test(version)) return;
-  const why = 'the SQLite driver would crash it; 22.14, 23.6 or newer is needed';
+  if (!TOO_OLD.test(version)) return;
+  const why = 'it cannot read compressed values; 22.19, 24.6 or newer is needed';
   throw new MvccError('old-engine', `Node ${version} is too old: ${why}`);
 }
 

@@ -7,17 +7,9 @@
 import { Buffer } from 'node:buffer';
 import { readUint32 } from '../../codec/fixed-integers.js';
 import { HeadReader } from '../../codec/record.js';
-import { MvccError } from '../../errors.js';
 import { copyBytes } from './copy-bytes.js';
 import { KUBERNETES_DICTIONARY } from './kubernetes-dictionary.js';
-import {
-  COMPRESSED_MARK,
-  FRAME_AT,
-  HAS_ZSTD,
-  hasZstdDictionaries,
-  unpackDictionary,
-  Zstd,
-} from './zstd.js';
+import { COMPRESSED_MARK, FRAME_AT, unpackDictionary, Zstd } from './zstd.js';
 
 /** A scan of a store with compressed tails reads this part of its limit in stored bytes, so that it seldom reads more than it can return. */
 export const STORED_PART: number = 1 / 4;
@@ -30,14 +22,9 @@ let withDictionary: Zstd | undefined;
 const KUBERNETES_DICTIONARY_ID = 40_001;
 
 /**
- * `run` holds whole records, one after another. The result has at most `bytesMax` bytes, but at least the first record. `where` names the
- * store in errors.
+ * `run` holds whole records, one after another. The result has at most `bytesMax` bytes, but at least the first record.
  */
-export function expandRecords(
-  run: Uint8Array,
-  where: string,
-  bytesMax: number = Infinity,
-): Uint8Array {
+export function expandRecords(run: Uint8Array, bytesMax: number = Infinity): Uint8Array {
   // Four numbers for each compressed tail: where it starts and ends in `run`, and where it starts and ends in the result.
   const tails: number[] = [];
   let end = 0;
@@ -60,15 +47,10 @@ export function expandRecords(
     if (isMarked) tails.push(headEnd, next, plainHeadEnd, plainEnd);
   }
   if (tails.length === 0) return end === run.length ? run : run.subarray(0, end);
-  return expandTails(run.subarray(0, end), tails, Buffer.allocUnsafeSlow(plainEnd), where);
+  return expandTails(run.subarray(0, end), tails, Buffer.allocUnsafeSlow(plainEnd));
 }
 
-function expandTails(
-  run: Uint8Array,
-  tails: readonly number[],
-  plain: Buffer,
-  where: string,
-): Buffer {
+function expandTails(run: Uint8Array, tails: readonly number[], plain: Buffer): Buffer {
   let copied = 0;
   let written = 0;
   for (let i = 0; i < tails.length; i += 4) {
@@ -76,7 +58,7 @@ function expandTails(
     copyBytes(run, copied, start, plain, written);
     copied = tails[i + 1] ?? 0;
     written = tails[i + 3] ?? 0;
-    expandTail(run, start, copied, plain, tails[i + 2] ?? 0, written, where);
+    expandTail(run, start, copied, plain, tails[i + 2] ?? 0, written);
   }
   copyBytes(run, copied, run.length, plain, written);
   return plain;
@@ -100,19 +82,14 @@ export function expandTail(
   plain: Uint8Array,
   plainStart: number,
   plainEnd: number,
-  where: string,
 ): void {
-  const zstd = zstdFor(run, start + FRAME_AT, where);
+  const zstd = zstdFor(run, start + FRAME_AT);
   const bytes = zstd.convert(run, start + FRAME_AT, end, plain, plainStart, plainEnd - plainStart);
   if (bytes === undefined) plain.fill(0, plainStart, plainEnd);
 }
 
-function zstdFor(run: Uint8Array, frameAt: number, where: string): Zstd {
-  if (!needsDictionary(run, frameAt)) {
-    if (!HAS_ZSTD) throw oldNodeError(where, 'Node 22.15, 23.8 or newer');
-    return withoutDictionary;
-  }
-  if (!hasZstdDictionaries()) throw oldNodeError(where, 'Node 22.19, 24.6 or newer');
+function zstdFor(run: Uint8Array, frameAt: number): Zstd {
+  if (!needsDictionary(run, frameAt)) return withoutDictionary;
   return (withDictionary ??= new Zstd('expand', true, unpackDictionary(KUBERNETES_DICTIONARY)));
 }
 
@@ -123,9 +100,4 @@ function needsDictionary(run: Uint8Array, frameAt: number): boolean {
   const idAt = frameAt + (hasWindowByte ? 6 : 5);
   const id = (run[idAt] ?? 0) | ((run[idAt + 1] ?? 0) << 8);
   return (descriptor & 3) === 2 && id === KUBERNETES_DICTIONARY_ID;
-}
-
-function oldNodeError(where: string, needed: string): MvccError {
-  const what = `${where} has compressed values, which need ${needed}; this is Node ${process.versions.node}`;
-  return new MvccError('old-engine', what);
 }

@@ -20,7 +20,7 @@ const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes)
 
 function expand(stored: Uint8Array, bytes: number): Buffer {
   const plain = Buffer.alloc(bytes);
-  expandTail(stored, 0, stored.length, plain, 0, bytes, 'the test');
+  expandTail(stored, 0, stored.length, plain, 0, bytes);
   return plain;
 }
 

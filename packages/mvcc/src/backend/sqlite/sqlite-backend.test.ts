@@ -121,13 +121,13 @@ describe('settings', () => {
 });
 
 describe('refusals', () => {
-  it('of a Node that the driver would crash', () => {
-    for (const bad of ['20.20.2', '22.13.1', '23.0.0', '23.5.0', '9.1.0']) {
+  it('of a Node whose zstd lacks dictionaries', () => {
+    for (const bad of ['20.20.2', '22.18.1', '23.0.0', '23.11.0', '24.5.0', '9.1.0']) {
       expect(() => {
         checkNodeVersion(bad);
       }).toThrow(expect.objectContaining({ code: 'old-engine' }) as Error);
     }
-    for (const good of ['22.14.0', '22.20.1', '23.6.0', '24.0.0', '26.10.0', '100.0.0']) {
+    for (const good of ['22.19.0', '22.20.1', '24.6.0', '25.0.0', '26.10.0', '100.0.0']) {
       checkNodeVersion(good);
     }
   });

@@ -386,7 +386,7 @@ export class SqliteContents {
   }
 
   #expand(stored: Uint8Array, bytesMax?: number): Uint8Array {
-    return this.#mayBeCompressed ? expandRecords(stored, this.name, bytesMax) : stored;
+    return this.#mayBeCompressed ? expandRecords(stored, bytesMax) : stored;
   }
 
   #databaseSize(): BackendSize {

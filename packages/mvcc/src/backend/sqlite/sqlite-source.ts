@@ -72,7 +72,7 @@ export class SqliteSource implements VerifiableSource {
     return this.#attempt(() => {
       if (!this.#mayBeCompressed) return this.#scan(this.#records, from, countMax, bytesMax);
       const stored = this.#scan(this.#records, from, countMax, STORED_PART * bytesMax);
-      return expandRecords(stored, this.name, bytesMax);
+      return expandRecords(stored, bytesMax);
     });
   }
 
@@ -80,7 +80,7 @@ export class SqliteSource implements VerifiableSource {
     return this.#attempt(() => {
       const found = this.#database.prepare(sql.readRecords).pluck().get(JSON.stringify(seqs));
       const stored = (found ?? NOTHING) as Uint8Array;
-      return this.#mayBeCompressed ? expandRecords(stored, this.name) : stored;
+      return this.#mayBeCompressed ? expandRecords(stored) : stored;
     });
   }
 

@@ -58,7 +58,7 @@ export class StoreFile implements Disposable {
     const records: FileRecord[] = [];
     let bytes = 0;
     for (const { seq, head, tail } of stored) {
-      const plain = expandRecords(Buffer.concat([head, tail]), this.#database.name);
+      const plain = expandRecords(Buffer.concat([head, tail]));
       bytes += plain.length;
       if (bytes > bytesMax && records.length > 0) break;
       records.push({ seq, head, tail: plain.subarray(head.length) });

@@ -32,23 +32,6 @@ interface NativeStream {
   close(): void;
 }
 
-/** Node has zstd from versions 22.15 and 23.8 on. */
-export const HAS_ZSTD: boolean = 'createZstdCompress' in zlib;
-
-let hasDictionaries: boolean | undefined;
-
-/** Node's zstd takes a dictionary from versions 22.19 and 24.6 on. Earlier ones ignore the option, so this tries a frame that needs one. */
-export function hasZstdDictionaries(): boolean {
-  if (hasDictionaries !== undefined) return hasDictionaries;
-  try {
-    const frame = Buffer.from('28b52ffd2028550000086102003769b8645e01', 'hex');
-    zlib.zstdDecompressSync(frame, { dictionary: Buffer.from('a dictionary of zstd') });
-    return (hasDictionaries = true);
-  } catch {
-    return (hasDictionaries = false);
-  }
-}
-
 /** Returns the bytes of a dictionary from the text in which its module holds it. */
 export function unpackDictionary(text: string): Buffer {
   return zlib.zstdDecompressSync(Buffer.from(text, 'base64'));
@@ -239,8 +222,8 @@ export class TailCompressor {
   }
 
   #zstdFor(tail: Uint8Array, mayUseDictionary: boolean): Zstd | undefined {
-    if (tail.length < DICTIONARY_TAIL_BYTES_MIN || !HAS_ZSTD) return undefined;
-    if (mayUseDictionary && isKubernetesObject(tail) && hasZstdDictionaries()) {
+    if (tail.length < DICTIONARY_TAIL_BYTES_MIN) return undefined;
+    if (mayUseDictionary && isKubernetesObject(tail)) {
       this.#withDictionary ??= new Zstd('compress', true, unpackDictionary(this.#dictionaryText));
       return this.#withDictionary;
     }

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, lstatSync, statSync } from 'node:fs';
 import { dirname, isAbsolute } from 'node:path';
 import { errorOf } from '@kv/base';
-import { flagsAgainstDebugger } from '@kv/base/signals';
+import { FLAG_AGAINST_DEBUGGER } from '@kv/base/signals';
 import { isInside } from '@kv/mvcc/offline';
 import { failure } from '../../../utility.js';
 import { DEFAULT_DATA_DIR, PRIVATE_DATA_DIR } from '../../model/places.js';
@@ -90,7 +90,7 @@ export function deniedPath(
   const task = JSON.stringify({ ...who, user: who.hasGroups && USER, path, mode: MODES[access] });
   const { status, error, stdout, stderr } = spawnSync(
     process.execPath,
-    [...flagsAgainstDebugger(), '--eval', PROBE, task],
+    [FLAG_AGAINST_DEBUGGER, '--eval', PROBE, task],
     {
       encoding: 'utf8',
       timeout: PROBE_MS_MAX,

@@ -1,7 +1,7 @@
 /** Starts a supervisor that outlives the command. */
 import { fork } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import { flagsAgainstDebugger } from '@kv/base/signals';
+import { FLAG_AGAINST_DEBUGGER } from '@kv/base/signals';
 import { failure } from '../../../utility.js';
 
 export interface Background {
@@ -24,7 +24,7 @@ export async function startInBackground({
 }: Background): Promise<void> {
   const output = openSync(log, 'a', 0o600);
   const child = fork(entry, args, {
-    execArgv: [...flagsAgainstDebugger()],
+    execArgv: [FLAG_AGAINST_DEBUGGER],
     stdio: ['ignore', output, output, 'ipc'],
     detached: isDetached,
     cwd,

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { systemClock } from '@kv/base';
-import { flagsAgainstDebugger } from '@kv/base/signals';
+import { FLAG_AGAINST_DEBUGGER } from '@kv/base/signals';
 import { inheritedVariables } from '../../folder/settings-check.js';
 import { findDaemon } from '../../installation.js';
 import type { Places } from '../../model/places.js';
@@ -50,7 +50,7 @@ export function startProcess(launch: Launch, settings: Settings): MemberProcess 
   // Like StateDirectory of the unit, this provides the data directory at every start, because its disk may be new.
   makeFolder(launch.places.data, 0o700);
   const entry = join(import.meta.dirname, 'member', 'main.js');
-  const child = spawn(process.execPath, [...flagsAgainstDebugger(), entry, findDaemon()], {
+  const child = spawn(process.execPath, [FLAG_AGAINST_DEBUGGER, entry, findDaemon()], {
     ...launch.account?.(settings),
     cwd: launch.workingDirectory,
     env: { ...launch.variables?.(settings), ...environmentOf(settings, launch.places) },
