@@ -88,7 +88,7 @@ export class Ancestry {
     const newest = files.slice(-NEWEST_FILES_CHECKED);
     const relations = newest.map((file) => this.#log.relationTo(file));
     if (relations.includes('different') || relations.includes('ahead')) return false;
-    // Release 0.2.0 recorded no checksum for the empty entry of a new leader. So compare the member's log with the
+    // A legacy history has no checksum for the empty entry of a new leader. So compare the member's log with the
     // newest backup file that does have a checksum.
     const proof = newest.findLast(({ checksum }) => checksum !== 0);
     return proof !== undefined && this.#log.relationTo(proof) === 'same';
@@ -96,7 +96,7 @@ export class Ancestry {
 
   /**
    * Returns the backup history that this member's log continues. If there are several, it is the one with the highest
-   * index. A leader cannot add to the files of release 0.2.0, so it prefers a history that it can write, even if a
+   * index. A leader cannot add to a legacy history, so it prefers a history that it can write, even if a
    * leader of that release has written further during a rolling upgrade.
    */
   ownHistory(histories: readonly BackupHistory[], isLeader: boolean): BackupHistory | undefined {

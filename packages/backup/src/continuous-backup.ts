@@ -496,7 +496,7 @@ export class ContinuousBackup {
     );
   }
 
-  /** The history that this member continues, unless it has the read-only format of release 0.2.0. */
+  /** The history that this member continues, unless it is a legacy history, which is read-only. */
   #writable(): BackupHistory | undefined {
     return this.#history?.isLegacy === false ? this.#history : undefined;
   }

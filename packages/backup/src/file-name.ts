@@ -60,7 +60,7 @@ export interface BackupFile extends Moment, Place {
   readonly kind: FileKind;
   /** The index of the first entry in a log file. For other kinds of file it equals `index`. */
   readonly first: number;
-  /** The earliest time that a log file or an idle file covers. Release 0.2.0 did not record it. */
+  /** The earliest time that a log file or an idle file covers. A legacy history lacks it. */
   readonly sinceMs?: number;
   /** Absent for a plain file. */
   readonly encryption?: Encryption;
@@ -182,7 +182,7 @@ export const historyFolder = (timeMs: number, id: number): string =>
   `history-${timeText(timeMs)}-${hexText(id)}`;
 
 /**
- * Returns the id of the backup history in this folder. A folder of release 0.2.0 has no id, so one is derived from the
+ * Returns the id of the backup history in this folder. A legacy folder has no id, so one is derived from the
  * time in its name.
  */
 export function historyIdOf(folder: string): string {

@@ -65,7 +65,7 @@ export class BackupHistory {
   /** The folder that holds the newest files of this backup history. */
   readonly folder: string;
   readonly cluster: string;
-  /** Whether release 0.2.0 wrote this backup history. Such a history is read, but never added to. */
+  /** Whether this backup history has the legacy format, in which a folder's name has no id. Such a history is read, but never added to. */
   readonly isLegacy: boolean;
   /** The files of this backup history, sorted by the index of their last log entry. */
   readonly files: readonly BackupFile[];
@@ -181,7 +181,7 @@ export class BackupHistory {
 
   /**
    * Whether log files once existed for the gap between these two indexes. A leader either writes the log without gaps
-   * or leaves a `resumed` note (release 0.2.0 began a new folder instead). So if the same folder has a later log or
+   * or leaves a `resumed` note (the legacy format began a new folder instead). So if the same folder has a later log or
    * idle file and there is no such note, the files in between were lost.
    */
   #hadLogBetween(after: number, before: number): boolean {
@@ -222,7 +222,7 @@ export function historiesOf(
 }
 
 /**
- * Whether two folders of release 0.2.0 form one backup history. That release began a new folder whenever it could not
+ * Whether two legacy folders form one backup history. Their writer began a new folder whenever it could not
  * continue the log, and did not record why. Its folders are joined unless the index, term or revision decreases from
  * one to the next, which proves that the store was restored or replaced.
  */

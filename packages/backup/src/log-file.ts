@@ -28,7 +28,7 @@ export interface Mark {
   readonly timeMs: number;
   /**
    * The state after this log entry includes every write that was acknowledged before this time. It is 0 in files of
-   * release 0.2.0, which did not record it.
+   * the legacy format, which lacks it.
    */
   readonly untilMs: number;
 }
@@ -37,7 +37,7 @@ export interface LogFile {
   readonly entries: readonly Entry[];
   /** The time marks, sorted by index. The first ones may belong to the entry that precedes `entries`. */
   readonly marks: readonly Mark[];
-  /** The entry that precedes the first entry of this file. Release 0.2.0 did not record it. */
+  /** The entry that precedes the first entry of this file. The legacy format lacks it. */
   readonly base: EntryId | undefined;
 }
 

@@ -16,7 +16,7 @@ const PRECISION_MS = 1000;
 /** How far the clock of the restoring machine may be behind those of the members. */
 const CLOCK_SKEW_MS = 60_000;
 /**
- * A restarted member is expected to see a new term within this time. In backups of release 0.2.0, the time marks up to
+ * A restarted member is expected to see a new term within this time. In a legacy history, the time marks up to
  * this long after the requested time are searched for signs of a restart.
  */
 const ELECTION_MS = 10_000;
@@ -90,7 +90,7 @@ async function marksOf(target: BackupTarget, file: BackupFile): Promise<readonly
 }
 
 /**
- * Finds the entry for a time in a backup history of release 0.2.0, which recorded only when it first saw an entry.
+ * Finds the entry for a time in a legacy history, whose writer recorded only when it first saw an entry.
  * Writes that it had not backed up before a crash got the time of the restart, and after a start with a clock that ran
  * ahead, all writes got that clock's time. Both cases are recognized from the marks that follow the requested time, and
  * are refused.

@@ -63,7 +63,7 @@ export async function openStore(path: string, options: OpenStoreOptions = {}): P
 /** Where a conversion of the store at `path` builds its copy: beside the store itself, if `path` is a symbolic link. */
 export const stagingFolderOf = (path: string): string => `${followLinks(path)}.converting`;
 
-/** Release 0.2.0 wrote files under these names instead of a folder. */
+/** A data directory may still hold staged files under these names instead of a folder. */
 function removeCopies(path: string): void {
   for (const copy of [stagingFolderOf(path), `${path}.converting.file`]) {
     for (const part of ['', '-wal', '-shm']) rmSync(copy + part, { recursive: true, force: true });

@@ -94,7 +94,7 @@ export function trySendAppend(core: Core, to: NodeId, evenIfEmpty: boolean): boo
   if (entries.length === 0 && !evenIfEmpty) return false;
 
   const { term, id } = core;
-  // An empty probe commits nothing beyond `index`. Release 0.4.0 would take a higher value for an announcement, and never respond.
+  // An empty probe commits nothing beyond `index`. A follower could take a higher value for an announcement, and never respond.
   const isEmptyProbe = progress.state === 'probe' && !progress.mayCarryEntries;
   const commit = isEmptyProbe ? toIndex(Math.min(core.log.committed, index)) : core.log.committed;
   core.send({ type: 'MsgApp', from: id, to, term, index, logTerm, entries, commit });

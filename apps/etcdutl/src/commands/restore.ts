@@ -33,7 +33,7 @@ export const restore: UtilityCommand = async (utility) => {
   const at = toText(flags.string('at'));
   parseRestoreQuery(at);
   if (at !== '') assertContinuous(path, '--at');
-  // This is often an unset shell variable. It is not an error, because scripts for release 0.2.0 may pass an optional value this way.
+  // This is often an unset shell variable. It is not an error, because scripts may pass an optional value this way.
   else if (flags.isSet('at')) logTo(io, 'warn', '--at is empty, so the newest state is restored');
   if (historyOf(utility) !== undefined) assertContinuous(path, '--history');
   const engine = engineOf(utility);

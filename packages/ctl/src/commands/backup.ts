@@ -22,7 +22,6 @@ interface Status {
   readonly backup: Moment | null;
   readonly trial: Moment | null;
   readonly error: string;
-  /** Release 0.2.0 does not send it. */
   readonly history?: string | null;
   /** Releases that cannot encrypt do not send it. */
   readonly encryption?: {

@@ -12,7 +12,7 @@ export const quotaCommand: CommandEntry = {
       short: 'Creates the quota of a prefix, or changes its limits',
       long:
         'Creates the quota of a prefix, or changes its limits. A limit that is not given stays as it is, and 0 removes it.\n\n' +
-        'The first quota turns the feature `quotas` on, after which etcd and releases before 0.4.0 cannot be members.',
+        'The first quota turns the feature `quotas` on, after which etcd cannot be a member.',
       flags: [
         string(
           'bytes',

@@ -180,7 +180,7 @@ export class SourceMembers {
     this.#listed = listed;
     this.upstream = upstreamIn(status);
     try {
-      // Release 0.3.0 lacks the Follow service too, but knows this method.
+      // A source of ours that lacks the Follow service still knows this method.
       if (status === undefined) await endpoint.call(featuresService.list, {}, REQUEST_TIMEOUT_MS);
       this.isEtcd = false;
     } catch (error) {

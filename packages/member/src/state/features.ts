@@ -3,7 +3,7 @@
  * module, in `requests/features/`.
  *
  * The store keeps a set of its enabled and disabled features from the first `feature disable` on, or from when a feature with tables is
- * turned on. Until then, turning on revision times only raises the data format, exactly as in release 0.2.0, so that a cluster can
+ * turned on. Until then, turning on revision times only raises the data format, as in formats 1 to 3, so that a cluster can
  * still go back to that release.
  */
 import {
@@ -191,7 +191,7 @@ function save({ store, txn, effects }: FeatureScope, after: FeatureSet, format =
 
 /**
  * Returns the set of enabled and disabled features that decides whether this feature is on. Returns undefined if the
- * store's data format alone decides that, as in release 0.2.0.
+ * store's data format alone decides that, as in formats 1 to 3.
  */
 function setGoverning(
   { storeFormat }: SwitchableFeature,

@@ -28,7 +28,7 @@ interface Saved extends Instant {
 
 /** The name has no extension, because tools such as nodemon restart an application whenever a `.json` file in its folder changes. */
 const pathIn = (dataDir: string): string => join(dataDir, 'member', 'lease-times');
-/** The file of release 0.3.0, which has only the first line. */
+/** The file of the first format, which has only the first line. */
 const releasedPathIn = (dataDir: string): string => `${pathIn(dataDir)}.json`;
 
 const now = (): Instant => ({
@@ -94,7 +94,7 @@ export async function resumeLeaseTimes(
 
 function readLeaseTimes(dataDir: string): ReturnType<Member['remainingLeaseTimes']> {
   try {
-    // Every save removes the file of release 0.3.0, so it is the newer one if it exists.
+    // Every save removes the file of the first format, so it is the newer one if it exists.
     const path = existsSync(releasedPathIn(dataDir)) ? releasedPathIn(dataDir) : pathIn(dataDir);
     const [first = '', ...extended] = readFileSync(path, 'utf8').split('\n');
     const saved = JSON.parse(first) as Saved;

@@ -50,7 +50,7 @@ function writeRows(rows: Iterable<Row>, bucket: string, writer: BoltWriter): voi
     try {
       writer.put(key, value);
     } catch (error) {
-      // Release 0.2.0 accepted names of any length.
+      // A store of data format 3 may have names of any length.
       const kind = { authUsers: 'user', authRoles: 'role' }[bucket];
       const isTooLarge = error instanceof BoltError && error.code === 'tooLarge';
       if (kind === undefined || !isTooLarge) throw error;

@@ -96,7 +96,6 @@ const awaitsNewData = (observation: Observation, member: MemberObservation): boo
 
 function installRemedy(observation: Observation, { name, machine }: MemberObservation): string {
   const apply = onCluster(observation, 'apply');
-  // A machine with the programs of release 0.6.0 and no member looks the same as one without programs.
   if (machine.state !== 'seen' || machine.report.programs !== '') return `Run ${apply}.`;
   // Without a member's name, an archive would upgrade and restart those that serve.
   return hasQuorum(votersOf(observation)) === true

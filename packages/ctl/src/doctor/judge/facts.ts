@@ -226,7 +226,7 @@ export interface Metrics extends MemberState {
   readonly descriptors?: { readonly used: number; readonly limit: number };
   /** The certificates and CAs that the member uses. The source is the flag that names the file. */
   readonly certificates?: readonly (Certificate & { readonly source: string })[];
-  /** Whether the member has each flag of the production recipe. Absent for etcd, and for releases up to 0.4.0. */
+  /** Whether the member has each flag of the production recipe. Absent for etcd. */
   readonly recipeFlags?: Readonly<Record<string, boolean>> | undefined;
   readonly hasAuthentication?: boolean;
   readonly authRevision?: number | undefined;

@@ -71,7 +71,7 @@ function* lacksOfAccess(cluster: Cluster, members: readonly Examined[]): Iterabl
   // The flag has no effect on a member that demands no certificates, and that lack is reported already.
   const demanding = members.filter(({ metrics }) => metrics.recipeFlags?.['client-cert-auth']);
   const accepting = demanding.filter(({ metrics }) => metrics.recipeFlags?.['gateway-cert-auth']);
-  // Release 0.5.0 would exit at the flag, so it is named only beside a member that has it. Gateway clients then fail now and then.
+  // The flag is named only beside a member that has it. Gateway clients then fail now and then.
   const refusing =
     accepting.length > 0
       ? demanding.filter((member) => !accepting.includes(member))
@@ -108,7 +108,7 @@ function* lacksOfFeatures(cluster: Cluster, members: readonly Examined[]): Itera
   yield* lackOf(cluster, 'encrypted backup', unencrypted, '--backup-recipient');
 }
 
-/** Returns the members that certainly lack the flag. Of these flags, releases up to 0.4.0 report only `--autopilot`. */
+/** Returns the members that certainly lack the flag. */
 const without = (members: readonly Examined[], flag: string): readonly Examined[] =>
   members.filter(
     ({ metrics }) =>

@@ -1,4 +1,4 @@
-/** The request by which the leader asks a member how full it is: `GET /kv/space` on the peer port. etcd and release 0.2.0 lack it. */
+/** The request by which the leader asks a member how full it is: `GET /kv/space` on the peer port. etcd lacks it. */
 import { askPeer, fieldsIn } from '../../context/ask-peer.js';
 import type { MemberId } from '../../ports/ids.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';

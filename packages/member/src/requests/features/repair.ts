@@ -16,7 +16,7 @@ export interface Repair {
   /** The id that the member gives up, or undefined if it keeps its id and its log. */
   readonly replacedId: MemberId | undefined;
   readonly peerUrls: readonly string[];
-  /** The member's name, which its new id lacks until it has started. Release 0.3.0 does not record it. */
+  /** The member's name, which its new id lacks until it has started. A stored record may lack it. */
   readonly name?: string;
   /** Whether the member was a voter and has to become one again. */
   readonly promotes: boolean;
@@ -37,7 +37,7 @@ export interface RepairState {
   readonly version: number;
   readonly current: Repair | undefined;
   readonly histories: readonly RepairHistory[];
-  /** The digest of the token with which the cluster was founded, once a leader has known it. Release 0.3.0 preserves it without using it. */
+  /** The digest of the token with which the cluster was founded, once a leader has known it. */
   readonly clusterToken?: string;
 }
 

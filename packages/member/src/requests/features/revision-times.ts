@@ -1,6 +1,6 @@
 /**
  * The feature `revision-times`: the leader logs the time of its clock, and every member records the revision that it has reached at
- * that entry. The times are not in a replicated table, because release 0.2.0 stores them in an SQL table of data format 2.
+ * that entry. The times are not in a replicated table, because data format 2 has an SQL table for them.
  */
 import { doubtfulTimesKey, releaseOf } from '@kv/mvcc';
 import { decodeNumber, encodeNumber } from '../feature-codec.js';
@@ -15,7 +15,7 @@ import type { FeatureEntry, SwitchableFeature } from '../feature.js';
 
 const FORMAT = 2;
 
-/** The fields of a mark. Releases up to 0.3.0 know only the first, and skip the others. */
+/** The fields of a mark. A stored mark may have only the first. */
 const TIME_FIELD = 1;
 const SHOWN_FIELD = 2;
 const SINCE_FIELD = 3;

@@ -1,4 +1,4 @@
-/** The request by which a member asks another how far it has got: `GET /kv/status` on the peer port. etcd and release 0.2.0 lack it. */
+/** The request by which a member asks another how far it has got: `GET /kv/status` on the peer port. etcd lacks it. */
 import { fieldsOf, hexOf } from '@kv/base';
 import { MemberStatus_Kind as Kind } from '@kv/proto/members';
 import type { MemberId } from '../../ports/ids.js';

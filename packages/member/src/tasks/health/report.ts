@@ -13,7 +13,7 @@ export interface HealthReport {
   readonly diskMs: number;
   /** Release 0.5.0 needs it to end its probation. */
   readonly appliedIndex: number;
-  /** The ids, in hexadecimal, of the peers to which probes have been lost. Release 0.5.0 does not report them. */
+  /** The ids, in hexadecimal, of the peers to which probes have been lost. */
   readonly doubtedPeers?: readonly string[];
   /** The time since the last needless change of leader, if the member knows of one. */
   readonly needlessAgoMs?: number;

@@ -25,11 +25,11 @@ export interface Report {
   readonly summaries: readonly ContentSummary[];
   /** The sender's finding about itself. */
   readonly finding: ReportedFinding | undefined;
-  /** The evidence of a finding of the kind `conflict`. It has its own field, because release 0.3.0 has exported the kinds of `finding`. */
+  /** The evidence of a finding of the kind `conflict`. */
   readonly conflict?: string | undefined;
-  /** The latest part of the sender's commit history. Release 0.3.0 sends none. */
+  /** The latest part of the sender's commit history. */
   readonly history?: string | undefined;
-  /** Only a response has it, and releases up to 0.6.0 send none. */
+  /** Only a response has it. */
   readonly outline?: Outline | undefined;
 }
 

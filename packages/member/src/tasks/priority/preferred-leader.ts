@@ -149,7 +149,7 @@ export class PreferredLeader {
         isProbe: true,
       })
       .then(
-        // etcd and releases up to 0.4.0 have no report, so Raft's messages are all that is known of them.
+        // etcd has no report, so Raft's messages are all that is known of it.
         ({ status, body }) => status === 404 || decodeHealthReport(body)?.isHealthy === true,
         () => false,
       );

@@ -3,7 +3,7 @@
  *
  * A classic POSIX lock, as SQLite takes it, is not enough. It belongs to the process, which loses it as soon as any of its code closes any
  * descriptor of the file, for example when an application copies the folder of its embedded store. The locks here belong to one open
- * descriptor instead. They also exclude POSIX locks, which releases up to 0.3.0 take on the same files.
+ * descriptor instead. They also exclude POSIX locks on the same files.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
