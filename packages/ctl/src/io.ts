@@ -129,9 +129,13 @@ class StandardInput {
       if (at >= 0) return this.#take(at + 1);
       const part = this.#read();
       if (part === undefined) return this.#take(this.#pending.length);
-      this.#pending = Buffer.concat([this.#pending, this.#hasBegun ? part : withoutMark(part)]);
-      this.#hasBegun = true;
+      this.#append(part);
     }
+  }
+
+  #append(chunk: Buffer): void {
+    this.#pending = Buffer.concat([this.#pending, this.#hasBegun ? chunk : withoutMark(chunk)]);
+    this.#hasBegun = true;
   }
 
   #take(length: number): ByteString {
@@ -151,7 +155,7 @@ class StandardInput {
 
   async *lines(): AsyncGenerator<ByteString, void, undefined> {
     for await (const chunk of process.stdin) {
-      this.#pending = Buffer.concat([this.#pending, this.#text.decode(chunk as Buffer)]);
+      this.#append(chunk as Buffer);
       for (let at = this.#pending.indexOf(NEWLINE); at >= 0; at = this.#pending.indexOf(NEWLINE)) {
         yield this.#take(at + 1);
       }

@@ -169,7 +169,6 @@ export class PlanReader {
       if (bytes[i] !== plan.getUint8(planAt)) return OTHER_RECORD;
     const recordEnd = headEnd + storedTailBytes(bytes, headEnd, tailBytes);
     if (recordEnd > end) return VALUE_CUT_SHORT;
-    const name = this.#fallback?.name ?? 'the store';
     return writePair(bytes, head, recordEnd, into, at) ? undefined : VALUE_DAMAGED;
   }
 }

@@ -69,7 +69,6 @@ export class StoredRun implements PairRun {
 
   write(into: Uint8Array, at: number, field: number): number {
     const layout = this.#layout;
-    const { name } = this.#core.backend;
     const pair = { keyValueStart: 0, headEnd: 0, tailBytes: 0, tailChecksum: 0 };
     for (let i = 0; i < this.count; i++) {
       pair.keyValueStart = layout[NUMBERS * i + PAIR_START] ?? 0;

@@ -21,7 +21,6 @@ export interface FeatureDeclaration extends Pick<
   | 'release'
   | 'flag'
   | 'isWanted'
-  | 'needs'
   | 'needsPeers'
   | 'extension'
   | 'tables'
