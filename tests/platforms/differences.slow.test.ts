@@ -1,15 +1,9 @@
-/** Goal: where a system or an old Node lacks something, the programs work without it or name the cause. Method: real processes that lack it. */
+/** Goal: where a system lacks something, the programs work without it or name the cause. Method: real processes that lack it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync } from 'node:fs';
 import { imitating, KVCTL, Member, need, needs } from '@kv/harness';
 import { expect, it, onTestFinished } from 'vitest';
-
-/** Makes the member's next process, and each of its threads, run this code first. */
-function preload(member: Member, code: string): void {
-  writeFileSync(member.path('preload.cjs'), code);
-  member.env = { NODE_OPTIONS: `--require=${JSON.stringify(member.path('preload.cjs'))}` };
-}
 
 it(
   'on Windows, a member uses one I/O thread, ignores modes, and stops when its console closes',
