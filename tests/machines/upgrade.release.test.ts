@@ -1,0 +1,43 @@
+/**
+ * Goal: `apply` upgrades a cluster from the previous release and takes it back while a client writes, and refuses older programs.
+ * Method: three machines behind real sshd, whose programs are replaced as by a package manager.
+ */
+import { relative } from 'node:path';
+import { need, needs, releaseFolder, ROOT, temporaryDirectory, TOO_OLD_RELEASE } from '@kv/harness';
+import { expect, test } from 'vitest';
+import { NEEDS_SITE, startSite, underWriter } from './site.js';
+
+const INIT = 'init prod m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 --set KV_WARM_UP=off';
+const READY = 'All members have the folder, and are ready.';
+
+const programsOf = (commit?: string): string => `/run/kv/${relative(ROOT, releaseFolder(commit))}`;
+
+test(
+  'upgrades from the previous release, and goes back',
+  { ...needs(NEEDS_SITE, need.release(), need.release(TOO_OLD_RELEASE)), timeout: 900_000 },
+  async () => {
+    using shared = temporaryDirectory();
+    await using site = await startSite(shared.path, 3);
+    const { workstation, hosts } = site;
+    const install = async (programs: string): Promise<void> => {
+      for (const host of hosts) await host.shell(`ln -sfn ${programs} /opt/kv`);
+    };
+    await install(programsOf());
+    for (const line of [INIT, 'apply prod'])
+      await workstation.shell(`${programsOf()}/bin/kvutl cluster ${line}`);
+
+    await install(programsOf(TOO_OLD_RELEASE));
+    await expect(workstation.shell('kvutl cluster apply prod')).rejects.toThrow(
+      /no machine was changed.*First upgrade the cluster to 0\.7\.0/s,
+    );
+
+    await underWriter(workstation, '--cluster-dir=prod --command-timeout=30s', async () => {
+      for (const programs of ['/run/kv', programsOf()]) {
+        await install(programs);
+        const output = await workstation.shell('kvutl cluster apply prod');
+        expect(output.match(/the programs change from/g)).toHaveLength(3);
+        expect(output).toContain(READY);
+      }
+    });
+  },
+);
