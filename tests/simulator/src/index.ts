@@ -12,6 +12,8 @@ export type { OpenClient } from './outcomes/client.js';
 export { lockTakenByLateCleanup } from './outcomes/defects.js';
 export { simulateOutcomes } from './outcomes/simulation.js';
 export type { OutcomeDefect, OutcomeResult, OutcomeSettings } from './outcomes/simulation.js';
+export { foundingDefects } from './founding/defects.js';
+export { simulateFounding } from './founding/simulation.js';
 export { sumOfQuotaCounts } from './quotas/counts.js';
 export { quotaDefects } from './quotas/defects.js';
 export { simulateQuotas } from './quotas/simulation.js';

@@ -75,6 +75,8 @@ export interface MachineParts {
   readonly config: Partial<MemberConfig>;
   readonly commitBatchesMax: number;
   readonly hasInitialState?: boolean;
+  /** Whether a process without data responds to its peers even without `--autopilot`, as the daemon does. A strict founding needs that. */
+  readonly startsAsDaemon?: boolean;
   readonly listener: MachineListener;
   readonly sabotage: Sabotage | undefined;
   /** Opens the member's store. If undefined, the in-memory backend is used. */
@@ -482,7 +484,8 @@ export class Machine {
     } satisfies MemberPorts;
     const { config } = this;
     if (this.#parts.open !== undefined) return this.#parts.open(process, ports);
-    if (config.autopilot !== true) return Member.open(config, ports);
+    if (config.autopilot !== true && this.#parts.startsAsDaemon !== true)
+      return Member.open(config, ports);
     const host = repairHostOf(process, fileSystem, (lost) => {
       if (actor.hasEnded) return;
       this.#memory = new MemoryBackend(this.#backendOptions());

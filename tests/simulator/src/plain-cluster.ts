@@ -1,4 +1,4 @@
-/** What the retry, outcome and quota simulations share: a cluster whose membership is fixed, and in which no disk is damaged. */
+/** What the retry, outcome, quota and founding simulations share: a cluster on a fixed set of machines, with checkers of its own. */
 import type { MemberConfig } from '@kv/member';
 import type { RequestResult } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
@@ -53,6 +53,8 @@ export abstract class PlainCluster<Counts> {
   protected readonly chance: Chance;
   protected readonly network: Network;
   protected readonly connections: Connections;
+  /** See `MachineParts.startsAsDaemon`. */
+  protected readonly startsAsDaemon: boolean = false;
   readonly #trace: Trace;
   readonly #defect: PlainDefect | undefined;
 
@@ -92,6 +94,13 @@ export abstract class PlainCluster<Counts> {
   protected readonly note = (text: string): void => {
     this.#trace.line(this.timeline.nowMs, text);
   };
+
+  /** Called when a member has exited, or has failed to start. */
+  protected ended({ name }: Machine, cause: Error): void {
+    this.timeline.fail(
+      new Violation('crash', 'member-ended', `${name}: ${cause.message}`, { cause }),
+    );
+  }
 
   /** Runs the cluster until `holds`, and fails with the text `failure` if that takes too long. */
   protected async until(failure: string, holds: () => boolean): Promise<void> {
@@ -150,6 +159,7 @@ export abstract class PlainCluster<Counts> {
       chance: chance.fork(),
       clockRate: 1,
       isOlder: false,
+      startsAsDaemon: this.startsAsDaemon,
       commitBatchesMax: chance.pick([1, 8]),
       sabotage: undefined,
       openStore: undefined,
@@ -163,10 +173,8 @@ export abstract class PlainCluster<Counts> {
         gone: () => {
           network.processGone(index);
         },
-        ended: ({ name }, cause) => {
-          timeline.fail(
-            new Violation('crash', 'member-ended', `${name}: ${cause.message}`, { cause }),
-          );
+        ended: (machine, cause) => {
+          this.ended(machine, cause);
         },
       },
       transport: (process) => network.transport(process),

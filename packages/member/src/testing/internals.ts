@@ -31,6 +31,7 @@ export { Scrubber } from '../tasks/integrity/scrubber.js';
 export { LeaseEngine } from '../tasks/leases/lease-engine.js';
 export { CallerClient } from '../services/lock/caller-client.js';
 export { dataDirOf } from '../startup/data-dir.js';
+export { forceGuard } from '../startup/force-guard.js';
 export { initialStateFolder, writeInitialStateOn } from '../startup/initial-state.js';
 export { Replay } from '../startup/replay.js';
 export { restoreOn } from '../startup/restore.js';

@@ -54,7 +54,6 @@ it.each(['defaults', 'founding', 'late-founder', 'growing', 'restoring'])(
 );
 
 it.each([
-  ['silence-founds', 'defaults', 1, 'a strict founding gives a used id a new log'],
   ['removed-founder-founds', 'join', 2, 'a process founds a cluster that it was shown to exist'],
   ['any-process-takes-a-place', 'list', 1, 'a repair begins for a process of another cluster'],
   ['any-instance-returns', 'shrinking', 1, 'data are set aside without a grant'],
@@ -66,3 +65,17 @@ it.each([
   const bounds = [`--scenario=${name}`, `--faults=${faults}`, '--at=0'];
   expect(await explore(`--defect=${defect}`, ...bounds)).toContain(`violation: ${violation}`);
 });
+
+it.each([
+  ['silence-founds', 'defaults', 2],
+  ['one-peer-suffices', 'late-founder', 3],
+])(
+  'finds the defect %s, which needs faults at several addresses',
+  SETTINGS,
+  async (defect, name, faults) => {
+    const bounds = [`--scenario=${name}`, `--faults=${faults}`];
+    expect(await explore(`--defect=${defect}`, ...bounds)).toContain(
+      'violation: a strict founding gives a used id a new log',
+    );
+  },
+);

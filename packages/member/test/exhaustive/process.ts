@@ -235,7 +235,7 @@ export class Process {
         yield* this.#found(world, process);
         return;
       case 'joinListed':
-        yield* this.#joinListed(world);
+        yield* this.#joinListed(world, next.members !== undefined);
         return;
       case 'granted':
         yield this.#move('takes its new id', this.#enter(world, next.joining.memberId));
@@ -509,10 +509,11 @@ export class Process {
     return this.#run(withDisk(world, this.#at, { log: { id, applied } }));
   }
 
-  /** The model of `joinCluster`, which may believe any member that responds. */
-  *#joinListed(world: World): Iterable<Move> {
+  /** The model of `joinCluster`, which may believe any member that responds. `hasList` says that a survey has replaced the list of the flags. */
+  *#joinListed(world: World, hasList: boolean): Iterable<Move> {
     yield this.#move('fails to join', stopped(world, this.#at), 'loss');
-    const lists = ADDRESSES.flatMap((to) => {
+    const asksNobody = !hasList && this.#flags(world, false).listedUrls.length === 0;
+    const lists = (asksNobody ? [] : ADDRESSES).flatMap((to) => {
       const { disk, process } = slotAt(world, to);
       return process?.type === 'running' && disk.log ? [disk.log.applied] : [];
     });

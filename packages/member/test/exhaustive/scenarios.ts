@@ -120,7 +120,9 @@ export class Scenario {
     const elsewhere = role === 'otherJoin' ? ['http://staging'] : undefined;
     const entry = entryOf(
       // A process with `--join` alone has the state `existing`.
-      role === 'otherJoin' ? { ...config, initialClusterState: 'existing' } : config,
+      role === 'otherJoin' || (joins && !resizes)
+        ? { ...config, initialClusterState: 'existing' }
+        : config,
       joins ? ADDRESSES.map(clientUrlOf) : elsewhere,
       { hasHost: true, hasInitialState: hasInitialState && isOwn },
     );

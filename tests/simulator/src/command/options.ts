@@ -5,6 +5,7 @@ import {
   faultKinds,
   findDefect,
   followingDefects,
+  foundingDefects,
   quotaDefects,
   retryDefects,
   type Defect,
@@ -27,6 +28,7 @@ export const MODES = [
   'quotas',
   'outcomes',
   'following',
+  'founding',
   'autopilot',
   'sickness',
   'stalls',
@@ -58,6 +60,8 @@ export interface Options {
   readonly outcomes?: true;
   /** Runs the following simulation instead of the cluster simulator. */
   readonly following?: true;
+  /** Runs the founding simulation instead of the cluster simulator. */
+  readonly founding?: true;
   /** Runs the members with `--autopilot`, damages their disks often, and adds the careless operator. */
   readonly autopilot?: true;
   /** Makes members sick, and checks that the cluster stays available. */
@@ -90,6 +94,7 @@ Defects: ${namesOf(defects)}
 Defects with --lifecycle: ${namesOf(lifecycleDefects)}
 Defects with --retries: ${namesOf(retryDefects)}
 Defects with --following: ${namesOf(followingDefects)}
+Defects with --founding: ${namesOf(foundingDefects)}
 Defects with --quotas: ${namesOf(quotaDefects)}
 Defects with --outcomes: ${namesOf(outcomeDefects)}
 Defects with --stalls: ${namesOf(stallDefects)}`;
@@ -183,6 +188,12 @@ export function simulatorCommand(): Command {
     )
     .addOption(
       new Option(
+        '--founding',
+        'simulates members with default flags that return empty, are forced or are restored, instead',
+      ).conflicts([...MODES.filter((mode) => mode !== 'founding'), 'fault', 'engine']),
+    )
+    .addOption(
+      new Option(
         '--stalls',
         'breaks a minority for good, and checks that no caller of the client library stalls, instead',
       ).conflicts([...MODES.filter((mode) => mode !== 'stalls'), 'fault', 'engine']),
@@ -215,6 +226,7 @@ export function simulatorCommand(): Command {
         ['quotas', quotaDefects],
         ['outcomes', outcomeDefects],
         ['following', followingDefects],
+        ['founding', foundingDefects],
         ['stalls', stallDefects],
       ] as const) {
         const isOwn = own.some((each) => each === defect);
@@ -261,6 +273,7 @@ function defectOf(name: string): Pick<Defect, 'name'> {
     ...quotaDefects,
     ...outcomeDefects,
     ...followingDefects,
+    ...foundingDefects,
     ...stallDefects,
   ];
   const defect = findDefect(name) ?? others.find((each) => each.name === name);

@@ -5,10 +5,12 @@ import { LivenessFailure, SafetyViolation, simulate as simulateRaft } from '@kv/
 import {
   findDefect,
   followingDefects,
+  foundingDefects,
   quotaDefects,
   retryDefects,
   simulate,
   simulateFollowing,
+  simulateFounding,
   simulateOutcomes,
   simulateQuotas,
   simulateRetries,
@@ -49,6 +51,7 @@ export function runSeed(seed: number, options: Options): Promise<SeedResult> {
   if (options.raft) return Promise.resolve(runRaft(seed));
   if (options.retries) return simulateRetries(seed, settings(retryDefects));
   if (options.following) return simulateFollowing(seed, settings(followingDefects));
+  if (options.founding) return simulateFounding(seed, settings(foundingDefects));
   if (options.quotas) return simulateQuotas(seed, settings(quotaDefects));
   if (options.stalls) return simulateStalls(seed, settings(stallDefects));
   if (options.outcomes) {

@@ -49,6 +49,7 @@ export const campaigns: readonly Campaign[] = [
   alone('outcomes'),
   alone('quotas'),
   alone('following'),
+  alone('founding'),
   alone('stalls'),
   alone('lifecycle', 2),
   { name: 'lifecycle profiles', simulator: 'lifecycle', weight: 1, variants: lifecycleProfiles },

@@ -22,7 +22,8 @@ const STUCK_PAUSE_MS = 1000;
 export function hasUnusedPlace(move: Move, entry: FounderEntry, cluster: SeenCluster): boolean {
   const { clusterId, place } = cluster;
   const isOwn = clusterId === entry.clusterId && place?.id === entry.memberId;
-  return isOwn && !hasPublished(place) && !move.hasRun;
+  // Only the founder of a cluster of one can have added the member that has sent this list.
+  return isOwn && entry.otherIds.length > 0 && !hasPublished(place) && !move.hasRun;
 }
 
 /** Whether a founding is decided by nonces. A founder that is alone has nobody to agree with, unless it must name its initial state. */
@@ -85,8 +86,12 @@ export function prepared(move: Move, entry: FounderEntry, state: string): Member
 }
 
 /** The peers have not published anything, or the founder would follow them. So they may be a second founding, and prove nothing. */
-export function foundBeside(move: Move, entry: FounderEntry): MemberStep {
-  return foundUnlessKnown(move.with({ callers: [] }), entry, [], undefined);
+export function foundBeside(
+  move: Move,
+  entry: FounderEntry,
+  sightings: readonly Sighting[],
+): MemberStep {
+  return foundUnlessKnown(move.with({ callers: [] }), entry, sightings, undefined);
 }
 
 /**

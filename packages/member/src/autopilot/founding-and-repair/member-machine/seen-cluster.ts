@@ -46,6 +46,17 @@ export function pickCluster(move: Move, sightings: readonly Sighting[]): SeenClu
     };
   });
   const isExpected = ({ clusterId }: SeenCluster): boolean => expectedIds(move).includes(clusterId);
+  // The founders are added before any member publishes. So a later list that lacks this founder proves its removal, and that an unused place is outdated.
+  const isOutdated = ({ clusterId, place }: SeenCluster): boolean =>
+    place !== undefined &&
+    place.id === founderId &&
+    !hasPublished(place) &&
+    lists.some(
+      (other) =>
+        other.clusterId === clusterId &&
+        other.members.some(hasPublished) &&
+        other.members.every(({ id }) => id !== founderId),
+    );
   // A member that lags may not know yet that the place has run, so the list that knows most counts.
   const ranksOf = (cluster: SeenCluster): readonly boolean[] => [
     isExpected(cluster),
@@ -57,7 +68,10 @@ export function pickCluster(move: Move, sightings: readonly Sighting[]): SeenClu
   ];
   const rankOf = (cluster: SeenCluster): number =>
     ranksOf(cluster).reduce((rank, holds) => 2 * rank + Number(holds), 0);
-  return seen.toSorted((a, b) => rankOf(b) - rankOf(a)).at(0);
+  return seen
+    .filter((cluster) => !isOutdated(cluster))
+    .toSorted((a, b) => rankOf(b) - rankOf(a))
+    .at(0);
 }
 
 /** Returns why this process must not enter that cluster, or undefined if its flags describe it. The leader checks the token. */

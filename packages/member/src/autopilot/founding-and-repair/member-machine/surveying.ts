@@ -57,7 +57,9 @@ export function surveyed(
     return withCluster(move, cluster, hasRun ? place.id : move.memory.failedJoin?.memberId);
   }
   if (!entry.isStrict) {
-    return cluster.isEstablished ? move.end({ type: 'found' }) : foundBeside(move, entry);
+    return cluster.isEstablished
+      ? move.end({ type: 'found' })
+      : foundBeside(move, entry, sightings);
   }
   // The founding had another data directory in this place. That one may have voted, even if the cluster has no record of it.
   // A founding with an initial state is always a strict one, even if the members that remember its nonces are gone.
