@@ -265,12 +265,15 @@ function damagedBy(...kinds: readonly DamageKind[]): Partial<SimulationOptions> 
   };
 }
 
+/** The defects of repairs do not concern the founding, and a majority founds the cluster sooner. */
+const REPAIRING = { autopilot: true, strictFounding: false };
+
 /** Options under which a cluster with `--autopilot` runs briefly, and then has a majority of its disks damaged. */
 const damagedMajority: Partial<SimulationOptions> = {
   ...damagedBy(),
   thinkMs: 100,
   safetyMs: 3000,
-  config: { autopilot: true },
+  config: REPAIRING,
   damagesMajority: true,
 };
 
@@ -278,7 +281,7 @@ const damagedMajority: Partial<SimulationOptions> = {
 function carelessly(...mistakes: readonly Mistake[]): Partial<SimulationOptions> {
   return {
     ...damagedBy(),
-    config: { autopilot: true },
+    config: REPAIRING,
     operator: { mistakes, everyMs: 700, foundsAlone: false, hasBackup: false },
   };
 }
@@ -584,7 +587,7 @@ export const defects: readonly Defect[] = [
     caughtBy: ['durability'],
     seedsMax: 10,
     foundBySeed: 2,
-    overrides: { ...damagedBy('rollback'), config: { autopilot: true } },
+    overrides: { ...damagedBy('rollback'), config: REPAIRING },
     install: () => ({ remove: reusedIds() }),
   },
   {
