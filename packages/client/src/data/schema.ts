@@ -1,5 +1,5 @@
 /** Validation by a Standard Schema (https://standardschema.dev), the interface that zod, valibot, ArkType and others share. */
-import { wrongArgument } from '../calls/arguments.js';
+import { describe, wrongArgument } from '../calls/arguments.js';
 
 /** A schema of any library that implements version 1 of Standard Schema. It must validate synchronously. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -79,7 +79,7 @@ function validate(schema: StandardSchema, parsed: unknown): unknown {
     try {
       (schema as { safeParse?(parsed: unknown): unknown }).safeParse?.(parsed);
     } catch (error) {
-      if (!/async/i.test(String(error))) throw error;
+      if (describe(error) !== '$ZodAsyncError') throw error;
     }
     throw asynchronousError();
   }
