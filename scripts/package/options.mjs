@@ -58,7 +58,7 @@ the .deb. Installs nothing on this machine, and names what is missing.
 
 const RELEASE_USAGE = `Usage: npm run release -- --key=FILE [OPTION...]
 
-Takes the steps version, test, pack, check, sign and tag, as docs/releasing.md describes. Publishes nothing unless --only asks for it.
+Takes the steps outdated, version, test, pack, check, sign and tag, as docs/releasing.md describes. Publishes nothing unless --only asks for it.
 
   --key=FILE          The secret key of minisign, for the step sign.
   --only=STEP         Take only this step: one of the above, verify or publish. Repeatable.
@@ -66,6 +66,7 @@ Takes the steps version, test, pack, check, sign and tag, as docs/releasing.md d
   --registry=URL      The npm registry, for the step publish. It has no default.
   --os=SYSTEM         Pack only for linux, darwin or windows. Repeatable. Default: all three, or linux if --arch is given.
   --arch=ARCH         Pack only for x64 or arm64. Repeatable. Default: both.
+  --allow-old-node    Go on although the step outdated has found a newer Node.
   --dry-run           Take only the steps test, pack and check, which leave the repository unchanged.
   -h, --help          Show this text.
 `;
@@ -79,7 +80,7 @@ Builds the manual and the API reference as a static site with search, and writes
 `;
 
 const DRY_STEPS = ['test', 'pack', 'check'];
-const DEFAULT_STEPS = ['version', ...DRY_STEPS, 'sign', 'tag'];
+const DEFAULT_STEPS = ['outdated', 'version', ...DRY_STEPS, 'sign', 'tag'];
 const RELEASE_STEPS = [...DEFAULT_STEPS, 'verify', 'publish'];
 const OPTION_OF_STEP = { sign: 'key', verify: 'public-key', publish: 'registry' };
 
@@ -214,6 +215,7 @@ export function releaseOptions(args) {
     'public-key': { type: 'string' },
     registry: { type: 'string' },
     ...platformOptions(args),
+    'allow-old-node': { type: 'boolean' },
     'dry-run': { type: 'boolean' },
   };
   return parse(args, RELEASE_USAGE, options, (values) => ({

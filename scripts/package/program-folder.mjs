@@ -76,7 +76,7 @@ function isUnused(path, { os, cpu }) {
 }
 
 /** The packages whose code is in the console's bundle. They are not installed, so npm does not list them. Vite names them with their licences. */
-function bundledInConsole() {
+export function bundledInConsole() {
   const licenses = readFileSync(join(root, 'packages/console/dist/assets/licenses.txt'), 'utf8');
   return [...licenses.matchAll(/^## (\S+) - (\S+)/gm)].map(([, name, version]) => ({
     type: 'library',

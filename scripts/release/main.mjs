@@ -2,7 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { build, install } from '../build.mjs';
+import { describePacked } from '../package/library.mjs';
 import { releaseOptions } from '../package/options.mjs';
+import { bundledInConsole } from '../package/program-folder.mjs';
 import { has } from '../package/programs.mjs';
 import { run } from '../package/run.mjs';
 import { findNfpm } from '../package/system-package.mjs';
@@ -19,6 +21,7 @@ import {
   verifyFiles,
 } from './files.mjs';
 import { catchInterruptions, isInterrupted, throwIfInterrupted } from './interruption.mjs';
+import { dependenciesOf, reportOutdated } from './outdated.mjs';
 import { publishPackages } from './publish.mjs';
 import { commitVersion, currentVersion, pendingChangesets } from './version.mjs';
 
@@ -68,6 +71,15 @@ function refuseSecondSignature(signature) {
 }
 
 const STEPS = {
+  async outdated() {
+    // Only the console's build knows which packages are in its bundle.
+    throwIfFailed(build());
+    await reportOutdated({
+      platforms: options.platforms,
+      packages: [...dependenciesOf(describePacked().dirs), ...bundledInConsole()],
+      allowsOldNode: options['allow-old-node'] === true,
+    });
+  },
   async version() {
     if (pendingChangesets().length > 0) {
       throwIfFailed(install());
