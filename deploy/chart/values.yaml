@@ -35,7 +35,7 @@ idempotencyKeys: ''
 # Whether a client certificate names its user on the JSON gateway too: true, false, or ifNew, which production.values.yaml has.
 gatewayCertAuth: false
 
-# The user root is created when the cluster is founded. Without existingSecret, the chart generates its password.
+# The user root is created when the cluster is founded. Without existingSecret, `helm install` generates its password.
 auth:
   enabled: false
   existingSecret: ''
@@ -79,8 +79,9 @@ backup:
   accessModes: [ReadWriteMany]
   interval: 1m
   keep: 7
-  # Public keys of age. With any, the backup is encrypted.
+  # Public keys of age, for which the backup is encrypted. Without any, set unencrypted.
   recipients: []
+  unencrypted: false
 
 # Founds the cluster from a continuous backup: that in s3Url, that in existingClaim, or else this release's own.
 restore:
@@ -120,10 +121,13 @@ monitoring:
     # Grafana's sidecar finds the ConfigMap by this label.
     labels: { grafana_dashboard: '1' }
 
-# Only members may reach the peer port. The two lists have the form of `from` in a NetworkPolicy.
+# Only members may reach the peer port, and pods of the namespace with the label FULLNAME-client=true may reach the client port.
+# The two lists have the form of `from` in a NetworkPolicy.
 networkPolicy:
-  enabled: false
-  clients: [{ podSelector: {} }]
+  # true, false, or ifNew, which closes a new release and leaves an existing one as it is.
+  enabled: ifNew
+  # Further clients. By default there are none with ifNew, and all pods of the namespace with true:
+  # clients: [{ podSelector: {} }]
   scrapers: [{ namespaceSelector: {} }]
 
 # The Service for clients. It leads only to members that are ready.

@@ -80,7 +80,9 @@ describe('the objects', { ...needs(needApiServer(), needHelm()), timeout: PATIEN
 
   it('are valid, and the pods of the members and of the Job meet the restricted standard', async () => {
     const pods = await podsOf(documents.filter((text) => !isCustom(text)));
-    expect(pods).toHaveLength(2 * Object.keys(VARIANTS).length);
+    // A release that leaves the network policy to the default has a second Job.
+    const byDefault = Object.values(VARIANTS).filter((values) => !('networkPolicy' in values));
+    expect(pods).toHaveLength(2 * Object.keys(VARIANTS).length + byDefault.length);
     expect((await create(pods)).match(/"kind":"Pod"/g)).toHaveLength(pods.length);
   });
 

@@ -22,6 +22,7 @@ const INTRODUCTION = `# Runs a cluster of three members inside Kubernetes, with 
 # - Give each client a certificate from the same CA. The peer port trusts that CA too, so keep clients away from it: add
 #   --peer-cert-allowed-cn with the common name of the members' certificate.
 # - Provide a volume for the backup that all members can write (ReadWriteMany), or use a bucket: --backup-dir=s3://bucket/prefix.
+#   The backup is plain text unless you add --backup-recipient with a public key of age.
 #
 # The first start needs all three Pods. After it, members that have lost their volumes do not found the cluster again while another has the data.
 `;

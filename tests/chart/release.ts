@@ -92,6 +92,13 @@ export class Release extends Cluster {
     return file;
   }
 
+  /** Returns the values that name the Secret which the install has generated, if the release has one. */
+  withNamedSecret(): object {
+    return 'auth' in this.#values
+      ? { auth: { enabled: true, existingSecret: `${NAME}-root` } }
+      : {};
+  }
+
   async uninstall(): Promise<void> {
     await this.helm('uninstall');
     await this.untilNoPods();

@@ -35,7 +35,7 @@ export async function restoreWith(release: Release, changes: object): Promise<vo
 
 /** The claim is mounted read-only, and the restored cluster has more members than the one that wrote the backup. */
 export async function restoreFromClaim(setting: Setting): Promise<void> {
-  const backup = { enabled: true, interval: '1s' };
+  const backup = { enabled: true, unencrypted: true, interval: '1s' };
   await using release = await Release.install(setting, { replicaCount: 1, backup });
   await release.check(1);
   await restoreWith(release, {

@@ -91,7 +91,7 @@ async function reinstall(release: Release): Promise<void> {
 }
 
 async function restore(release: Release): Promise<void> {
-  await release.deploy('upgrade', { backup: { enabled: true, interval: '1s' } });
+  await release.deploy('upgrade', { backup: { enabled: true, unencrypted: true, interval: '1s' } });
   await release.check(3);
   await restoreWith(release, { restore: { enabled: true } });
   await release.check(3);
@@ -173,8 +173,8 @@ async function loseQuorum(release: Release): Promise<void> {
 /** A shrink has removed two members and then failed. Their pods are created again, one of them on an empty volume, and must stay out. */
 async function recreateSurplus(release: Release): Promise<void> {
   const { rig, namespace, name } = release;
-  // Without the cluster, the chart cannot see root's Secret, and would refuse the restore that an earlier scenario has left on.
-  const values = { replicaCount: 1, restore: { enabled: false } };
+  // Without the cluster, the chart cannot see root's Secret, so it must be named.
+  const values = { replicaCount: 1, ...release.withNamedSecret() };
   const hooks = await release.render(values, 'prune-job.yaml');
   await release.kubectl('apply', '--validate=false', `--filename=${hooks}`);
   const job = `job/${name}-prune`;

@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { needs, ROOT, succeed, temporaryDirectory } from '@kv/harness';
+import { needs, ROOT, run, succeed, temporaryDirectory } from '@kv/harness';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { generateManifest, MANIFEST } from './manifest.js';
@@ -117,7 +117,10 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
 
   it('renders a Job that can precede the first sync of Argo CD', async () => {
     const only = '--show-only=templates/prune-job.yaml';
-    const text = await render(only, '--set=auth.enabled=true,tls.certManager.enabled=true');
+    const text = await render(
+      only,
+      '--set=auth.enabled=true,auth.existingSecret=shop-etcd-root,tls.certManager.enabled=true',
+    );
     expect(text).toContain('helm.sh/hook: pre-rollback,pre-upgrade\n');
     expect(text).toContain('- --if-resolves=shop-etcd-headless.north.svc.cluster.local,');
     expect(text).toMatch(/^( +)name: shop-etcd-root\n\1optional: true$/m);
@@ -125,10 +128,10 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
     expect(await render(only, '--set=image.tag=3.7.1-0.2.0')).not.toContain('--if-resolves');
   });
 
-  it('says which checks are off, and keeps Argo CD from pruning the backup and the password', async () => {
-    const text = await render('--set=auth.enabled=true,backup.enabled=true');
+  it('says which checks are off, and keeps Argo CD from pruning the backup', async () => {
+    const text = await render('--set=backup.enabled=true,backup.unencrypted=true');
     expect(text).toMatch(/etcd\/checks-off: .*Not checked: changes of member URLs/);
-    expect(text.match(/sync-options: 'Prune=false,Delete=false'/g)).toHaveLength(2);
+    expect(text.match(/sync-options: 'Prune=false,Delete=false'/g)).toHaveLength(1);
   });
 
   it("lets the Job's pod opt out of a sidecar, and keeps the labels that the network policy selects", async () => {
@@ -139,6 +142,82 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
     );
     expect(text).toMatch(
       /name: etcd-prune\n {8}sidecar.istio.io\/inject: "false"\n {6}annotations:\n {8}linkerd.io\/inject: disabled\n/,
+    );
+  });
+
+  describe('the network policy', () => {
+    const only = '--show-only=templates/network-policy.yaml';
+    const podsWith = (matchLabels: object): object => ({ podSelector: { matchLabels } });
+    const named = (name: string): object =>
+      podsWith({
+        'app.kubernetes.io/name': name,
+        'app.kubernetes.io/instance': name === 'etcd' ? 'shop' : 'shop-etcd',
+      });
+    const clients = [named('etcd-prune'), podsWith({ 'shop-etcd-client': 'true' })];
+
+    it('closes a new release to all but its members and the pods with its label', async () => {
+      expect(parse(await render(only))).toHaveProperty('spec.ingress', [
+        { ports: [{ port: 2379 }, { port: 2380 }], from: [named('etcd')] },
+        { ports: [{ port: 2379 }], from: clients },
+        { ports: [{ port: 2381 }], from: [{ namespaceSelector: {} }] },
+      ]);
+    });
+
+    it('still admits the whole namespace where the operator has turned it on', async () => {
+      const text = await render(only, '--set=networkPolicy.enabled=true');
+      expect(parse(text)).toHaveProperty('spec.ingress.1.from', [...clients, { podSelector: {} }]);
+    });
+
+    it.each(['--is-upgrade', '--set=takeover.enabled=true', '--set=networkPolicy.enabled=false'])(
+      'is left out with %s, and so is the Job that guards it',
+      async (flag) => {
+        expect(await render(flag)).not.toMatch(/kind: NetworkPolicy|shop-etcd-check/);
+      },
+    );
+
+    it('does not reach an existing cluster through Argo CD unasked', async () => {
+      interface Container {
+        readonly command: readonly string[];
+        readonly env: readonly {
+          readonly name: string;
+          readonly value?: string;
+          readonly valueFrom?: { readonly configMapKeyRef: { readonly key: string } };
+        }[];
+      }
+      type Data = Readonly<Record<string, string>>;
+      const job = parse(await render('--show-only=templates/upgrade-check.yaml')) as {
+        spec: { template: { spec: { containers: [Container] } } };
+      };
+      const [{ command, env }] = job.spec.template.spec.containers;
+      const runAfter = (data: Data) => {
+        const variables = env.map(
+          ({ name, value, valueFrom }) =>
+            [name, value ?? data[valueFrom?.configMapKeyRef.key ?? ''] ?? ''] as const,
+        );
+        return run(process.execPath, command.slice(1), { env: Object.fromEntries(variables) });
+      };
+      const dataOf = async (...args: readonly string[]): Promise<Data> =>
+        (parse(await render('--show-only=templates/members.yaml', ...args)) as { data: Data }).data;
+      expect(await runAfter({})).toMatchObject({ code: 0 });
+      expect(await runAfter(await dataOf())).toMatchObject({ code: 0 });
+      const { code, stderr } = await runAfter(await dataOf('--set=networkPolicy.enabled=false'));
+      expect([code, stderr]).toEqual([
+        1,
+        expect.stringMatching(/^networkPolicy.enabled: .* lock out/),
+      ]);
+    });
+  });
+
+  it('gives the members the data directory that is mounted, whatever its characters', async () => {
+    const mountPath = '/store #1: "$(POD_NAME)"';
+    const value = `--set-json=persistence.mountPath=${JSON.stringify(mountPath)}`;
+    const set: unknown = parse(await render('--show-only=templates/statefulset.yaml', value));
+    const container = 'spec.template.spec.containers.0';
+    expect(set).toHaveProperty(`${container}.volumeMounts.0.mountPath`, mountPath);
+    // Kubernetes reads $$ as one dollar sign.
+    expect(set).toHaveProperty(
+      `${container}.command.2`,
+      '--data-dir=/store #1: "$$(POD_NAME)"/data',
     );
   });
 
@@ -158,7 +237,16 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
     ['backup.s3Url=s3://bucket', 'backup.enabled'],
     ['backup.enabled=true,backup.s3Url=s3://bucket,backup.existingClaim=a', 'backup.s3Url'],
     ['restore.enabled=true', 'restore.existingClaim'],
-    ['restore.enabled=true,backup.enabled=true,auth.enabled=true', 'auth.existingSecret'],
+    [
+      'restore.enabled=true,restore.existingClaim=old,auth.enabled=true',
+      'auth.existingSecret: a restored',
+    ],
+    ['auth.enabled=true', 'auth.existingSecret: Helm cannot read the cluster'],
+    ['backup.enabled=true', 'backup.unencrypted'],
+    [
+      `backup.enabled=true,backup.unencrypted=true,backup.recipients={${RECIPIENT}}`,
+      'backup.unencrypted',
+    ],
     ['auth.existingSecret=root', 'auth.enabled'],
     ['tls.client.enabled=true', 'tls.client.secretName'],
     ['tls.peer.secretName=peer', 'tls.peer.enabled'],

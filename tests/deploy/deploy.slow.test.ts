@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { BIN, Member, need, needs, ROOT, run, temporaryDirectory } from '@kv/harness';
 import { KubeApiServer, needApiServer } from '@kv/harness/kubernetes';
 import { expect, it } from 'vitest';
+import { parse } from 'yaml';
 
 const deploy = join(ROOT, 'deploy');
 
@@ -41,6 +42,14 @@ it('Docker Compose takes its file', withCompose, async () => {
   // A warning would make the text invalid as JSON.
   const { services } = JSON.parse(stdout + stderr) as { services: Record<string, unknown> };
   expect(Object.keys(services)).toEqual(['m1', 'm2', 'm3']);
+});
+
+it('the Compose file publishes only the client ports, and only to this machine', () => {
+  const { services } = parse(readFileSync(join(deploy, 'compose.yaml'), 'utf8')) as {
+    services: Record<string, { ports: string[] }>;
+  };
+  const ports = Object.values(services).flatMap((service) => service.ports);
+  expect(ports).toEqual(Array(3).fill(expect.stringMatching(/^127\.0\.0\.1:\d+:2379$/)));
 });
 
 it('Kubernetes takes its objects', { ...needs(needApiServer()), timeout: 300_000 }, async () => {

@@ -47,13 +47,15 @@ describe("the chart's production values", needs(needHelm()), () => {
   async function flagsWith(values: string): Promise<readonly string[]> {
     const file = `--values=${join(CHART, 'production.values.yaml')}`;
     const only = '--show-only=templates/statefulset.yaml';
-    const text = await textOf(helm('template', 'etcd', CHART, file, only, `--set=${values}`));
+    const text = await textOf(
+      helm('template', 'etcd', CHART, file, only, `--set=auth.existingSecret=root,${values}`),
+    );
     const flags = text.match(/(?<=- "?)--[^"\n]+/g) ?? [];
     return text.includes('ETCD_GATEWAY_CERT_AUTH') ? [...flags, '--gateway-cert-auth'] : flags;
   }
 
   it('give the members the recipe', async () => {
-    // Without a cluster, Helm cannot see that this is a new one. tests/chart/gateway-cert-auth.release.test.ts has a cluster.
+    // Without a cluster, Helm cannot see that this is a new one. tests/chart/new-or-existing.release.test.ts has a cluster.
     const flags = await flagsWith(
       `gatewayCertAuth=true,backup.enabled=true,backup.s3Url=${TARGET},backup.recipients={${RECIPIENT}}`,
     );

@@ -4,7 +4,8 @@
 {{- $client := include "etcd.tls" (list . "client") | fromYaml -}}
 {{- $peer := include "etcd.tls" (list . "peer") | fromYaml -}}
 - --name=$(POD_NAME)
-- --data-dir={{ .Values.persistence.mountPath }}/data
+{{- /* Kubernetes would expand $(NAME) in an argument, but not in the path of a mount. */}}
+- {{ printf "--data-dir=%s/data" (replace "$" "$$" .Values.persistence.mountPath) | quote }}
 - --initial-cluster=$(MEMBERS)
 - {{ printf "--initial-cluster-token=%s" (.Values.clusterToken | default (include "etcd.job" .)) | quote }}
 - --initial-advertise-peer-urls={{ include "etcd.peerScheme" . }}://{{ $host }}:2380

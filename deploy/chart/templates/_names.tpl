@@ -113,3 +113,24 @@ helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: 'Prune=false,Del
 {{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "m" 0.001 -}}
 {{- round (mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[a-zA-Z]*$" .))) 0 | int64 -}}
 {{- end -}}
+
+{{/*
+Not empty if networkPolicy.enabled is ifNew, and that means a policy here. A policy would lock the clients out of an existing cluster, so
+only a new one gets it, and the members' ConfigMap remembers that. Without access to the cluster, every install looks new, and the Job in
+upgrade-check.yaml stops one that is not.
+*/}}
+{{- define "etcd.isClosedByDefault" -}}
+{{- if eq (toString .Values.networkPolicy.enabled) "ifNew" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "etcd.fullname" .) -}}
+{{- $exists := or $set (include "etcd.hasData" .) .Values.takeover.enabled (and .Release.IsUpgrade (include "etcd.isOffline" .)) -}}
+{{- if or (not $exists) (include "etcd.installed" . | fromYaml).closedByDefault }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "etcd.hasNetworkPolicy" -}}
+{{- if or (eq (toString .Values.networkPolicy.enabled) "true") (include "etcd.isClosedByDefault" .) }}true{{ end -}}
+{{- end -}}
+
+{{- define "etcd.clientLabel" -}}
+{{- include "etcd.fullname" . }}-client
+{{- end -}}

@@ -44,6 +44,10 @@
 {{- fail "backup.enabled: a target or a recipient is set, but no backup would be written. Set it to true." -}}
 {{- else if and .enabled (not .s3Url) (not .existingClaim) (has "ReadWriteOncePod" .accessModes) (gt (int $.Values.replicaCount) 1) -}}
 {{- fail "backup.accessModes: all members mount the backup's volume. Use ReadWriteMany." -}}
+{{- else if and .enabled (not .recipients) (not .unencrypted) -}}
+{{- fail "backup.recipients: without a public key, the backup would hold all values and password hashes as plain text. Add a key of age, or set backup.unencrypted to true." -}}
+{{- else if and .recipients .unencrypted -}}
+{{- fail "backup.unencrypted: backup.recipients is set too. Use only one of the two." -}}
 {{- end -}}
 {{- end -}}
 {{- with .Values.restore -}}

@@ -1,4 +1,5 @@
-{{- if .Values.networkPolicy.enabled -}}
+{{- if include "etcd.hasNetworkPolicy" . -}}
+{{- $others := include "etcd.isClosedByDefault" . | empty | ternary (list (dict "podSelector" dict)) list -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {{- include "etcd.metadata" (list . (include "etcd.fullname" .) nil) | nindent 2 }}
@@ -16,7 +17,9 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "etcd.pruneLabels" . | nindent 14 }}
-        {{- with .Values.networkPolicy.clients }}
+        - podSelector:
+            matchLabels: { {{ include "etcd.clientLabel" . }}: 'true' }
+        {{- with hasKey .Values.networkPolicy "clients" | ternary .Values.networkPolicy.clients $others }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     {{- /* A rule with an empty list would admit everybody. */}}

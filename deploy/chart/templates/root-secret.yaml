@@ -11,6 +11,9 @@
 {{- if and (include "etcd.hasData" .) (not $password) -}}
 {{- fail "auth.existingSecret: root is created only when the cluster is founded, so a password that is generated now would be wrong. Follow \"Give clients access\" in docs/guides/helm.md, which turns authentication on by hand first." -}}
 {{- end -}}
+{{- if include "etcd.isOffline" . -}}
+{{- fail (printf "auth.existingSecret: Helm cannot read the cluster here, as under Argo CD or helm template, so each rendering would generate another password while root keeps the first. Name a Secret with root's password. An existing release has it in %s." $name) -}}
+{{- end -}}
 apiVersion: v1
 kind: Secret
 metadata:

@@ -20,7 +20,7 @@ const VALUES = {
   image: {},
   extraEnv: [],
   resources: RESOURCES,
-  backup: { enabled: true, interval: '1s' },
+  backup: { enabled: true, unencrypted: true, interval: '1s' },
 };
 
 const numberIn = (text: string, name: string): number =>
