@@ -8,6 +8,7 @@
 # - Give each client a certificate from the same CA. The peer port trusts that CA too, so keep clients away from it: add
 #   --peer-cert-allowed-cn with the common name of the members' certificate.
 # - Provide a volume for the backup that all members can write (ReadWriteMany), or use a bucket: --backup-dir=s3://bucket/prefix.
+#   The backup is plain text unless you add --backup-recipient with a public key of age.
 #
 # The first start needs all three Pods. After it, members that have lost their volumes do not found the cluster again while another has the data.
 apiVersion: policy/v1
@@ -126,7 +127,7 @@ spec:
           command:
             - etcd
             - --name=$(POD_NAME)
-            - --data-dir=/var/lib/etcd/data
+            - "--data-dir=/var/lib/etcd/data"
             - --initial-cluster=$(MEMBERS)
             - "--initial-cluster-token=etcd-cluster"
             - --initial-advertise-peer-urls=https://$(POD_NAME).etcd:2380

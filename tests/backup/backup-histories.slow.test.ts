@@ -36,7 +36,7 @@ async function kvutl(...args: readonly string[]): Promise<{ failed: boolean; tex
 function restore(...args: readonly string[]): ReturnType<typeof kvutl> {
   rmSync(dataDir, { recursive: true, force: true });
   const identity = memberArgs(dataDir).filter((arg) => /^--(data-dir|name|initial-)/.test(arg));
-  return kvutl('restore', folder, ...identity, ...args);
+  return kvutl('restore', folder, ...identity, '--bump-revision=0', ...args);
 }
 
 /**

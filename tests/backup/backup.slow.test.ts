@@ -58,7 +58,7 @@ const statusOf = async (member: Member): Promise<BackupStatus> =>
  */
 async function hashRestored(folder: string, ...at: readonly string[]): Promise<unknown> {
   const restored = join(directory.path, `restored${at.join('')}`);
-  await kvutl('snapshot', 'restore', folder, '--data-dir', restored, ...at);
+  await kvutl('snapshot', 'restore', folder, '--data-dir', restored, '--bump-revision=0', ...at);
   return JSON.parse(await kvutl('hashkv', join(restored, 'member', 'snap', 'db'), '-w', 'json'));
 }
 

@@ -38,7 +38,10 @@ it('saves to standard output, and restores from standard input', async () => {
   const { code, stderr } = await sh(
     'kvctl snapshot save - | gzip | kvutl snapshot restore - --data-dir=new',
   );
-  expect([code, stderr]).toEqual([0, expect.stringMatching(/restored snapshot.*"revision": 2/)]);
+  expect([code, stderr]).toEqual([
+    0,
+    expect.stringMatching(/restored snapshot.*"revision": 1000000002/),
+  ]);
   expect(stderr).toContain('Snapshot written to standard output');
   expect([fs.existsSync(at('-')), fs.readdirSync(at('new'))]).toEqual([false, ['member']]);
 });

@@ -110,9 +110,16 @@ it(
     const cases: readonly (readonly [prepare: () => Promise<unknown>, message: RegExp])[] = [
       [
         () => restore(c, older),
-        /it was restored at revision 2 .* majority \(\w, \w\) .* revision 3/,
+        /it was restored at revision 1000000002 .* majority \(\w, \w\) .* revision 1000000003/,
       ],
-      [() => restore(c, leased), /it was restored at revision 3 .* majority .* revision 3/],
+      [
+        () => restore(c, leased),
+        /it was restored at revision 1000000003 .* majority .* revision 1000000003/,
+      ],
+      [
+        () => restore(c, newer, '--bump-revision=0'),
+        /it was restored at revision 3 .* majority .* revision 1000000003/,
+      ],
       [() => Promise.resolve(), /it began with an empty store, but the majority/],
     ];
     for (const [prepare, message] of cases) {
@@ -145,7 +152,7 @@ it(
     for (const [member, engine] of engines) member.launch(`--storage-engine=${engine}`);
     await Promise.all(cluster.members.map((member) => member.ready()));
     const fingerprint = await fingerprintOf(a);
-    expect(fingerprint).toMatch(/^3-3-[0-9a-f]{32}$/);
+    expect(fingerprint).toMatch(/^3-1000000003-[0-9a-f]{32}$/);
     expect([await fingerprintOf(b), await fingerprintOf(c)]).toEqual([fingerprint, fingerprint]);
 
     await fallBehind(cluster, a, b, 'missed', MISSED_PUTS);
@@ -165,9 +172,9 @@ it(
   { ...needs(need.etcd()), timeout: TEST_MS },
   async () => {
     await Promise.all([
-      restore(a, leased),
+      restore(a, leased, '--bump-revision=0'),
       succeed(etcdPath('etcdutl'), ['snapshot', 'restore', leased, ...b.identityArgs]),
-      restore(c, leased),
+      restore(c, leased, '--bump-revision=0'),
     ]);
     b.program = etcdPath();
     await startAll(a, b, c);

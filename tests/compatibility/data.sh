@@ -66,7 +66,7 @@ add_users() {
 
 restore() { # $1 backup folder or snapshot file, $2 new data directory
   local key=; [ ! -f "$1.key" ] || key=--identity=$1.key
-  "$project/bin/kvutl" snapshot restore "$1" ${key:+"$key"} --data-dir "$2" --name one --initial-cluster "one=http://127.0.0.1:$((port + 1))" \
+  "$project/bin/kvutl" snapshot restore "$1" --bump-revision=0 ${key:+"$key"} --data-dir "$2" --name one --initial-cluster "one=http://127.0.0.1:$((port + 1))" \
     --initial-advertise-peer-urls "http://127.0.0.1:$((port + 1))" >"$work/restore" 2>&1 || { echo "not restored: $(tail -n 2 "$work/restore" | cut -c1-600)"; return 1; }
 }
 

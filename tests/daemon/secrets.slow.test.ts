@@ -1,5 +1,6 @@
 /** Goal: no secret in an argument or variable is shown, by a member that runs, by one that refuses to start, or by `kvutl`. */
-import { freePort, KVUTL, Member, run } from '@kv/harness';
+import { readFileSync } from 'node:fs';
+import { freePort, KVCTL, KVUTL, Member, need, needs, run } from '@kv/harness';
 import { expect, it } from 'vitest';
 
 const SECRET = 'hunter2';
@@ -47,3 +48,24 @@ it('an address that is refused is shown without its secrets', { timeout: 120_000
     expect(text).not.toContain(SECRET);
   }
 });
+
+it(
+  'the process list shows no password of a member or of kvctl',
+  { ...needs(need.linux()), timeout: 120_000 },
+  async () => {
+    await using member = await Member.create();
+    await member.start('--autopilot', `--join-user=root:${SECRET}`);
+    const ofMember = readFileSync(`/proc/${member.process.child.pid}/cmdline`, 'utf8');
+    // The command under the lock prints the command line of its parent.
+    const command = ['lock', 'job', '--', 'sh', '-c', 'cat /proc/$PPID/cmdline'];
+    const { stdout } = await run(KVCTL, [
+      ...member.ctlArgs,
+      '--user',
+      `root:${SECRET}`,
+      ...command,
+    ]);
+    expect(ofMember).toContain('--join-user=root:***');
+    expect(stdout).toContain('--user root:*** lock job');
+    expect(ofMember + stdout).not.toContain(SECRET);
+  },
+);

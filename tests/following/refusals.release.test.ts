@@ -61,7 +61,14 @@ async function restored(
 ): Promise<Member> {
   const machine = await cluster.prepare({ name: 'restored' });
   machine.clusterArgs = initialClusterArgs([machine]);
-  await succeed(KVUTL, ['snapshot', 'restore', backup, ...machine.identityArgs, ...flags]);
+  await succeed(KVUTL, [
+    'snapshot',
+    'restore',
+    backup,
+    ...machine.identityArgs,
+    '--bump-revision=0',
+    ...flags,
+  ]);
   await machine.start();
   return machine;
 }

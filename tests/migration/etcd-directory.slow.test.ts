@@ -72,7 +72,7 @@ it(
       ...initialClusterArgs([member]),
       `--storage-engine=${storageEngine ?? 'sqlite'}`,
     ];
-    await kvutl('snapshot', 'restore', backup, ...restored);
+    await kvutl('snapshot', 'restore', backup, '--bump-revision=0', ...restored);
     expect(existsSync(join(directory.path, 'restored/member/wal'))).toBe(true);
     expect(await ask('restored', undefined, answer)).toEqual(answers);
   },

@@ -104,7 +104,7 @@ export async function mountVolume(site: Site, machine: Machine): Promise<void> {
 
 /** Saves a snapshot through the machine, and keeps it if it is the newest. Resolves with the error if that fails. */
 export function saveSnapshot(site: Site, machine: Machine): Promise<string | undefined> {
-  return saveSnapshotBy(site, `${site.kvctl([machine])} snapshot save saved.db`);
+  return saveSnapshotBy(site, `${site.kvctl([machine])} snapshot save --consistency=s saved.db`);
 }
 
 /** The same for a command line that ends with the name of the file. */

@@ -110,7 +110,7 @@ test(
     await expect(threaded.kvctl('member', 'list', '--command-timeout=2s')).rejects.toThrow(
       'Hint: This member has stepped aside',
     );
-    await threaded.kvctl('snapshot', 'save', threaded.path('saved'));
+    await threaded.kvctl('snapshot', 'save', '--consistency=s', threaded.path('saved'));
     expect(statSync(threaded.path('saved')).size).toBeGreaterThan(0);
     cluster.network.heal();
     await eventually(() => threaded.client.put('key', 'again'));

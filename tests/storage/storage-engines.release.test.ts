@@ -90,7 +90,14 @@ it.each(ENGINES)('a full member on %s has room again, and its backup restores', 
   const restored = join(directory.path, `${engine}-restored`);
   const member = { name: 'm', dataDir: restored, peerUrl: 'http://127.0.0.1:2' };
   const identity = [...identityArgs(member), ...initialClusterArgs([member])];
-  await succeed(KVUTL, ['snapshot', 'restore', backup, ...identity, `--storage-engine=${engine}`]);
+  await succeed(KVUTL, [
+    'snapshot',
+    'restore',
+    backup,
+    ...identity,
+    '--bump-revision=0',
+    `--storage-engine=${engine}`,
+  ]);
   await askMember({ dataDir: restored, args }, async ({ kv, maintenance }) => {
     expect((await kv.get(allKeys)).kvs.map(({ bytes }) => Buffer.from(bytes).toString())).toEqual([
       'fits',

@@ -55,7 +55,7 @@ it('keeps the last copy when all data directories are deleted under load', SLOW,
   for (const hint of hints()) expect(hint).toMatch(/^do not stop this member/);
 
   for (const member of members)
-    await member.kvctl('snapshot', 'save', cluster.path(`${member.name}.db`));
+    await member.kvctl('snapshot', 'save', '--consistency=s', cluster.path(`${member.name}.db`));
   const first = cluster.member(0);
   expect(await first.kvctl('get', '--consistency=s', 'key/0')).toBe('key/0\nkey/0\n');
   const report = await expectFound(`kvctl --endpoints=${first.clientUrl}`, 'wal-deleted');
@@ -73,7 +73,7 @@ it('refuses the very next write after a move, and lets root log in to save', SLO
   renameSync(dataDir, `${dataDir}-moved`);
   await expect(client.put('after', 'lost')).rejects.toThrow();
   await expectWaiting(first.clientUrl, 'withdrawn', /was deleted or moved/);
-  await first.kvctl('snapshot', 'save', first.path('first.db'));
+  await first.kvctl('snapshot', 'save', '--consistency=s', first.path('first.db'));
 
   const second = await restore(first.path('first.db'));
   await second.kvctl('user', 'add', 'root:secret');
@@ -81,9 +81,17 @@ it('refuses the very next write after a move, and lets root log in to save', SLO
   second.deleteData();
   await expectWaiting(second.clientUrl, 'withdrawn', /was deleted or moved/);
   for (const user of [[], ['--user=root:wrong']]) {
-    await expect(second.kvctl(...user, 'snapshot', 'save', second.path('no.db'))).rejects.toThrow();
+    await expect(
+      second.kvctl(...user, 'snapshot', 'save', '--consistency=s', second.path('no.db')),
+    ).rejects.toThrow();
   }
-  await second.kvctl('--user=root:secret', 'snapshot', 'save', second.path('second.db'));
+  await second.kvctl(
+    '--user=root:secret',
+    'snapshot',
+    'save',
+    '--consistency=s',
+    second.path('second.db'),
+  );
   const third = await restore(second.path('second.db'));
   const all = await eventually(() => third.kvctl('--user=root:secret', 'get', '--prefix', ''));
   expect(all).toBe('before\nkept\n');

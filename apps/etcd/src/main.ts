@@ -3,12 +3,12 @@
  * The entry point of `etcd`. It runs a member, runs a proxy, or prints the version, and loads only the modules that
  * this needs.
  */
+import { nameProcess } from '@kv/base/process-title';
 import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
-import { nameProcess } from './process-name.js';
 
 ignoreStraySignals();
 await exitOnSignalsAsProcessOne(0);
-nameProcess();
+await nameProcess('etcd');
 const [word = '', more] = process.argv.slice(2);
 if (word === 'gateway' || word === 'grpc-proxy') {
   const problem = (await import('@kv/cli/working-directory')).enterDirectoryOfCommand();

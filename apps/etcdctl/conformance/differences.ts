@@ -10,7 +10,7 @@ export const meantDifferences: ReadonlyMap<string, string> = new Map([
   ],
   ...GET_USAGE_LINES.map((line) => [line, 'The usage of get lists --at.'] as const),
   ['e', 'kvctl also suggests a command of its own.'],
-  ['snapshot save --help', 'kvctl has --recipient here.'],
+  ['snapshot save --help', 'kvctl has --consistency and --recipient here.'],
   ['options', 'kvctl has --cluster-dir, --http-urls and --password-file.'],
   ...[
     ...['', '--help', 'help', 'help bogus'],

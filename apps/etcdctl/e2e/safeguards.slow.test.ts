@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DAEMON, Member } from '@kv/harness';
+import { Cluster, DAEMON, Member, run } from '@kv/harness';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { runHere } from '../conformance/run-here.js';
 import { whenVersionsAreSet } from '../conformance/server.js';
@@ -99,4 +99,69 @@ test(`downgrade logs no failed request: ${DAEMON}`, async () => {
   const { exit, stderr } = await kvctl(server, 'downgrade', 'validate', '3.6');
   expect(exit).toBe(0);
   expect(stderr).not.toContain('Features');
+});
+
+test('snapshot save keeps the previous file without a quorum, unless it is told to rescue the data', async () => {
+  await using cluster = await Cluster.start({ members: 2 });
+  const survivor = await cluster.leader();
+  const path = cluster.path('nightly.db');
+  expect(await kvctl(survivor, 'snapshot', 'save', path)).toMatchObject({ exit: 0 });
+  const good = fs.readFileSync(path);
+  await kvctl(survivor, 'put', 'k', 'v');
+  await cluster.members.find((member) => member !== survivor)?.kill();
+
+  const { exit, stdout, stderr } = await kvctl(
+    survivor,
+    'snapshot',
+    'save',
+    path,
+    '--command-timeout=4s',
+  );
+  expect([exit, stdout]).toEqual([5, '']);
+  expect(stderr).toMatch(/^Error: no quorum confirms that .*\nHint: .*--consistency=s/m);
+  expect([fs.readFileSync(path).equals(good), fs.existsSync(`${path}.part`)]).toEqual([
+    true,
+    false,
+  ]);
+
+  expect(await kvctl(survivor, 'snapshot', 'save', path, '--consistency=s')).toMatchObject({
+    exit: 0,
+  });
+  const status = await kvctl(survivor, 'snapshot', 'status', path, '-w', 'json');
+  expect(JSON.parse(status.stdout)).toMatchObject({ totalKey: 1 });
+});
+
+test('a shell reads the settings of member add as text', async () => {
+  await using server = await Member.start();
+  const name = "db$(echo ran)`echo ran` it's";
+  const peerUrls = '--peer-urls=http://127.0.0.1:1';
+  const { stdout } = await kvctl(server, 'member', 'add', name, '--learner', peerUrls);
+  const settings = stdout.slice(stdout.indexOf('ETCD_NAME='));
+  expect(settings).toContain('ETCD_INITIAL_ADVERTISE_PEER_URLS="http://127.0.0.1:1"\n');
+  const read = await run('sh', [
+    '-c',
+    `${settings}printf '%s\\n' "$ETCD_NAME" "$ETCD_INITIAL_CLUSTER"`,
+  ]);
+  expect(read.stdout.split('\n')).toEqual([name, expect.stringContaining(`${name}=http://`), '']);
+});
+
+test('names and permissions reach the terminal without control characters', async () => {
+  await using server = await Member.start();
+  const name = 'é\x1b[2J\x9b\r';
+  const lines = [
+    ['user', 'add', name, '--no-password'],
+    ['role', 'add', name],
+    ['user', 'grant-role', name, name],
+    ['role', 'grant-permission', name, 'read', name],
+    ['user', 'list'],
+    ['role', 'list'],
+    ['user', 'get', name],
+    ['user', 'get', name, '--detail'],
+    ['role', 'get', name],
+  ];
+  for (const line of lines) {
+    const printed = Buffer.from((await kvctl(server, ...line)).stdout, 'latin1').toString();
+    expect(printed).toContain(String.raw`é\x1b[2J\xc2\x9b\x0d`);
+    expect(printed).not.toMatch(/[^\P{Cc}\t\n]/u);
+  }
 });

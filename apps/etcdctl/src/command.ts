@@ -14,6 +14,6 @@ export async function runCommand(serveConsole?: ServeConsole): Promise<number> {
       return 1;
     }
   }
-  const { run, processArguments, processEnvironment, processIo } = await import('@kv/ctl');
-  return run(processArguments(), processEnvironment(), processIo(), serveConsole);
+  const { run, processEnvironment, processIo, takeArguments } = await import('@kv/ctl');
+  return run(await takeArguments('kvctl'), processEnvironment(), processIo(), serveConsole);
 }

@@ -88,7 +88,8 @@ const restoreFlags: readonly FlagSpec[] = [
     name: 'bump-revision',
     usage: 'How much to increase the latest revision after restore',
     type: 'uint',
-    default: 0n,
+    // Each member is restored on its own, so only a constant gives all of them the same revision.
+    default: 1_000_000_000n,
   },
   yes(
     'mark-compacted',

@@ -45,7 +45,16 @@ async function kvutl(...args: readonly string[]): Promise<Answer> {
 }
 
 const restore = (source: string, dataDir: string, ...flags: readonly string[]): Promise<Answer> =>
-  kvutl('snapshot', 'restore', source, '--skip-hash-check', '--data-dir', dataDir, ...flags);
+  kvutl(
+    'snapshot',
+    'restore',
+    source,
+    '--skip-hash-check',
+    '--data-dir',
+    dataDir,
+    '--bump-revision=0',
+    ...flags,
+  );
 
 async function save(image: BackendImage): Promise<string> {
   const path = newPath();

@@ -1,6 +1,7 @@
 /** An export as an offline operation. The source is only read: a copy of it is opened as a start would, and written out for etcd. */
 import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { shellWord } from '@kv/base/shell';
 import { BoltReader, checkDatabase, FileSource } from '@kv/bolt';
 import type { Progress } from '@kv/ctl/grammar';
 import { openStore } from '@kv/engine';
@@ -51,7 +52,7 @@ export function exportOperation(request: ExportRequest): Operation<StagedExport,
   const { dataDir, walDir, output } = request;
   const memberDir = followLinks(join(output, 'member'));
   return {
-    command: `kvutl export --data-dir=${resolve(dataDir)}`,
+    command: `kvutl export --data-dir=${shellWord(resolve(dataDir))}`,
     stage: join(dirname(memberDir), STAGING_NAME),
     // Log and store are copied one after the other, so a running member would leave them at different entries.
     lock: () => keepMembersOut(snapDirOf(dataDir)),

@@ -111,7 +111,7 @@ const lines: readonly string[] = [
   'snapshot restore',
   'snapshot restore a b',
   `${restore} --bump-revision 5`,
-  `${restore} --mark-compacted`,
+  `${restore} --mark-compacted --bump-revision=0`,
   `${restore} --bump-revision=-1`,
   `${restore} --mark-compacted=maybe`,
   `${restore} --name other`,
@@ -166,9 +166,10 @@ function askEtcdutl(line: string): Answer {
   return { code: status ?? -1, stdout: plain(stdout), stderr: plain(stderr) };
 }
 
-/** What is ours has a title of its own in help, a line in `version`, and one after some errors. */
+/** What is ours has a title of its own in help, a line in `version`, and one after some errors. Only we bump by default. */
 const shared = (text: string): string =>
   text
+    .replace('after restore (default 1000000000)', 'after restore')
     .replace(/\nBeyond etcdutl:\n(?: {2}.*\n)+/, '')
     .replace(/^(?:kvutl version|Hint): .*\n(?:Git SHA: .*\n)?/m, '');
 

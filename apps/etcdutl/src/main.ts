@@ -33,6 +33,6 @@ if (process.env['KV_WORKING_DIRECTORIES'] !== undefined) {
   }
 }
 
-const { processArguments, processIo } = await import('@kv/ctl');
+const { processIo, takeArguments } = await import('@kv/ctl');
 const { run } = await import('./run.js');
-process.exitCode = await run(processArguments(), processIo());
+process.exitCode = await run(await takeArguments('kvutl'), processIo());

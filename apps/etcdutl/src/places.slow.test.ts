@@ -21,6 +21,7 @@ import {
   namesBelow,
   newFolder,
   stateOf,
+  SAME_REVISIONS,
 } from './testing/directories.js';
 
 const root = newFolder();
@@ -135,7 +136,7 @@ describe.each([
       expect((await mustRun('snapshot', command, file)).stdout).toBe(plain);
     }
     expect((await mustRun('hashkv', file)).stdout).toBe(hashLine);
-    await mustRun('snapshot', 'restore', file, '--data-dir', data);
+    await mustRun('snapshot', 'restore', file, '--data-dir', data, SAME_REVISIONS);
     expect(await stateOf(data)).toEqual(BACKUP_STATE);
   });
 
@@ -179,7 +180,16 @@ it('a fresh volume counts as empty', async () => {
 it.each(['log', 'member/log'])(
   'restore accepts the log directory %s inside the data directory',
   async (name) => {
-    await mustRun('snapshot', 'restore', backup, '--data-dir', data, '--wal-dir', join(data, name));
+    await mustRun(
+      'snapshot',
+      'restore',
+      backup,
+      '--data-dir',
+      data,
+      '--wal-dir',
+      join(data, name),
+      SAME_REVISIONS,
+    );
     expect(await stateOf(data, join(data, name))).toEqual(BACKUP_STATE);
   },
 );
@@ -249,7 +259,16 @@ it('defrag and migrate replace the target of a link to a database of etcd', asyn
 });
 
 it('a different command does not claim the result of an interrupted one', async () => {
-  const restore = ['snapshot', 'restore', backup, '--data-dir', data, '--wal-dir', elsewhere];
+  const restore = [
+    'snapshot',
+    'restore',
+    backup,
+    '--data-dir',
+    data,
+    '--wal-dir',
+    elsewhere,
+    SAME_REVISIONS,
+  ];
   await withStepHook(
     ({ call, to }) => {
       if (call === 'rename' && to?.endsWith('.wal') === true) throw new SimulatedKill();

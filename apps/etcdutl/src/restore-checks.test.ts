@@ -8,7 +8,7 @@ import { foundingClusterId } from '@kv/member';
 import { afterAll, expect, it } from 'vitest';
 import { warnOfReusedRevisions } from './continuous-backup.js';
 import { checkOwner, checkToken } from './restore-checks.js';
-import { backup, configOf, mustRun, newFolder } from './testing/directories.js';
+import { backup, configOf, kvutl, mustRun, newFolder } from './testing/directories.js';
 
 const root = newFolder();
 afterAll(() => {
@@ -43,10 +43,10 @@ it('warns of a token that was used before', () => {
 });
 
 it('warns if the owner of the data directory could not read the result', () => {
-  const folder = fs.mkdtempSync(join(root, 'owned-'));
+  const folder = fs.mkdtempSync(join(root, 'owned by '));
   if (process.getuid?.() === 0) fs.chownSync(folder, 1234, 1234);
   const { uid } = fs.statSync(folder);
-  expect(checkOwner(folder, 0).remedy).toContain(`chown -R ${uid} `);
+  expect(checkOwner(folder, 0).remedy).toContain(`chown -R ${uid} '${folder}/.'`);
   expect(checkOwner(folder, uid).outcome).toBe('passed');
 });
 
@@ -63,4 +63,43 @@ it('restores in spite of a newer etcd and an unreachable URL, and names them', a
   expect(stderr).toContain('other machines cannot reach the peer URL http://localhost:2380');
   expect(stderr).toContain('storage version 3.9.0');
   expect(stderr).toContain('does not show which later revisions');
+});
+
+/** Restores the backup into a new folder, and returns the log with the fields of its line about the result. */
+async function restoreWith(...flags: readonly string[]) {
+  const dataDir = fs.mkdtempSync(join(root, 'data-'));
+  const { stderr } = await mustRun('snapshot', 'restore', backup, '--data-dir', dataDir, ...flags);
+  const fields = JSON.parse(/restored snapshot\t(.*)/.exec(stderr)?.[1] ?? '') as {
+    readonly revision: number;
+    readonly 'compact-revision': number;
+    readonly fingerprint: string;
+  };
+  return { ...fields, stderr };
+}
+
+it('skips a billion revisions and marks them as compacted, unless the bump is 0', async () => {
+  const kept = await restoreWith('--bump-revision=0');
+  expect(kept['compact-revision']).toBeLessThan(kept.revision);
+  expect(kept.stderr).toContain('fencing tokens will repeat');
+
+  const plain = await restoreWith();
+  const revision = kept.revision + 1_000_000_000;
+  expect(plain).toMatchObject({ revision, 'compact-revision': revision });
+  expect(plain.stderr).toMatch(/skipped 1000000000 revisions.*--bump-revision=0/);
+  expect(plain.stderr).toMatch(/second restore of this file repeats.*--bump-revision=2000000000/);
+
+  // Members form a cluster only if their fingerprints are equal.
+  expect(plain.fingerprint).not.toBe(kept.fingerprint);
+  for (const bump of [[], ['--bump-revision=1000000000']])
+    expect((await restoreWith('--mark-compacted', ...bump)).fingerprint).toBe(plain.fingerprint);
+});
+
+it.each([
+  [['--mark-compacted=false'], 'give --bump-revision=0'],
+  [['--mark-compacted', `--bump-revision=${2n ** 60n}`], '--bump-revision must be at most'],
+])('refuses %j before it writes anything', async (flags, text) => {
+  const dataDir = join(root, 'refused');
+  const answer = await kvutl('snapshot', 'restore', backup, '--data-dir', dataDir, ...flags);
+  expect([answer.code, answer.stderr]).toEqual([128, expect.stringContaining(text)]);
+  expect(fs.existsSync(dataDir)).toBe(false);
 });

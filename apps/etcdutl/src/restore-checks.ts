@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import type { Catalogue } from '@kv/backup';
 import { hexOf } from '@kv/base';
 import { enforce, PreflightError, resultsOf, type CheckResult } from '@kv/base/preflight';
+import { shellWord } from '@kv/base/shell';
 import type { ByteSource } from '@kv/bolt';
 import type { Io } from '@kv/ctl';
 import { foundingClusterId, type MemberConfig } from '@kv/member';
@@ -43,7 +44,7 @@ export function checkOwner(dataDir: string, uid: number | undefined): CheckResul
     return results.passed('the owner of the data directory can read the files');
   return results.warning(
     `${dataDir} belongs to the user ${owner}, who cannot read the files that the user ${uid} restores`,
-    `if the member runs as that user, run "chown -R ${owner} ${dataDir}/." before you start it`,
+    `if the member runs as that user, run "chown -R ${owner} ${shellWord(`${dataDir}/.`)}" before you start it`,
   );
 }
 
@@ -52,12 +53,12 @@ export function* checkSingleSnapshot(
   database: ByteSource,
   bumpRevision: number,
 ): Iterable<CheckResult> {
-  if (bumpRevision === 0) {
-    yield resultsOf('revisions').notChecked(
-      'a single snapshot does not show which later revisions clients have seen',
-      'restart all clients, or restore every member with --bump-revision=1000000000 --mark-compacted. Add a billion for each restore since the snapshot was saved',
-    );
-  }
+  yield resultsOf('revisions').notChecked(
+    'a single snapshot does not show which later revisions clients have seen',
+    bumpRevision === 0
+      ? 'restart all clients, because revisions and fencing tokens will repeat, or restore every member without --bump-revision=0'
+      : `a second restore of this file repeats the revisions of the first. If a cluster has been restored since the file was saved, restore every member with --bump-revision=${2 * bumpRevision} --mark-compacted, and add ${bumpRevision} for each further restore`,
+  );
   if (readRows(database, 'authUsers').length > 0) {
     yield resultsOf('users').notChecked(
       'a single snapshot does not show later changes of users, roles and passwords',

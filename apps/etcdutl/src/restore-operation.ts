@@ -14,8 +14,9 @@ import {
   type RestorePoint,
 } from '@kv/backup';
 import { hexOf } from '@kv/base';
+import { shellWord } from '@kv/base/shell';
 import { FileSource, type ByteSource } from '@kv/bolt';
-import type { Progress } from '@kv/ctl/grammar';
+import { toText, type Progress } from '@kv/ctl/grammar';
 import { loadEngine, openStore, type EngineName } from '@kv/engine';
 import { restoreMember, type MemberConfig } from '@kv/member';
 import { KvHashBuilder, StoreContents, type BuiltHash } from '@kv/mvcc';
@@ -103,13 +104,13 @@ function commandOf({ utility: { flags }, source, config }: RestoreRequest): stri
     .filter(({ name }) => flags.isSet(name) && !unimportant.includes(name))
     .map(({ name, type }) => {
       if (type === 'bool') return `--${name}=${String(flags.bool(name))}`;
-      return `--${name}=${type === 'uint' ? String(flags.uint(name)) : flags.string(name)}`;
+      return `--${name}=${type === 'uint' ? String(flags.uint(name)) : shellWord(toText(flags.string(name)))}`;
     });
-  const log = hasUsualLog(config) ? [] : [`--wal-dir=${resolve(config.walDir)}`];
+  const log = hasUsualLog(config) ? [] : [`--wal-dir=${shellWord(resolve(config.walDir))}`];
   const place = source.startsWith('s3://')
     ? redactUrls(source).replaceAll('***@', '')
     : resolve(source);
-  return ['kvutl snapshot restore', place, ...given, ...log].join(' ');
+  return ['kvutl snapshot restore', shellWord(place), ...given, ...log].join(' ');
 }
 
 const hasUsualLog = ({ dataDir, walDir }: MemberConfig): boolean =>

@@ -21,7 +21,7 @@ type Path = CommandPath<UtilityCommand>;
 /** What a shell reports for a program whose reader went away. */
 const OUTPUT_CLOSED_CODE = 141;
 
-/** `args` are bytes, as of `processArguments`. Never rejects. */
+/** `args` are bytes, as of `takeArguments`. Never rejects. */
 export async function run(args: readonly string[], io: Io): Promise<ExitCode> {
   try {
     // The scripts of `kvutl completion` call these hidden commands.

@@ -21,6 +21,7 @@ import {
   newFolder,
   stateOf,
   type Answer,
+  SAME_REVISIONS,
 } from './testing/directories.js';
 
 const root = newFolder();
@@ -80,14 +81,15 @@ describe('on a disk that is too small', { ...needs(need.smallDisk()), timeout: 3
   it('a restore says so before it builds anything', async () => {
     expect(mount('remount,size=4096')).toBe(true);
     fs.writeFileSync(join(disk, 'lost+found'), 'ballast');
-    const run = (): Promise<Answer> => kvutl('snapshot', 'restore', backup, '--data-dir', small);
+    const run = (): Promise<Answer> =>
+      kvutl('snapshot', 'restore', backup, '--data-dir', small, SAME_REVISIONS);
     expect(await untilItFits(run, unchanged())).toMatch(/^Error: not enough space for /);
     expect(await stateOf(small)).toEqual(BACKUP_STATE);
   });
 
   it('a restore survives a full log disk', async () => {
     const run = (): Promise<Answer> =>
-      kvutl('snapshot', 'restore', backup, '--data-dir', roomy, '--wal-dir', disk);
+      kvutl('snapshot', 'restore', backup, '--data-dir', roomy, '--wal-dir', disk, SAME_REVISIONS);
     fs.writeFileSync(join(disk, 'lost+found'), 'ballast');
     expect(await untilItFits(run, unchanged())).toMatch(/not enough space/);
     expect(await stateOf(roomy, disk)).toEqual(BACKUP_STATE);

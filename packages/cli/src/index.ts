@@ -1,5 +1,5 @@
 /** Parses command lines by the rules of cobra and pflag. The usage text is in `@kv/cli/usage`, so that only a run that prints it loads it. */
-export { fromBytes, fromText, toBytes, toText } from './bytes.js';
+export { fromBytes, fromText, toBytes, toText, toTextKeepingBytes } from './bytes.js';
 export type { ByteString } from './bytes.js';
 export { formatDuration, NumError, parseInt64, parseUint64, quote, unquote } from './go/values.js';
 export {

@@ -26,7 +26,8 @@ export {
 } from './doctor/gather/responses.js';
 export { healthText } from './doctor/judge/health.js';
 export { diagnose } from './doctor/judge/diagnose.js';
-export { durationText, printable, shellWord } from './doctor/judge/text.js';
+export { shellWord } from '@kv/base/shell';
+export { durationText, printable } from './doctor/judge/text.js';
 export { EVERYTHING, grantsOfUser, permissionsOf } from './grants.js';
 export { hasCode, RpcStore } from './rpc-store.js';
 export { fullestFirst } from './top/quotas.js';

@@ -105,8 +105,9 @@ function onStop(wanted: readonly StopSignal[], listener: () => void): void {
   // The launchers set this variable under `nohup`.
   const signals = wanted.filter((signal) => signal !== 'SIGHUP' || process.env['KV_NOHUP'] !== '1');
   const stop = (): void => {
-    for (const signal of signals) process.off(signal, stop);
+    // The listener may wait for the next signal. If no handler were installed in between, that signal could be lost.
     listener();
+    for (const signal of signals) process.off(signal, stop);
   };
   for (const signal of signals) process.on(signal, stop);
 }

@@ -1,14 +1,22 @@
 /** Arguments and environment of this process, as bytes. */
+import { hidePasswords } from '@kv/base/process-title';
 import { fromText, type ByteString } from '@kv/cli';
 import type { Environment } from './connect/session.js';
 
 const REPLACEMENT = '\ufffd';
 
+/** Returns the arguments after the script, and removes any passwords among them from the process list. */
+export async function takeArguments(program: string): Promise<readonly ByteString[]> {
+  const args = processArguments();
+  await hidePasswords(program);
+  return args;
+}
+
 /**
  * Returns the arguments after the script. Node has decoded them as UTF-8, so any that were not valid are read again
  * from the operating system.
  */
-export function processArguments(): readonly ByteString[] {
+function processArguments(): readonly ByteString[] {
   const words = process.argv.slice(2);
   if (!words.some((word) => word.includes(REPLACEMENT))) return words.map(fromText);
   return originalArguments(words.length) ?? words.map(fromText);

@@ -71,7 +71,7 @@ const SOURCE_UNKNOWN =
 const USERS_MISSING =
   'The follower needs --follow-user or --follow-cert of a user with the role root at its source. If it has one, wait until it has taken a snapshot. `kvctl trial` without --user shows its state. If the source is lost or the follower has stopped following, read, save or promote the follower as the owner of its data directory, with --endpoints=unix://DATA_DIR/member/owner/socket and no credentials.';
 const STEPPED_ASIDE =
-  'This member has stepped aside, and `kvctl doctor` says why. Give the other members in --endpoints, or in ETCDCTL_ENDPOINTS if you use that. If none is left, `get --consistency=s`, `member list --consistency=s` and `snapshot save` still work with this endpoint alone.';
+  'This member has stepped aside, and `kvctl doctor` says why. Give the other members in --endpoints, or in ETCDCTL_ENDPOINTS if you use that. If none is left, `get --consistency=s`, `member list --consistency=s` and `snapshot save --consistency=s` still work with this endpoint alone.';
 const ADDRESS_ALONE =
   'A member that has stepped aside accepts kvctl only if it is alone in --endpoints.';
 const TRANSFER_UNFINISHED =

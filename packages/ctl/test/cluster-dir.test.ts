@@ -1,6 +1,7 @@
 /** Which endpoints and credentials a command gets from a cluster's folder, the flags and the variables. Nothing here connects. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellWord } from '@kv/base/shell';
 import { flagSetOf, fromText, inheritedFlags, pathText } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { temporaryDirectory } from '@kv/harness';
@@ -10,7 +11,6 @@ import { chooseMember } from '../src/connect/choose-member.js';
 import { configure } from '../src/connect/connect.js';
 import type { Configuration } from '../src/connect/session.js';
 import { commandLine } from '../src/doctor/command-line.js';
-import { shellWord } from '../src/doctor/judge/text.js';
 import { processIo, run } from '../src/index.js';
 
 const { path: dir, remove } = temporaryDirectory();

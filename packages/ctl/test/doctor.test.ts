@@ -480,7 +480,7 @@ describe('two clusters with one ID', () => {
     expect(findings.flatMap(({ steps }) => steps)).toEqual([
       {
         endpoints: ['https://c:2379'],
-        args: ['snapshot', 'save', 'rescued-c-2379-20270115T080000Z.db'],
+        args: ['snapshot', 'save', '--consistency=s', 'rescued-c-2379-20270115T080000Z.db'],
       },
     ]);
     expect(findings.find(({ id }) => id === finding)?.advice).toMatch(/^First save/);
@@ -659,11 +659,11 @@ describe('the judgement', () => {
     expect(shown.join('')).toMatch(/^[ -~]*$/);
   });
 
-  it('imports nothing from outside its folder but the shared checks and the table of wire errors', () => {
+  it('imports nothing from outside its folder but the shared checks, the quoting and the table of wire errors', () => {
     const folder = new URL('../src/doctor/judge/', import.meta.url);
     for (const name of readdirSync(folder)) {
       expect(readFileSync(new URL(name, folder), 'utf8')).not.toMatch(
-        /from '(?!\.\/|@kv\/base\/(preflight|recipe)'|@kv\/proto\/errors')|\bBuffer\b|Date\.now/,
+        /from '(?!\.\/|@kv\/base\/(preflight|recipe|shell)'|@kv\/proto\/errors')|\bBuffer\b|Date\.now/,
       );
     }
   });
@@ -722,7 +722,10 @@ describe('a member that waits', () => {
 
   it('has the newest store saved if the members have withdrawn', () => {
     const steps = stepsOf(judge(withdrawn(5000), withdrawn(5002), withdrawn(5001)));
-    const save = { endpoints: ['https://b:2379'], args: ['snapshot', 'save', 'rescued.db'] };
+    const save = {
+      endpoints: ['https://b:2379'],
+      args: ['snapshot', 'save', '--consistency=s', 'rescued.db'],
+    };
     expect(steps).toEqual([save, save, save]);
   });
 
@@ -741,7 +744,7 @@ describe('a member that waits', () => {
     const leader: Change = { state: { damage: [{ memberId: 'b', kind: 'conflict' }] } };
     expect(judge(leader, waiting).findings.map(({ id }) => id)).not.toContain('member-waiting');
     expect(stepsOf(judge(leader, withdrawn(5000)))).toMatchObject([
-      { args: ['snapshot', 'save', 'lost-writes.db'] },
+      { args: ['snapshot', 'save', '--consistency=s', 'lost-writes.db'] },
     ]);
   });
 

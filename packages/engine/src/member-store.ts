@@ -12,6 +12,7 @@
  */
 import { rmSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { shellWord } from '@kv/base/shell';
 import { LockFile, SqliteBackend, type Backend } from '@kv/mvcc';
 import { exists, followLinks, remove, rename, sync } from '@kv/mvcc/offline';
 import {
@@ -48,7 +49,7 @@ export async function openStore(path: string, options: OpenStoreOptions = {}): P
     throw new StorageEngineError(
       'otherEngine',
       `${path} is on ${found}, not on ${engine}. To change that, stop the member and run ` +
-        `"kvutl convert --storage-engine=${engine} --data-dir=${dataDir}"`,
+        `"kvutl convert --storage-engine=${engine} --data-dir=${shellWord(dataDir)}"`,
     );
   }
   const backend =

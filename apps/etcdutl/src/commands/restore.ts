@@ -25,11 +25,7 @@ export const restore: UtilityCommand = async (utility) => {
   if (path === undefined || args.length !== 1) {
     throw new ExitError(ExitCode.badArgs, 'snapshot restore requires exactly one argument');
   }
-  const bumpRevision = Number(flags.uint('bump-revision'));
-  if (bumpRevision > 0 !== flags.bool('mark-compacted')) {
-    const message = '--mark-compacted required if --revision-bump > 0';
-    throw new ExitError(ExitCode.badArgs, message);
-  }
+  const bumpRevision = bumpOf(utility);
   const at = toText(flags.string('at'));
   parseRestoreQuery(at);
   if (at !== '') assertContinuous(path, '--at');
@@ -76,6 +72,11 @@ export const restore: UtilityCommand = async (utility) => {
     'compact-revision': compactRevision,
     fingerprint,
   });
+  if (!flags.isSet('bump-revision')) {
+    logTo(io, 'warn', `skipped ${bumpRevision} revisions, and marked them as compacted`, {
+      hint: 'etcdutl skips none, so restore every member with kvutl and the same flags. To read old revisions, or to match members that etcdutl has restored, add --bump-revision=0',
+    });
+  }
   logTo(
     io,
     'warn',
@@ -83,6 +84,25 @@ export const restore: UtilityCommand = async (utility) => {
   );
   return ExitCode.success;
 };
+
+/** Revisions are doubles in the store, and this leaves half of their exact range to the restored cluster. */
+const BUMP_MAX = 2n ** 52n;
+
+/** Returns the number of revisions to skip. As in etcdutl, a bump that the operator chooses needs `--mark-compacted`. */
+function bumpOf({ flags }: Utility): number {
+  const bump = flags.uint('bump-revision');
+  const isChosen = flags.isSet('bump-revision');
+  const isMarked = flags.isSet('mark-compacted') ? flags.bool('mark-compacted') : !isChosen;
+  if (bump > BUMP_MAX)
+    throw new ExitError(ExitCode.badArgs, `--bump-revision must be at most ${BUMP_MAX}`);
+  if (bump > 0n === isMarked) return Number(bump);
+  throw new ExitError(
+    ExitCode.badArgs,
+    isChosen
+      ? '--mark-compacted required if --revision-bump > 0'
+      : `--mark-compacted=false contradicts the default --bump-revision=${bump}. To keep the revisions of the backup, give --bump-revision=0`,
+  );
+}
 
 function valueOf<T>(read: Parsed<T>): T {
   if (!read.ok) throw failure(read.reason);

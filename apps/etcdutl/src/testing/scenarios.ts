@@ -15,6 +15,7 @@ import {
   newFolder,
   stateOf,
   type Answer,
+  SAME_REVISIONS,
 } from './directories.js';
 
 const folder = newFolder();
@@ -91,7 +92,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'restore with a separate log',
     prepare: () => Promise.resolve(),
-    args: ['snapshot', 'restore', backup, '--data-dir', data, '--wal-dir', log],
+    args: ['snapshot', 'restore', backup, '--data-dir', data, '--wal-dir', log, SAME_REVISIONS],
     isCommitted: () => existsSync(join(data, 'member')),
     expectResult: () => expectMember(data, log),
   },

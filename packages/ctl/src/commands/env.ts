@@ -1,11 +1,11 @@
 /** `env`: prints the settings of a cluster's folder as variables, for programs such as etcdctl and curl. */
 import { resolve } from 'node:path';
+import { shellWord } from '@kv/base/shell';
 import { fromText, toText } from '@kv/cli';
 import { TARGET_FLAGS, applyClusterDir } from '../connect/cluster-dir.js';
 import { clusterDirOf, variableOf } from '../connect/environment.js';
 import { CLUSTER_DIR_VARIABLE } from '../connect/options.js';
 import type { CommandContext } from '../context.js';
-import { shellWord } from '../doctor/judge/text.js';
 import { ExitCode, badArgs } from '../exit.js';
 import { noArguments } from './shared/calls.js';
 

@@ -1,15 +1,16 @@
 /** `lock`: holds a named lock until a signal arrives, or for as long as a command runs. */
-import type { ByteString } from '@kv/cli';
+import { toText, type ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
-import { logLine } from '../io.js';
-import { runProgram, type ProgramFailure, aborted, interruption } from './shared/processes.js';
+import { logLine, type Io } from '../io.js';
+import { startProgram, type ProgramFailure, aborted, interruption } from './shared/processes.js';
 import { orFail, explicitTimeoutMs } from './shared/calls.js';
 import {
   openLeaseSession,
   leavePlace,
+  placeDeleted,
   readPlace,
   takePlace,
   waitForTurn,
@@ -44,13 +45,28 @@ async function hold(
   const signal = interruption(io);
   const place = await takePlace(client, name, lease.leaseId, '', signal);
   const revision = await acquire(client, name, place, signal);
-  if (command.length > 0) return runHolding(client, place, revision, command, signal);
+  // The key can outlast an outage during the wait, but nothing renews its lease any more.
+  if (lease.hasEnded()) {
+    await leavePlace(client, place, signal);
+    throw new ExitError(ExitCode.error, 'mutex: session is expired');
+  }
+  const watching = new AbortController();
+  using _ = {
+    [Symbol.dispose]: () => {
+      watching.abort();
+    },
+  };
+  const lost = Promise.race([
+    lease.ended.then(() => 'its lease has ended, or could not be renewed within --ttl'),
+    placeDeleted(client, place, revision, watching.signal).then(() => 'its key was deleted'),
+  ]);
+  if (command.length > 0) return await runHolding(io, { client, place, revision, lost }, command, signal);
   const { answer, kv } = await readPlace(client, place, signal);
   if (kv === undefined) throw new ExitError(ExitCode.error, 'lock lost on init');
   session.printer.get(answer, false);
   const why = await Promise.race([
     aborted(signal).then(() => 'stopped' as const),
-    lease.ended.then(() => 'expired' as const),
+    lost.then(() => 'expired' as const),
   ]);
   if (why === 'expired') throw new ExitError(ExitCode.error, 'session expired');
   await leavePlace(client, place, signal);
@@ -84,21 +100,68 @@ async function acquire(
   throw new ExitError(ExitCode.error, 'mutex: session is expired');
 }
 
-/** Runs the command while the lock is held. A signal reaches the command too, which decides when to exit. */
+interface Held {
+  readonly client: RawClient;
+  readonly place: Place;
+  readonly revision: bigint;
+  /** Resolves with the reason once another client may have the lock. */
+  readonly lost: Promise<string>;
+}
+
+/**
+ * Runs the command while the lock is held, and stops it if it would otherwise go on without the lock. The terminal sends a first signal to
+ * the command too, which decides when to exit.
+ */
 async function runHolding(
-  client: RawClient,
-  place: Place,
-  revision: bigint,
+  io: Io,
+  { client, place, revision, lost }: Held,
   command: readonly ByteString[],
   signal: AbortSignal,
 ): Promise<ExitCode> {
-  const failure = await runProgram(command, {
-    ETCD_LOCK_KEY: place.key,
-    ETCD_LOCK_REV: String(revision),
-  });
-  await leavePlace(client, place, signal);
-  if (failure !== undefined) throw new ExitError(exitCodeOf(failure), failure.text);
+  const abandoned = abandonment(io, signal);
+  const variables = { ETCD_LOCK_KEY: place.key, ETCD_LOCK_REV: String(revision) };
+  const { child, outcome } = startProgram(command, variables);
+  const stop = async (): Promise<string> => {
+    const { stopTree } = await import('./shared/process-tree.js');
+    const left = await stopTree(child, `ETCD_LOCK_KEY=${toText(place.key)}`);
+    return left.length === 0
+      ? 'The command was stopped'
+      : `These processes of the command could not be stopped: ${left.join(', ')}`;
+  };
+  const end = await Promise.race([
+    lost.then((reason) => ({ kind: 'lost', reason }) as const),
+    aborted(abandoned).then(() => ({ kind: 'abandoned' }) as const),
+    // If this process was paused, it must see an overdue expiry of the lease before it reports the command's success.
+    outcome.then((failure) => client.pause(1).then(() => ({ kind: 'exited', failure }) as const)),
+  ]);
+  if (end.kind === 'lost') {
+    // The key is gone or will expire, and the store may be out of reach, so there is nothing to release.
+    throw new ExitError(
+      ExitCode.error,
+      `the lock was lost, because ${end.reason}. ${await stop()}`,
+    );
+  }
+  if (end.kind === 'abandoned') {
+    const stopped = await stop();
+    await leavePlace(client, place, abandoned);
+    throw new ExitError(ExitCode.error, `context canceled. ${stopped}`);
+  }
+  await leavePlace(client, place, AbortSignal.any([signal, abandoned]));
+  if (end.failure !== undefined) throw new ExitError(exitCodeOf(end.failure), end.failure.text);
   return ExitCode.success;
+}
+
+/** Aborts at a signal that would end this process and leave the command running: SIGHUP, or a second SIGINT or SIGTERM. */
+function abandonment(io: Io, first: AbortSignal): AbortSignal {
+  const second = new AbortController();
+  const awaitSecond = (): void => {
+    io.onStop(['SIGINT', 'SIGTERM'], () => {
+      second.abort();
+    });
+  };
+  if (first.aborted) awaitSecond();
+  else first.addEventListener('abort', awaitSecond);
+  return AbortSignal.any([second.signal, interruption(io, ['SIGHUP'])]);
 }
 
 /** For a command that a signal has killed, etcdctl exits with -1, which is 255. */

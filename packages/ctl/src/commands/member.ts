@@ -1,5 +1,5 @@
 /** `member`: lists, adds, updates, promotes and removes members. */
-import { fromText, parseUint64, quote, type ByteString } from '@kv/cli';
+import { fromText, parseUint64, type ByteString } from '@kv/cli';
 import {
   MemberAddRequest,
   MemberListRequest,
@@ -16,6 +16,7 @@ import { ExitCode, badArgs } from '../exit.js';
 import * as shapes from '../print/json-shapes.js';
 import { always, unlessEmpty } from '../print/json-value.js';
 import type { AnswerOf, Report } from '../print/reports.js';
+import { quotedForShell } from '../print/words.js';
 import { requirePeerUrls, splitPeerUrls } from './peer-urls.js';
 import { ask, idArgument, oneArgument } from './shared/calls.js';
 import { isSerializable } from './shared/range.js';
@@ -69,9 +70,9 @@ function instructions(
   const what = member?.isLearner === true ? 'added as learner to' : 'added to';
   return (
     `${memberSentence(member?.ID ?? 0n, what, header)}\n` +
-    `ETCD_NAME=${quote(name)}\n` +
-    `ETCD_INITIAL_CLUSTER=${quote(pairs.join(','))}\n` +
-    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${quote(peerUrls)}\n` +
+    `ETCD_NAME=${quotedForShell(name)}\n` +
+    `ETCD_INITIAL_CLUSTER=${quotedForShell(pairs.join(','))}\n` +
+    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${quotedForShell(peerUrls)}\n` +
     'ETCD_INITIAL_CLUSTER_STATE="existing"\n'
   );
 }

@@ -24,6 +24,7 @@ import { ExitCode, badArgs } from '../exit.js';
 import * as shapes from '../print/json-shapes.js';
 import { unlessEmpty, type Json } from '../print/json-value.js';
 import { listReport, type Report } from '../print/reports.js';
+import { withoutControls } from '../print/words.js';
 import { explicitTimeoutMs, noArguments, oneArgument, orFail } from './shared/calls.js';
 import { change } from './shared/change.js';
 import { OPEN_END, prefixEnd } from './shared/range.js';
@@ -177,10 +178,10 @@ function roleText(role: ByteString, { perm }: AuthRoleGetResponse): ByteString {
       ? EVERYTHING
       : perm
           .filter(({ permType }) => permType === only || permType === Permission_Type.READWRITE)
-          .map((permission) => `\t${rangeText(permission)}\n`)
+          .map((permission) => `\t${withoutControls(rangeText(permission))}\n`)
           .join('');
   const read = lines(Permission_Type.READ);
-  return `Role ${role}\nKV Read:\n${read}KV Write:\n${lines(Permission_Type.WRITE)}`;
+  return `Role ${withoutControls(role)}\nKV Read:\n${read}KV Write:\n${lines(Permission_Type.WRITE)}`;
 }
 
 function rangeText(permission: Permission): ByteString {

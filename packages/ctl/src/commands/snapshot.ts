@@ -18,7 +18,9 @@ import { logLine, OutputClosed, type Io } from '../io.js';
 import { Progress } from '../print/progress.js';
 import { humanBytes } from '../print/rows.js';
 import { Stopwatch, explicitTimeoutMs, limit, oneArgument } from './shared/calls.js';
+import { isSerializable } from './shared/range.js';
 import { isStandardOutput, isWrittenInPlace, withoutStandardOutput } from './snapshot-pipe.js';
+import { requireCurrent } from './snapshot-quorum.js';
 
 const fs = process.getBuiltinModule('node:fs');
 
@@ -43,6 +45,7 @@ interface Wait {
 
 export async function save(context: CommandContext): Promise<ExitCode> {
   const path = oneArgument(context.args, 'snapshot save expects one argument <filename>');
+  const acceptsStale = isSerializable(context.flags.string('consistency'));
   const isInPlace = isWrittenInPlace(path, context.io);
   // Under any name, a pipe may be standard output.
   const messages = isInPlace ? withoutStandardOutput(context.io) : context.io;
@@ -53,7 +56,8 @@ export async function save(context: CommandContext): Promise<ExitCode> {
     );
   }
   const configuration = await context.configure({ needsOneMember: true, io: messages });
-  const timeout = limit(explicitTimeoutMs(context.flags, configuration.config));
+  const timeoutMs = explicitTimeoutMs(context.flags, configuration.config);
+  const timeout = limit(timeoutMs);
   const silence = setTimeout(() => {
     context.io.stderr(SILENCE_HINT);
   }, SILENCE_MS);
@@ -66,7 +70,11 @@ export async function save(context: CommandContext): Promise<ExitCode> {
   try {
     const { io } = context;
     const { client, endpoint } = await connectToOne(configuration);
-    const fill: Fill = (target) => fetch(io, client, endpoint, target, encrypter, wait);
+    const fill: Fill = async (target) => {
+      if (!acceptsStale)
+        await requireCurrent(io, { client, endpoint, signal: wait.signal, timeoutMs });
+      return fetch(io, client, endpoint, target, encrypter, wait);
+    };
     const version = await (isInPlace ? saveInPlace : saveToFile)(io, path, fill);
     messages.stdout(
       path === '-' ? 'Snapshot written to standard output\n' : `Snapshot saved at ${path}\n`,

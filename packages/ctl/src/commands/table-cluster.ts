@@ -189,6 +189,11 @@ export const snapshotCommand: CommandEntry = {
       short: 'Stores an etcd node backend snapshot to a given file',
       examples: text.SNAPSHOT_EXAMPLES,
       flags: [
+        string(
+          'consistency',
+          'Linearizable(l) fails without a quorum. Serializable(s) saves what the member has, which may lack the newest writes',
+          'l',
+        ),
         {
           name: 'recipient',
           type: 'strings',

@@ -18,6 +18,7 @@ import { ExitCode, ExitError, badArgs } from '../exit.js';
 import type { Io } from '../io.js';
 import { unlessEmpty } from '../print/json-value.js';
 import { listReport, sentenceReport } from '../print/reports.js';
+import { withoutControls } from '../print/words.js';
 import { roleReport } from './role.js';
 import {
   explicitTimeoutMs,
@@ -90,12 +91,12 @@ export async function get(context: CommandContext): Promise<ExitCode> {
   const answer = await orFail(client.call(authService.userGet, request, settings));
   const roles = answer.roles.map(fromText);
   if (!flags.bool('detail')) {
-    const text = `User: ${name}\nRoles:${roles.map((role) => ` ${role}`).join('')}`;
+    const text = `User: ${withoutControls(name)}\nRoles:${roles.map((role) => ` ${withoutControls(role)}`).join('')}`;
     printer.report(sentenceReport(authService.userGet, answer, text, unlessEmpty('roles', roles)));
     return ExitCode.success;
   }
   // These lines are the same in every format.
-  io.stdout(`User: ${name}\n`);
+  io.stdout(`User: ${withoutControls(name)}\n`);
   for (const role of answer.roles) {
     io.stdout('\n');
     const call = client.call(authService.roleGet, AuthRoleGetRequest.create({ role }), settings);

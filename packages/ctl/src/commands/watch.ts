@@ -12,7 +12,7 @@ import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { rawErrorText, statusText } from '../connect/error-text.js';
 import { splitWords } from '../go/scan.js';
 import { eventName } from '../print/rows.js';
-import { runProgram } from './shared/processes.js';
+import { startProgram } from './shared/processes.js';
 import { OPEN_END, prefixEnd, range } from './shared/range.js';
 import {
   commandLineWatch,
@@ -121,12 +121,12 @@ async function show(
   printer.watch(answer);
   if (command.length === 0) return;
   for (const { type, kv } of answer.events) {
-    const failure = await runProgram(command, {
+    const failure = await startProgram(command, {
       ETCD_WATCH_REVISION: String(answer.header?.revision ?? 0n),
       ETCD_WATCH_EVENT_TYPE: quote(eventName(type)),
       ETCD_WATCH_KEY: quote(kv === undefined ? '' : fromBytes(kv.key)),
       ETCD_WATCH_VALUE: quote(kv === undefined ? '' : fromBytes(kv.value)),
-    });
+    }).outcome;
     if (failure === undefined) continue;
     io.stderr(`command [${command.map(quote).join(' ')}] error (${failure.text})\n`);
     throw new ExitError(ExitCode.error, '');

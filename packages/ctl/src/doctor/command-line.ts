@@ -1,9 +1,10 @@
 /** Writes the steps of a remedy as one shell command that connects as this run did. It never contains a password or a token. */
+import { shellWord } from '@kv/base/shell';
 import { toText, type FlagSet } from '@kv/cli';
 import { variableOf } from '../connect/environment.js';
 import type { AppliedFolder, Environment } from '../connect/session.js';
 import type { Step } from './judge/finding.js';
-import { printable, shellWord } from './judge/text.js';
+import { printable } from './judge/text.js';
 
 const PATH_FLAGS = ['cluster-dir', 'cacert', 'cert', 'key', 'password-file'];
 const SWITCHES = ['insecure-transport', 'insecure-skip-tls-verify'];

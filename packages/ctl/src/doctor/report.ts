@@ -1,4 +1,5 @@
 /** The output of `doctor`, as text and as JSON. */
+import { shellWord } from '@kv/base/shell';
 import { fromText } from '@kv/cli';
 import { object } from '../print/json-shapes.js';
 import { always, type Json } from '../print/json-value.js';
@@ -11,7 +12,7 @@ import type {
   ReportedFinding,
 } from './judge/diagnose.js';
 import type { Restart, Step } from './judge/finding.js';
-import { counted, shellWord } from './judge/text.js';
+import { counted } from './judge/text.js';
 
 type CommandOf = (steps: readonly Step[]) => string;
 

@@ -9,6 +9,7 @@ import * as shapes from './json-shapes.js';
 import { unlessEmpty, type Json } from './json-value.js';
 import type { PrintOptions } from './printer.js';
 import type { Rows } from './rows.js';
+import { withoutControls } from './words.js';
 
 export interface Report {
   readonly header: ResponseHeader | undefined;
@@ -66,7 +67,7 @@ export function listReport<T extends WithHeader>(
 ): Report {
   return {
     header: answer.header,
-    text: names.map((name) => `${name}\n`).join(''),
+    text: names.map((name) => `${withoutControls(name)}\n`).join(''),
     json: () => shapes.object(shapes.header(answer.header), unlessEmpty(key, names)),
     ...(fields === undefined ? {} : { fields }),
     bytes: () => method.response.encode(answer),

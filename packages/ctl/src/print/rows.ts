@@ -3,6 +3,7 @@ import { humanBytes as sizeText } from '@kv/base/sizes';
 import { fromText, type ByteString } from '@kv/cli';
 import type { MemberListResponse } from '@kv/proto/cluster';
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from './printer.js';
+import { withoutControls } from './words.js';
 
 /** Lines of the simple format, and rows of tables. */
 export interface Rows {
@@ -16,9 +17,9 @@ export function memberRows(answer: MemberListResponse): Rows {
     rows: answer.members.map((member) => [
       hexId(member.ID),
       member.name === '' ? 'unstarted' : 'started',
-      fromText(member.name),
-      fromText(member.peerURLs.join(',')),
-      fromText(member.clientURLs.join(',')),
+      withoutControls(fromText(member.name)),
+      withoutControls(fromText(member.peerURLs.join(','))),
+      withoutControls(fromText(member.clientURLs.join(','))),
       String(member.isLearner),
     ]),
   };

@@ -7,6 +7,7 @@
  */
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
+import { shellWord } from '@kv/base/shell';
 import { defaultMvccLimits, MvccStore, type Backend } from '@kv/mvcc';
 import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
 import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
@@ -318,7 +319,7 @@ function checkNoLogIsLost(dirs: DataDir, store: MvccStore, fileSystem: FileSyste
   if (place !== undefined) {
     throw new MemberError(
       'config_mismatch',
-      `the log of this member is in ${place}, and there is none in ${walDir}: start with --wal-dir=${place}, or move its files`,
+      `the log of this member is in ${place}, and there is none in ${walDir}: start with --wal-dir=${shellWord(place)}, or move its files`,
     );
   }
   const recorded = recordedPlace(fileSystem, dirs);

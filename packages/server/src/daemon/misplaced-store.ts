@@ -8,6 +8,7 @@
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Logger } from '@kv/base';
+import { shellWord } from '@kv/base/shell';
 import { StartError } from './start-error.js';
 
 /**
@@ -34,10 +35,6 @@ function isMemberFolder(folder: string): boolean {
 
 const holdsStore = (dataDir: string): boolean => isMemberFolder(join(dataDir, 'member'));
 
-/** Quotes a path so that a shell reads it as one argument. */
-const quoted = (path: string): string =>
-  /^[\w./@%+=:,-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
-
 function refusal(message: string, hint: string): StartError {
   return new StartError('discovery failed', message, { hint });
 }
@@ -45,9 +42,9 @@ function refusal(message: string, hint: string): StartError {
 /** The command that moves the contents of `nested` up into `dataDir`. */
 function moveCommand(nested: string, dataDir: string): string {
   const moving = basename(nested) === 'member' ? join(dataDir, MOVING) : nested;
-  const rename = moving === nested ? [] : [`mv ${quoted(nested)} ${quoted(moving)}`];
-  const move = `mv ${quoted(moving)}/* ${quoted(dataDir)}/`;
-  return [...rename, move, `rmdir ${quoted(moving)}`].join(' && ');
+  const rename = moving === nested ? [] : [`mv ${shellWord(nested)} ${shellWord(moving)}`];
+  const move = `mv ${shellWord(moving)}/* ${shellWord(dataDir)}/`;
+  return [...rename, move, `rmdir ${shellWord(moving)}`].join(' && ');
 }
 
 /** Throws a `StartError` if starting on `path` would ignore a store next to it. Changes nothing. */
@@ -59,7 +56,7 @@ export function refuseMisplacedStore(path: string, logger: Logger): void {
     if (!hasOwn) {
       throw refusal(
         `${dataDir} is the member folder of the data directory ${parent}; refusing to create an empty store inside it`,
-        `start with --data-dir=${parent}`,
+        `start with --data-dir=${shellWord(parent)}`,
       );
     }
     // Both this directory and its parent hold a store. Only warn: the member has run on this one before, so it is what
@@ -73,8 +70,8 @@ export function refuseMisplacedStore(path: string, logger: Logger): void {
   if (hasOwn && holdsStore(inner)) {
     throw refusal(
       `there are two stores, one in the data directory ${dataDir} and one in the data directory ${inner}`,
-      `the inner store was created later, by a start with --data-dir=${inner}. To continue with it, use that flag again. To continue ` +
-        `with the outer store, which lacks the writes to the inner one, run: mv ${quoted(join(inner, 'member'))} ${quoted(join(dataDir, 'member.unused'))}`,
+      `the inner store was created later, by a start with --data-dir=${shellWord(inner)}. To continue with it, use that flag again. To continue ` +
+        `with the outer store, which lacks the writes to the inner one, run: mv ${shellWord(join(inner, 'member'))} ${shellWord(join(dataDir, 'member.unused'))}`,
     );
   }
   if (hasOwn) return;
@@ -82,6 +79,6 @@ export function refuseMisplacedStore(path: string, logger: Logger): void {
   if (nested === undefined) return;
   throw refusal(
     `${dataDir} holds no store, but ${nested} does; refusing to create an empty store beside it`,
-    `start with --data-dir=${nested}, or move the store up while no member uses it: ${moveCommand(nested, dataDir)}`,
+    `start with --data-dir=${shellWord(nested)}, or move the store up while no member uses it: ${moveCommand(nested, dataDir)}`,
   );
 }

@@ -77,8 +77,8 @@ export function requireRestoredFor(settings: Settings, places: Places, memberFol
   throw refuse('refused', `the data in ${dataDir} ${problem}`, [
     ...say`run ${onMember('wipe', memberFolder, '--set-aside-data')}. If members were added, replaced or removed since this one was installed, `,
     `install it again, and take the values from its new etcd.env. Then repeat the restore with these flags added:\n  ${flags.join(' ')}\n` +
-      'Also give every member the same --bump-revision and --mark-compacted, or clients may see the revision go back. ' +
-      'Choose a bump above the highest revision that the cluster has reached, also after earlier restores. ' +
+      'If the cluster was restored before, also give every member --mark-compacted and the same --bump-revision, ' +
+      'above the highest revision that the cluster has reached, or clients may see the revision go back. ' +
       '"kvutl snapshot list" shows the revisions of a continuous backup. docs/guides/by-hand.md has the steps.',
   ]);
 }

@@ -12,6 +12,7 @@ import { maintenanceService } from '@kv/proto/maintenance';
 import type { Configuration } from '../../connect/session.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode, ExitError } from '../../exit.js';
+import { shellBytes } from '../../print/words.js';
 import { orFail } from '../shared/calls.js';
 import { prefixEnd, range } from '../shared/range.js';
 import { loadModel } from './load.js';
@@ -47,7 +48,7 @@ export async function prepare<Model extends { readonly clients: number }>(
   if (kvs.length === 0) return { model, prefix, configuration, clients };
   throw new ExitError(
     ExitCode.invalidInput,
-    `prefix ${quote(prefix)} has keys. Delete with ${hint}etcdctl del --prefix ${prefix}${hint} first`,
+    `prefix ${quote(prefix)} has keys. Delete with ${hint}etcdctl del --prefix ${shellBytes(prefix)}${hint} first`,
   );
 }
 

@@ -7,6 +7,7 @@ import { ExitCode, ExitError } from '../../exit.js';
 import { askStatus } from '../../follower/ask.js';
 import { refuseBeforeGap } from '../../follower/gap.js';
 import type { Io } from '../../io.js';
+import { quotedForShell } from '../../print/words.js';
 import { Cluster } from './cluster.js';
 import { scopeOfKey, type Scope } from './scope.js';
 
@@ -42,7 +43,7 @@ export async function readableRevision(
   if (lost !== undefined) {
     throw new ExitError(
       ExitCode.error,
-      `revision ${wanted} was compacted, so it is unknown whether ${quote(lost)} existed then, and with which value. Give revision ${oldest} instead, which has the oldest versions that are left\nHint: --exclude ${quote(lost)} leaves the keys with that prefix as they are.`,
+      `revision ${wanted} was compacted, so it is unknown whether ${quote(lost)} existed then, and with which value. Give revision ${oldest} instead, which has the oldest versions that are left\nHint: --exclude ${quotedForShell(lost)} leaves the keys with that prefix as they are.`,
     );
   }
   if (!scopes.every(({ isKey }) => isKey)) {

@@ -5,8 +5,8 @@ import { contentMembers, lineOf } from '../../changes/json-lines.js';
 import type { Pair } from '../../changes/store.js';
 import type { Command } from '../../context.js';
 import { badArgs, ExitCode, ExitError } from '../../exit.js';
+import { shellBytes } from '../../print/words.js';
 import { oneArgument } from '../shared/calls.js';
-import { shellWord } from '../shared/permission-words.js';
 import { hasCode, openQuietly, readOnlyCluster, type Cluster } from './cluster.js';
 import { contentText, reportingFailures, wantsJson } from './output.js';
 import { isUnimplemented, timeText } from './revision.js';
@@ -103,7 +103,7 @@ async function* versionsByRange(
       return;
     }
     if (pair === undefined) {
-      const message = `the list may be incomplete: the key did not exist at revision ${at}, and this server cannot tell whether it existed earlier. \`kvctl log ${shellWord(key)}\` lists any earlier changes`;
+      const message = `the list may be incomplete: the key did not exist at revision ${at}, and this server cannot tell whether it existed earlier. \`kvctl log ${shellBytes(key)}\` lists any earlier changes`;
       throw new ExitError(ExitCode.error, message);
     }
     yield { revision: pair.modRevision, pair, timeMs: 0n };

@@ -7,8 +7,8 @@ import { secondsAt, sharesOf, type Limit, type Share } from '../../changes/quota
 import type { Step } from '../../changes/store.js';
 import { errorText } from '../../connect/error-text.js';
 import { counted } from '../../doctor/judge/text.js';
+import { shellBytes } from '../../print/words.js';
 import { quotaRows } from '../../top/quotas.js';
-import { shellWord } from '../shared/permission-words.js';
 import type { Cluster } from './cluster.js';
 
 /** A plan that takes longer than this at a write rate says so before it begins. */
@@ -38,7 +38,7 @@ export interface Obstacle {
 }
 
 function setCommand(prefix: ByteString, flag: string): ByteString {
-  const word = shellWord(prefix);
+  const word = shellBytes(prefix);
   return `\`kvctl quota set ${prefix.startsWith('-') ? `${flag} -- ${word}` : `${word} ${flag}`}\``;
 }
 

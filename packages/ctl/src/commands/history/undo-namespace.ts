@@ -28,7 +28,7 @@ import {
 import type { Registry } from '../../namespace/read.js';
 import { planLines, planRecord, printable } from '../../namespace/report.js';
 import { writeApproved, type Outcome } from '../../namespace/write.js';
-import { shellWord } from '../shared/permission-words.js';
+import { shellBytes } from '../../print/words.js';
 import { hasCode, type Cluster } from './cluster.js';
 import { openPast } from './past.js';
 import { failure, isJson, kubernetesPrefixIn, say, sayJson } from './plan-command.js';
@@ -63,7 +63,7 @@ const TIME_HINT =
   'Hint: If you have a continuous backup, add --backup with its folder or URL. It records times.';
 
 const permissionHint = (prefix: string): string =>
-  `Hint: --namespace needs permission to read and write all keys of Kubernetes. Root can grant it to a role of the user: \`kvctl role grant-permission ROLE readwrite --prefix ${shellWord(prefix)}\`.`;
+  `Hint: --namespace needs permission to read and write all keys of Kubernetes. Root can grant it to a role of the user: \`kvctl role grant-permission ROLE readwrite --prefix ${shellBytes(prefix)}\`.`;
 
 const objectsText = (count: number): string => `${count} ${count === 1 ? 'object' : 'objects'}`;
 
@@ -133,7 +133,7 @@ function optionsOf(context: CommandContext): PlanOptions {
   if (prefix === '') throw badArgs('--namespace cannot be combined with --kubernetes-prefix=none');
   if (args.length > 0 || !(flags.isSet('to') || flags.isSet('backup'))) {
     throw badArgs(
-      `--namespace needs --to with a revision or a time, and takes no arguments. \`kvctl log ${prefix}${NAMESPACES}/${namespace}\` lists the revisions of the namespace`,
+      `--namespace needs --to with a revision or a time, and takes no arguments. \`kvctl log ${shellBytes(`${prefix}${NAMESPACES}/${namespace}`)}\` lists the revisions of the namespace`,
     );
   }
   if (flags.isSet('backup') && flags.string('backup') === '')
@@ -195,7 +195,7 @@ async function fromHistory(
   }
   if (past.has(`${NAMESPACES}/${namespace}`)) return { past, gone, revision };
   throw new Refusal(
-    `the namespace ${namespace} did not exist at revision ${revision}. \`kvctl log ${target.prefix}${NAMESPACES}/${namespace}\` lists its revisions`,
+    `the namespace ${namespace} did not exist at revision ${revision}. \`kvctl log ${shellBytes(`${target.prefix}${NAMESPACES}/${namespace}`)}\` lists its revisions`,
   );
 }
 

@@ -18,6 +18,7 @@ import { errorText } from '../../connect/error-text.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode, type ExitError } from '../../exit.js';
 import { Progress } from '../../print/progress.js';
+import { quotedForShell } from '../../print/words.js';
 import { interruption } from '../shared/processes.js';
 import type { Cluster } from './cluster.js';
 import { appendToPlan, continuesSavedPlan, savePlan } from './files.js';
@@ -103,7 +104,7 @@ export async function writePlan(
   say(
     context,
     `The plan is NOT atomic: ${reason}, so clients will see it partly written.\n` +
-      `It is first saved with the old values in ${quote(path)}. If it is interrupted, continue with --resume ${quote(path)}.`,
+      `It is first saved with the old values in ${quote(path)}. If it is interrupted, continue with --resume ${quotedForShell(path)}.`,
   );
   return afterConsent(context, (quiet, stop) => {
     save(path, plan);
@@ -159,7 +160,7 @@ const beforeWriting = (obstacle: Obstacle): Obstacle => ({
 });
 
 const howToResume = ({ problem, remedy }: Obstacle, path: ByteString): ByteString =>
-  `${problem}${remedy === undefined ? ':' : `. ${remedy}, and then`} continue with --resume ${quote(path)}`;
+  `${problem}${remedy === undefined ? ':' : `. ${remedy}, and then`} continue with --resume ${quotedForShell(path)}`;
 
 /** Says that a client has deleted keys which an earlier run wrote. That is no failure, because it may have been intended. */
 function deletedText(path: ByteString, deleted: readonly Step[]): ByteString {
@@ -225,7 +226,7 @@ function rescue(
   }
   const first = remedy === undefined ? 'When the cluster accepts writes,' : `${remedy}, and then`;
   return failure(
-    `${problem}. The plan is saved with the old values, so a compaction cannot lose them. ${first} continue with --resume ${quote(path)}`,
+    `${problem}. The plan is saved with the old values, so a compaction cannot lose them. ${first} continue with --resume ${quotedForShell(path)}`,
     cause,
   );
 }
@@ -371,7 +372,7 @@ export function howToWriteLeft(path: ByteString, left: readonly LeftStep[]): Byt
   const keep = `Keep ${quote(path)}: it holds the old values of the keys that were not written, and may be their only copy`;
   // A deletion makes the guard hold again only if the key was absent when the plan was made.
   if (left.every(({ reason, step }) => reason === 'changed' && step.guard === 0n)) {
-    return `${keep}. To replace the present value of such a key, delete the key, and then continue with --resume ${quote(path)}`;
+    return `${keep}. To replace the present value of such a key, delete the key, and then continue with --resume ${quotedForShell(path)}`;
   }
   return `${keep}. To write such a key yourself, take the value from "after" in its line of that file`;
 }

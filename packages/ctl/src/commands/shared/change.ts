@@ -8,6 +8,7 @@ import type { UnaryMethod } from '@kv/proto';
 import type { CommandContext } from '../../context.js';
 import { ExitCode } from '../../exit.js';
 import { headerReport } from '../../print/reports.js';
+import { withoutControls } from '../../print/words.js';
 import { explicitTimeoutMs, orFail } from './calls.js';
 
 export async function change<
@@ -40,6 +41,6 @@ export async function reportedChange<
     ...(metadata && { metadata }),
   };
   const answer = await orFail(client.call(method, request, settings));
-  printer.report(headerReport(method, answer, sentence));
+  printer.report(headerReport(method, answer, withoutControls(sentence)));
   return answer;
 }

@@ -2,7 +2,8 @@
 import { fromText } from '@kv/cli';
 import type { NeededPermission } from '@kv/client/raw';
 import { expect, test } from 'vitest';
-import { grantCommands, permissionWords, shellWord } from './permission-words.js';
+import { shellBytes } from '../../print/words.js';
+import { grantCommands, permissionWords } from './permission-words.js';
 import { range } from './range.js';
 
 const need = (access: 'read' | 'write', key: string, end = ''): NeededPermission => ({
@@ -29,7 +30,7 @@ test.each([
   [fromText('\u00e9'), `'${fromText('\u00e9')}'`],
   ['\xff\n', "$'\\xff\\x0a'"],
 ])('a shell reads %j from %s', (bytes, word) => {
-  expect(shellWord(bytes)).toBe(word);
+  expect(shellBytes(bytes)).toBe(word);
 });
 
 test('reading and writing the same keys is one permission, and a long list is cut', () => {

@@ -1,6 +1,7 @@
 /** Formats permissions as the arguments of `role grant-permission`. */
-import { fromBytes, fromText, toText, type ByteString } from '@kv/cli';
+import { fromBytes, type ByteString } from '@kv/cli';
 import type { NeededPermission } from '@kv/client/raw';
+import { shellBytes } from '../../print/words.js';
 import { OPEN_END, prefixEnd } from './range.js';
 
 /** A line with more commands than this would be unreadable. */
@@ -23,7 +24,7 @@ export function permissionWords(
 
 function words(access: ByteString, flag: ByteString, ...keys: readonly ByteString[]): ByteString {
   const separator = keys.some((key) => key.startsWith('-')) ? '--' : '';
-  return [access, flag, separator, ...keys.map(shellWord)].filter((word) => word !== '').join(' ');
+  return [access, flag, separator, ...keys.map(shellBytes)].filter((word) => word !== '').join(' ');
 }
 
 /** The commands that grant these permissions to a role; `ROLE` stands for its name. */
@@ -40,17 +41,4 @@ export function grantCommands(needs: readonly NeededPermission[]): ByteString {
   const rest = commands.length - COMMANDS_MAX;
   const more = rest > 0 ? `, and ${rest} more` : '';
   return `${commands.slice(0, COMMANDS_MAX).join(', ')}${more}`;
-}
-
-/** Quotes an argument for a shell. Bytes that are not text use the `$'…'` form of bash, zsh and ksh. */
-export function shellWord(bytes: ByteString): ByteString {
-  if (/^[\w@%+=:,./-]+$/.test(bytes)) return bytes;
-  const text = toText(bytes);
-  if (!/\p{Cc}/u.test(text) && fromText(text) === bytes)
-    return `'${bytes.replaceAll("'", "'\\''")}'`;
-  const escaped = bytes.replace(
-    /[^ -~]|['\\]/g,
-    (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  );
-  return `$'${escaped}'`;
 }

@@ -1,5 +1,5 @@
 /** Runs the programs that a command starts, and handles the signals that stop a command. */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { fromText, quote, toText, type ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../../exit.js';
 import type { Io, StopSignal } from '../../io.js';
@@ -9,19 +9,22 @@ export type ProgramFailure =
   | { readonly kind: 'start' | 'signal'; readonly text: ByteString }
   | { readonly kind: 'status'; readonly text: ByteString; readonly status: number };
 
-/** Undefined when it succeeded. Standard input is empty; `variables` are added to the environment. */
-export function runProgram(
+export interface Program {
+  readonly child: ChildProcess;
+  /** Resolves when the program has exited, with undefined if it has succeeded. */
+  readonly outcome: Promise<ProgramFailure | undefined>;
+}
+
+/** Standard input is empty; `variables` are added to the environment. */
+export function startProgram(
   command: readonly ByteString[],
   variables: Readonly<Record<string, ByteString>>,
-): Promise<ProgramFailure | undefined> {
+): Program {
   const [program = '', ...args] = command.map((word) => toText(word));
   const environment = { ...process.env };
   for (const [name, value] of Object.entries(variables)) environment[name] = toText(value);
-  return new Promise((resolve) => {
-    const child = spawn(program, args, {
-      stdio: ['ignore', 'inherit', 'inherit'],
-      env: environment,
-    });
+  const child = spawn(program, args, { stdio: ['ignore', 'inherit', 'inherit'], env: environment });
+  const outcome = new Promise<ProgramFailure | undefined>((resolve) => {
     child.on('error', (error: NodeJS.ErrnoException) => {
       resolve({ kind: 'start', text: startFailure(program, error) });
     });
@@ -29,6 +32,7 @@ export function runProgram(
       resolve(signal === null ? statusFailure(code ?? 1) : signalFailure(signal));
     });
   });
+  return { child, outcome };
 }
 
 function statusFailure(status: number): ProgramFailure | undefined {

@@ -30,6 +30,7 @@ import { prefixEnd, range } from './range.js';
 
 /** How long a command that was interrupted still tries to delete its key. */
 const LEAVE_MS = 3_000;
+const WATCH_AGAIN_MS = 1_000;
 
 /** A position in the wait queue. */
 export interface Place {
@@ -104,6 +105,32 @@ async function waitForDelete(
   throw new ExitError(ExitCode.error, 'lost watcher waiting for delete');
 }
 
+/**
+ * Resolves when the position's key, which existed at `revision`, has been deleted: by another client, or with its lease. It does not settle
+ * while that cannot be known, so callers must also wait for the end of the lease. `signal` ends the watch.
+ */
+export async function placeDeleted(
+  client: RawClient,
+  place: Place,
+  revision: bigint,
+  signal: AbortSignal,
+): Promise<void> {
+  let seen = revision;
+  for (;;) {
+    try {
+      await waitForDelete(client, toBytes(place.key), seen + 1n, signal);
+    } catch {
+      // The watch was cancelled, for example because a token has expired. The read below shows what it has missed.
+      await client.pause(WATCH_AGAIN_MS, signal).catch(() => undefined);
+    }
+    if (signal.aborted) return new Promise(() => undefined);
+    const read = await readPlace(client, place, signal).catch(() => undefined);
+    if (read === undefined) continue;
+    if (read.kv?.createRevision !== place.createRevision) return;
+    seen = read.answer.header?.revision ?? seen;
+  }
+}
+
 /** Deletes the position's key, unless it has been recreated since. After `interruption`, it waits only briefly for the store. */
 export async function leavePlace(
   client: RawClient,
@@ -166,6 +193,7 @@ interface LeaseSession {
   readonly leaseId: bigint;
   /** Resolves when the lease is gone or may have expired. It never rejects. */
   readonly ended: Promise<void>;
+  readonly hasEnded: () => boolean;
 }
 
 /** Grants a lease, and renews it until the client closes. Rejects with `KvError` if the grant fails. */
@@ -176,7 +204,11 @@ export async function openLeaseSession(
 ): Promise<LeaseSession> {
   const request = LeaseGrantRequest.create({ TTL: ttlSeconds });
   const { ID, TTL } = await askAnyMember(client, leaseService.leaseGrant, request, { timeoutMs });
-  return { leaseId: ID, ended: renew(client, ID, Number(TTL) * 1000) };
+  let hasEnded = false;
+  const ended = renew(client, ID, Number(TTL) * 1000).then(() => {
+    hasEnded = true;
+  });
+  return { leaseId: ID, ended, hasEnded: () => hasEnded };
 }
 
 async function renew(client: RawClient, id: bigint, ttlMs: number): Promise<void> {

@@ -35,7 +35,7 @@ function remedyFor(cluster: Cluster, id: string): Pick<Finding, 'advice' | 'step
     return {
       advice:
         'Do not stop it yet: its WAL was deleted, so its open store may be the only copy of those writes. Save a snapshot from it. Once you have that, stop it and run kvctl doctor again.',
-      steps: [memberStep(withdrawn, ['snapshot', 'save', 'lost-writes.db'])],
+      steps: [memberStep(withdrawn, ['snapshot', 'save', '--consistency=s', 'lost-writes.db'])],
     };
   }
   if (!cluster.hasQuorum) {

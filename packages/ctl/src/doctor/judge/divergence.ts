@@ -30,7 +30,14 @@ export function findDivergence(cluster: Cluster, notes: Notes): void {
     advice: ADVICE,
     steps: responders
       .filter(({ state }) => !state.isLearner)
-      .map((member) => memberStep(member, ['snapshot', 'save', `diverged-${member.state.id}.db`])),
+      .map((member) =>
+        memberStep(member, [
+          'snapshot',
+          'save',
+          '--consistency=s',
+          `diverged-${member.state.id}.db`,
+        ]),
+      ),
   });
 }
 

@@ -76,7 +76,7 @@ function remedyOfOutsider(
   const file = `rescued-${address.replace(/\W+/g, '-')}-${time}.db`;
   return {
     advice: `Do not stop it yet: its open store may be the only copy of its writes. Save a snapshot from it. Once you have that, follow the finding ${next}.`,
-    steps: [{ endpoints: [url], args: ['snapshot', 'save', file] }],
+    steps: [{ endpoints: [url], args: ['snapshot', 'save', '--consistency=s', file] }],
   };
 }
 
@@ -106,6 +106,9 @@ function remedyOfWithdrawn(
     .toSorted((a, b) => b.state.appliedIndex - a.state.appliedIndex);
   return {
     advice: `Do not stop any member: the open stores may be the last copies of the data. Save a snapshot${newest === undefined ? '' : ` from ${newest.label}, which has the newest of them`}. Once you have it, or if it cannot be saved, follow "A data directory was deleted" in the manual.`,
-    steps: newest === undefined ? [] : [memberStep(newest, ['snapshot', 'save', 'rescued.db'])],
+    steps:
+      newest === undefined
+        ? []
+        : [memberStep(newest, ['snapshot', 'save', '--consistency=s', 'rescued.db'])],
   };
 }

@@ -1,6 +1,7 @@
 /** The file `member/finding.json`, which keeps a member that has stopped because of a finding from starting again. */
 import { dirname, join } from 'node:path';
 import { fieldsOf, hexOf, parseJson, type Logger } from '@kv/base';
+import { shellWord } from '@kv/base/shell';
 import type { FileSystem } from '@kv/wal';
 import { DamageError, type Lost } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
@@ -41,7 +42,7 @@ export class FindingFile {
     const recheck =
       finding?.kind === 'damaged'
         ? '. If the disk may only have failed a read, first stop the member and run ' +
-          `"kvutl recheck --data-dir=${dirname(this.#memberDir)}", which lets it start again if the store is intact`
+          `"kvutl recheck --data-dir=${shellWord(dirname(this.#memberDir))}", which lets it start again if the store is intact`
         : '';
     throw new DamageError(lostBy(finding), `${this.#path} records that ${what}${recheck}`);
   }

@@ -176,6 +176,8 @@ async function restoreMember(
   const flags = [
     ...argumentsOf(request),
     ...world.keys.flags,
+    // The model compares every revision of the restored history, which a bump would compact.
+    '--bump-revision=0',
     `--data-dir=${dataDir}`,
     `--name=${name}`,
     `--initial-advertise-peer-urls=${peerUrls.join()}`,

@@ -1,6 +1,7 @@
 /** What a member without usable data tells its operator. Each text has one remedy, and following it must be safe in every case. */
 import { join } from 'node:path';
 import { hexOf, loggedBytes } from '@kv/base';
+import { shellWord } from '@kv/base/shell';
 import { wireTexts } from '@kv/proto/errors';
 import type { MemberErrorReason } from '../../../ports/errors.js';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
@@ -23,7 +24,7 @@ export const EMPTY_NO_LEADER_HINT: string =
   `this member has no data. If it should have, ${CHECK_MOUNT}. A repair needs a quorum of healthy members. Start those that are down. ` +
   'If a majority has lost its data, see "Recover from a lost quorum" in the manual';
 export const WITHDRAWN_HINT =
-  'do not stop this member before you have saved its data with "kvctl snapshot save": its open store may be the last copy';
+  'do not stop this member before you have saved its data with "kvctl snapshot save --consistency=s": its open store may be the last copy';
 export const STRICT_HINT: string =
   `start every member of --initial-cluster, each with the same list and token. If this member should have data, ${CHECK_MOUNT}. ` +
   'If this is the first start of the cluster, and a listed member cannot start yet or runs etcd or release 0.7.0, use --strict-founding=false for this one start';
@@ -122,7 +123,7 @@ export function wasRemoved({ name, peerUrls }: Flags, clusterId: ClusterId): Ref
   return {
     code: 'bootstrap_failed',
     message: `${wireTexts.removedFromCluster}${hexOf(clusterId)}, which is still running, so it founds no cluster and is not repaired`,
-    hint: `to let it return, run "kvctl member add ${name} --peer-urls=${peerUrls.join()}" against the other members, and start it with the settings that the command prints`,
+    hint: `to let it return, run "kvctl member add ${shellWord(name)} --peer-urls=${peerUrls.join()}" against the other members, and start it with the settings that the command prints`,
   };
 }
 

@@ -1,0 +1,72 @@
+/**
+ * The check before `snapshot save` that the member has every acknowledged write. The Snapshot RPC sends whatever the member has, so one
+ * that is cut off would send a complete file with old data.
+ */
+import type { ByteString } from '@kv/cli';
+import { KvError, type RawClient } from '@kv/client/raw';
+import { clusterService } from '@kv/proto/cluster';
+import { maintenanceService } from '@kv/proto/maintenance';
+import { GrpcCode } from '@kv/wire';
+import { errorText } from '../connect/error-text.js';
+import { ExitCode, ExitError } from '../exit.js';
+import type { Io } from '../io.js';
+
+/** Long enough for an election. A job may allow half an hour for the whole command, and should not need that long to fail. */
+const QUORUM_MS = 10_000;
+
+/** The codes with which a member refuses a caller who has not logged in, or lacks a permission. */
+const LOGIN_CODES: readonly (number | undefined)[] = [
+  GrpcCode.invalidArgument,
+  GrpcCode.permissionDenied,
+  GrpcCode.unauthenticated,
+];
+
+interface Source {
+  readonly client: RawClient;
+  readonly endpoint: ByteString;
+  /** Limits the wait for a member that is down. */
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+/** Resolves once the member has applied every write that was acknowledged before the call. Otherwise throws `ExitError`. */
+export async function requireCurrent(io: Io, source: Source): Promise<void> {
+  try {
+    await confirm(io, source);
+  } catch (error) {
+    // A snapshot needs the role root, so its request is refused too, with etcd's message.
+    if (!isLoginProblem(error)) throw error;
+  }
+}
+
+async function confirm(io: Io, { client, endpoint, signal, timeoutMs }: Source): Promise<void> {
+  const { isLearner, leader } = await client.call(maintenanceService.status, {}, { signal });
+  if (isLearner) {
+    if (leader === 0n) throw refusal(endpoint, 'it is a learner without a leader');
+    io.stderr(
+      `Warning: ${endpoint} is a learner, which cannot confirm that it has the newest writes.\n`,
+    );
+    return;
+  }
+  // This is a linearizable read that needs no key, and that an alarm does not prevent.
+  await client
+    .call(
+      clusterService.memberList,
+      { linearizable: true },
+      { timeoutMs: Math.min(QUORUM_MS, timeoutMs) },
+    )
+    .catch((error: unknown) => {
+      throw isLoginProblem(error) ? error : refusal(endpoint, errorText(error));
+    });
+}
+
+const isLoginProblem = (error: unknown): boolean =>
+  error instanceof KvError && LOGIN_CODES.includes(error.grpcCode);
+
+function refusal(endpoint: ByteString, reason: ByteString): ExitError {
+  return new ExitError(
+    ExitCode.interrupted,
+    `no quorum confirms that ${endpoint} has the newest writes (${reason}), so no snapshot was saved\n` +
+      'Hint: Use a member that has a quorum. To rescue the data of this one as they are, add --consistency=s, and give the file a new name.',
+  );
+}
