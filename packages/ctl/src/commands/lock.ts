@@ -60,7 +60,8 @@ async function hold(
     lease.ended.then(() => 'its lease has ended, or could not be renewed within --ttl'),
     placeDeleted(client, place, revision, watching.signal).then(() => 'its key was deleted'),
   ]);
-  if (command.length > 0) return await runHolding(io, { client, place, revision, lost }, command, signal);
+  if (command.length > 0)
+    return await runHolding(io, { client, place, revision, lost }, command, signal);
   const { answer, kv } = await readPlace(client, place, signal);
   if (kv === undefined) throw new ExitError(ExitCode.error, 'lock lost on init');
   session.printer.get(answer, false);

@@ -178,11 +178,15 @@ function roleText(role: ByteString, { perm }: AuthRoleGetResponse): ByteString {
       ? EVERYTHING
       : perm
           .filter(({ permType }) => permType === only || permType === Permission_Type.READWRITE)
-          .map((permission) => `\t${withoutControls(rangeText(permission))}\n`)
+          .map((permission) => `\t${shownKeys(rangeText(permission))}\n`)
           .join('');
   const read = lines(Permission_Type.READ);
   return `Role ${withoutControls(role)}\nKV Read:\n${read}KV Write:\n${lines(Permission_Type.WRITE)}`;
 }
+
+/** A line break in a key prints as in etcdctl. It cannot hide or overwrite anything. */
+const shownKeys = (text: ByteString): ByteString =>
+  text.split('\n').map(withoutControls).join('\n');
 
 function rangeText(permission: Permission): ByteString {
   const key = fromBytes(permission.key);

@@ -10,7 +10,8 @@ export function shellBytes(bytes: ByteString): ByteString {
 /** Puts the text in double quotes, as etcdctl does, unless a shell would read something else there. */
 export function quotedForShell(bytes: ByteString): ByteString {
   const quoted = quote(bytes);
-  return /[$`!\\]/.test(quoted) ? shellBytes(bytes) : quoted;
+  // Of Go's escapes, a shell knows only those of the quote and the backslash.
+  return /[$`!\\]/.test(quoted.replaceAll(/\\["\\]/g, '')) ? shellBytes(bytes) : quoted;
 }
 
 /**
