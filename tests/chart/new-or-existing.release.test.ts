@@ -100,7 +100,7 @@ describe(
       it('closes a new release, which keeps it and its password through an upgrade and a reinstall', async () => {
         const secret = async (): Promise<unknown> =>
           (
-            (await api.call('/api/v1/namespaces/shop/secrets/closed-etcd-root')) as {
+            JSON.parse(await api.call('/api/v1/namespaces/shop/secrets/closed-etcd-root')) as {
               data: unknown;
             }
           ).data;
