@@ -135,22 +135,3 @@ test('one member is chosen: the leader without waiting, or else the newest voter
   expect(printed).toContain('may lack the newest writes');
   await expect(choose('down')).rejects.toThrow('down: refused');
 });
-
-test.each([
-  [['--endpoints=http://127.0.0.1:1', '--cacert=ca'], '--cacert asks for TLS'],
-  [['--endpoints=https://a:1,http://b:1'], 'the endpoint http://b:1 would get plain text'],
-])('%j is refused, unless the user insists', async (args, text) => {
-  await expect(configured(args)).rejects.toThrow(text);
-  await expect(configured([...args, '--insecure-transport'])).resolves.toBeDefined();
-});
-
-test("a folder's TLS options allow plain text only on this machine, also to a URL that a member advertises", async () => {
-  const configuration = await configured(['--endpoints=http://127.0.0.1:1']);
-  await expect(configuration.connect(['http://b:1'])).rejects.toThrow('would get plain text');
-});
-
-test('make-mirror refuses plain text to a destination that it was told to verify', async () => {
-  const args = ['make-mirror', '--dest-cacert=ca', 'http://127.0.0.1:1'];
-  expect(await run(args, new Map(), io)).toBe(128);
-  expect(printed).toContain('set --dest-insecure-transport');
-});

@@ -17,7 +17,6 @@ import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { askPassword, type AuthConfig, type ClientConfig } from '../connect/config.js';
-import { refusePlaintext } from '../connect/plaintext.js';
 import type { Io } from '../io.js';
 import { askAnyMember } from './shared/any-member.js';
 import { oneArgument, orFail } from './shared/calls.js';
@@ -34,8 +33,10 @@ export async function makeMirror(context: CommandContext): Promise<ExitCode> {
   const auth = destinationAuth(flags, io);
   const configuration = await context.configure();
   const config = destinationConfig(flags, configuration, auth);
-  refusePlaintext([destination], config.tls, { allowsLocal: false, prefix: 'dest-' });
-  const target = await configuration.connect([destination], config);
+  const target = await configuration.connect([destination], {
+    ...config,
+    endpoints: [destination],
+  });
   const source = await configuration.connect(configuration.config.endpoints);
   if (flags.bool('no-dest-prefix') && flags.string('dest-prefix') !== '') {
     throw badArgs(
@@ -81,6 +82,8 @@ function destinationConfig(
       serverName: '',
       insecureSkipVerify: false,
       insecureTransport: flags.bool('dest-insecure-transport'),
+      isOnCommandLine: true,
+      flagPrefix: 'dest-',
       allowsPlaintext:
         flags.isSet('dest-insecure-transport') && flags.bool('dest-insecure-transport'),
     },

@@ -25,6 +25,10 @@ export interface TlsConfig {
   readonly insecureTransport: boolean;
   /** Whether the user has set `--insecure-transport`, and so allows an `http://` endpoint beside TLS options. */
   readonly allowsPlaintext?: boolean;
+  /** Whether a TLS option was typed, and does not come from a variable or a cluster's folder. */
+  readonly isOnCommandLine?: boolean;
+  /** What precedes the names of these options, such as `dest-`. */
+  readonly flagPrefix?: string;
 }
 
 export interface ClientConfig {

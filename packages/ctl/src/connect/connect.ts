@@ -64,7 +64,7 @@ export async function configure(
   } & ConfigureOptions,
 ): Promise<{ readonly configuration: Configuration; readonly close: () => Promise<void> }> {
   const known = nameOf(last(path)) === 'watch' ? WATCH_VARIABLES : [];
-  const hasTypedTls = TLS_FLAGS.some((name) => flags.isSet(name));
+  const isOnCommandLine = TLS_FLAGS.some((name) => flags.isSet(name));
   const dir = clusterDirOf(flags, environment);
   const folder =
     dir === undefined
@@ -76,8 +76,8 @@ export async function configure(
     io.stderr(line);
   });
   if (flags.bool('debug')) printSettings(flags, withVariables, io);
-  const given = await clientConfig(flags, io, asksPassword);
-  refusePlaintext(given.endpoints, given.tls, { allowsLocal: !hasTypedTls });
+  const read = await clientConfig(flags, io, asksPassword);
+  const given: ClientConfig = { ...read, tls: { ...read.tls, isOnCommandLine } };
   // Without a password there is no login, and the command would run as the folder's user, who is usually root.
   if (isFromFolder('cert') && asksPassword && given.auth?.password === '')
     throw badArgs("--user needs a password when a cluster's folder gives the certificate");
@@ -192,10 +192,9 @@ export class Clients {
         `KeyFile and CertFile must both be present[key: ${files.key}, cert: ${files.cert}]`,
       );
     }
-    // With `--cluster`, these are the URLs that the members advertise.
-    refusePlaintext(endpoints, files, { allowsLocal: true });
     const secure = isSecure(first, files);
     const material = secure || hasTlsMaterial(files) ? await readMaterial(files) : undefined;
+    refusePlaintext(endpoints, config);
     // The scheme of the first endpoint applies to all. The TLS files are checked even if they are not used.
     const tls = secure ? material : undefined;
     return {

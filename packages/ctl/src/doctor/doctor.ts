@@ -49,7 +49,7 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
       return Promise.reject(new Error('credentials are not sent to a URL without TLS'));
     }
     // Without credentials, such a member is still examined, so that the missing TLS is reported as a finding.
-    const tls = { ...config.tls, allowsPlaintext: true };
+    const tls = isExposed ? { ...config.tls, allowsPlaintext: true } : config.tls;
     return clients.connect([fromText(place.url)], { ...config, tls, dialTimeoutMs: roundMs });
   };
   try {
