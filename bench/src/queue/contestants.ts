@@ -1,4 +1,5 @@
 /** Our queue and BullMQ behind one interface. Both delete a job when it is completed, and both clients run in this process. */
+import { randomBytes } from 'node:crypto';
 import { Client, prefix } from '@kv/client';
 import { processorMicrosOf } from '../proc.js';
 import type { Side } from '../side.js';
@@ -12,7 +13,8 @@ export interface Workers {
 /** A new, empty queue. Disposing of it deletes its jobs. */
 export interface JobQueue extends AsyncDisposable {
   add(): Promise<unknown>;
-  fill(jobCount: number): Promise<unknown>;
+  /** The value of each job has about `valueBytes` bytes. */
+  fill(jobCount: number, valueBytes?: number): Promise<unknown>;
   /** Connects the workers. The result starts them. */
   connect(workerCount: number, concurrency: number, handler: () => void): Promise<() => Workers>;
   /** The number of jobs that are not completed. */
@@ -30,6 +32,11 @@ export interface Contestant {
 
 let queueCount = 0;
 
+/** The text is random, so that no side gains by compressing it. */
+function dataOf(valueBytes: number): object {
+  return valueBytes === 0 ? {} : { text: randomBytes(0.75 * valueBytes).toString('base64') };
+}
+
 export function queueContestant(side: Side): Contestant {
   const endpoints = [side.endpoint];
   const open = async (): Promise<JobQueue> => {
@@ -41,7 +48,10 @@ export function queueContestant(side: Side): Contestant {
     const hooks = { onRequest: (): unknown => (requestCount += 1) };
     return {
       add: () => queue.add('{}'),
-      fill: (length) => queue.addMany(Array.from({ length }, () => ({ value: '{}' }))),
+      fill: (length, valueBytes = 0) => {
+        const value = JSON.stringify(dataOf(valueBytes));
+        return queue.addMany(Array.from({ length }, () => ({ value })));
+      },
       connect: async (length, concurrency, handler) => {
         const own = await Promise.all(
           Array.from({ length }, () => Client.open({ endpoints, hooks })),
@@ -86,10 +96,11 @@ export async function bullContestant(server: RedisServer): Promise<Contestant> {
     const closing: Promise<void>[] = [];
     return {
       add: () => queue.add('job', {}),
-      fill: async (jobCount) => {
+      fill: async (jobCount, valueBytes = 0) => {
+        const data = dataOf(valueBytes);
         for (let left = jobCount; left > 0; left -= BULK_JOBS) {
           const length = Math.min(left, BULK_JOBS);
-          await queue.addBulk(Array.from({ length }, () => ({ name: 'job', data: {} })));
+          await queue.addBulk(Array.from({ length }, () => ({ name: 'job', data })));
         }
       },
       connect: async (length, concurrency, handler) => {

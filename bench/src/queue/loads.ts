@@ -1,4 +1,4 @@
-/** The two loads of the suite `queue`. Each rejects unless exactly the jobs that ran have left the queue. */
+/** The loads of the suite `queue`. Each rejects unless exactly the jobs that ran have left the queue. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { median } from '../statistics.js';
 import type { Contestant, JobQueue } from './contestants.js';
@@ -21,15 +21,16 @@ export interface Backlog {
   readonly spareCount?: number;
   readonly workerCount?: number;
   readonly concurrency?: number;
+  readonly valueBytes?: number;
 }
 
 /** Workers start on a full queue. The time ends when the last completion is committed. */
 export async function drain(
   contestant: Contestant,
-  { jobCount, spareCount = 0, workerCount = 1, concurrency = 1 }: Backlog,
+  { jobCount, spareCount = 0, workerCount = 1, concurrency = 1, valueBytes = 0 }: Backlog,
 ): Promise<Cost & { readonly perSecond: number }> {
   await using queue = await contestant.open();
-  await queue.fill(jobCount + spareCount);
+  await queue.fill(jobCount + spareCount, valueBytes);
   let runCount = 0;
   let onEnough = (): void => undefined;
   const enough = new Promise<void>((resolve) => (onEnough = resolve));
@@ -47,6 +48,24 @@ export async function drain(
   };
   await verify(queue, jobCount + spareCount, runCount);
   return result;
+}
+
+/** Producers add jobs with one call each, `concurrency` at a time. */
+export async function produce(
+  contestant: Contestant,
+  jobCount: number,
+  concurrency: number,
+): Promise<{ readonly perSecond: number }> {
+  await using queue = await contestant.open();
+  let leftCount = jobCount;
+  const add = async (): Promise<void> => {
+    while (leftCount-- > 0) await queue.add();
+  };
+  const startMs = performance.now();
+  await Promise.all(Array.from({ length: concurrency }, add));
+  const perSecond = (1000 * jobCount) / (performance.now() - startMs);
+  await verify(queue, jobCount, 0);
+  return { perSecond };
 }
 
 /** Long enough for a worker to complete its job and to wait again. */

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { isInstalled } from '@kv/harness';
 import type { Comparison } from '../comparison.js';
 import type { Contestant } from '../queue/contestants.js';
-import { drain, trickle, type Cost } from '../queue/loads.js';
+import { drain, produce, trickle, type Cost } from '../queue/loads.js';
 import { redisVersion } from '../queue/redis.js';
 import { compare, inTurn, type Setting } from '../rounds.js';
 import { countSyncs } from './durability.js';
@@ -13,6 +13,7 @@ const SINGLE_JOBS = 200;
 const WARM_UP_JOBS_PER_SECOND = 10_000;
 const IDLE_JOBS_PER_SECOND = 100;
 const MANY_WORKERS = 64;
+const LARGE_BYTES = 10_000;
 const MANY_JOBS = 100_000;
 const SHORT_QUEUE_JOBS = 1_000;
 
@@ -35,19 +36,32 @@ export async function compareWithBullMq(setting: Setting<Contestant>): Promise<C
   const { ours, theirs, rounds, seconds } = setting;
   const { version } = createRequire(import.meta.url)('bullmq/package.json') as { version: string };
   const peer = `BullMQ ${version}`;
-  const section = `empty jobs beside ${peer} on Redis ${redisVersion()}`;
+  const section = `jobs beside ${peer} on Redis ${redisVersion()}`;
   const jobCount = Math.ceil(WARM_UP_JOBS_PER_SECOND * seconds);
   for (const contestant of [ours, theirs]) await drain(contestant, { jobCount, concurrency: 16 });
   const rows: Comparison[] = [];
-  for (const concurrency of CONCURRENCIES) {
-    const workload = {
-      section,
-      name: `${concurrency} at a time`,
-      unit: 'jobs/s',
-      guessPerSecond: Math.min(10_000, 1_000 * concurrency),
-      run: (contestant: Contestant, jobCount: number) =>
-        drain(contestant, { jobCount, concurrency }),
-    };
+  type Load = (contestant: Contestant, jobCount: number) => Promise<{ perSecond: number }>;
+  const loads: [name: string, guessPerSecond: number, run: Load][] = [
+    ...CONCURRENCIES.map((concurrency): (typeof loads)[number] => [
+      `${concurrency} at a time`,
+      Math.min(10_000, 1_000 * concurrency),
+      (each, jobCount) => drain(each, { jobCount, concurrency }),
+    ]),
+    [
+      `${MANY_WORKERS} competing workers`,
+      5_000,
+      (each, jobCount) => drain(each, { jobCount, workerCount: MANY_WORKERS }),
+    ],
+    [
+      '10 kB, 16 at a time',
+      3_000,
+      (each, jobCount) => drain(each, { jobCount, concurrency: 16, valueBytes: LARGE_BYTES }),
+    ],
+    ['adding, 1 at a time', 1_000, (each, jobCount) => produce(each, jobCount, 1)],
+    ['adding, 16 at a time', 5_000, (each, jobCount) => produce(each, jobCount, 16)],
+  ];
+  for (const [name, guessPerSecond, run] of loads) {
+    const workload = { section, name, unit: 'jobs/s', guessPerSecond, run };
     rows.push({ ...(await compare(workload, setting)), peer });
   }
   const delays = new Map([ours, theirs].map((contestant) => [contestant, [] as number[]]));

@@ -1,8 +1,9 @@
 /**
- * Users, members, maintenance and raw requests for the browser client. They are separate from `@kv/client/browser`
+ * Users, members, maintenance, the inspection of work queues, and raw requests for the browser client. They are separate from `@kv/client/browser`
  * because most pages do not need them.
  */
 export { adminOf, services } from './browser-admin.js';
+export { QueueInspector } from './recipes/queue/inspector.js';
 
 export type { Admin } from './browser-admin.js';
 export type {

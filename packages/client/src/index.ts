@@ -102,12 +102,18 @@ export type { LeaseOptions } from './recipes/lease-scope.js';
 export type { LockOptions } from './recipes/lock.js';
 export type {
   ActiveJob,
-  AddOptions,
   DelayedJob,
   FailedJob,
+  FailedJobsOptions,
+  FoundJob,
   JobCounts,
-  TakeOptions,
-} from './recipes/queue/queue.js';
+  QueueInspector,
+  StoredSchedule,
+} from './recipes/queue/inspector.js';
+export type { DoneOptions, RetryOptions } from './recipes/queue/job.js';
+export type { AddOptions } from './recipes/queue/queue.js';
+export type { Timing } from './recipes/queue/timing.js';
+export type { TakeOptions } from './recipes/queue/take.js';
 export type { Worker, WorkOptions } from './recipes/queue/worker.js';
 export type { Namespace } from './recipes/namespace.js';
 export type { ReadWriteLock } from './recipes/read-write-lock.js';

@@ -5,6 +5,9 @@
 import { KvError } from './calls/errors.js';
 import type { ClientHooks, JobInfo, RequestInfo, ResponseInfo } from './calls/hooks.js';
 
+/** The headers in which the propagators of W3C, Jaeger and OpenTracing carry baggage. */
+const BAGGAGE = /^(baggage$|uberctx-|ot-baggage-)/i;
+
 /** The attributes of a span or a metric. */
 export type Attributes = Record<string, string | number>;
 
@@ -101,7 +104,8 @@ export function openTelemetryHooks<Context, Span extends OpenTelemetrySpan>(
     onJobAdd: () => {
       const carrier: Record<string, string> = {};
       api.propagation.inject(api.context.active(), carrier);
-      return carrier;
+      // Baggage often holds personal data, which would stay in the store and its backups.
+      return Object.fromEntries(Object.entries(carrier).filter(([name]) => !BAGGAGE.test(name)));
     },
     onJobRun: (job, run) => {
       runInSpan(api, tracer, job, run);

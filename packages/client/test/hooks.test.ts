@@ -165,13 +165,15 @@ test('OpenTelemetry: a job carries the context of its producer, and its handler 
       setSpan: (context) => `${context}+span`,
     },
     propagation: {
-      inject: (context, carrier) => (carrier['traceparent'] = context),
+      inject: (context, carrier) =>
+        Object.assign(carrier, { traceparent: context, baggage: 'user=ann' }),
       extract: (context, carrier) => `${context}+${carrier['traceparent'] ?? ''}`,
     },
     metrics: { getMeter: () => ({ createHistogram: () => ({ record: () => undefined }) }) },
   });
   const guarded = new Hooks(hooks);
   const job = { queue: 'mails', id: 'a', attempt: 1, traceContext: guarded.jobAdded('mails') };
+  expect(job.traceContext).toEqual({ traceparent: 'producer' });
   const result = guarded.runJob(
     job,
     () => (log.push(active), Promise.reject(new Error('no mail'))),

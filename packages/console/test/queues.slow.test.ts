@@ -58,6 +58,19 @@ describe('the view of queues', needs(needChromium()), () => {
     expect(await bench.client.kv.count({ prefix: 'twice/' })).toBe(0);
   });
 
+  it('retries all failed jobs, and offers no action for a key that no queue wrote', async () => {
+    const queue = bench.client.queue('payments');
+    for (const id of ['a', 'b']) await fail(queue, id, id, 'declined');
+    await bench.client.kv.put('payments/failed/20417/receipt', 'mine');
+    const tab = await bench.open('queues?name=payments');
+    await tab.sees('receipt mine Not recorded', '[aria-label="Failed jobs"]');
+    expect((await tab.text('[aria-label="Failed jobs"]')).match(/Retry/g)).toHaveLength(2);
+    await tab.press('Retry all');
+    await tab.press('Retry jobs');
+    await expect.poll(() => queue.size()).toBe(2);
+    expect(await queue.failed()).toMatchObject([{ id: 'receipt' }]);
+  });
+
   it('marks a schedule that nothing runs, and deletes it', async () => {
     const key = 'old/schedules/hourly';
     await (

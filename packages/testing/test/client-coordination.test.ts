@@ -145,7 +145,7 @@ describe('a work queue', () => {
     });
     const name = { id: 'a', priority: 50_000 };
     await queue.retry(name);
-    expect(await client.kv.count(prefix('q/'))).toBe(1);
+    expect(await queue.failed()).toEqual([]);
     await (await queue.take({ attemptsMax: 1 })).release();
     expect((await queue.failed())[0]?.reason).toContain('released without');
     expect([await queue.discard(name), await queue.discard(name)]).toEqual([true, false]);
@@ -379,16 +379,20 @@ describe('a delayed job', () => {
     expect([first.text(), (await cluster.waitFor(second)).text()]).toEqual(['older', 'delayed']);
   });
 
-  test('of the largest size that is accepted can be moved into the queue', async () => {
-    await using small = await cluster.client({ requestBytesMax: 1_000 });
+  test('of the largest size that is accepted can be moved, retried and set aside', async () => {
+    await using small = await cluster.client({ requestBytesMax: 30_000 });
     const add = (size: number): Promise<boolean> =>
       small
         .queue('q')
         .add('x'.repeat(size), { id: 'a', delaySeconds: 1 })
         .catch(() => false);
-    let size = 1_000;
-    while (!(await add(size))) size -= 1;
-    expect((await cluster.waitFor(small.queue('q').take())).value).toHaveLength(size);
+    let size = 30_000;
+    while (!(await add(size))) size -= 10;
+    const queue = small.queue('q');
+    for (const reason of ['first', '€'.repeat(1_000)])
+      await (await cluster.waitFor(queue.take({ attemptsMax: 2 }))).fail(reason);
+    const [failed] = await queue.failed();
+    expect([failed?.value.length, failed?.reason?.length]).toEqual([size, 1_000]);
   });
 
   test('is refused under the option name of another library, instead of running at once', async () => {

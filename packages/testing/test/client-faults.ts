@@ -1,4 +1,5 @@
 /** Faults between an application and the test cluster. */
+import { quotasService } from '@kv/proto/quotas';
 import type { Channel, Transport } from '@kv/client/transport';
 import type { TestCluster } from '../src/index.js';
 
@@ -31,4 +32,17 @@ export async function restoreUnnoticed<Snapshot>(
   for (const member of cluster.members) cluster.crash(member);
   await whileDown();
   await cluster.restore(snapshot);
+}
+
+/** Sets the quota of a prefix. A limit that is left out is removed. */
+export async function setQuota(
+  cluster: Pick<TestCluster, 'client' | 'waitFor'>,
+  prefix: string,
+  { keys = 0, bytes = 0 }: { readonly keys?: number; readonly bytes?: number },
+): Promise<void> {
+  await using admin = await cluster.client();
+  const limits = { maxKeys: BigInt(keys), maxBytes: BigInt(bytes), maxBytesPerSecond: 0n };
+  await cluster.waitFor(
+    admin.raw.call(quotasService.set, { prefix: new TextEncoder().encode(prefix), ...limits }),
+  );
 }

@@ -35,16 +35,18 @@ describe('a namespace', () => {
     await app.queue('queue').take({ lease });
     await app.topic('topic').publish({ to: 'bob' });
     const { kvs } = await client.kv.get(allKeys);
-    expect(Object.fromEntries(kvs.map((kv) => [kv.keyText(), kv.text()]))).toEqual({
+    expect(
+      Object.fromEntries(kvs.map((kv) => [kv.keyText().replace(/0{15}ab.{5}$/, 'ab'), kv.text()])),
+    ).toEqual({
       'app/eu/barrier': '',
       'app/eu/counter': '7',
       'app/eu/double/ready': '',
       'app/eu/double/waiters/ab': '',
       'app/eu/election/ab': 'me',
       'app/eu/lock/ab': 'me',
-      'app/eu/queue/attempts/50000/a': '1',
-      'app/eu/queue/claims/50000/a': 'ab',
-      'app/eu/queue/items/50000/a': '{"to":"ann"}',
+      'app/eu/queue/active/ab': '[[0,0,7,0     ]]\n50000/a',
+      'app/eu/queue/leases/ab': '',
+      'app/eu/queue/values/50000/a': '{"to":"ann"}',
       'app/eu/rw/write/ab': '',
       'app/eu/semaphore/ab': '2',
       'app/eu/service/a:1': '{"Op":0,"Addr":"a:1","Metadata":null}',

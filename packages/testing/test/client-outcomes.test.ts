@@ -74,7 +74,7 @@ describe('a work queue', () => {
     await client.queue('q').add('job');
     await using lease = await faulty.lease.session(60);
     // The first transaction reads the queue.
-    fates = [pass, delay];
+    fates = [pass, delay, () => Promise.reject(timedOut())];
     const taking = faulty.queue('q').take({ lease, timeoutMs });
     await expect(cluster.waitFor(taking)).rejects.toMatchObject({ outcome: 'definite' });
     await applyDelayed();

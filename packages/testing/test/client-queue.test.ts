@@ -50,7 +50,7 @@ describe('the order of jobs', () => {
   test('holds in a long queue when a job returns, and when an urgent one comes', async () => {
     await queue.addMany(numbers(200).map((value) => ({ value })));
     await using other = await cluster.client();
-    const first = await other.queue('q').take();
+    const first = await other.queue('q').take({ retryDelaySeconds: 0 });
     const taken = [await queue.take(), await queue.take()];
     await first.release();
     taken.push(await queue.take());
@@ -85,7 +85,7 @@ describe('a job that no consumer holds', () => {
       ...ids.map((id) => ({ id, value: id })),
       { id: 'delayed', value: '', delaySeconds: 9 },
     ]);
-    for (const _attempt of [1, 2]) await (await queue.take()).release();
+    await (await queue.take()).release();
     const held = await queue.take();
     expect(await queue.counts()).toEqual({
       waiting: 1,
@@ -194,11 +194,10 @@ describe('the trace context of a producer', () => {
     await traced.kv.transact({
       then: [jobs.addOperation(3, { id: 'later', delaySeconds: 1, trace: true })],
     });
-    expect((await client.kv.find('q/items/50000/now'))?.text()).toBe('1');
-    await using _worker = jobs.work(
-      (job) => job.id === 'later' && job.attempt === 1 && job.fail('again'),
-    );
-    await cluster.advance('2s');
+    expect((await client.kv.find('q/values/50000/now'))?.text()).toBe('1');
+    const worker = jobs.work((job) => job.id === 'later' && job.attempt === 1 && job.fail('again'));
+    await cluster.advance('4s');
+    await worker.close();
     expect(seen).toEqual([
       ['now', 'parent'],
       ['untraced', undefined],
@@ -206,19 +205,5 @@ describe('the trace context of a producer', () => {
       ['later', 'parent'],
     ]);
     expect(await client.kv.count(prefix('q/'))).toBe(0);
-  });
-
-  test('is not inherited by the next job with its id, and is deleted after an older consumer', async () => {
-    await using traced = await cluster.client({ hooks });
-    await traced.queue('q').addMany(numbers(70).map((id) => ({ id, value: '' })));
-    // That is all that a consumer of version 0.6 deletes.
-    await client.kv.delete(prefix('q/items/'));
-    await cluster.advance('61s');
-    await traced.queue('q').add('', { id: 'waiting', priority: 60_000 });
-    await queue.add('', { id: '0' });
-    await cluster.advance('1s');
-    expect(await queue.take()).toMatchObject({ id: '0', traceContext: undefined });
-    expect(await client.kv.count(prefix('q/notes/'))).toBeLessThanOrEqual(2);
-    expect(await queue.take()).toMatchObject({ traceContext: { traceparent: 'parent' } });
   });
 });

@@ -225,10 +225,10 @@ describe('a job that always fails', () => {
     await cluster.advance('60s');
     expect(seen).toEqual([
       ['bad', 1, 0],
-      ['bad', 2, 0],
       ['good', 1, 0],
-      ['bad', 3, 2],
-      ['bad', 4, 6],
+      ['bad', 2, 2],
+      ['bad', 3, 4],
+      ['bad', 4, 8],
     ]);
     const failed = await queue.failed();
     expect(failed.map((item) => [item.id, item.priority, item.text()])).toEqual([

@@ -48,7 +48,7 @@ describe('a worker', () => {
     await add(...numbers(50));
     await queue.add('last', { priority: 60_000 });
     await queue.add('delayed', { delaySeconds: 3 });
-    await using _worker = queue.work(async ({ value }) => {
+    const worker = queue.work(async ({ value }) => {
       seen.push(value);
       if (value === '9') await queue.add('urgent', { priority: 1 });
     });
@@ -56,6 +56,7 @@ describe('a worker', () => {
     await queue.add('late');
     await cluster.advance(10);
     expect(seen).toEqual([...numbers(50).toSpliced(10, 0, 'urgent'), 'last', 'delayed', 'late']);
+    await worker.close();
     expect(await client.kv.count(prefix('q/'))).toBe(0);
   });
 
@@ -82,8 +83,8 @@ describe('a worker', () => {
     );
     await cluster.advance('1s');
     expect(await queue.counts()).toEqual({ ...NO_JOBS, retrying: 1 });
-    await cluster.advance('5s');
-    expect(seen).toEqual(['bad 1', 'bad 2', 'good 1', 'bad 3']);
+    await cluster.advance('6s');
+    expect(seen).toEqual(['bad 1', 'good 1', 'bad 2', 'bad 3']);
     expect(await queue.failed()).toMatchObject([
       { reason: 'Error: no mail; caused by {"status":502}' },
     ]);
@@ -174,15 +175,15 @@ describe('a worker', () => {
   });
 
   test.each([
-    ['its claim is deleted', () => client.kv.delete('q/claims/50000/a')],
+    ['its keys are deleted', () => client.kv.delete(prefix('q/')).then(() => add('a'))],
     ['its lease is revoked', async () => client.lease.revoke((await client.lease.list())[0] ?? 0n)],
-  ])('aborts a job when %s, and runs it again', async (_name, lose) => {
+  ])('aborts a job when %s, and runs it again', async (name, lose) => {
     await add('a');
     const attempts: number[] = [];
     await using _worker = queue.work(
       async ({ attempt, signal }) => {
         attempts.push(attempt);
-        if (attempt === 1)
+        if (attempts.length === 1)
           await new Promise((resolve) => {
             signal.addEventListener('abort', resolve);
           });
@@ -192,7 +193,7 @@ describe('a worker', () => {
     await cluster.advance(100);
     await lose();
     await cluster.advance('15s');
-    expect([attempts, await queue.size()]).toEqual([[1, 2], 0]);
+    expect([attempts, await queue.size()]).toEqual([[1, name.includes('lease') ? 2 : 1], 0]);
     expect(errors).toContainEqual(['job "a" is no longer held', 'a']);
   });
 

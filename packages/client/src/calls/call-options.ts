@@ -100,7 +100,12 @@ const listThenWatch = {
   onResumed: callback,
 };
 const timing = { delaySeconds: number, runAt: unchecked };
-const claim = { attemptsMax: bound, retryDelaySeconds: whole, value: bytes };
+const delayRule = must(
+  'a number of seconds or a function',
+  (value) =>
+    typeof value === 'function' || (typeof value === 'number' && value >= 0 && value < 1e12),
+);
+const claim = { attemptsMax: bound, retryDelaySeconds: delayRule, value: bytes };
 const acquire = { ...wait, ...expiry, lease: checkHeldLease };
 
 /** The kind of call that an option object belongs to. */
@@ -136,6 +141,10 @@ export type OptionsKind =
   | 'queue.list'
   | 'queue.take'
   | 'queue.work'
+  | 'queue.settleAll'
+  | 'job.done'
+  | 'job.retry'
+  | 'job.postpone'
   | 'worker.close'
   | 'queue.schedule'
   | 'register'
@@ -183,6 +192,10 @@ const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
   'queue.list': { ...call, limit: whole },
   'queue.take': { ...acquire, ...claim },
   'queue.work': { ...wait, ...expiry, ...claim, concurrency: seconds, onError: callback },
+  'queue.settleAll': { ...call, filter: callback },
+  'job.done': { ...call, writes: list },
+  'job.retry': { ...timing, reason: unchecked },
+  'job.postpone': timing,
   'worker.close': { timeoutMs: number },
   'queue.schedule': {
     ...wait,

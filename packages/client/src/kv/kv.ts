@@ -5,7 +5,7 @@ import { checked } from '../calls/call-options.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
 import { checkCodec, type Codec } from '../data/codec.js';
 import { KvError } from '../calls/errors.js';
-import { withoutDispensable } from '../operations/dispensable.js';
+import { lessened, withoutRepeats } from '../operations/amended.js';
 import {
   bytesOf,
   counterFromWire,
@@ -308,6 +308,8 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     settings: CallSettings = {},
   ): Promise<TransactionResult<Then, Else, Value>> {
     const request = txnRequest(this.#scope, transaction);
+    const distinct = withoutRepeats(transaction);
+    if (distinct !== transaction) return this.transact(distinct, settings);
     let answer;
     try {
       answer = await this.#raw.call(kvService.txn, request, checked(settings, 'call'));
@@ -316,8 +318,8 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
         error instanceof KvError &&
         error.code === 'permissionDenied' &&
         error.outcome === 'definite';
-      const lesser = isDenied ? withoutDispensable(transaction) : undefined;
-      if (lesser === undefined) throw error;
+      const lesser = isDenied ? lessened(transaction) : transaction;
+      if (lesser === transaction) throw error;
       return this.transact(lesser, settings);
     }
     const revision = revisionOf(answer);

@@ -20,6 +20,7 @@ import {
   put,
   when,
   type Condition,
+  type NestedOperation,
   type Operation,
   type WriteOptions,
 } from '../operations/operation.js';
@@ -78,6 +79,8 @@ export interface Stm<Value = Uint8Array, Input = Bytes> {
   put(key: Bytes, value: Input, options?: WriteOptions): void;
   /** Buffers a delete until the commit. */
   delete(key: Bytes): void;
+  /** Buffers an operation from `queue.addOperation` until the commit, so that the job is added together with the writes. */
+  add(operation: NestedOperation<never>): void;
 }
 
 interface Read<Value> {
@@ -98,6 +101,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   /** By the key's bytes as a latin1 string. */
   readonly reads = new Map<string, Read<Value>>();
   readonly writes = new Map<string, Write<Input>>();
+  readonly added: NestedOperation<never>[] = [];
   readonly #deleted = new Set<string>();
   /** What the body has last read of each key. A put is a change of that. */
   readonly #edits = new Map<string, Edit<Value, Input>>();
@@ -185,6 +189,12 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     this.writes.set(nameOf(key), { type: 'delete', key });
     this.#deleted.add(nameOf(key));
     this.#edits.delete(nameOf(key));
+  }
+
+  add(operation: NestedOperation<never>): void {
+    if ((operation as { type?: unknown } | undefined)?.type !== 'txn')
+      throw new TypeError('stm.add takes the result of `queue.addOperation`');
+    this.added.push(operation);
   }
 
   /** The pair that a put modifies, if it has a lease. A put after a delete creates a new key, and a put without a read is a plain put. */
@@ -300,12 +310,13 @@ async function tryOnce<Value, Input, Result>(
     return { succeeded: false, reads: new Map(), revision: 0 };
   }
   // An attempt without writes has nothing to commit, so its reads are not checked again.
-  if (attempt.writes.size === 0) return { succeeded: true, value, revision: attempt.revision };
+  if (attempt.writes.size + attempt.added.length === 0)
+    return { succeeded: true, value, revision: attempt.revision };
   const reads = [...attempt.reads.values()];
   const outcome = await kv.transact(
     {
       if: attempt.conditions(),
-      then: attempt.operations(),
+      then: [...attempt.operations(), ...attempt.added],
       else: isSnapshot(options) ? reads.map(({ key }) => find(key)) : [],
     },
     callSettings(options),

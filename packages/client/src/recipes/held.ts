@@ -16,7 +16,7 @@ import {
   type TransactionResult,
 } from '../operations/operation.js';
 import type { CallSettings } from '../calls/raw.js';
-import { atMost, GIVE_UP_MS_MAX, patiently } from '../calls/wait.js';
+import { patiently } from '../calls/wait.js';
 import type { QueuePosition } from './owner-key.js';
 import { abandonQueue, leaveQueue, lost, stillThere, untilChanged } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
@@ -49,30 +49,23 @@ export class Held implements AsyncDisposable {
   #abortReason: (() => unknown) | undefined;
   /** Whether this was lost or released. */
   #isOver = false;
-  #watching: AbortController | 'later' | 'stopped' = 'later';
-  #isKeyDeleted = false;
+  #watching: AbortController | undefined;
   #released: Promise<void> | undefined;
 
-  /** @internal Watches the key from now on, or with `isWatchedLater` from the call of `watch`. */
-  constructor(
-    client: RecipeClient,
-    position: QueuePosition,
-    ownsLease: boolean,
-    isWatchedLater = false,
-  ) {
+  /** @internal Without `isWatched`, the caller reports a loss through `lose`. */
+  constructor(client: RecipeClient, position: QueuePosition, ownsLease: boolean, isWatched = true) {
     this.#client = client;
     this.#position = position;
     this.#ownsLease = ownsLease;
-    if (!isWatchedLater) this.watch();
+    if (isWatched) this.#watch();
   }
 
-  /** @internal Makes the signal report the loss of the lease or the key. Idempotent. */
-  watch(): void {
-    if (this.#watching !== 'later') return;
+  /** Makes the signal report the loss of the lease or the key. */
+  #watch(): void {
     const watching = (this.#watching = new AbortController());
     const { signal } = this.#position.lease;
     const onLeaseLost = (): void => {
-      this.#lose(signal.reason);
+      this.lose(signal.reason);
     };
     signal.addEventListener('abort', onLeaseLost, { once: true });
     watching.signal.addEventListener('abort', () => {
@@ -116,7 +109,7 @@ export class Held implements AsyncDisposable {
     const { signal } = (this.#loss ??= new AbortController());
     if (this.#abortReason !== undefined && !signal.aborted) this.#loss.abort(this.#abortReason());
     if (!signal.aborted && this.#position.lease.signal.aborted) {
-      this.#lose(this.#position.lease.signal.reason);
+      this.lose(this.#position.lease.signal.reason);
       // A caller that reads the signal in order to add a listener would miss that abort event, so it is dispatched once
       // more in a microtask.
       queueMicrotask(() => signal.dispatchEvent(new Event('abort')));
@@ -127,7 +120,7 @@ export class Held implements AsyncDisposable {
   /** False once this has been released or is known to be lost. See `signal` for what that guarantees. */
   get isHeld(): boolean {
     const { signal } = this.#position.lease;
-    if (!this.#isOver && signal.aborted) this.#lose(signal.reason);
+    if (!this.#isOver && signal.aborted) this.lose(signal.reason);
     return !this.#isOver;
   }
 
@@ -217,7 +210,7 @@ export class Held implements AsyncDisposable {
     const answer = await kv.transact({ if: [this.guard], then }, settings);
     if (answer.succeeded) return answer;
     const error = this.notHeldError();
-    this.#lose(error);
+    this.lose(error);
     throw error;
   }
 
@@ -248,44 +241,22 @@ export class Held implements AsyncDisposable {
     return lost(`${this.key}, which was released,`);
   }
 
-  /** Stops watching the key. Call it before deleting the key on purpose. */
-  protected stopWatching(): void {
-    const watching = this.#watching;
-    this.#watching = 'stopped';
-    if (typeof watching === 'object') watching.abort();
-  }
-
-  /** @internal Saves the release its request. */
-  protected keyDeleted(): void {
-    this.#isKeyDeleted = true;
-    this.#position.unreserve?.();
-  }
-
-  /** @internal Releases this without a request. The caller deletes the key. */
-  protected handOver(): void {
-    this.#released = Promise.resolve();
-    this.#end(() => this.releasedError());
-  }
-
-  /** Runs at the first `release`, unless the key is known to be lost. The release goes on if this fails or takes too long. */
-  protected beforeRelease?(): Promise<void>;
-
   async #giveUp(): Promise<void> {
-    const wasHeld = !this.#isOver;
     this.#end(() => this.releasedError());
-    if (wasHeld && this.beforeRelease !== undefined) {
-      await atMost(GIVE_UP_MS_MAX, this.beforeRelease(), this.#client.raw);
-    }
+    await this.leave();
+  }
+
+  /** @internal Removes this owner from the store. */
+  protected async leave(): Promise<void> {
     const { lease } = this.#position;
     if (this.#ownsLease) await lease.close();
-    else if (this.#isKeyDeleted) return;
     // If the lease is lost, the key is gone or soon will be.
     else if (lease.signal.aborted) await abandonQueue(this.#client, this.#position);
-    else await this.#leave(lease.signal);
+    else await this.#deleteKey(lease.signal);
   }
 
   /** Keeps trying to delete the key for as long as the lease lives, because other callers are waiting for it. */
-  async #leave(signal: AbortSignal): Promise<void> {
+  async #deleteKey(signal: AbortSignal): Promise<void> {
     try {
       await leaveQueue(this.#client, this.#position, signal);
     } catch (error) {
@@ -304,20 +275,21 @@ export class Held implements AsyncDisposable {
         if (found.kvs[0]?.createRevision !== createRevision) break;
         revision = found.revision;
       }
-      this.#lose(undefined);
+      this.lose(undefined);
     } catch {
       // It was released, the client was closed, or the server refused the watch.
     }
   }
 
-  #lose(cause: unknown): void {
+  /** @internal */
+  lose(cause: unknown): void {
     this.#end(() => lost(this.#position.key, cause));
     this.#position.unreserve?.();
   }
 
   #end(reason: () => unknown): void {
     this.#isOver = true;
-    this.stopWatching();
+    this.#watching?.abort();
     this.#abort(reason);
   }
 

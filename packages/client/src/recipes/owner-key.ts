@@ -1,5 +1,5 @@
 /**
- * Creates the key that stands for one caller of a recipe: its position in a wait queue, or its claim on a job.
+ * Creates the key that stands for one caller of a recipe: its position in a wait queue.
  *
  * After an unknown outcome the request is sent again, and a key that then exists under the caller's lease is taken to be the caller's. That is only
  * correct if no other caller with the same lease uses that key, so callers in this process reserve a key before they create it.
@@ -7,7 +7,7 @@
 import { KvError, withOutcome } from '../calls/errors.js';
 import { atMost, GIVE_UP_MS_MAX, patiently, unlessAborted } from '../calls/wait.js';
 import type { KeyValue } from '../data/key-value.js';
-import { del, when, type Operations, type Transaction } from '../operations/operation.js';
+import { del, when, type Transaction } from '../operations/operation.js';
 import type { HeldLease, RecipeClient } from './recipe-client.js';
 
 /** What a caller of a recipe works with while it waits. */
@@ -41,13 +41,6 @@ export interface Creation {
 export interface CreationOptions {
   /** Whether a transient error ends the attempt. */
   readonly once?: boolean;
-  /** Takes back what the transaction writes beside the key. It runs together with the deletion of the key. */
-  readonly undo?: Operations;
-  /**
-   * Makes the conditions of the transaction false permanently. It is sent before the cleanup if a request may still be
-   * on its way.
-   */
-  readonly fence?: Transaction;
 }
 
 /** By the signal of the session, which every object that stands for the lease shares, and which is collected with it. */
@@ -69,18 +62,18 @@ function reserve({ signal }: HeldLease, key: string): () => void {
 
 /**
  * Creates `key`, which must not be reserved, by the transaction that `create` sends. Resolves with the position, or with the failed transaction.
- * A caller that fails or gives up deletes the key, if its lease lives on. Without a `fence`, a request that is applied only after that
+ * A caller that fails or gives up deletes the key, if its lease lives on. A request that is applied only after that
  * leaves the key until the lease ends, so the error has the outcome `unknown`.
  */
 export async function createOwnerKey(
   { client, lease, ownsLease, signal }: Attempt,
   key: string,
   create: (signal: AbortSignal) => Promise<Creation>,
-  { once = false, undo = [], fence }: CreationOptions = {},
+  { once = false }: CreationOptions = {},
 ): Promise<QueuePosition | Creation> {
   const unreserve = reserve(lease, key);
-  // Revoking the attempt's own lease deletes the key, but does not undo the other writes.
-  const needsCleanup = !ownsLease || undo.length > 0;
+  // Revoking the attempt's own lease deletes the key.
+  const needsCleanup = !ownsLease;
   const sent = {
     mayExist: false,
     mayComeLate: false,
@@ -117,9 +110,8 @@ export async function createOwnerKey(
     const cleanup = { isFinal: false };
     const cleanUp = async (): Promise<void> => {
       await sent.request;
-      if (sent.mayComeLate && fence !== undefined) await transactPatiently(client, lease, fence);
-      await deleteOwnKey(client, lease, key, undo);
-      cleanup.isFinal = !sent.mayComeLate || fence !== undefined;
+      await deleteOwnKey(client, lease, key);
+      cleanup.isFinal = !sent.mayComeLate;
     };
     await atMost(GIVE_UP_MS_MAX, cleanUp().finally(unreserve), client.raw);
     throw cleanup.isFinal ? error : withOutcome(error, 'unknown');
@@ -137,12 +129,7 @@ async function transactPatiently(
   await patiently(() => kv.transact(transaction, { signal }), signal, raw);
 }
 
-async function deleteOwnKey(
-  client: RecipeClient,
-  lease: HeldLease,
-  key: string,
-  undo: Operations,
-): Promise<void> {
+async function deleteOwnKey(client: RecipeClient, lease: HeldLease, key: string): Promise<void> {
   const { signal } = lease;
   const found = await patiently(() => client.kv.find(key, { signal }), signal, client.raw);
   if (found?.lease !== lease.id) return;
@@ -150,7 +137,7 @@ async function deleteOwnKey(
   // So the deletion names this key by its create revision.
   const transaction = {
     if: [when.createRevision(key, '=', found.createRevision)],
-    then: [del(key), ...undo],
+    then: [del(key)],
   };
   await transactPatiently(client, lease, transaction);
 }

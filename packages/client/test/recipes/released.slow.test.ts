@@ -117,17 +117,13 @@ for (const binary of PREFERABLY_ETCD)
         },
       );
 
-      test('a queue is shared, and an id that is added again starts with its first attempt', async () => {
-        await old.queue('q').add('work', { id: 'a' });
-        const mine = await client.queue('q').take();
-        await expect(old.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-        await mine.release();
-        const theirs = await old.queue('q').take();
-        await expect(client.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
-        await theirs.done();
-        await old.queue('q').add('again', { id: 'a' });
-        await using again = await client.queue('q').take();
-        expect([again.text(), again.attempt]).toEqual(['again', 1]);
+      test('its jobs are taken over, and its consumer never sees one that ours holds', async () => {
+        for (const id of ['a', 'b']) await old.queue('q').add(id, { id });
+        await using theirs = await old.queue('q').take();
+        await using mine = await client.queue('q').take();
+        expect([theirs.text(), mine.text()]).toEqual(['a', 'b']);
+        for (const each of [old, client])
+          await expect(each.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
       });
 
       test('its lock with the full name is the lock of a namespace', async () => {

@@ -99,7 +99,7 @@ class Run {
     const queue = {
       name: 'q',
       priority: 0,
-      itemKey: () => '',
+      queuedKeys: () => [''],
       addOperation: (claim: Claim) => ({ claim }) as unknown as NestedOperation,
     };
     const value = (tick: Date): Claim => ({ tickMs: tick.getTime(), nowMs: wallMs() });

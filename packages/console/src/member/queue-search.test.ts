@@ -22,7 +22,8 @@ const many = (prefix: string): string[] =>
 test('a queue is found by any of its keys, and an ID with slashes does not change its name', async () => {
   const keys = [
     'a/items/50000/x/items/50000/y',
-    'b/c/failed/00010/x',
+    'b/c/failures/00010/x',
+    'payments/failed/20417/receipt',
     'd/schedules/nightly',
     'e/items/7',
     'f',

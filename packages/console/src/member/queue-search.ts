@@ -7,8 +7,11 @@ const PAGES_MAX = 60;
 /** After this many pages without a queue, the search leaves out the rest of the folder that they share. */
 const FRUITLESS_PAGES_MAX = 4;
 
+/** Every failed job has a key below `failures/` too, and a folder `failed/` alone is more likely an application's own. */
 const QUEUE_KEY =
-  /^([^]+?)\/(?:(?:items|claims|attempts|delays|failed|failures|due-times|notes)\/\d{5}\/|scheduled\/\d{16}\/\d{5}\/|schedules\/[^/]+$|idle\/[\da-f]+(?:-\d+)?$)/;
+  /^([^]+?)\/(?:(?:values|items|failures)\/\d{5}\/|ready\/\d{6}\/|(?:scheduled|retry)\/\d{16}\/\d{5}\/|schedules\/[^/]+$|idle\/[\da-f]+(?:-\d+)?$)/;
+/** The further keys of these folders would only name the same queue. */
+const QUEUE_FOLDER = /^[^]+?\/(?:failed|due-times|notes)\/(?=\d{5}\/)/;
 
 export type KeyPager = (
   span: Span,
@@ -58,7 +61,8 @@ function result(names: ReadonlySet<Bytes>, isWhole: boolean): QueueNames {
 /** The folder, such as `<queue>/items/`, whose further keys would only name the same queue. Empty for any other key. */
 function partOfQueue(key: Bytes): Bytes {
   const name = QUEUE_KEY.exec(key)?.[1];
-  return name === undefined ? '' : key.slice(0, key.indexOf('/', name.length + 1) + 1);
+  if (name === undefined) return QUEUE_FOLDER.exec(key)?.[0] ?? '';
+  return key.slice(0, key.indexOf('/', name.length + 1) + 1);
 }
 
 function sharedFolder(a: Bytes, b: Bytes): Bytes {

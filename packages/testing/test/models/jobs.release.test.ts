@@ -1,10 +1,10 @@
-/** Goal: no accepted job vanishes or is left waiting, also beside a client of the previous release. Method: the seeded search of `jobs.ts`. */
+/** Goal: no accepted job vanishes or is left waiting, also during an upgrade from the previous release. Method: the seeded search of `jobs.ts`. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Client } from '@kv/client';
 import { need, needs, releaseFolder } from '@kv/harness';
 import { scaled } from '@kv/harness/campaign';
-import { describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
 import { createTestCluster } from '../../dist/index.js';
 import { searchJobs } from './jobs.ts';
 
@@ -13,11 +13,17 @@ function releasedClient(): typeof Client {
   return (createRequire(import.meta.url)(entry) as { Client: typeof Client }).Client;
 }
 
+let acceptedCount = 0;
+// A single seed may lose the response to every `add`.
+afterAll(() => {
+  expect(acceptedCount).toBeGreaterThan(0);
+});
+
 async function search(seed: number, released?: typeof Client): Promise<void> {
   await using cluster = await createTestCluster({ members: seed % 10 === 0 ? 3 : 1, seed });
-  const { violations, acceptedCount } = await searchJobs(cluster, seed, released);
-  expect(violations).toEqual([]);
-  expect(acceptedCount).toBeGreaterThan(0);
+  const result = await searchJobs(cluster, seed, released);
+  expect(result.violations).toEqual([]);
+  acceptedCount += result.acceptedCount;
 }
 
 const seeds = Array.from({ length: scaled(20) }, (_, n) => n + 1);

@@ -1,11 +1,12 @@
 /**
  * One seed of the search for jobs that vanish or are left waiting. Workers, `consume` loops and producers with skewed clocks share a queue, while requests
- * are lost or applied late, processes crash or close, and members restart. A client of an earlier release may take part.
+ * are lost or applied late, processes crash or close, some jobs crash their process, members restart, and a quota may be full. With a client of
+ * an earlier release, all processes begin on that one, and are replaced one by one.
  */
-import { Client, KvError, prefix, type Job, type Worker } from '@kv/client';
+import { Client, KvError, prefix, put, type FailedJob, type Job, type Worker } from '@kv/client';
 import { StatusError } from '@kv/client/transport';
 import type { TestCluster } from '../../dist/index.js';
-import { intercepted } from '../client-faults.ts';
+import { intercepted, setQuota } from '../client-faults.ts';
 import { seeded } from '../outages.ts';
 
 const UNAVAILABLE = 14;
@@ -27,7 +28,7 @@ class JobSearch {
   readonly #cluster: TestCluster;
   readonly #random: () => number;
   readonly #released: typeof Client | undefined;
-  /** The earlier release overwrites a failed job that has the same id, so with it either ids are unique or it sets nothing aside. */
+  /** A producer of the earlier release cannot see that an id is in use, so the model would expect its duplicate to run. */
   readonly #reusesIds: boolean;
   readonly #processes: Process[] = [];
   /** Values are unique. A value is excused once it has run to its end, or may have been removed or replaced. */
@@ -36,6 +37,11 @@ class JobSearch {
   readonly #removed = new Set<string>();
 
   readonly #holders = new Map<string, { readonly job: Job; readonly process: Process }>();
+  /** The jobs whose last run ended because another job crashed their process. */
+  readonly #victims = new Set<string>();
+  readonly #respawning: Promise<void>[] = [];
+  #isOver = false;
+  #step = 0;
   #jobCount = 0;
   #isLossy = true;
 
@@ -43,13 +49,25 @@ class JobSearch {
     this.#cluster = cluster;
     this.#random = seeded(seed);
     this.#released = released;
-    this.#reusesIds = this.#random() < 0.5;
+    this.#reusesIds = this.#random() < 0.5 && released === undefined;
   }
 
   async run(): Promise<number> {
     try {
+      if (this.#random() < 0.4) {
+        const limit =
+          this.#random() < 0.5
+            ? { keys: 8 + this.#below(20) }
+            : { bytes: 600 + this.#below(1_500) };
+        await setQuota(this.#cluster, 'q/', limit);
+      }
       for (const slot of [0, 1, 2]) await this.#spawn(slot);
-      for (let step = 0; step < STEP_COUNT; step++) {
+      for (; this.#step < STEP_COUNT; this.#step++) {
+        const outdated =
+          this.#step < STEP_COUNT - 3
+            ? undefined
+            : this.#processes.find(({ isReleased }) => isReleased);
+        if (outdated !== undefined) await this.#cluster.waitFor(this.#replace(outdated));
         const producing = this.#produce(this.#pick(this.#processes)).catch((error: unknown) => {
           this.#check(error instanceof KvError, `a producer failed: ${String(error)}`);
         });
@@ -61,6 +79,8 @@ class JobSearch {
       await this.#finish();
       return this.#accepted.size;
     } finally {
+      this.#isOver = true;
+      await this.#cluster.waitFor(Promise.all(this.#respawning));
       for (const { client } of this.#processes) await client.close();
     }
   }
@@ -89,7 +109,7 @@ class JobSearch {
       if (draw < 0.08) throw new StatusError(UNAVAILABLE, 'the response was lost');
       return response;
     });
-    const released = slot === 2 ? this.#released : undefined;
+    const released = this.#step < STEP_COUNT - 3 ? this.#released : undefined;
     const client = await (released ?? Client).open({
       ...connection,
       transport,
@@ -103,7 +123,7 @@ class JobSearch {
     });
     const process: Process = { client, isReleased: released !== undefined, isDead: false };
     this.#processes[slot] = process;
-    if (slot === 2 && (released !== undefined || this.#random() < 0.5)) void this.#consume(process);
+    if (slot === 2 && this.#random() < 0.5) void this.#consume(process);
     else {
       const options = {
         ...RULES,
@@ -116,15 +136,12 @@ class JobSearch {
   }
 
   async #consume(process: Process): Promise<void> {
-    const { client, isReleased } = process;
-    // A consumer that sets nothing aside must not back off either, or its delays would grow beyond the end of the run.
-    const endless = { attemptsMax: Infinity, retryDelaySeconds: 0 };
-    const options = { ...RULES, ...(isReleased && this.#reusesIds && endless) };
+    const { client } = process;
     while (!client.raw.isClosed) {
       try {
-        await using job = await client.queue('q').take(options);
+        await using job = await client.queue('q').take(RULES);
         await this.#handle(job, process);
-        await job.done();
+        if (job.isHeld) await job.done();
       } catch {
         await client.raw.pause(200).catch(() => undefined);
       }
@@ -138,19 +155,38 @@ class JobSearch {
     this.#check(isAlone || !job.isHeld, `${value} has two consumers`);
     this.#check(!this.#removed.has(value), `${value} ran after it was removed`);
     this.#holders.set(value, { job, process });
+    this.#victims.delete(value);
     await process.client.raw.pause(
       value.startsWith('slow') ? 1_500 : 1 + this.#below(100),
       job.signal,
     );
+    if (value.startsWith('crashing') && !process.isReleased && !process.isDead && job.isHeld) {
+      for (const [other, holder] of this.#holders)
+        if (holder.process === process && other !== value && holder.job.isHeld)
+          this.#victims.add(other);
+      this.#respawning.push(this.#replace(process));
+    }
     if (!value.startsWith('good')) throw new Error('a bad job');
+    if (process.isDead) return;
     this.#excused.add(value);
+    // The version of this key counts the completions.
+    if (!process.isReleased && this.#random() < 0.5)
+      await job.done({ writes: [put(`done/${value}`, '')] });
+  }
+
+  /** Kills a process, and starts another one in its place. */
+  async #replace(process: Process): Promise<void> {
+    if (process.isDead) return;
+    process.isDead = true;
+    await process.client.close();
+    if (!this.#isOver) await this.#spawn(this.#processes.indexOf(process));
   }
 
   #newJob(id = `id-${this.#reusesIds ? this.#below(12) : this.#jobCount}`): {
     id: string;
     value: string;
   } {
-    const kind = this.#random() < 0.85 ? 'good' : this.#pick(['bad', 'bad', 'slow']);
+    const kind = this.#random() < 0.85 ? 'good' : this.#pick(['bad', 'crashing', 'slow']);
     const value = `${kind}-${this.#jobCount++}`;
 
     return { id, value };
@@ -190,9 +226,7 @@ class JobSearch {
       const process = this.#pick(this.#processes);
       if (draw < 0.2)
         await cluster.waitFor(process.worker?.close({ timeoutMs: 50 }) ?? Promise.resolve(true));
-      process.isDead = true;
-      await process.client.close();
-      await this.#spawn(this.#processes.indexOf(process));
+      await cluster.waitFor(this.#replace(process));
     } else if (draw < 0.55) {
       const member = cluster.members.length === 1 ? 'm1' : await cluster.leader();
       cluster.crash(member, this.#pick(['lost', 'kept'] as const));
@@ -206,31 +240,37 @@ class JobSearch {
     await using admin = await cluster.client();
     const queue = admin.queue('q');
     // A late request may still add a job.
-    await cluster.advance(1_000);
+    await cluster.advance(5_000);
     const endMs = cluster.nowMs + CALM_MS_MAX;
+    const failed = new Map<string, string | undefined>();
     for (;;) {
       const { failed: _failed, ...open } = await cluster.waitFor(queue.counts());
+      // An operator discards the failed jobs, which could fill the quota.
+      const filter = (job: FailedJob): boolean => Boolean(failed.set(job.text(), job.reason));
+      await cluster.waitFor(queue.discardAll({ filter }));
       if (Object.values(open).every((count) => count === 0)) break;
       if (cluster.nowMs < endMs) {
         await cluster.advance(2_000);
         continue;
       }
-      const { kvs } = await admin.kv.get(prefix('q/attempts/'));
-      const attempts = kvs.map((kv) => kv.text()).join(', ');
-      this.#check(
-        false,
-        `jobs are left waiting: ${JSON.stringify(open)}, with attempts ${attempts}`,
+      const keys = (await admin.kv.get(prefix('q/'))).kvs.map(
+        (kv) => `${kv.keyText()}=${kv.text()}`,
       );
+      this.#check(false, `jobs are left waiting: ${JSON.stringify(open)}, in ${keys.join(', ')}`);
       return;
     }
-    const failed = new Set((await queue.failed()).map((job) => job.text()));
+    for (const value of this.#victims)
+      this.#check(
+        !failed.has(value),
+        `${value} was set aside for another's fault: ${failed.get(value)}`,
+      );
+    for (const kv of (await admin.kv.get(prefix('done/'))).kvs)
+      this.#check(kv.version === 1, `${kv.keyText()} was completed twice`);
     for (const value of this.#accepted) {
       this.#check(this.#excused.has(value) || failed.has(value), `${value} has vanished`);
     }
-    const left = (await admin.kv.get(prefix('q/'), { keysOnly: true })).kvs
-      .filter(
-        (kv) => kv.lease === 0n && !/^q\/(failed|failures|notes|idle|workers)\//.test(kv.keyText()),
-      )
+    const left = (await admin.kv.get(prefix('q/'))).kvs
+      .filter((kv) => kv.lease === 0n)
       .map((kv) => kv.keyText());
     this.#check(left.length === 0, `keys are left: ${left.join(', ')}`);
   }

@@ -1,6 +1,6 @@
 /** The model of a schedule whose replicas have clocks that differ and jump. In some seeds one clock is a year ahead, or the timetables differ. */
 import { deepStrictEqual, ok } from 'node:assert';
-import { json, Queue, type Client } from '@kv/client';
+import { del, json, when, Queue, type Client } from '@kv/client';
 import type { AppProcess, Model, World } from './world.ts';
 
 const EVERY_MS = 2_000;
@@ -66,13 +66,17 @@ export function schedule(world: World): Model {
   // Removing the job lets a second claim add its own, which the queue would otherwise refuse for its ID.
   const work = async ({ client }: AppProcess): Promise<void> => {
     const items = client.withCodec(json<Claim>());
-    for (const { key, value: claim, modRevision } of (await items.get({ prefix: 'ticks/items/' }))
-      .kvs) {
+    for (const kv of (await items.get({ prefix: 'ticks/values/' })).kvs) {
+      const { key, value: claim, modRevision } = kv;
       const { serial: first } = claims.get(claim.tickMs) ?? claim;
       world.check(first === claim.serial, `tick ${claim.tickMs} was claimed twice`);
       world.check(claim.tickMs <= claim.nowMs, `tick ${claim.tickMs} was claimed early`);
       claims.set(claim.tickMs, claim);
-      await items.remove(key, modRevision);
+      const ticket = kv.keyText().replace('values/50000', 'ready/500001');
+      await items.transact({
+        if: [when.modRevision(key, '=', modRevision)],
+        then: [del(key), del(ticket)],
+      });
     }
   };
   const checkSkips = (untilMs: number): void => {

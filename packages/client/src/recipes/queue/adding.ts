@@ -1,139 +1,114 @@
 /** The transactions that add jobs. */
-import { KvError } from '../../calls/errors.js';
+import { changed } from '../../calls/errors.js';
 import type { CallSettings } from '../../calls/raw.js';
-import { dispensable } from '../../operations/dispensable.js';
-import { put, when, type Transaction } from '../../operations/operation.js';
-import { wallMs, type QueueContext } from './context.js';
-import { delaying, dueTimeOf, scheduledKey, type Timing } from './delayed.js';
+import { withLesser, withSubject } from '../../operations/amended.js';
+import {
+  put,
+  when,
+  type Condition,
+  type NestedOperation,
+  type Operations,
+} from '../../operations/operation.js';
+import { BATCH_BYTES, fullName, isFull, sendAll, wallMs, type QueueContext } from './context.js';
 import { nextId } from './ids.js';
-import { checkedJobName, PRIORITY_DEFAULT } from './keys.js';
-import { sweepNotes, type Note } from './notes.js';
+import { jobName, Lane, type QueueKeys } from './keys.js';
+import { delaying, enqueuing } from './records.js';
+import { dueTimeOf, type Timing } from './timing.js';
 
-/** One request of `addMany` stays well within the server's default limits, and is split if the server's are lower. */
-const BATCH_JOBS_MAX = 100;
-const BATCH_BYTES_MAX = 512 * 1024;
+const ADDITIONS_MAX = 100;
+const LARGE_BYTES = 16 * 1024;
+
+/** One of these exists while the job is in the queue. Delayed and failed jobs are not. */
+export function queuedKeys(keys: QueueKeys, job: string): string[] {
+  return (['items', 'values', 'held'] as const).map((part) => keys.key(part, job));
+}
+
+export function notQueued(keys: QueueKeys, job: string): Condition<never>[] {
+  return queuedKeys(keys, job).map((key) => when.missing(key));
+}
+
+/**
+ * A condition that always holds, and makes the request for a large value larger than those that will move the job or set it aside. So the limit on
+ * requests refuses a job at once or never.
+ */
+export function ballast(context: QueueContext, job: string, value: Uint8Array): Condition<never>[] {
+  if (value.length < LARGE_BYTES) return [];
+  const length = LARGE_BYTES / 4 + 8 * (fullName(context).length + 3 * job.length);
+  return [when.missing(context.keys.key('items', job + '\0'.repeat(length)))];
+}
 
 export interface Addition {
-  readonly job: string;
-  /** An estimate of the transaction's size. */
+  readonly operation: NestedOperation;
   readonly byteCount: number;
-  readonly transaction: Transaction;
-  /** A weaker form of the transaction that touches only `<name>/items/`, if there is one. */
-  readonly itemOnly?: Transaction;
 }
 
-interface NoteWishes {
-  /** Whether the transaction may add other jobs too, so that a job with an id of the caller's choice needs a position. */
-  readonly isOrdered: boolean;
-  readonly isTraced: boolean;
-}
-
+/** `bind` is applied to each form of the operation. */
 export function additionOf(
   context: QueueContext,
   value: Uint8Array,
-  options: Timing & { readonly id?: string; readonly priority?: number },
-  { isOrdered, isTraced }: NoteWishes,
+  options: Timing & { readonly id?: string; readonly priority?: number; readonly trace: boolean },
+  bind: (operation: NestedOperation) => NestedOperation = (operation) => operation,
 ): Addition {
   const { client, keys } = context;
   const nowMs = wallMs(context);
   const generated = nextId(nowMs);
-  const { priority = PRIORITY_DEFAULT, id = generated } = options;
-  const job = checkedJobName({ priority, id });
+  const job = jobName({ ...options, id: options.id ?? generated });
+  const isAnonymous = (options.id ?? generated) === generated;
   const dueMs = dueTimeOf(options, nowMs) ?? nowMs;
-  const trace = isTraced ? client.raw.hooks.jobAdded(keys.name) : undefined;
-  const note: Note = {
-    ...(isOrdered && id !== generated && { order: generated }),
-    ...(trace && { trace }),
+  const trace = options.trace ? client.raw.hooks.jobAdded(keys.name) : undefined;
+  const subject = `${fullName(context)}/${job}`;
+  const form = (conditions: readonly Condition[], then: Operations): NestedOperation => {
+    const all = [...conditions, ...ballast(context, job, value)];
+    return withSubject(bind({ type: 'txn', if: all, then }), subject);
   };
-  const hasNote = Object.keys(note).length > 0;
-  const noting = hasNote ? [dispensable(put(keys.key('notes', job), JSON.stringify(note)))] : [];
   const item = keys.key('items', job);
-  const byteCount = value.length + 6 * item.length;
-  const [notQueued, notDelayed] = [when.missing(item), when.missing(keys.key('due-times', job))];
-  if (hasNote) sweepNotes(context);
+  const byteCount = value.length + 8 * item.length;
+  const isNew = (): Condition[] => [
+    ...notQueued(keys, job),
+    when.missing(keys.key('due-times', job)),
+  ];
+  // Where permissions are missing, a job goes without its note, then to the inbox, and at last without the check of its id.
+  const noted = (note: object, then: Operations, lesser: () => NestedOperation): NestedOperation =>
+    withLesser(form(isNew(), [...then, put(keys.key('notes', job), JSON.stringify(note))]), lesser);
   if (dueMs > nowMs) {
-    // The third condition makes this request larger than the one that moves the job, so a job that was accepted can always be moved.
-    const conditions = [notQueued, notDelayed, when.missing(scheduledKey(keys, job, dueMs))];
-    const then = [...delaying(keys, job, value, dueMs), ...noting];
-    return { job, byteCount, transaction: { if: conditions, then } };
+    const then = delaying(keys, job, value, dueMs);
+    const plain = (): NestedOperation => form(isNew(), then);
+    return { byteCount, operation: trace === undefined ? plain() : noted({ trace }, then, plain) };
   }
-  const itemOnly = { if: [notQueued], then: [put(item, value)] };
-  if (id === generated && !hasNote) return { job, byteCount, transaction: itemOnly };
-  const transaction = { if: [notQueued, notDelayed], then: [...itemOnly.then, ...noting] };
-  return { job, byteCount, transaction, itemOnly };
+  const toInbox = (): NestedOperation => {
+    const then = [put(item, value)];
+    const itemOnly = (): NestedOperation => form([when.missing(item)], then);
+    const plain = isAnonymous ? itemOnly : () => withLesser(form(isNew(), then), itemOnly);
+    if (isAnonymous && trace === undefined) return plain();
+    return noted({ ...(!isAnonymous && { order: generated }), trace }, then, plain);
+  };
+  const ticket = { attempts: 0, crashes: 0, trace, isAnonymous };
+  // A caller can send an operation twice, so even a generated id needs a condition.
+  const conditions = isAnonymous ? [when.missing(keys.key('values', job))] : isNew();
+  const operation = form(conditions, enqueuing(keys, job, value, Lane.back, ticket));
+  return { byteCount, operation: withLesser(operation, toInbox) };
 }
 
-function isRefusal(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof KvError && error.outcome === 'definite' && codes.includes(error.code);
-}
-
-/** Whether the server or the client has refused a transaction that might be accepted in parts. */
-export function isTooLarge(error: unknown): boolean {
-  return isRefusal(error, 'tooManyOps', 'requestTooLarge');
-}
-
-export async function addOne(
-  { client }: QueueContext,
-  { transaction, itemOnly }: Addition,
-  settings: CallSettings,
-): Promise<boolean> {
-  try {
-    return (await client.kv.transact(transaction, settings)).succeeded;
-  } catch (error) {
-    // A producer that was set up for version 0.2 may have permission for `<name>/items/` only.
-    if (itemOnly === undefined || !isRefusal(error, 'permissionDenied')) throw error;
-    return (await client.kv.transact(itemOnly, settings)).succeeded;
-  }
-}
-
-/** Adds the jobs in order, in as few transactions as fit. Resolves with whether each was added. */
+/** Adds the jobs in order. Resolves with whether each was added. */
 export async function addAll(
   context: QueueContext,
   additions: readonly Addition[],
   settings: CallSettings,
 ): Promise<boolean[]> {
   const added: boolean[] = [];
-  for (let jobsMax = BATCH_JOBS_MAX; added.length < additions.length;) {
-    const batch = firstBatch(additions.slice(added.length, added.length + jobsMax));
-    try {
-      added.push(...(await addBatch(context, batch, settings)));
-    } catch (error) {
-      if (batch.length === 1 || !isTooLarge(error)) throw error;
-      jobsMax = Math.ceil(batch.length / 2);
-    }
+  while (added.length < additions.length) {
+    let byteCount = 0;
+    const batch = additions
+      .slice(added.length, added.length + ADDITIONS_MAX)
+      .filter((each, at) => (byteCount += each.byteCount) <= BATCH_BYTES || at === 0)
+      .map(({ operation }) => operation);
+    const results = await sendAll(context, batch, settings).catch((error: unknown) => {
+      // The usual advice is to delete keys, but here those are jobs.
+      const remedy =
+        'Wait until the workers have made room, discard failed jobs, or raise the quota.';
+      throw isFull(error) ? changed(error, { remedy }) : error;
+    });
+    added.push(...results.map(({ succeeded }) => succeeded));
   }
   return added;
-}
-
-/** A batch ends before a repeated id, because a transaction cannot put a key twice. */
-function firstBatch(additions: readonly Addition[]): readonly Addition[] {
-  const jobs = new Set<string>();
-  let byteCount = 0;
-  for (const addition of additions) {
-    byteCount += addition.byteCount;
-    if (jobs.has(addition.job) || (jobs.size > 0 && byteCount > BATCH_BYTES_MAX)) break;
-    jobs.add(addition.job);
-  }
-  return additions.slice(0, jobs.size);
-}
-
-async function addBatch(
-  context: QueueContext,
-  batch: readonly Addition[],
-  settings: CallSettings,
-): Promise<readonly boolean[]> {
-  const [only] = batch;
-  if (only !== undefined && batch.length === 1) return [await addOne(context, only, settings)];
-  const send = async (transactions: readonly Transaction[]): Promise<readonly boolean[]> => {
-    const then = transactions.map((transaction) => ({ type: 'txn' as const, ...transaction }));
-    const { results } = await context.client.kv.transact({ then }, settings);
-    return results.map(({ succeeded }) => succeeded);
-  };
-  try {
-    return await send(batch.map(({ transaction }) => transaction));
-  } catch (error) {
-    // As in `addOne`.
-    if (!isRefusal(error, 'permissionDenied')) throw error;
-    return send(batch.map(({ transaction, itemOnly }) => itemOnly ?? transaction));
-  }
 }

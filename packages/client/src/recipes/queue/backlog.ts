@@ -1,364 +1,419 @@
 /**
- * Finds the jobs that a consumer can claim next.
+ * Finds the jobs that a consumer can claim next, after giving tickets to those that are due, abandoned, or in the inbox.
  *
- * Jobs are taken in order of their create revisions, and the server can only find the oldest by visiting every key of a priority. So a backlog keeps
- * the sorted result, a window, and uses it for many claims. A window may list jobs that are gone, which the conditions of a claim catch. It never
- * lacks a job that should come first: newer jobs belong behind it, and it includes those that are claimed and may return.
+ * Keys sort by rank, which is the priority and the lane, so one read shows the first ranks whole. Within a rank, jobs are taken in order of their create
+ * revisions, and in a long rank the server finds the oldest only by visiting every key. So the sorted result is kept as a window for many claims. A
+ * window may list jobs that are gone, which the conditions of a claim catch. It never lacks a job that should come first, because new tickets of its
+ * rank belong behind it.
  */
 import type { KeyValue } from '../../data/key-value.js';
-import { get } from '../../operations/operation.js';
-import { wallMs, type QueueContext } from './context.js';
-import { moveIntoQueue, parseScheduled, readEarliest, type ScheduledJob } from './delayed.js';
-import { priorityPrefix } from './keys.js';
-import { parseNote, sweepNotes } from './notes.js';
+import { get, type GetOperation, type GetResult } from '../../operations/operation.js';
+import { BATCH_JOBS, findAll, isFull, POLL_MS, wallMs, type QueueContext } from './context.js';
+import { claimsOf, readAbandoned, readingClaims, recover, type Claims } from './holders.js';
+import { digits, Lane, priorityText, type TimedJob } from './keys.js';
+import { adopt, adoptAsSingleKey, promote, type Moved, type Waiting } from './moving.js';
+import { parseNotes, parseTicket, type Ticket } from './records.js';
+import { Shares } from './shares.js';
 
-/** A queue with at most this many unclaimed jobs is read whole, together with its claims. It is also the smallest window. */
-const FEW_JOBS = 32;
-/** A window that is used up doubles, to this size or to a share of the queue, so that the server visits a constant number of keys per job. */
-const WINDOW_JOBS = 2_048;
-const WINDOW_SHARE = 1 / 16;
-const WINDOW_JOBS_MAX = 16_384;
-/** A worker begins with this share, because it is likely to use it. */
-const FIRST_WINDOW_SHARE = 1 / 64;
-/**
- * A window is read again after this time, or after this multiple of the time that it took to read. Workers that share the jobs need that sooner, to find
- * those that another one has left behind.
- */
-const WINDOW_MS = 30_000;
-const SHARED_WINDOW_MS = 1_000;
-const WINDOW_READ_TIMES = 100;
-/** The windows of this many priorities are kept, so that an urgent job does not cost another sort of a long queue. */
-const WINDOWS_MAX = 4;
+/** A window has room for four times as many jobs as were claimed from the last one, within these bounds. */
+const WINDOW_JOBS = { min: 64, max: 16_384 };
+/** For this long after another consumer has taken a job first, workers keep to their shares, and callers of `take` keep no window. */
+const RIVALRY_MS = 10_000;
+/** A consumer reads the times of the jobs that are due this soon. So it also reads its wall clock this often, which can jump. */
+const HORIZON_MS = 60_000;
 
-/** A job that was neither claimed nor waiting for a retry when the queue was read. */
-export interface Candidate {
+export interface Candidate extends Ticket {
   readonly job: string;
-  readonly createRevision: number;
-  readonly attemptsBefore: number;
-  /** The mod revision of its counter of attempts, or 0 if it has none. */
-  readonly counterRevision: number;
-  readonly entry: Entry;
+  readonly rank: string;
+  /** The ticket, or for a job that runs as a single key, that key with its value. */
+  readonly kv: KeyValue;
+  readonly isSingleKey?: boolean;
+  state: 'free' | 'claiming' | 'claimed';
 }
 
 /** What a consumer has read of the queue, at one revision. */
 export interface View {
-  readonly revision: number;
-  /** The first jobs of the most urgent priority that has any, in order. */
+  readonly claims: Claims;
+  /** The next jobs, in order. */
   readonly candidates: readonly Candidate[];
-  /** Whether the candidates are certain to have existed at `revision`. */
+  /** Whether the candidates are certain to have existed at that revision. */
   readonly isFresh: boolean;
-  /** Whether more jobs of their priority wait behind the candidates. */
-  readonly hasMore: boolean;
-  readonly claims: readonly KeyValue[];
-  /** The keys of the workers that share the jobs. */
-  readonly workers: readonly string[];
-  readonly hasNotes: boolean;
-  /** When the next delayed item is due; Infinity if none is known. */
-  readonly nextDueMs: number;
-  /** Whether a due job waits for an item with its id to leave the queue. */
-  readonly hasBlockedJob: boolean;
+  /** Whether there are too few jobs for all consumers that compete for them. */
+  readonly isScarce: boolean;
+  /** The number of workers that have announced themselves. */
+  readonly workerCount: number;
+  /** After this time the queue is worth reading again, even without an event. */
+  readonly validMs: number;
   /** The keys of the consumers that have waited longest and shortest. */
   readonly firstIdle: string | undefined;
   readonly lastIdle: string | undefined;
 }
 
-interface Entry {
-  readonly job: string;
-  readonly createRevision: number;
-  /** Whether it has been claimed. Its counter of attempts then exists for as long as the job does. */
-  wasClaimed: boolean;
+/** What a backlog knows of the worker that it belongs to. */
+export interface Owner {
+  readonly concurrency: number;
+  /** The key of its current lease. */
+  leaseKey(): string;
+  /** Whether it is certain that the worker will end the jobs of this claim, or that it will not. Undefined for the claim of another consumer. */
+  answersFor(claimKey: string): boolean | undefined;
+}
+
+interface State extends Pick<View, 'claims' | 'firstIdle' | 'lastIdle'> {
+  /** The first tickets and items by key. */
+  readonly heads: readonly GetResult[];
+  readonly timed: readonly TimedJob[];
 }
 
 interface Window {
-  entries: readonly Entry[];
-  readonly hasMore: boolean;
+  candidates: readonly Candidate[];
   readonly revision: number;
-  readonly expiresMs: number;
+  readonly endsMs: number;
 }
 
-/** The keys that change with every job. There are few of them, however long the queue is. */
-interface State {
-  readonly revision: number;
-  readonly claims: readonly KeyValue[];
-  readonly workers: readonly string[];
-  /** The jobs that are claimed or wait for a retry. */
-  readonly busy: ReadonlySet<string>;
-  readonly counters: ReadonlyMap<string, KeyValue>;
-  readonly scheduled: readonly ScheduledJob[];
-  /** The first items in the order of their keys. */
-  readonly items: readonly KeyValue[];
-  readonly itemCount: number;
-  readonly hasNotes: boolean;
-  readonly firstIdle: string | undefined;
-  readonly lastIdle: string | undefined;
-}
+type Choice = Pick<View, 'candidates' | 'isFresh' | 'isScarce'>;
 
-type Found = Pick<View, 'candidates' | 'isFresh' | 'hasMore'>;
-
-/** How a worker chooses among the candidates. */
-export interface Chooser {
-  /** Whether a kept window has a job for it. */
-  wantsAny(candidates: readonly Candidate[], workers: readonly string[]): boolean;
-}
-
-const NOTHING: Found = { candidates: [], isFresh: true, hasMore: false };
+const WAITING = ['ready', 'items'] as const;
+const TIMED = ['scheduled', 'retry'] as const;
 
 export class Backlog {
   readonly #context: QueueContext;
-  readonly #chooser: Chooser | undefined;
+  readonly #owner: Owner | undefined;
+  readonly #shares: Shares;
   readonly #windows = new Map<string, Window>();
-  /** The jobs that this process is claiming, each with the number of the last read that may not show the result. */
-  readonly #claiming = new Map<string, number>();
-  #readCount = 0;
-  #windowJobs = FEW_JOBS;
-  #itemsLimit = FEW_JOBS;
-  #lastPriority: string | undefined;
+  /** The candidates whose claims the current read may not show. */
+  readonly #taken = new Set<Candidate>();
+  /** The keys that could not be moved or claimed, and until when they are left alone. */
+  readonly #stuck = new Map<string, number>();
+  #claimedCount = 0;
+  #isRankLong = false;
+  #rivalryEndsMs = -Infinity;
+  #reading: Promise<unknown> | undefined;
+  #nextRead: Promise<View> | undefined;
 
-  constructor(context: QueueContext, chooser?: Chooser) {
+  /** Without an owner, it serves all calls of `take` on one client, which therefore never compete for a job. */
+  constructor(context: QueueContext, owner?: Owner) {
     this.#context = context;
-    this.#chooser = chooser;
+    this.#owner = owner;
+    this.#shares = new Shares(context.client.raw);
   }
 
-  /** Keeps a job out of the candidates until `claimEnded`. */
-  claimBegins({ job, entry }: Candidate): void {
-    entry.wasClaimed = true;
-    this.#claiming.set(job, Infinity);
+  get hasRivals(): boolean {
+    return this.#nowMs() < this.#rivalryEndsMs;
   }
 
-  /** A claim that has failed without a rival must be followed by `forget`, or its job is taken for finished until the next window. */
-  claimEnded({ job }: Candidate): void {
-    this.#claiming.set(job, this.#readCount);
+  claiming(candidate: Candidate): void {
+    candidate.state = 'claiming';
+    this.#taken.add(candidate);
   }
 
-  isClaiming(job: string): boolean {
-    return (this.#claiming.get(job) ?? 0) >= this.#readCount;
-  }
-
-  /** Whether the last view may lack a job because of a claim that was on its way. If that claim fails, no event reports it. */
-  get isUnsure(): boolean {
-    return this.#claiming.size > 0;
-  }
-
-  /** Drops the windows, because other consumers have been taking their jobs. */
-  forget(): void {
-    if (this.#windows.size > 0) this.#windowJobs = Math.max(FEW_JOBS, this.#windowJobs >> 1);
-    this.#windows.clear();
-  }
-
-  /**
-   * Reads the queue. Delayed jobs that are due are moved into it first, so that they compete with the others by priority. Calls must not overlap.
-   */
-  async read(): Promise<View> {
-    this.#readCount += 1;
-    const before = await this.#readState();
-    const nowMs = wallMs(this.#context);
-    const due = before.scheduled.filter(({ dueMs }) => dueMs <= nowMs);
-    const hasMoved = await moveIntoQueue(this.#context, due, before.hasNotes);
-    const state = hasMoved ? await this.#readState() : before;
-    if (state.hasNotes) sweepNotes(this.#context);
-    const found = await this.#find(state);
-    for (const [job, readCount] of this.#claiming) {
-      if (readCount < this.#readCount) this.#claiming.delete(job);
+  /** `lost` means that another consumer came first, and `refused` that the server will not accept the claim. */
+  claimEnded(
+    candidates: readonly Candidate[],
+    result: 'claimed' | 'untried' | 'lost' | 'refused',
+  ): void {
+    for (const candidate of candidates) {
+      candidate.state = result === 'claimed' ? 'claimed' : 'free';
+      if (result === 'refused') this.#skip(candidate.kv, POLL_MS);
     }
-    // After a move, other consumers may have taken the moved items, while more are due.
-    const next = state.scheduled.find(({ dueMs }) => hasMoved || dueMs > nowMs);
-    const { revision, claims, workers, hasNotes, firstIdle, lastIdle } = state;
-    const delayed = { nextDueMs: next?.dueMs ?? Infinity, hasBlockedJob: due.length > 0 };
-    return { ...found, ...delayed, revision, claims, workers, hasNotes, firstIdle, lastIdle };
+    if (result === 'claimed') this.#claimedCount += candidates.length;
+    else if (result !== 'untried') this.#windows.clear();
+    if (result === 'lost') this.#rivalryEndsMs = this.#nowMs() + RIVALRY_MS;
+  }
+
+  /** The read begins after this call, so it shows every job that the caller has added. Callers that wait together share it. */
+  read(): Promise<View> {
+    if (this.#reading !== undefined) {
+      return (this.#nextRead ??= this.#reading.then(() => {
+        this.#nextRead = undefined;
+        return this.read();
+      }));
+    }
+    const view = this.#read();
+    const end = (): void => (this.#reading = undefined);
+    this.#reading = view.then(end, end);
+    return view;
+  }
+
+  async #read(): Promise<View> {
+    for (const each of this.#taken) if (each.state !== 'claiming') this.#taken.delete(each);
+    for (const [key, endsMs] of this.#stuck) if (endsMs <= this.#nowMs()) this.#stuck.delete(key);
+    for (let isTidy = false; ; isTidy = true) {
+      const state = await this.#readState();
+      if (!isTidy && (await this.#tidy(state))) continue;
+      const choice = await this.#choose(state);
+      if (choice === undefined) continue;
+      const { claims, timed, firstIdle, lastIdle } = state;
+      // No event reports that a claim on its way has failed, or that a lease without a key has ended.
+      const isUnsure =
+        [...this.#taken].some(({ state }) => state !== 'claimed') ||
+        claims.doubtful.some((key) => this.#owner?.answersFor(key) !== true);
+      const validMs = Math.min(
+        isUnsure ? POLL_MS : HORIZON_MS,
+        ...timed.map(({ dueMs }) => dueMs - wallMs(this.#context)),
+        ...[...this.#stuck.values()].map((endsMs) => endsMs - this.#nowMs()),
+      );
+      const workerCount = this.#workers(claims).length;
+      return { ...choice, claims, workerCount, validMs, firstIdle, lastIdle };
+    }
   }
 
   async #readState(): Promise<State> {
     const { client, keys } = this.#context;
-    const one = { keysOnly: true, limit: 1 };
     const idle = { prefix: `${keys.name}/idle/` };
-    const { revision, results } = await client.kv.transact({
+    const oldest = { keysOnly: true, limit: 1, sortBy: 'createRevision' } as const;
+    const { results } = await client.kv.transact({
       then: [
-        get(keys.range('claims')),
-        get(keys.range('delays'), { keysOnly: true }),
-        get(keys.range('attempts')),
-        readEarliest(keys),
-        get(keys.range('items'), { keysOnly: true, limit: this.#itemsLimit }),
-        get(keys.range('notes'), one),
-        get(idle, { ...one, sortBy: 'createRevision' }),
-        get(idle, { ...one, sortBy: 'createRevision', order: 'descending' }),
-        ...(this.#chooser ? [get(keys.range('workers'), { keysOnly: true })] : []),
+        get(idle, oldest),
+        get(idle, { ...oldest, order: 'descending' }),
+        ...this.#readingHeads(this.#isRankLong ? 1 : this.#windowJobs()),
+        ...this.#readingTimed(HORIZON_MS, 1),
+        ...readingClaims(this.#context),
       ],
     });
-    const [claims, delays, attempts, scheduled, items, notes, first, last, workers] = results;
-    const busy = new Set([
-      ...(claims?.kvs ?? []).map((claim) => keys.jobOf('claims', claim)),
-      ...(delays?.kvs ?? []).map((delay) => keys.jobOf('delays', delay)),
-    ]);
-    const itemCount = items?.count ?? 0;
-    this.#itemsLimit = itemCount <= busy.size + FEW_JOBS ? itemCount + FEW_JOBS : 1;
     // A recipe that is named `<name>/idle/…` has keys in that range too.
-    const [firstIdle, lastIdle] = [first, last]
-      .map((result) => result?.kvs[0]?.keyText())
+    const [firstIdle, lastIdle] = results
+      .slice(0, 2)
+      .map(({ kvs }) => kvs[0]?.keyText())
       .map((key) => (key?.includes('/', idle.prefix.length) === false ? key : undefined));
-    return {
-      revision,
-      claims: claims?.kvs ?? [],
-      workers: workers?.kvs.map((kv) => kv.keyText()) ?? [],
-      busy,
-      counters: new Map(attempts?.kvs.map((counter) => [keys.jobOf('attempts', counter), counter])),
-      scheduled: parseScheduled(keys, scheduled?.kvs ?? []),
-      items: items?.kvs ?? [],
-      itemCount,
-      hasNotes: (notes?.count ?? 0) > 0,
-      firstIdle,
-      lastIdle,
-    };
+    const [heads, timed] = [results.slice(2, 4), this.#timedOf(results.slice(4, 6))];
+    return { firstIdle, lastIdle, heads, timed, claims: claimsOf(this.#context, results.slice(6)) };
   }
 
-  async #find(state: State): Promise<Found> {
-    const { client, keys } = this.#context;
-    const kept = (job: string): Found | undefined => {
-      const window = this.#keptWindow(priorityPrefix(job), state);
-      if (window === undefined) return undefined;
-      const candidates = this.#candidates(window, state);
-      const { hasMore } = window;
-      const isWanted = this.#chooser?.wantsAny(candidates, state.workers) ?? candidates.length > 0;
-      return isWanted ? { candidates, isFresh: false, hasMore } : undefined;
-    };
-    const firstFree = (items: readonly KeyValue[]): string | undefined =>
-      items.map((item) => keys.jobOf('items', item)).find((job) => !this.#isBusy(job, state));
-
-    const [first] = state.items;
-    if (first === undefined) return NOTHING;
-    let job = firstFree(state.items);
-    if (state.items.length === state.itemCount) {
-      this.#windows.clear();
-      return job === undefined ? NOTHING : this.#findAmongAll(priorityPrefix(job), state);
-    }
-    const atTop = kept(keys.jobOf('items', first));
-    if (atTop !== undefined) return atTop;
-    // The first items are usually claimed, and more of their priority wait behind them.
-    const top = priorityPrefix(keys.jobOf('items', first));
-    if (job === undefined && top === this.#lastPriority) {
-      const found = await this.#findInNewWindow(top, state);
-      if (found.candidates.length > 0) return found;
-    }
-    if (job === undefined) {
-      // Keys sort by priority, so the first key that is not busy shows which priority is next.
-      const limit = state.busy.size + this.#claiming.size + 1;
-      const options = { revision: state.revision, keysOnly: true, limit };
-      job = firstFree((await client.kv.get(keys.range('items'), options)).kvs);
-      if (job === undefined) return NOTHING;
-    }
-    this.#lastPriority = priorityPrefix(job);
-    return kept(job) ?? this.#findInNewWindow(this.#lastPriority, state);
-  }
-
-  async #findAmongAll(priority: string, state: State): Promise<Found> {
+  #readingHeads(limit: number, revision = 0): GetOperation[] {
     const { keys } = this.#context;
-    const items = state.items.filter((item) => keys.jobOf('items', item).startsWith(priority));
-    const entries = await this.#sorted(priority, items, state);
-    return { ...NOTHING, candidates: this.#candidates({ entries }, state) };
-  }
-
-  #keptWindow(priority: string, state: State): Window | undefined {
-    const window = this.#windows.get(priority);
-    if (window === undefined) return undefined;
-    // A revision that has gone back means that the store was restored.
-    const nowMs = this.#context.client.raw.clock.monotonicMs();
-    if (nowMs < window.expiresMs && window.revision <= state.revision) return window;
-    this.#windows.delete(priority);
-    this.#windowJobs = Math.max(FEW_JOBS, this.#windowJobs >> 1);
-    return undefined;
-  }
-
-  async #findInNewWindow(priority: string, state: State): Promise<Found> {
-    const { client, keys } = this.#context;
-    const { clock } = client.raw;
-    const { revision } = state;
-    if (this.#windows.delete(priority)) {
-      const jobsMax = Math.max(WINDOW_JOBS, Math.ceil(state.itemCount * WINDOW_SHARE));
-      this.#windowJobs = Math.min(2 * this.#windowJobs, jobsMax, WINDOW_JOBS_MAX);
-    }
-    const firstCount = this.#chooser
-      ? Math.min(WINDOW_JOBS, Math.ceil(state.itemCount * FIRST_WINDOW_SHARE))
-      : 0;
-    this.#windowJobs = Math.max(this.#windowJobs, firstCount);
-    const jobCount = Math.max(this.#windowJobs, FEW_JOBS * state.workers.length);
-    const keptMs = state.workers.length > 1 ? SHARED_WINDOW_MS : WINDOW_MS;
-    for (let limit = state.busy.size + jobCount; ; limit *= 4) {
-      const startMs = clock.monotonicMs();
-      const { kvs, more: hasMore } = await client.kv.get(
-        { prefix: keys.key('items', priority) },
-        { revision, limit, keysOnly: true, sortBy: 'createRevision' },
-      );
-      // The limit may have cut through the items of one transaction, whose order the server does not know.
-      const cut = hasMore ? kvs.at(-1)?.createRevision : undefined;
-      const whole = kvs.filter((item) => item.createRevision !== cut);
-      const entries = await this.#sorted(priority, whole, state);
-      const nowMs = clock.monotonicMs();
-      const expiresMs = nowMs + Math.max(keptMs, WINDOW_READ_TIMES * (nowMs - startMs));
-      const window = { entries, hasMore, revision, expiresMs };
-      const candidates = this.#candidates(window, state);
-      if (candidates.length === 0 && hasMore) continue;
-      const [oldest = priority] = this.#windows.keys();
-      if (this.#windows.size >= WINDOWS_MAX) this.#windows.delete(oldest);
-      this.#windows.set(priority, window);
-      return { candidates, isFresh: true, hasMore };
-    }
-  }
-
-  /** Sorts items by age, and those of one transaction by their notes or ids. */
-  async #sorted(priority: string, items: readonly KeyValue[], state: State): Promise<Entry[]> {
-    const { client, keys } = this.#context;
-    const entries = items
-      .map((item) => {
-        const job = keys.jobOf('items', item);
-        return { job, createRevision: item.createRevision, wasClaimed: false, order: job };
-      })
-      .sort((a, b) => a.createRevision - b.createRevision);
-    const tied = entries.filter(({ createRevision }, at) =>
-      [entries[at - 1], entries[at + 1]].some((other) => other?.createRevision === createRevision),
+    return WAITING.map((part) =>
+      get(keys.range(part), { limit, revision, keysOnly: part === 'items' }),
     );
-    if (state.hasNotes && tied.length > 0) {
-      const { kvs } = await client.kv.get(
-        { prefix: keys.key('notes', priority) },
-        {
-          revision: state.revision,
-          minModRevision: tied[0]?.createRevision ?? 0,
-          maxCreateRevision: tied.at(-1)?.createRevision ?? 0,
-        },
+  }
+
+  #readingTimed(withinMs: number, count: number): GetOperation[] {
+    const end = digits(Math.floor(wallMs(this.#context)) + withinMs + 1);
+    const options = { keysOnly: true, limit: count + this.#stuck.size };
+    return TIMED.map((part) => get(this.#context.keys.range(part, end), options));
+  }
+
+  #timedOf(results: readonly GetResult[]): TimedJob[] {
+    return TIMED.flatMap((part, at) => this.#context.keys.parseTimed(part, results[at]?.kvs ?? []))
+      .filter(({ kv }) => !this.#stuck.has(kv.keyText()))
+      .sort((a, b) => a.dueMs - b.dueMs);
+  }
+
+  /** Takes back abandoned jobs, and moves some of those that are due. Resolves with whether there were any. */
+  async #tidy({ claims, timed }: State): Promise<boolean> {
+    const context = this.#context;
+    const owner = this.#owner;
+    const doubtful = claims.doubtful.filter((key) => owner?.answersFor(key) === undefined);
+    const left = [
+      ...(await readAbandoned(context, { ...claims, doubtful }, {})).map(({ key }) => key),
+      // A restore of the store can bring back a claim that the worker has finished with.
+      ...[...claims.announced, ...claims.doubtful].filter(
+        (key) => owner?.answersFor(key) === false,
+      ),
+    ];
+    for (const key of left) await recover(context, key, claims.revision, {});
+    if (!timed.some(({ dueMs }) => dueMs <= wallMs(context))) return left.length > 0;
+    const then = this.#readingTimed(0, 4 * BATCH_JOBS);
+    const due = this.#timedOf((await context.client.kv.transact({ then })).results);
+    this.#skipUnmoved(due, await promote(context, due));
+    return true;
+  }
+
+  #skipUnmoved(jobs: readonly { readonly kv: KeyValue }[], { hasLeft, refusal }: Moved): void {
+    for (const [at, { kv }] of jobs.entries()) {
+      if (hasLeft[at] === false) this.#skip(kv, POLL_MS);
+      if (at !== hasLeft.length || refusal === undefined) continue;
+      this.#skip(kv, isFull(refusal) ? POLL_MS : HORIZON_MS);
+      this.#context.client.raw.onTrouble?.(refusal);
+    }
+  }
+
+  #skip(kv: KeyValue, forMs: number): void {
+    this.#stuck.set(kv.keyText(), this.#nowMs() + forMs);
+  }
+
+  /** Resolves with undefined if it has moved jobs, so that the queue must be read again. */
+  async #choose(state: State): Promise<Choice | undefined> {
+    const { client, keys } = this.#context;
+    const { revision } = state.claims;
+    const single = state.claims.unclaimed.find((kv) => this.#usable(new Set())(kv));
+    if (single !== undefined) return this.#chooseSingleKey(keys.restOf('held', single));
+    const busy = await this.#busyItems(state);
+    const waitingOf = (results: readonly GetResult[]): Waiting[] => {
+      const isUsable = this.#usable(busy);
+      return WAITING.flatMap((part, at) =>
+        (results[at]?.kvs ?? []).flatMap((kv) => {
+          const { job, rank } = keys.parseWaiting(part, kv);
+          return job !== undefined && isUsable(kv) ? [{ part, job, rank, kv }] : [];
+        }),
       );
-      const notes = new Map(kvs.map((note) => [keys.jobOf('notes', note), note]));
-      for (const entry of tied) {
-        const { order } = parseNote(notes.get(entry.job), entry.createRevision);
-        if (order !== undefined) entry.order = priority + order;
+    };
+    let { heads } = state;
+    for (let limit = this.#windowJobs(state.claims) + busy.size; ; limit *= 4) {
+      const [cutRank] = WAITING.flatMap((part, at) => {
+        const last = lastIfCut(heads[at]);
+        return last === undefined ? [] : [keys.parseWaiting(part, last).rank];
+      }).sort();
+      const whole = waitingOf(heads).filter(({ rank }) => cutRank === undefined || rank < cutRank);
+      if (cutRank === undefined) this.#isRankLong = false;
+      if (whole.length > 0 || cutRank === undefined) return this.#arrange(whole, state.claims);
+      const kept = this.#keptWindow(cutRank, revision);
+      if (kept.length > 0) return { candidates: kept, isFresh: false, isScarce: false };
+
+      const startMs = this.#nowMs();
+      const options = { revision, limit, sortBy: 'createRevision' } as const;
+      const then = [get({ prefix: keys.key('ready', `${cutRank}/`) }, options)];
+      const items = { prefix: keys.key('items', `${priorityText(cutRank)}/`) };
+      if (cutRank.endsWith(Lane.back)) then.push(get(items, { ...options, keysOnly: true }));
+      const { results } = await client.kv.transact({ then });
+      this.#isRankLong = results.some(({ count }) => count >= WINDOW_JOBS.min);
+      // The limit may have cut through the jobs of one transaction, whose order the server does not know.
+      const cut = Math.min(...results.map((each) => lastIfCut(each)?.createRevision ?? Infinity));
+      const oldest = waitingOf(results).filter(({ kv }) => kv.createRevision < cut);
+      if (oldest.length > 0) {
+        const choice = await this.#arrange(oldest, state.claims);
+        // Workers that share the jobs must soon see those that another one has left behind, as far as the cost of the read allows.
+        const keptMs = this.hasRivals
+          ? Math.max(POLL_MS, 100 * (this.#nowMs() - startMs))
+          : HORIZON_MS;
+        const window = { candidates: choice?.candidates ?? [], revision };
+        this.#windows.set(cutRank, { ...window, endsMs: this.#nowMs() + keptMs });
+        return choice;
       }
+      if (cut === Infinity)
+        heads = (await client.kv.transact({ then: this.#readingHeads(limit, revision) })).results;
     }
-    return entries.sort(
-      (a, b) => a.createRevision - b.createRevision || (a.order < b.order ? -1 : 1),
+  }
+
+  /** The keys of the items that consumers of version 0.7 hold, or that wait for a retry by their rules. */
+  async #busyItems({ heads, claims: { revision } }: State): Promise<ReadonlySet<string>> {
+    const { client, keys } = this.#context;
+    if (heads[1]?.count === 0) return new Set();
+    const parts = ['claims', 'delays'] as const;
+    const then = parts.map((part) => get(keys.range(part), { revision, keysOnly: true }));
+    const { results } = await client.kv.transact({ then });
+    return new Set(
+      parts.flatMap(
+        (part, at) => results[at]?.kvs.map((kv) => keys.key('items', keys.restOf(part, kv))) ?? [],
+      ),
     );
   }
 
-  #isBusy(job: string, state: State): boolean {
-    return state.busy.has(job) || this.isClaiming(job);
+  #usable(busy: ReadonlySet<string>): (kv: KeyValue) => boolean {
+    const taken = [...this.#taken].filter(({ state }) => state !== 'free');
+    const revisions = new Map(taken.map(({ kv }) => [kv.keyText(), kv.modRevision]));
+    if (revisions.size + busy.size + this.#stuck.size === 0) return () => true;
+    return (kv) => {
+      const key = kv.keyText();
+      return revisions.get(key) !== kv.modRevision && !busy.has(key) && !this.#stuck.has(key);
+    };
   }
 
-  /** Also removes the finished jobs from the window. */
-  #candidates(window: Pick<Window, 'entries'>, state: State): readonly Candidate[] {
-    const candidates: Candidate[] = [];
-    window.entries = window.entries.filter((entry) => {
-      const { job, createRevision } = entry;
-      if (this.#isBusy(job, state)) return (entry.wasClaimed = true);
-      const counter = state.counters.get(job);
-      if (counter === undefined && entry.wasClaimed) return false;
-      // A consumer of version 0.2 leaves the counter behind when it finishes an item, and the id may have been added again since.
-      const isCurrent = counter !== undefined && counter.modRevision > createRevision;
-      const attemptsBefore = isCurrent ? Number(counter.text()) || 0 : 0;
-      candidates.push({
-        job,
-        createRevision,
-        attemptsBefore,
-        counterRevision: counter?.modRevision ?? 0,
-        entry,
-      });
-      return true;
-    });
-    return candidates;
+  #keptWindow(rank: string, revision: number): readonly Candidate[] {
+    for (const [each, window] of this.#windows) {
+      // A revision that has gone back means that the store was restored.
+      const isOver = window.endsMs <= this.#nowMs() || window.revision > revision;
+      if (isOver || (this.hasRivals && this.#owner === undefined)) this.#windows.delete(each);
+    }
+    const window = this.#windows.get(rank);
+    if (window === undefined) return [];
+    return (window.candidates = window.candidates.filter(({ state }) => state === 'free'));
   }
+
+  async #chooseSingleKey(job: string): Promise<Choice | undefined> {
+    const reads = (['held', 'notes', 'attempts'] as const).map((part) =>
+      this.#context.keys.key(part, job),
+    );
+    const [[kv, note, counter] = []] = await findAll(this.#context, [reads], {});
+    if (kv?.version !== 1) return undefined;
+    // The key is newer than the item that it has replaced, and so than that item's note.
+    const progress = parseNotes({ createRevision: 0 }, note, counter);
+    const ticket = { ...progress, order: 0, size: kv.bytes.length, isAnonymous: false };
+    const candidate: Candidate = { ...ticket, job, rank: '', kv, isSingleKey: true, state: 'free' };
+    return { candidates: [candidate], isFresh: true, isScarce: true };
+  }
+
+  /** Sorts the jobs. If the next ones include items of the inbox, it adopts those instead. */
+  async #arrange(waiting: readonly Waiting[], claims: Claims): Promise<Choice | undefined> {
+    const all = waiting
+      .map(({ part, job, rank, kv }) => ({
+        ...parseTicket(kv),
+        part,
+        job,
+        rank,
+        kv,
+        state: 'free' as const,
+      }))
+      .sort((a, b) => byAge(a, b) || a.order - b.order);
+    const itemAt = all.findIndex(({ part }) => part === 'items');
+    if (itemAt >= 0 && all[0]?.rank.endsWith(Lane.back) === true) {
+      const count = all.findLastIndex(({ part }) => part === 'items') + 1;
+      await this.#adopt(all.slice(0, count).filter(({ rank }) => rank.endsWith(Lane.back)));
+      return undefined;
+    }
+    let candidates: readonly Candidate[] = itemAt < 0 ? all : all.slice(0, itemAt);
+    if (candidates.length > 0) this.#claimedCount = 0;
+    const workers = this.#workers(claims);
+    const isScarce = this.#owner === undefined || candidates.length < 2 * workers.length;
+    if (this.#owner !== undefined && this.hasRivals) {
+      const first = candidates.filter(({ rank }) => rank === candidates[0]?.rank);
+      candidates = this.#shares.choose(
+        first,
+        workers.indexOf(this.#owner.leaseKey()),
+        workers.length,
+      );
+    }
+    return { candidates, isFresh: true, isScarce };
+  }
+
+  async #adopt(oldest: Waiting[]): Promise<void> {
+    const { client, keys } = this.#context;
+    const revisions = oldest.map(({ kv }) => kv.createRevision).sort((a, b) => a - b);
+    if (new Set(revisions).size < revisions.length) {
+      // The items of one transaction are ordered by their notes, or else by their ids.
+      const filter = {
+        minModRevision: revisions[0] ?? 0,
+        maxCreateRevision: revisions.at(-1) ?? 0,
+      };
+      const { kvs } = await client.kv.get(keys.range('notes'), filter);
+      const notes = new Map(kvs.map((kv) => [keys.restOf('notes', kv), kv]));
+      const orderOf = ({ job, kv }: Waiting): string => {
+        const { order } = parseNotes(kv, notes.get(job));
+        return typeof order === 'string' ? `${priorityText(job)}/${order}` : job;
+      };
+      const byNote = (a: Waiting, b: Waiting): number => (orderOf(a) < orderOf(b) ? -1 : 1);
+      oldest.sort((a, b) => byAge(a, b) || (a.part === 'items' ? byNote(a, b) : 0));
+    }
+    const moved = await adopt(this.#context, oldest);
+    if (!isFull(moved.refusal)) this.#skipUnmoved(oldest, moved);
+    else if (moved.hasLeft.length === 0)
+      await adoptAsSingleKey(this.#context, oldest[0]?.job ?? '');
+  }
+
+  /** The keys of single claims are longer. */
+  #workers({ leaseKeys }: Claims): readonly string[] {
+    const length = this.#owner?.leaseKey().length;
+    return leaseKeys.filter((key) => key.length === length);
+  }
+
+  #windowJobs(claims?: Claims): number {
+    const sharers = claims !== undefined && this.hasRivals ? this.#workers(claims).length : 1;
+    const own = Math.max(WINDOW_JOBS.min / 2, 4 * (this.#owner?.concurrency ?? 1));
+    return Math.min(
+      WINDOW_JOBS.max,
+      Math.max(WINDOW_JOBS.min, 4 * this.#claimedCount, own * sharers),
+    );
+  }
+
+  #nowMs(): number {
+    return this.#context.client.raw.clock.monotonicMs();
+  }
+}
+
+function lastIfCut(result: GetResult | undefined): KeyValue | undefined {
+  return result?.more === true ? result.kvs.at(-1) : undefined;
+}
+
+function byAge(a: Waiting, b: Waiting): number {
+  if (a.rank !== b.rank) return a.rank < b.rank ? -1 : 1;
+  return a.kv.createRevision - b.kv.createRevision;
 }

@@ -1,64 +1,172 @@
-/** Removes or replaces a job that no consumer holds. */
+/** Finds a job by its name, and removes or replaces one that no consumer holds. */
 import type { CallSettings } from '../../calls/raw.js';
 import type { KeyValue } from '../../data/key-value.js';
-import { del, find, put, when, type Operations } from '../../operations/operation.js';
-import { wallMs, type QueueContext } from './context.js';
-import { delaying, scheduledKey } from './delayed.js';
+import { del, put, when, type Condition, type Operations } from '../../operations/operation.js';
+import { ballast } from './adding.js';
+import { findAll, wallMs, type QueueContext } from './context.js';
+import { readAbandoned, readClaims, recover } from './holders.js';
+import { Lane } from './keys.js';
+import {
+  delaying,
+  enqueuing,
+  NO_PROGRESS,
+  parseNotes,
+  parseRetry,
+  parseTicket,
+} from './records.js';
+import type { Progress } from './records.js';
 
-/** A job as it was read. Either it is in the queue, or it is delayed until `dueMs`. */
-interface Found {
-  /** The key that holds its value. */
-  readonly key: string;
-  readonly dueMs: number | undefined;
-  readonly hasCounter: boolean;
-  /** Its note, if that counts. */
-  readonly note: KeyValue | undefined;
+export interface Located {
+  readonly state: 'waiting' | 'active' | 'retrying' | 'delayed';
+  /** The key that has the value. */
+  readonly stored: KeyValue;
+  /** The attempts of a job that is active in `active/` or `held/` are in its claim, and not here. */
+  readonly progress: Progress & { readonly order?: number };
+  readonly dueMs?: number;
+  /** Where it waits: in a lane, or in the inbox. */
+  readonly place?: Lane | 'inbox';
+  /** The other keys that belong to it. */
+  readonly others: readonly (KeyValue | undefined)[];
+  readonly unchanged: readonly Condition[];
 }
 
-/** Applies the operations that `change` returns, unless the job is claimed or does not exist. */
-async function changeUnclaimed(
-  { client, keys }: QueueContext,
+const PARTS = [
+  'values',
+  'held',
+  'items',
+  'due-times',
+  'claims',
+  'delays',
+  'attempts',
+  'notes',
+] as const;
+
+/** An id can be both in the queue and delayed. The job in the queue comes first, unless `isDelayed` is set. */
+export async function locate(
+  context: QueueContext,
   job: string,
   settings: CallSettings,
-  change: (found: Found) => Operations,
-): Promise<boolean> {
-  const parts = ['items', 'due-times', 'claims', 'attempts', 'notes'] as const;
+  isDelayed = false,
+): Promise<Located | undefined> {
+  const { client, keys } = context;
+  const names = [
+    ...PARTS.map((part) => keys.key(part, job)),
+    keys.ticket(job, Lane.front),
+    keys.ticket(job, Lane.back),
+  ];
   for (;;) {
-    const reads = parts.map((part) => find(keys.key(part, job), { keysOnly: part === 'items' }));
-    const { results } = await client.kv.transact({ then: reads }, settings);
-    const [item, index, claim, counter, note] = results;
-    const origin = item ?? index;
-    if (origin === undefined || claim !== undefined) return false;
-    const dueMs = item === undefined ? Number(origin.text()) : undefined;
-    const then = change({
-      key: dueMs === undefined ? keys.key('items', job) : scheduledKey(keys, job, dueMs),
-      dueMs,
-      hasCounter: counter !== undefined,
-      note: note !== undefined && note.modRevision >= origin.createRevision ? note : undefined,
-    });
-    const unchanged = parts.map((part, at) =>
-      when.modRevision(keys.key(part, job), '=', results[at]?.modRevision ?? 0),
+    const [found = []] = await findAll(context, [names], settings);
+    const [value, held, item, index, claim, delay, counter, note, front, back] = isDelayed
+      ? found.map((kv, at) => (PARTS[at] === 'due-times' || PARTS[at] === 'notes' ? kv : undefined))
+      : found;
+    const unchanged = names.map((key, at) =>
+      when.modRevision(key, '=', found[at]?.modRevision ?? 0),
     );
-    if ((await client.kv.transact({ if: unchanged, then }, settings)).succeeded) return true;
+    const ticket = front ?? back;
+    if (value !== undefined && ticket !== undefined) {
+      const [place, progress] = [front ? Lane.front : Lane.back, parseTicket(ticket)];
+      return {
+        state: 'waiting',
+        stored: value,
+        progress,
+        place,
+        others: [ticket, item, note],
+        unchanged,
+      };
+    }
+    const single =
+      value === undefined ? (held?.version === 1 ? held : held ? undefined : item) : undefined;
+    if (single !== undefined) {
+      const state = claim ? 'active' : delay ? 'retrying' : 'waiting';
+      const { order: _order, ...progress } = parseNotes(
+        held ? { createRevision: 0 } : single,
+        note,
+        counter,
+      );
+      const others = [item, delay, counter, note];
+      return {
+        state,
+        stored: single,
+        progress,
+        ...(!held && { place: 'inbox' }),
+        others,
+        unchanged,
+      };
+    }
+    const origin = value ?? held ?? index;
+    if (origin === undefined) return undefined;
+    const retry = parseRetry(value);
+    const dueMs = origin === index ? Number(index.text()) : retry.dueMs;
+    const stored = await client.kv.find(
+      keys.timed(origin === index ? 'scheduled' : 'retry', job, dueMs),
+      settings,
+    );
+    if (stored?.modRevision === origin.modRevision) {
+      if (origin !== index)
+        return {
+          state: 'retrying',
+          stored,
+          dueMs,
+          progress: retry,
+          others: [value, item, note],
+          unchanged,
+        };
+      const progress = { ...NO_PROGRESS, trace: parseNotes(stored, note).trace };
+      return { state: 'delayed', stored, dueMs, progress, others: [index, note], unchanged };
+    }
+    // Otherwise the job has moved between the two reads, or it is active.
+    if (!(await client.kv.transact({ if: unchanged }, settings)).succeeded) continue;
+    if (origin === index) return undefined;
+    return { state: 'active', stored: origin, progress: NO_PROGRESS, others: [], unchanged };
   }
 }
 
+/** Deletes the keys of a job, except those that `puts` writes. False if the job is held or does not exist. */
+async function rewrite(
+  context: QueueContext,
+  job: string,
+  settings: CallSettings,
+  change: {
+    puts(found: Located): Operations;
+    readonly if?: readonly Condition[];
+    readonly isDelayed?: boolean;
+  },
+): Promise<boolean> {
+  for (;;) {
+    const found = await locate(context, job, settings, change.isDelayed);
+    if (found === undefined) return false;
+    if (found.state === 'active') {
+      const claims = await readClaims(context, settings);
+      const batches = await readAbandoned(context, claims, settings);
+      const batch = batches.find(({ open }) => [...open].some((each) => each.job === job));
+      if (batch === undefined) return false;
+      await recover(context, batch.key, claims.revision, settings);
+      continue;
+    }
+    const puts = change.puts(found);
+    const written = new Set(puts.map((each) => (each.type === 'put' ? each.key : '')));
+    const obsolete = [found.stored, ...found.others].flatMap((kv) =>
+      kv === undefined || written.has(kv.keyText()) ? [] : [del(kv.key)],
+    );
+    const transaction = {
+      if: [...found.unchanged, ...(change.if ?? [])],
+      then: [...obsolete, ...puts],
+    };
+    if ((await context.client.kv.transact(transaction, settings)).succeeded) return true;
+  }
+}
+
+/** With `isDelayed`, it removes only a job that has not entered the queue yet. */
 export function removeJob(
   context: QueueContext,
   job: string,
   settings: CallSettings,
+  isDelayed = false,
 ): Promise<boolean> {
-  return changeUnclaimed(context, job, settings, ({ key, dueMs }) => {
-    const parts =
-      dueMs === undefined ? (['attempts', 'delays'] as const) : (['due-times'] as const);
-    return [
-      del(key),
-      ...[...parts, 'notes' as const].map((part) => del(context.keys.key(part, job))),
-    ];
-  });
+  return rewrite(context, job, settings, { puts: () => [], isDelayed });
 }
 
-/** Without `newDueMs`, the job keeps its position or its time. */
+/** Without `newDueMs`, the job keeps its position, or its time if it is delayed. */
 export function replaceJob(
   context: QueueContext,
   job: string,
@@ -67,19 +175,37 @@ export function replaceJob(
   settings: CallSettings,
 ): Promise<boolean> {
   const { keys } = context;
-  const [item, counter] = [keys.key('items', job), keys.key('attempts', job)];
-  return changeUnclaimed(context, job, settings, ({ key, dueMs, hasCounter, note }) => {
-    const common = [del(keys.key('delays', job)), ...(note ? [put(note.key, note.bytes)] : [])];
+  const puts = ({ state, dueMs, place, others, progress }: Located): Operations => {
+    const { trace } = progress;
     const laterMs =
-      newDueMs === undefined ? dueMs : newDueMs > wallMs(context) ? newDueMs : undefined;
+      newDueMs === undefined
+        ? state === 'delayed'
+          ? dueMs
+          : undefined
+        : newDueMs > wallMs(context)
+          ? newDueMs
+          : undefined;
+    const noteKey = keys.key('notes', job);
     if (laterMs !== undefined) {
-      const leaving = laterMs === dueMs ? [] : [del(key)];
-      return [...leaving, ...delaying(keys, job, value, laterMs), del(counter), ...common];
+      const noting = trace === undefined ? [] : [put(noteKey, JSON.stringify({ trace }))];
+      return [...delaying(keys, job, value, laterMs), ...noting];
     }
-    if (dueMs !== undefined) {
-      return [put(item, value), del(key), del(keys.key('due-times', job)), ...common];
+    if (place === 'inbox') {
+      const note = others.find((kv) => kv?.keyText() === noteKey);
+      // A counter that is missing would make the conditions of an older consumer's claim true again.
+      const resetting = progress.attempts === 0 ? [] : [put(keys.key('attempts', job), '0')];
+      return [
+        put(keys.key('items', job), value),
+        ...resetting,
+        ...(note ? [put(noteKey, note.bytes)] : []),
+      ];
     }
-    // The counter is not deleted: that would make the conditions of a claim true again that is still on its way.
-    return [put(item, value), ...(hasCounter ? [put(counter, '0')] : []), ...common];
-  });
+    return enqueuing(keys, job, value, place ?? (state === 'delayed' ? Lane.back : Lane.front), {
+      ...progress,
+      attempts: 0,
+      crashes: 0,
+      isAnonymous: false,
+    });
+  };
+  return rewrite(context, job, settings, { puts, if: ballast(context, job, value) });
 }

@@ -1,115 +1,168 @@
-/**
- * The transaction that claims a job. `done` deletes the item and the claim, if the claim is still the same. So an item is done once, but may be started
- * more often.
- */
-import { KvError } from '../../calls/errors.js';
-import type { Bytes } from '../../data/data.js';
+/** The transaction that claims jobs. It replaces their tickets by a key that lists them, and reads their values. All of them are claimed, or none. */
+import type { KeyValue } from '../../data/key-value.js';
 import {
+  del,
   find,
   put,
   when,
   type Condition,
-  type FindOperation,
+  type NestedOperation,
+  type Operation,
   type Operations,
 } from '../../operations/operation.js';
-import type { HeldLease } from '../recipe-client.js';
-import type { Candidate } from './backlog.js';
-import type { QueueContext } from './context.js';
-import { setAside } from './failed.js';
-import type { QueueKeys } from './keys.js';
+import type { Candidate, View } from './backlog.js';
+import type { QueueContext, StepResult } from './context.js';
+import type { Batch, Claimed } from './ending.js';
+import { leaseText, priorityText } from './keys.js';
+import { claimText, type Entry } from './records.js';
 
-/** Options of `Queue.work`, `take` and `consume`. */
-export interface ClaimOptions {
-  /** An item that has been taken this often without `done` is set aside; see `Queue.failed`. Default 10; Infinity for never. */
-  readonly attemptsMax?: number;
+export interface ClaimPlan {
+  readonly view: View;
+  /** Each group gets a key. */
+  readonly groups: readonly (readonly Candidate[])[];
+  readonly lease: bigint;
+  readonly holder: string | undefined;
+  /** Whether the lease has its key below `leases/`, is to get it, or gets one that ends with this claim. */
+  readonly leaseKey: 'exists' | 'missing' | 'own';
+  isSpared(candidate: Candidate): boolean;
+  /** Operations that go with a claim that succeeds. */
+  readonly also: Operations;
+}
+
+/** Five digits in base 36. They tell apart the claims of one lease, which several processes may share. */
+const NONCES = 36 ** 5;
+let lastNonce: number | undefined;
+
+export class Claim {
+  readonly candidates: readonly Candidate[];
+  /** The keys that the claim writes for its groups. */
+  readonly keys: readonly string[];
+  readonly leaseKey: string;
+  /** Leaves out the holder and the lease's key, so that the claim frees at least as much as it adds. */
+  isLean = false;
+  readonly #context: QueueContext;
+  readonly #plan: ClaimPlan;
+  readonly #name: string;
+  readonly #entries: readonly (readonly Entry[])[];
+
+  constructor(context: QueueContext, plan: ClaimPlan) {
+    const { client, keys } = context;
+    this.#context = context;
+    this.#plan = plan;
+    this.candidates = plan.groups.flat();
+    this.#entries = plan.groups.map((group) =>
+      group.map((each) => {
+        const { job, attempts, crashes, trace } = each;
+        return { job, attempts, crashes, trace, isSpared: plan.isSpared(each) };
+      }),
+    );
+    const lease = leaseText(plan.lease);
+    const names = plan.groups.map(() => {
+      lastNonce = ((lastNonce ?? Math.floor(client.raw.random() * NONCES)) + 1) % NONCES;
+      return lease + lastNonce.toString(36).padStart(5, '0');
+    });
+    this.#name = names[0] ?? '';
+    this.keys = this.#single
+      ? [this.#single.kv.keyText()]
+      : names.map((name) => keys.key('active', name));
+    this.leaseKey = keys.key('leases', plan.leaseKey === 'own' ? this.#name : lease);
+  }
+
+  get #single(): Candidate | undefined {
+    return this.candidates[0]?.isSingleKey === true ? this.candidates[0] : undefined;
+  }
+
   /**
-   * The first retry of an item is immediate, and the second waits this many seconds. The delay then doubles, up to five minutes. Default 2; 0 for no
-   * delay.
+   * `isRepeat` says that an earlier request may have been applied, or may still be. The repeat then finds that claim or makes it impossible, so it goes
+   * without the conditions that can become true again.
    */
-  readonly retryDelaySeconds?: number;
-  /** Says who holds the job, such as the name of this host. `Queue.active` and the console show it. Default: the id of the lease, in hex. */
-  readonly value?: Bytes;
-}
+  step(isRepeat: boolean): NestedOperation {
+    const { keys } = this.#context;
+    const { lease, leaseKey, also } = this.#plan;
+    const holder = this.isLean ? undefined : this.#plan.holder;
+    const records = this.#entries.map((entries) => claimText(entries, holder));
+    const single = this.#single;
+    const reads = single ? [] : this.candidates.map(({ job }) => find(keys.key('values', job)));
+    const conditions = this.candidates.map(({ kv }) =>
+      when.modRevision(kv.key, '=', kv.modRevision),
+    );
+    const writes: Operation[] = [...also];
+    if (single) {
+      const head = new TextEncoder().encode(`${this.#name}\n${records.join()}`);
+      const value = new Uint8Array(head.length + single.size);
+      value.set(head);
+      value.set(single.kv.bytes, head.length);
+      const obsolete = (['notes', 'attempts'] as const).map((part) =>
+        del(keys.key(part, single.job)),
+      );
+      writes.push(put(single.kv.key, value), ...obsolete);
+    } else {
+      conditions.push(...this.keys.map((key) => when.missing(key)));
+      writes.push(...this.candidates.map(({ kv }) => del(kv.key)));
+      writes.push(...this.keys.map((key, at) => put(key, records[at] ?? '')));
+    }
+    const announcing = this.isLean ? [] : [put(this.leaseKey, '', { lease })];
+    const claiming: NestedOperation = {
+      type: 'txn',
+      if: conditions,
+      then: [...reads, ...writes, ...(leaseKey === 'own' ? announcing : [])],
+      else: isRepeat ? [...reads, find(this.keys[0] ?? '')] : [],
+    };
+    return {
+      type: 'txn',
+      if: isRepeat ? [] : this.#stillNext(),
+      then: [claiming, ...(leaseKey === 'missing' ? announcing : [])],
+    };
+  }
 
-export interface RetryRules {
-  readonly attemptsMax: number;
-  readonly retryDelaySeconds: number;
-}
+  /** These hold unless a more urgent job has arrived since the view, or the lease has ended. */
+  #stillNext(): Condition[] {
+    const { keys } = this.#context;
+    const { view, leaseKey } = this.#plan;
+    const rank = this.candidates.reduce((last, { rank }) => (rank > last ? rank : last), '00000');
+    const ahead = [keys.range('ready', rank), keys.range('items', priorityText(rank))];
+    return [
+      ...ahead.map((range) => when.createRevision(range, '<', view.claims.revision + 1)),
+      ...(leaseKey === 'exists' ? [when.exists(this.leaseKey)] : []),
+    ];
+  }
 
-export function retryRulesOf(options: ClaimOptions): RetryRules {
-  return {
-    attemptsMax: options.attemptsMax ?? 10,
-    retryDelaySeconds: options.retryDelaySeconds ?? 2,
-  };
-}
-
-export interface Claim {
-  readonly key: string;
-  /** These hold as long as no consumer has taken the job since it was read. */
-  readonly untouched: readonly Condition<never>[];
-  /** They read the item, and its note if there may be one. */
-  readonly reads: readonly FindOperation[];
-  /** The claim itself counts the attempt, so that a crash is counted too. */
-  readonly writes: Operations;
-}
-
-function untouched(
-  keys: QueueKeys,
-  { job, createRevision, counterRevision }: Candidate,
-): Claim['untouched'] {
-  return [
-    when.createRevision(keys.key('items', job), '=', createRevision),
-    when.missing(keys.key('claims', job)),
-    when.modRevision(keys.key('attempts', job), '=', counterRevision),
-  ];
-}
-
-export function claimOf(
-  keys: QueueKeys,
-  candidate: Candidate,
-  holder: { readonly lease: HeldLease; readonly value: Bytes },
-  hasNotes: boolean,
-): Claim {
-  const { job, attemptsBefore } = candidate;
-  const key = keys.key('claims', job);
-  const item = find(keys.key('items', job));
-  return {
-    key,
-    untouched: untouched(keys, candidate),
-    reads: hasNotes ? [item, find(keys.key('notes', job))] : [item],
-    writes: [
-      put(key, holder.value, { lease: holder.lease.id }),
-      put(keys.key('attempts', job), String(attemptsBefore + 1)),
-    ],
-  };
-}
-
-/**
- * Gives an attempt back, for a job that has not run or was not allowed to finish. It writes even a count of 0: deleting the counter would make
- * `untouched` true again for a claim that is still on its way.
- */
-export function givingBack(keys: QueueKeys, job: string, attemptsBefore: number): Operations {
-  return [put(keys.key('attempts', job), String(attemptsBefore))];
-}
-
-/**
- * Sets a job aside whose consumer crashed in the last attempt. False for an item that is too large to be moved in one request: it stays in the queue
- * instead of making every consumer fail.
- */
-export async function setAsideAbandoned(
-  context: QueueContext,
-  candidate: Candidate,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const { client, keys } = context;
-  const item = await client.kv.find(keys.key('items', candidate.job), { signal });
-  if (item === undefined) return true;
-  const reason = 'the last consumer stopped, or lost its lease';
-  try {
-    await setAside(context, item, reason, { if: untouched(keys, candidate) }, { signal });
-    return true;
-  } catch (error) {
-    if (error instanceof KvError && error.code === 'requestTooLarge') return false;
-    throw error;
+  /** Reads the result of `step`, which was applied at `revision`. */
+  batches(result: StepResult, revision: number): readonly Batch[] | 'untried' | 'lost' {
+    if (!result.succeeded) return 'untried';
+    const { succeeded, results } = result.results[0] as StepResult;
+    const found = results as readonly (KeyValue | undefined)[];
+    const single = this.#single;
+    if (!succeeded) {
+      const earlier = found.at(-1);
+      const isOwn = single ? earlier?.text().startsWith(this.#name) : earlier !== undefined;
+      if (earlier === undefined || isOwn !== true) return 'lost';
+      revision = earlier.modRevision;
+    }
+    const { lease } = this.#plan;
+    const leaseKey = this.#plan.leaseKey === 'own' ? this.leaseKey : undefined;
+    let at = 0;
+    return this.#entries.map((entries, group) => {
+      const batch = {
+        key: this.keys[group] ?? '',
+        revision,
+        lease,
+        leaseKey,
+        open: new Set<Claimed>(),
+      };
+      for (const entry of entries) {
+        const [stored, isAnonymous] = [
+          single?.kv ?? found[at],
+          this.candidates[at++]?.isAnonymous === true,
+        ];
+        // An operator may have deleted the value. After a repeat, another consumer may also have taken the job back.
+        if (stored === undefined || stored.modRevision > revision) continue;
+        const key = single ? batch.key : this.#context.keys.key('values', entry.job);
+        const { createRevision, bytes: value } = stored;
+        const modRevision = single ? revision : stored.modRevision;
+        batch.open.add({ ...entry, batch, key, value, modRevision, createRevision, isAnonymous });
+      }
+      return batch;
+    });
   }
 }

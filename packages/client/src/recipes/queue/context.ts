@@ -1,5 +1,15 @@
-/** What all parts of a queue work with, and the state that the `Queue` objects of one client and name share. */
+/** What all parts of a queue work with, and how they send many small transactions. */
+import { isQuotaExceeded } from '@kv/proto/quota-errors';
+import { KvError } from '../../calls/errors.js';
+import type { CallSettings } from '../../calls/raw.js';
+import type { KeyValue } from '../../data/key-value.js';
 import { KvClient } from '../../kv/kv.js';
+import {
+  find,
+  type NestedOperation,
+  type ReadOptions,
+  type ResultOf,
+} from '../../operations/operation.js';
 import type { RecipeClient } from '../recipe-client.js';
 import type { QueueKeys } from './keys.js';
 
@@ -13,27 +23,75 @@ export function wallMs({ client }: QueueContext): number {
   return client.raw.clock.wallMs?.() ?? Date.now();
 }
 
-/** A program may make up any number of names, so only those that were used last keep their state. */
-const QUEUES_MAX = 256;
+/** The same for all `Queue` objects that stand for one queue, in whatever namespace they were made. */
+export function fullName({ client, keys }: QueueContext): string {
+  return String.fromCharCode(
+    ...KvClient.prefixOf(client.kv),
+    ...new TextEncoder().encode(keys.name),
+  );
+}
+
+/** A request that completes this many jobs and claims as many is within the default `--max-txn-ops`. */
+export const BATCH_JOBS = 30;
+/** A request or a response carries about this much of the jobs' values. */
+export const BATCH_BYTES: number = 512 * 1024;
+/** How soon a consumer looks again if it waits for something that causes no event. */
+export const POLL_MS = 1_000;
+
+export function isRefusal(error: unknown, ...codes: readonly string[]): error is KvError {
+  return error instanceof KvError && error.outcome === 'definite' && codes.includes(error.code);
+}
+
+/** Whether a request that has failed may be applied nevertheless. */
+export function mayApply(error: unknown): boolean {
+  return !(error instanceof KvError) || error.outcome === 'unknown';
+}
+
+/** Whether the quota of a prefix has refused a request. */
+export function isFull(error: unknown): error is KvError {
+  return isRefusal(error, 'unrecognized') && isQuotaExceeded(error.details);
+}
+
+/** Whether a transaction was refused that might be accepted in parts, or in a smaller form. */
+export function doesNotFit(error: unknown): error is KvError {
+  return isRefusal(error, 'tooManyOps', 'requestTooLarge') || isFull(error);
+}
+
+export type StepResult = ResultOf<NestedOperation, Uint8Array>;
 
 /**
- * Returns a function that gives one `State` for each queue of each client. Programs call `client.queue(name)` wherever they need it, so state in the
- * `Queue` object would rarely be used twice. The state must only save work, because it can be dropped at any time.
+ * Sends transactions in their order, with as few requests as the server accepts. If it rejects, `results` has the results of those that were applied.
  */
-export function perQueue<State>(
-  create: (context: QueueContext) => State,
-): (context: QueueContext) => State {
-  const byClient = new WeakMap<object, Map<string, State>>();
-  return (context) => {
-    const { kv, raw } = context.client;
-    const states = byClient.get(raw) ?? new Map<string, State>();
-    byClient.set(raw, states);
-    const name = `${KvClient.prefixOf(kv).join()}:${context.keys.name}`;
-    const state = states.get(name) ?? create(context);
-    states.delete(name);
-    states.set(name, state);
-    const [oldest = name] = states.keys();
-    if (states.size > QUEUES_MAX) states.delete(oldest);
-    return state;
-  };
+export async function sendAll(
+  context: QueueContext,
+  steps: readonly NestedOperation[],
+  settings: CallSettings,
+  results: StepResult[] = [],
+): Promise<StepResult[]> {
+  if (steps.length === 0) return results;
+  try {
+    results.push(...(await context.client.kv.transact({ then: steps }, settings)).results);
+  } catch (error) {
+    if (steps.length === 1 || !doesNotFit(error)) throw error;
+    const half = Math.ceil(steps.length / 2);
+    await sendAll(context, steps.slice(0, half), settings, results);
+    await sendAll(context, steps.slice(half), settings, results);
+  }
+  return results;
+}
+
+export type Found = readonly (KeyValue | undefined)[];
+
+/** Reads each list of keys at one revision. */
+export async function findAll(
+  context: QueueContext,
+  lists: readonly (readonly string[])[],
+  settings: CallSettings,
+  options?: ReadOptions,
+): Promise<Found[]> {
+  const steps = lists.map((keys) => ({
+    type: 'txn' as const,
+    then: keys.map((key) => find(key, options)),
+  }));
+  return (await sendAll(context, steps, settings)).map(({ results }) => results as Found);
 }

@@ -1,169 +1,102 @@
-/** The jobs that were set aside after their last attempt. */
+/** The jobs that were set aside. */
 import type { CallSettings } from '../../calls/raw.js';
 import type { KeyValue } from '../../data/key-value.js';
-import { del, put, when, type Transaction } from '../../operations/operation.js';
-import { wallMs, type QueueContext } from './context.js';
-
-const REASON_LENGTH_MAX = 1_000;
-const CAUSES_MAX = 4;
-/** Separates the name of a job from the revision that tells it from an earlier failed job with the same id. */
-const SUFFIX = '/~';
-const SUFFIXED = /^(.+)\/~\d{16}$/s;
-
-/** Describes whatever was thrown: an error with its causes, another object as JSON, and anything else as text. */
-export function reasonText(reason: unknown, depth = 0): string {
-  try {
-    if (typeof reason !== 'object' || reason === null) return String(reason);
-    const { toString, cause } = reason as { toString?: unknown; cause?: unknown };
-    const text =
-      typeof toString === 'function' && !Array.isArray(reason) ? String(toString.call(reason)) : '';
-    if (text === '' || text.startsWith('[object ')) return objectText(reason);
-    if (depth >= CAUSES_MAX) return text;
-    // When Node cannot connect to any address of a host, it throws an AggregateError without a message.
-    const { errors } = reason as { errors?: unknown };
-    const isAggregate = text.startsWith('AggregateError') && Array.isArray(errors);
-    const parts = isAggregate
-      ? errors.slice(0, CAUSES_MAX).map((each) => reasonText(each, depth + 1))
-      : [];
-    const whole = parts.length === 0 ? text : `${text} (${parts.join(', ')})`;
-    return cause === undefined ? whole : `${whole}; caused by ${reasonText(cause, depth + 1)}`;
-  } catch {
-    return 'a value that cannot be shown as text';
-  }
-}
-
-/** Unlike plain `JSON.stringify`, this accepts cycles and a `bigint`, and shows the errors inside the object. */
-function objectText(object: object): string {
-  const ancestors: unknown[] = [];
-  return JSON.stringify(object, function (this: unknown, _name, value: unknown): unknown {
-    if (typeof value === 'bigint' || value instanceof Error) return String(value);
-    if (typeof value !== 'object' || value === null) return value;
-    ancestors.length = ancestors.indexOf(this) + 1;
-    if (ancestors.includes(value)) return '[circular]';
-    ancestors.push(value);
-    return value;
-  });
-}
-
-/**
- * Moves an item out of the way of the others, within `outer`, which says why the caller may do that. Resolves with false if its conditions fail.
- * It is safe to repeat.
- */
-export async function setAside(
-  context: QueueContext,
-  item: KeyValue,
-  reason: string,
-  outer: Transaction,
-  settings: CallSettings = {},
-): Promise<boolean> {
-  const { client, keys } = context;
-  const job = keys.jobOf('items', item);
-  const failure = { atMs: wallMs(context), reason: reason.slice(0, REASON_LENGTH_MAX) };
-  const moveTo = async (name: string, record: object): Promise<boolean> => {
-    const failed = keys.key('failed', name);
-    const then = [
-      put(keys.key('failures', name), JSON.stringify(record)),
-      put(failed, item.bytes),
-      ...(['items', 'attempts', 'notes'] as const).map((part) => del(keys.key(part, job))),
-      ...(outer.then ?? []),
-    ];
-    const conditions = [...(outer.if ?? []), when.missing(failed)];
-    return (await client.kv.transact({ if: conditions, then }, settings)).succeeded;
-  };
-  // The plain name comes first, because older clients find a failed job only there. One transaction with both branches would hold the value twice.
-  if (await moveTo(job, failure)) return true;
-  const suffix = SUFFIX + String(item.createRevision).padStart(16, '0');
-  return moveTo(job + suffix, { ...failure, suffix });
-}
+import { withSubject } from '../../operations/amended.js';
+import { del, when, type NestedOperation } from '../../operations/operation.js';
+import { notQueued } from './adding.js';
+import { BATCH_JOBS, sendAll, type QueueContext } from './context.js';
+import { Lane } from './keys.js';
+import { enqueuing, fieldsOf, NO_PROGRESS } from './records.js';
 
 export interface StoredFailure {
   /** The name of the job, without a suffix. */
   readonly job: string;
   readonly kv: KeyValue;
-  readonly reason?: string;
-  /** The consumer's wall clock, in milliseconds since 1970. */
-  readonly atMs?: number;
+  /** The time is the consumer's wall clock, in milliseconds since 1970. */
+  readonly record: { readonly reason: string; readonly atMs: number } | undefined;
 }
 
 /** The failed jobs whose keys lie in `[from, end)`, which are relative to `failed/`, in the order of those keys. */
 export async function listFailed(
   { client, keys }: QueueContext,
-  options: CallSettings & { readonly limit?: number; readonly keysOnly?: boolean },
-  { from, end }: { readonly from: string; readonly end: string } = { from: '0', end: ':' },
+  options: CallSettings & { readonly limit?: number },
+  [from, end]: readonly [string, string] = ['0', ':'],
 ): Promise<readonly StoredFailure[]> {
-  const { limit: _limit, keysOnly: _keysOnly, ...settings } = options;
+  const { limit: _limit, ...settings } = options;
   const failed = { from: keys.key('failed', from), end: keys.key('failed', end) };
   const kvs = await client.kv.range(failed, options).toArray();
   const last = kvs.at(-1);
   if (last === undefined) return [];
   const failures = {
     from: keys.key('failures', from),
-    end: keys.key('failures', `${keys.jobOf('failed', last)}\0`),
+    end: keys.key('failures', `${keys.restOf('failed', last)}\0`),
   };
   const records = await client.kv.range(failures, settings).toArray();
-  const recordOf = new Map(records.map((kv) => [keys.jobOf('failures', kv), kv]));
+  const recordOf = new Map(records.map((kv) => [keys.restOf('failures', kv), kv]));
   return kvs.map((kv) => {
-    const name = keys.jobOf('failed', kv);
-    const record = recordOf.get(name);
-    // An older client leaves the record behind when it retries the item.
-    const { suffix, ...failure } =
-      record?.modRevision === kv.modRevision ? parseRecord(record) : {};
-    // The record decides, because an id may look as if it had a suffix.
-    const job = suffix === undefined ? name : (SUFFIXED.exec(name)?.[1] ?? name);
-    return { job, kv, ...failure };
+    const name = keys.restOf('failed', kv);
+    const stored = recordOf.get(name);
+    const { atMs, reason, suffix } = fieldsOf(
+      stored?.modRevision === kv.modRevision ? stored.text() : '',
+    );
+    const record =
+      typeof atMs === 'number' && typeof reason === 'string' ? { atMs, reason } : undefined;
+    // The record decides if there is one, because an id may look as if it had a suffix.
+    const isPlain = record !== undefined && suffix === undefined;
+    return { job: isPlain ? name : name.replace(/\/~\d{16}$/, ''), kv, record };
   });
 }
 
-function parseRecord(kv: KeyValue): { atMs?: number; reason?: string; suffix?: unknown } {
-  try {
-    const { atMs, reason, suffix } = kv.json() as Record<string, unknown>;
-    return typeof atMs === 'number' && typeof reason === 'string' ? { atMs, reason, suffix } : {};
-  } catch {
-    return {};
-  }
-}
-
-/** Finds the failed job of this name that was set aside at `revision`, or by default the first one. */
-async function findFailed(
+/** The failed jobs of this name, the earliest first. */
+export async function findFailed(
   context: QueueContext,
   job: string,
-  revision: number | undefined,
   settings: CallSettings,
-): Promise<KeyValue | undefined> {
-  const isMeant = (kv: KeyValue): boolean => (revision ?? kv.modRevision) === kv.modRevision;
-  const { client, keys } = context;
-  const plain = await client.kv.find(keys.key('failed', job), settings);
-  if (plain !== undefined && isMeant(plain)) return plain;
-  const suffixed = { from: `${job}${SUFFIX}0`, end: `${job}${SUFFIX}:` };
-  const others = await listFailed(context, { ...settings, keysOnly: true }, suffixed);
-  const found = others.find((other) => other.job === job && isMeant(other.kv));
-  return found && client.kv.find(found.kv.key, settings);
+): Promise<readonly StoredFailure[]> {
+  const plain = await listFailed(context, settings, [job, `${job}\0`]);
+  const suffixed = await listFailed(context, settings, [`${job}/~0`, `${job}/~:`]);
+  return [...plain, ...suffixed]
+    .filter((each) => each.job === job)
+    .sort((a, b) => a.kv.modRevision - b.kv.modRevision);
 }
 
-/** Deletes a failed job, and with `isRetried` returns it to the queue. False if there is none, or if it cannot return. */
+/** Deletes failed jobs, or returns them to the queue unless their id is in use there. Resolves with how many it has changed. */
 export async function settleFailed(
   context: QueueContext,
-  job: string,
-  { revision, isRetried }: { readonly revision: number | undefined; readonly isRetried: boolean },
+  failures: readonly StoredFailure[],
+  action: 'retry' | 'discard',
   settings: CallSettings,
-): Promise<boolean> {
+): Promise<number> {
+  const { keys } = context;
+  const steps = failures.map(({ job, kv }): NestedOperation => {
+    const conditions = [when.modRevision(kv.key, '=', kv.modRevision)];
+    const then = [del(kv.key), del(keys.key('failures', keys.restOf('failed', kv)))];
+    if (action === 'discard') return { type: 'txn', if: conditions, then };
+    const waiting = enqueuing(keys, job, kv.bytes, Lane.back, NO_PROGRESS);
+    return withSubject(
+      { type: 'txn', if: [...conditions, ...notQueued(keys, job)], then: [...then, ...waiting] },
+      job,
+    );
+  });
+  return (await sendAll(context, steps, settings)).filter(({ succeeded }) => succeeded).length;
+}
+
+/** Does that for all jobs that pass `filter`, page by page. It leaves those that fail after it has begun, so that it ends. */
+export async function settleAllFailed(
+  context: QueueContext,
+  filter: (failure: StoredFailure) => boolean,
+  action: 'retry' | 'discard',
+  settings: CallSettings,
+): Promise<number> {
   const { client, keys } = context;
-  const kv = await findFailed(context, job, revision, settings);
-  if (kv === undefined) return false;
-  const item = keys.key('items', job);
-  const { succeeded } = await client.kv.transact(
-    {
-      if: [
-        when.modRevision(kv.key, '=', kv.modRevision),
-        ...(isRetried ? [when.missing(item)] : []),
-      ],
-      then: [
-        ...(isRetried ? [put(item, kv.bytes)] : []),
-        del(kv.key),
-        del(keys.key('failures', keys.jobOf('failed', kv))),
-      ],
-    },
-    settings,
-  );
-  return succeeded;
+  const { revision } = await client.kv.get(keys.key('failed', '0'), settings);
+  let count = 0;
+  for (let from = '0'; ;) {
+    const page = await listFailed(context, { ...settings, limit: 3 * BATCH_JOBS }, [from, ':']);
+    const last = page.at(-1);
+    if (last === undefined) return count;
+    const chosen = page.filter((each) => each.kv.modRevision <= revision && filter(each));
+    count += await settleFailed(context, chosen, action, settings);
+    from = `${keys.restOf('failed', last.kv)}\0`;
+  }
 }

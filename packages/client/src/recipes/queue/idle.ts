@@ -6,7 +6,6 @@
  * seconds too.
  */
 import { WaitScope } from '../../calls/wait.js';
-import type { KeyValue } from '../../data/key-value.js';
 import { del, type Operations } from '../../operations/operation.js';
 import type { WatchEvent } from '../../watch/watch.js';
 import type { Attempt, QueuePosition } from '../owner-key.js';
@@ -18,13 +17,14 @@ import {
   untilChanged,
 } from '../queue-position.js';
 import type { View } from './backlog.js';
-import { wallMs, type QueueContext } from './context.js';
+import { isFull, POLL_MS, type QueueContext } from './context.js';
+import type { Part } from './keys.js';
 
-/** How often the second consumer of the wait queue reads the jobs, and how often those behind it do. */
-const SECOND_MS = 1_000;
-const LATER_MS = 3_000;
-/** A consumer that waits for a delayed job reads the wall clock at least this often, because that clock can jump. */
-const CLOCK_CHECK_MS = 60_000;
+/** A consumer for whose position a quota has no room waits as if it were the first. */
+function unlessFull(error: unknown): undefined {
+  if (!isFull(error)) throw error;
+  return undefined;
+}
 
 export class IdleConsumer {
   readonly #context: QueueContext;
@@ -44,18 +44,18 @@ export class IdleConsumer {
   }
 
   /**
-   * Returns when the queue is worth reading again. Call it with a view that has no candidates, or with `hasLost` after rivals have claimed them. The
-   * wait for an event ends after `limitMs`.
+   * Returns when the queue is worth reading again. Call it with a view that has no candidates, or with `hasLost` after rivals have claimed them.
    */
-  async wait(view: View, hasLost: boolean, limitMs: number = Infinity): Promise<void> {
+  async wait(view: View, hasLost: boolean): Promise<void> {
     const hasRivals = hasLost || this.#wasWoken || view.firstIdle !== undefined;
     this.#wasWoken = false;
     this.#overslept = undefined;
-    const ahead = hasRivals ? await this.#consumerAhead(view) : undefined;
+    const ahead = hasRivals ? await this.#consumerAhead(view).catch(unlessFull) : undefined;
     this.#isFirst = hasRivals && ahead === undefined;
     if (ahead !== undefined) {
       const { key, revision } = ahead;
-      const pollMs = key === (view.firstIdle ?? key) ? SECOND_MS : LATER_MS;
+      // The second consumer reads the jobs more often than those behind it.
+      const pollMs = key === (view.firstIdle ?? key) ? POLL_MS : 3 * POLL_MS;
       const hasLeft = await this.#within(pollMs, (signal) =>
         untilChanged(this.#context.client, key, {
           afterRevision: revision,
@@ -64,13 +64,8 @@ export class IdleConsumer {
         }),
       );
       if (!hasLeft) this.#overslept = view.firstIdle;
-    } else if (!hasLost) {
-      const dueInMs = view.nextDueMs - wallMs(this.#context);
-      const waitMs = Math.min(
-        limitMs,
-        dueInMs === Infinity ? Infinity : Math.min(CLOCK_CHECK_MS, dueInMs),
-      );
-      if (waitMs > 0) await this.#within(waitMs, (signal) => this.#untilJob(view, signal));
+    } else if (!hasLost && view.validMs > 0) {
+      await this.#within(view.validMs, (signal) => this.#untilJob(view, signal));
     }
   }
 
@@ -111,7 +106,7 @@ export class IdleConsumer {
     const position = (this.#position ??= await joinQueue(this.#attempt, this.#name, ''));
     // This saves a read. If another consumer has joined in between, both wake up once.
     if (isNew && view.lastIdle !== undefined && view.lastIdle !== position.key) {
-      return { key: view.lastIdle, revision: view.revision };
+      return { key: view.lastIdle, revision: view.claims.revision };
     }
     const options = {
       signal,
@@ -127,24 +122,21 @@ export class IdleConsumer {
     return this.#consumerAhead({ ...view, lastIdle: undefined });
   }
 
-  #untilJob({ revision, hasBlockedJob }: View, signal: AbortSignal): Promise<boolean> {
+  #untilJob({ claims: { revision } }: View, signal: AbortSignal): Promise<boolean> {
     const { client, keys } = this.#context;
     const matches = (events: readonly WatchEvent[]): boolean => {
-      const of = (
-        type: WatchEvent['type'],
-        part: 'items' | 'scheduled' | 'claims' | 'delays',
-      ): KeyValue[] =>
-        events.flatMap((event) =>
-          event.type === type && event.kv.keyText().startsWith(keys.key(part, ''))
-            ? [event.kv]
-            : [],
-        );
-      this.#wasWoken = of('put', 'items').length > 0;
-      if (this.#wasWoken || of('put', 'scheduled').length + of('delete', 'delays').length > 0)
-        return true;
-      const finished = new Set(of('delete', 'items').map((item) => keys.jobOf('items', item)));
-      if (hasBlockedJob && finished.size > 0) return true;
-      return of('delete', 'claims').some((claim) => !finished.has(keys.jobOf('claims', claim)));
+      const count = (type: WatchEvent['type'], ...parts: readonly Part[]): number =>
+        events.filter(
+          (event) =>
+            event.type === type &&
+            parts.some((part) => event.kv.keyText().startsWith(keys.key(part, ''))),
+        ).length;
+      this.#wasWoken = count('put', 'ready', 'items') > 0;
+      if (this.#wasWoken || count('put', 'scheduled', 'retry') > 0) return true;
+      // A holder has gone without finishing its job, or a retry by the rules of version 0.7 is due.
+      return (
+        count('delete', 'leases', 'claims', 'delays') > count('delete', 'active', 'held', 'items')
+      );
     };
     return untilChanged(
       client,

@@ -1,4 +1,4 @@
-/** Generates the ids of jobs. The items of one transaction share a revision, so it is their rising ids that record their order. */
+/** Generates the ids of jobs. The items that one transaction puts into the inbox share a revision, so their rising ids record their order. */
 
 const COUNTER_MAX = 0xfff;
 let last = { ms: 0, counter: 0 };

@@ -1,53 +1,55 @@
-/** An item of a work queue while a consumer works on it, and what happens to it when the consumer does not finish. */
+/** An item of a work queue while a consumer works on it, and the ways in which the attempt can end. */
+import { checkList } from '../../calls/arguments.js';
+import { callSettings, checked } from '../../calls/call-options.js';
 import { isUnknown, KvError } from '../../calls/errors.js';
 import type { CallSettings } from '../../calls/raw.js';
-import { del, put, type NestedOperation, type Operations } from '../../operations/operation.js';
-import { bytes, type Codec } from '../../data/codec.js';
-import type { KeyValue } from '../../data/key-value.js';
+import { atMost, GIVE_UP_MS_MAX } from '../../calls/wait.js';
+import type { Codec } from '../../data/codec.js';
+import { KvClient } from '../../kv/kv.js';
+import { withSubject } from '../../operations/amended.js';
+import { bound } from '../../operations/binding.js';
+import type { Condition, Operations } from '../../operations/operation.js';
 import { Held } from '../held.js';
-import type { QueuePosition } from '../owner-key.js';
 import { withPayload } from '../payload.js';
-import { stillThere } from '../queue-position.js';
-import type { RecipeClient } from '../recipe-client.js';
-import { givingBack } from './claim.js';
-import { reasonText, setAside } from './failed.js';
-import { parseJobName, QueueKeys } from './keys.js';
-import { parseNote } from './notes.js';
+import type { HeldLease } from '../recipe-client.js';
+import type { Consumer } from './consumer.js';
+import { fullName, wallMs } from './context.js';
+import { abandoned, endingStep, givenBack, leaving, stillHeld } from './ending.js';
+import type { Claimed, Outcome } from './ending.js';
+import { parseJobName } from './keys.js';
+import { reasonText } from './reason.js';
+import { attemptsMaxOf, retryDelayMs } from './retries.js';
+import { dueTimeOf, type Timing } from './timing.js';
 
-const RETRY_DELAY_SECONDS_MAX = 300;
-
-/** Which attempt at an item a job is, and what follows if it fails. */
-interface JobAttempt {
-  readonly keys: QueueKeys;
-  readonly count: number;
-  readonly attemptsMax: number;
-  readonly retryDelaySeconds: number;
-  readonly note?: KeyValue | undefined;
-  /** Whether a worker decides when the claim is watched. */
-  readonly isWatchedLater?: boolean;
+/** Options of `Job.done`. */
+export interface DoneOptions extends CallSettings {
+  /** Operations that are applied together with the completion or not at all, such as `put(…)` and `queue.addOperation(…)`. */
+  readonly writes?: Operations;
 }
 
-/** For a job that is constructed as in version 0.2, without an attempt: it is neither delayed nor set aside. */
-function firstAttempt(item: KeyValue): JobAttempt {
-  const [name = ''] = item.keyText().split('/items/');
-  return { keys: new QueueKeys(name), count: 1, attemptsMax: Infinity, retryDelaySeconds: 0 };
+/** Options of `Job.retry`. Without a time, the consumer's `retryDelaySeconds` applies. */
+export interface RetryOptions extends Timing {
+  /** What `Queue.failed` shows if this was the last attempt. */
+  readonly reason?: unknown;
 }
 
 /** An item that is being worked on. Unless it is `done`, `release` (or `await using`) counts as a failed attempt and returns it to the queue. */
 export class Job<Value = Uint8Array> extends Held {
-  readonly #client: RecipeClient;
-  readonly #attempt: JobAttempt;
-  readonly #name: string;
-  readonly #item: KeyValue;
-  readonly #claim: QueuePosition;
+  readonly #consumer: Consumer;
+  readonly #claimed: Claimed;
+  readonly #lease: HeldLease;
+  readonly #kind: 'worker' | 'ownLease' | 'sharedLease';
+  #outcome: Outcome | undefined;
+  #onLost: (() => void) | undefined;
   #isDone = false;
   /** Whether a `done` has failed that may have been applied. */
   #mayBeDone = false;
-  #isGivenBack = false;
-  #reason = 'the job was released without `done`';
+  #finishing: Promise<unknown> | undefined;
+  /** Whether the handler has asked if it still holds the job. */
+  #isObserved = false;
   /** The item, decoded by the codec of the queue. If the codec refuses it, reading this throws `KvError` of code `codec`. */
   declare readonly value: Value;
-  /** The revision at which the item was added. */
+  /** The revision at which the item entered the queue. */
   readonly revision: number;
   /** The `id` with which the item was added, or the one that it was given. */
   readonly id: string;
@@ -60,77 +62,179 @@ export class Job<Value = Uint8Array> extends Held {
 
   /** @internal */
   constructor(
-    client: RecipeClient,
-    item: KeyValue,
-    claim: QueuePosition,
-    ownsLease: boolean,
-    attempt: JobAttempt = firstAttempt(item),
-    codec: Codec<Value, never> = bytes as Codec<Value, never>,
+    consumer: Consumer,
+    claimed: Claimed,
+    lease: HeldLease,
+    kind: 'worker' | 'ownLease' | 'sharedLease',
+    codec: Codec<Value, never>,
   ) {
-    super(client, claim, ownsLease, attempt.isWatchedLater);
-    this.#client = client;
-    this.#attempt = attempt;
-    this.#item = item;
-    this.#claim = claim;
-    this.#name = attempt.keys.jobOf('items', item);
-    this.revision = item.createRevision;
-    ({ id: this.id, priority: this.priority } = parseJobName(this.#name));
-    this.traceContext = parseNote(attempt.note, item.createRevision).trace;
-    this.attempt = attempt.count;
-    withPayload(this, codec, item.bytes, `job "${this.id}"`);
+    const { key, revision } = claimed.batch;
+    super(consumer.context.client, { key, lease, createRevision: revision }, false, false);
+    this.#consumer = consumer;
+    this.#claimed = claimed;
+    this.#lease = lease;
+    this.#kind = kind;
+    this.revision = claimed.createRevision;
+    ({ id: this.id, priority: this.priority } = parseJobName(claimed.job));
+    this.traceContext = claimed.trace;
+    this.attempt = claimed.attempts + 1;
+    withPayload(this, codec, claimed.value, `job "${this.id}"`);
   }
 
   /** The item as text. */
   text(): string {
-    return this.#item.text();
+    return new TextDecoder().decode(this.#claimed.value);
+  }
+
+  /** Aborts when another consumer may have the job, when it is released, and at a worker's time limits. */
+  override get signal(): AbortSignal {
+    this.#isObserved = true;
+    return super.signal;
+  }
+
+  /** False once the job has been released or is known to be lost. */
+  override get isHeld(): boolean {
+    this.#isObserved = true;
+    return super.isHeld;
+  }
+
+  /** A condition for your own transactions, in any namespace. It is true until the attempt ends, or another consumer takes the job back. */
+  override get guard(): Condition<never> {
+    const prefix = KvClient.prefixOf(this.#consumer.context.client.kv);
+    return bound(stillHeld(this.#claimed), { prefix });
   }
 
   /**
-   * Removes the item from the queue. Rejects with `lost` when another consumer may have it by now. The outcome of that error is
+   * Removes the item from the queue, together with `writes`. Rejects with `lost` if another consumer has taken it back. The outcome of that error is
    * `unknown` if an earlier call, which failed, may have removed the item.
    */
-  async done(settings: CallSettings = {}): Promise<void> {
-    this.stopWatching();
-    const { succeeded } = await this.#client.kv
-      .transact(this.#removal(), settings)
-      .catch((error: unknown) => {
-        this.#mayBeDone ||= isUnknown(error) || settings.signal?.aborted === true;
-        throw error;
-      });
-    if (!succeeded)
-      throw this.#mayBeDone && !this.#isDone ? this.#undecidedError() : this.notHeldError();
-    this.#isDone = true;
-    this.keyDeleted();
+  async done(options: DoneOptions = {}): Promise<void> {
+    const writes = checkList('writes', checked(options, 'job.done').writes ?? []);
+    if (this.isReleased) throw this.notHeldError();
+    const finishing = this.#finish(writes, callSettings(options));
+    this.#finishing = finishing.catch(() => undefined);
+    await finishing;
     await this.release();
   }
 
-  #removal(): NestedOperation {
-    const { keys, note } = this.#attempt;
-    const then = [del(this.#item.key), del(keys.key('attempts', this.#name)), del(this.key)];
-    if (note !== undefined) then.push(del(note.key));
-    return { type: 'txn', if: [stillThere(this.#claim)], then };
-  }
-
-  /** @internal Ends the job for its handler, and returns the operation that does what `done` does. The worker sends it. */
-  completion(): NestedOperation {
+  async #finish(writes: Operations, settings: CallSettings): Promise<void> {
+    const [consumer, claimed] = [this.#consumer, this.#claimed];
+    const { client, keys } = consumer.context;
+    if (this.#kind !== 'worker') consumer.stopWatching();
+    const subject = `${fullName(consumer.context)}/${claimed.job}`;
+    const removal = leaving(keys, claimed).map((each) => withSubject(each, subject));
+    const isClosing = claimed.batch.open.size === 1;
+    const step = endingStep(claimed.batch, [claimed], [...removal, ...writes]);
+    const { succeeded } = await client.kv.transact(step, settings).catch((error: unknown) => {
+      this.#mayBeDone ||= isUnknown(error) || settings.signal?.aborted === true;
+      throw error;
+    });
+    consumer.ended(claimed, isClosing && succeeded);
+    if (!succeeded)
+      throw this.#mayBeDone && !this.#isDone ? this.#undecidedError() : this.notHeldError();
     this.#isDone = true;
-    this.handOver();
-    return this.#removal();
-  }
-
-  /** @internal Aborts the signal, and returns the item to the queue without counting this attempt. */
-  giveBack(reason: unknown): Promise<void> {
-    this.#isGivenBack = true;
-    this.interrupt(reason);
-    return this.release();
   }
 
   /**
    * Like `release`, with a reason: a text, an error or any other object. If this was the last attempt, `Queue.failed` shows the reason, cut to 1,000 characters.
    */
   fail(reason: unknown): Promise<void> {
-    this.#reason = reasonText(reason);
+    return this.#end(() => this.#failure(reason));
+  }
+
+  /** Fails this attempt, and chooses the time of the next one. If this was the last attempt, the job is set aside. */
+  async retry(options: RetryOptions = {}): Promise<void> {
+    const dueMs = dueTimeOf(checked(options, 'job.retry'), wallMs(this.#consumer.context));
+    return this.#end(() => this.#failure(options.reason ?? 'the handler asked for a retry', dueMs));
+  }
+
+  /** Returns the job to the queue until the given time, without counting this attempt. */
+  async postpone(options: Timing): Promise<void> {
+    const dueMs = dueTimeOf(checked(options, 'job.postpone'), wallMs(this.#consumer.context));
+    if (dueMs === undefined) throw new TypeError('postpone needs `delaySeconds` or `runAt`');
+    // Even without a delay, the job goes behind the others, or it would be the next one again.
+    const [attempts, laterMs] = [this.#claimed.attempts, Math.max(0, Math.ceil(dueMs))];
+    return this.#end(() => ({ type: 'returned', attempts, crashes: 0, dueMs: laterMs }));
+  }
+
+  /** Fails the job for good, however many attempts it has left. `Queue.failed` lists it with the reason. */
+  setAside(reason: unknown): Promise<void> {
+    return this.#end(() => ({ type: 'failed', reason: reasonText(reason) }));
+  }
+
+  /** @internal Aborts the signal, and returns the item to the queue without counting this attempt. */
+  giveBack(reason: unknown): Promise<void> {
+    this.interrupt(reason);
+    return this.#end(() => givenBack(this.#claimed));
+  }
+
+  /**
+   * @internal Ends the attempt of a handler that has returned. If the job is lost by now, the completion is still sent, because it takes effect only if
+   * no other consumer has the job. But a handler that could see the loss may have returned early, so its job runs again.
+   */
+  complete(onLost: () => void): void {
+    const finishing = this.#finishing;
+    this.#finishing = undefined;
+    if (finishing !== undefined) return void finishing.then(this.complete.bind(this, onLost));
+    if (this.isReleased) return;
+    if (this.#wasInterrupted()) onLost();
+    else {
+      this.#outcome = { type: 'done' };
+      if (!this.#mayBeDone) this.#onLost = onLost;
+    }
+    void this.release();
+  }
+
+  #wasInterrupted(): boolean {
+    return this.#isObserved && !super.isHeld;
+  }
+
+  #end(outcome: () => Outcome): Promise<void> {
+    if (!this.isReleased) this.#outcome = outcome();
     return this.release();
+  }
+
+  #failure(reason: unknown, chosenMs?: number): Outcome {
+    const { options, context } = this.#consumer;
+    if (this.#wasInterrupted()) return abandoned(this.#claimed);
+    const attempts = this.attempt;
+    if (attempts + 1 > attemptsMaxOf(options))
+      return { type: 'failed', reason: reasonText(reason) };
+    const nowMs = wallMs(context);
+    const dueMs =
+      chosenMs ?? nowMs + retryDelayMs(options, attempts, reason, context.client.raw.random());
+    return {
+      type: 'returned',
+      attempts,
+      crashes: 0,
+      ...(dueMs > nowMs && { dueMs: Math.ceil(dueMs) }),
+    };
+  }
+
+  /** Ends the attempt as a failure, unless it has ended already. It is safe to call this again. */
+  override release(): Promise<void> {
+    if (!this.isReleased && !this.#isDone)
+      this.#outcome ??= this.#failure('the job was released without `done`');
+    return super.release();
+  }
+
+  /** @internal */
+  protected override async leave(): Promise<void> {
+    const [consumer, claimed, outcome] = [this.#consumer, this.#claimed, this.#outcome];
+    if (this.#kind !== 'worker') consumer.stopWatching();
+    const stored = new Promise<void>((resolve) => {
+      if (outcome === undefined || !claimed.batch.open.has(claimed)) resolve();
+      else
+        consumer.end(claimed, outcome, (wasHeld) => {
+          if (!wasHeld) this.#onLost?.();
+          resolve();
+        });
+    });
+    if (this.#kind === 'worker' || (this.#kind === 'sharedLease' && !this.#lease.signal.aborted))
+      return stored;
+    // If the store does not respond, the end of the lease returns the job.
+    if (!this.#isDone) await atMost(GIVE_UP_MS_MAX, stored, consumer.context.client.raw);
+    if (this.#kind === 'ownLease') await this.#lease.close();
   }
 
   #undecidedError(): KvError {
@@ -140,43 +244,16 @@ export class Job<Value = Uint8Array> extends Held {
 
   /** @internal */
   protected override releasedError(): KvError {
-    const [state, remedy] = this.#isDone
-      ? ['is already done', 'Call `done` once, after the last write of the job.']
-      : [
-          'was released before it was done',
-          this.#attempt.isWatchedLater === true
-            ? 'Stop the work when `job.signal` aborts. A worker releases a job when its attempt fails, and at the time limits of `work` and `close`.'
-            : 'Await the work inside the loop: `consume` releases a job when the next iteration begins. To run jobs concurrently, use `queue.work`.',
-        ];
+    const [state, remedy] =
+      this.#isDone || this.#outcome?.type === 'done'
+        ? ['is already done', 'Call `done` once, after the last write of the job.']
+        : [
+            'was released before it was done',
+            this.#kind === 'worker'
+              ? 'Stop the work when `job.signal` aborts. A worker releases a job when its attempt fails, and at the time limits of `work` and `close`.'
+              : 'Await the work inside the loop: `consume` releases a job when the next iteration begins. To run jobs concurrently, use `queue.work`.',
+          ];
     const message = `job "${this.id}" ${state}, and is no longer held`;
     return new KvError('lost', message, { outcome: 'definite', remedy });
-  }
-
-  /** Sets the item aside or delays its retry. If that fails, the item is retried at once, or set aside by the next consumer. */
-  protected override async beforeRelease(): Promise<void> {
-    if (this.#isDone) return;
-    const { keys, count, attemptsMax, retryDelaySeconds } = this.#attempt;
-    if (this.#isGivenBack) {
-      await this.#unclaim(givingBack(keys, this.#name, count - 1));
-      return;
-    }
-    if (count >= attemptsMax) {
-      const unclaiming = { if: [this.guard], then: [del(this.key)] };
-      const moving = setAside({ client: this.#client, keys }, this.#item, this.#reason, unclaiming);
-      if (await moving.catch(() => false)) return;
-    }
-    // The first retry is immediate: a consumer that shuts down hands its item to the next one.
-    if (count === 1 || retryDelaySeconds === 0) return;
-    const longest = Math.max(retryDelaySeconds, RETRY_DELAY_SECONDS_MAX);
-    const lease = await this.#client.lease.grant(
-      Math.min(longest, retryDelaySeconds * 2 ** (count - 2)),
-    );
-    const isDelayed = await this.#unclaim([put(keys.key('delays', this.#name), '', { lease })]);
-    if (!isDelayed) await this.#client.lease.revoke(lease.id);
-  }
-
-  async #unclaim(operations: Operations): Promise<boolean> {
-    const then = [...operations, del(this.key)];
-    return (await this.#client.kv.transact({ if: [this.guard], then })).succeeded;
   }
 }

@@ -1,58 +1,114 @@
 /**
- * The keys of a work queue. `<job>` is `<priority>/<id>`, with a priority of five digits.
+ * The keys of a work queue, below `<name>/`. `<job>` is `<priority>/<id>`, with a priority of five digits, and `<time>` is in milliseconds since 1970,
+ * in 16 digits. `records.ts` has the formats of the values.
  *
- * - `<name>/items/<job>` holds the item until it is done or set aside.
- * - `<name>/claims/<job>` exists, under the consumer's lease, while a consumer works on it. Its value names the consumer.
- * - `<name>/attempts/<job>` counts the claims.
- * - `<name>/delays/<job>` exists while a retry backs off. Its lease is never renewed, so the store measures the delay and clocks need not agree.
- * - `<name>/failed/<job>` holds an item that was set aside. If that key is taken, `/~<create revision of the item>` is appended.
- * - `<name>/failures/<job>`, with the same suffix, says when and why, as JSON. It counts only if it has the mod revision of that item.
- * - `<name>/scheduled/<time>/<job>` holds a delayed item until a consumer moves it to `items`. The time is in milliseconds since 1970, in 16 digits.
- * - `<name>/due-times/<job>` holds that time, so that a delayed item can be found by its id.
- * - `<name>/notes/<job>` holds the item's trace context and its position within its transaction, if it needs either. See `notes.ts`.
- * - `<name>/idle/<lease>` is the position of a consumer among those that wait for an item. See `idle.ts`.
- * - `<name>/workers/<lease>`, with the id in 20 digits, stands for a worker that has a share of the jobs. See `shares.ts`.
+ * | State    | Keys                                                                                                          |
+ * | -------- | ------------------------------------------------------------------------------------------------------------- |
+ * | waiting  | `values/<job>`, and the ticket `ready/<priority><lane>/<id>`                                                  |
+ * | active   | `values/<job>`, and an entry in `active/<lease><nonce>`, which lists the jobs of one claim                    |
+ * | retrying | `retry/<time>/<job>` with the value, while `values/<job>` has the time and the attempts                       |
+ * | delayed  | `scheduled/<time>/<job>` with the value, `due-times/<job>` with the time, and perhaps `notes/<job>`           |
+ * | failed   | `failed/<job>` with the value, and `failures/<job>` with the reason. A second one with that id has a suffix.  |
  *
- * Consumers of version 0.2 know only the first two, and those of 0.6 all but the last three. Both share a queue with ours.
+ * A consumer holds a job for as long as `values/<job>` has the mod revision that it had at the claim. Whatever ends an attempt writes or deletes that key.
+ * The key of a claim has no lease, because it is all that is left of the tickets. `leases/<lease>` shows that the holder is alive.
+ *
+ * `items/<job>` is the inbox, for producers that may write nothing else and for those of version 0.7. Consumers of that version take jobs from there,
+ * with `claims/`, `attempts/` and `delays/`, and never see the jobs that have left it. If a quota leaves no room for a ticket, a job of the inbox runs
+ * as the single key `held/<job>`. `idle/` is the wait queue of `idle.ts`.
  */
 import { checkName, checkRecord } from '../../calls/arguments.js';
+import { isUtf8 } from '../../calls/bytes.js';
 import type { KeyValue } from '../../data/key-value.js';
 
-type Part =
+export type Part =
+  | 'values'
+  | 'ready'
+  | 'active'
+  | 'leases'
+  | 'retry'
+  | 'scheduled'
+  | 'due-times'
+  | 'notes'
+  | 'failed'
+  | 'failures'
   | 'items'
   | 'claims'
   | 'attempts'
   | 'delays'
-  | 'failed'
-  | 'failures'
-  | 'scheduled'
-  | 'due-times'
-  | 'notes'
-  | 'workers';
+  | 'held';
+
+/** Within a priority, jobs that have had their turn already come before the others. */
+export const Lane = { front: '0', back: '1' } as const;
+export type Lane = (typeof Lane)[keyof typeof Lane];
 
 export class QueueKeys {
-  readonly #name: string;
+  readonly name: string;
 
   constructor(name: string) {
-    this.#name = name;
+    this.name = name;
   }
 
-  get name(): string {
-    return this.#name;
+  key(part: Part, rest: string): string {
+    return `${this.name}/${part}/${rest}`;
   }
 
-  key(part: Part, job: string): string {
-    return `${this.#name}/${part}/${job}`;
+  /** The keys before `end` whose next character is a digit, which leaves out a queue that is named `<name>/items`. */
+  range(part: Part, end = ':'): { readonly from: string; readonly end: string } {
+    return { from: this.key(part, '0'), end: this.key(part, end) };
   }
 
-  /** The keys whose next character is a digit, which leaves out a queue that is named `<name>/items`. */
-  range(part: Part): { readonly from: string; readonly end: string } {
-    return { from: this.key(part, '0'), end: this.key(part, ':') };
+  restOf(part: Part, kv: KeyValue): string {
+    return kv.keyText().slice(this.name.length + part.length + 2);
   }
 
-  jobOf(part: Part, kv: KeyValue): string {
-    return kv.keyText().slice(this.key(part, '').length);
+  ticket(job: string, lane: Lane): string {
+    return this.key('ready', priorityText(job) + lane + job.slice(PRIORITY_DIGITS));
   }
+
+  /** The job of a ticket or an item, and its priority and lane as one text. The job is undefined if no queue has written the key. */
+  parseWaiting(part: 'ready' | 'items', kv: KeyValue): { job: string | undefined; rank: string } {
+    const rest = this.restOf(part, kv);
+    const lane = part === 'ready' ? rest.charAt(PRIORITY_DIGITS) : '';
+    const job = priorityText(rest) + rest.slice(PRIORITY_DIGITS + lane.length);
+    const isValid = /^\d{5}\/./s.test(job) && (!job.includes('\ufffd') || isUtf8(kv.key));
+    return { job: isValid ? job : undefined, rank: priorityText(rest) + (lane || Lane.back) };
+  }
+
+  timed(part: TimedJob['part'], job: string, dueMs: number): string {
+    return this.key(part, `${digits(dueMs)}/${job}`);
+  }
+
+  parseTimed(part: TimedJob['part'], kvs: readonly KeyValue[]): TimedJob[] {
+    return kvs.flatMap((kv) => {
+      const [, time, job] = /^(\d{16})\/(\d{5}\/.+)$/s.exec(this.restOf(part, kv)) ?? [];
+      return job === undefined ? [] : [{ part, job, dueMs: Number(time), kv }];
+    });
+  }
+}
+
+/** A job that is delayed or waits for a retry. */
+export interface TimedJob {
+  readonly part: 'scheduled' | 'retry';
+  readonly job: string;
+  readonly dueMs: number;
+  readonly kv: KeyValue;
+}
+
+/** Writes a time or a revision so that the texts sort as the numbers do. */
+export function digits(number: number): string {
+  return String(number).padStart(16, '0');
+}
+
+/** It begins with a digit, as `range` requires. */
+export function leaseText(id: bigint): string {
+  return BigInt.asUintN(64, id).toString(16).padStart(17, '0');
+}
+
+/** The lease with which `text` begins. */
+export function parseLease(text: string): bigint | undefined {
+  const [hex] = /^0[\da-f]{16}/.exec(text) ?? [];
+  return hex === undefined ? undefined : BigInt.asIntN(64, BigInt(`0x${hex}`));
 }
 
 /** Items with smaller priority numbers are taken first. */
@@ -60,26 +116,22 @@ const PRIORITY_MAX = 99_999;
 export const PRIORITY_DEFAULT = 50_000;
 const PRIORITY_DIGITS = 5;
 
-export function jobName(priority: number, id: string): string {
-  return `${String(priority).padStart(PRIORITY_DIGITS, '0')}/${id}`;
+/** Takes the name of a job, or a rank. */
+export function priorityText(job: string): string {
+  return job.slice(0, PRIORITY_DIGITS);
 }
 
 export function parseJobName(job: string): { readonly priority: number; readonly id: string } {
-  return { priority: Number(job.slice(0, PRIORITY_DIGITS)), id: job.slice(PRIORITY_DIGITS + 1) };
+  return { priority: Number(priorityText(job)), id: job.slice(PRIORITY_DIGITS + 1) };
 }
 
-/** The beginning that the names of all jobs of this one's priority share. */
-export function priorityPrefix(job: string): string {
-  return job.slice(0, PRIORITY_DIGITS + 1);
-}
-
-export function checkedJobName(job: { readonly id: string; readonly priority: number }): string {
+export function jobName(job: { readonly id: string; readonly priority?: number }): string {
   checkRecord('job', job);
-  const { priority, id } = job;
+  const priority = job.priority ?? PRIORITY_DEFAULT;
   if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
     throw new TypeError(
       `priority must be a whole number from 0 to ${PRIORITY_MAX}, is ${priority}`,
     );
   }
-  return jobName(priority, checkName('id', id));
+  return `${String(priority).padStart(PRIORITY_DIGITS, '0')}/${checkName('id', job.id)}`;
 }

@@ -1,4 +1,4 @@
-/** A worker runs a handler for the jobs of a queue. This file has its life cycle and that of its jobs; `dispatcher.ts` talks to the store. */
+/** A worker runs a handler for the jobs of a queue. This file has its life cycle and that of its jobs; `consumer.ts` talks to the store. */
 import { checkFunction } from '../../calls/arguments.js';
 import { checked } from '../../calls/call-options.js';
 import type { Timer } from '../../calls/clock.js';
@@ -17,17 +17,15 @@ import type { Codec } from '../../data/codec.js';
 import { openLease } from '../lease-scope.js';
 import { lost } from '../queue-position.js';
 import type { HeldLease, RecipeClient } from '../recipe-client.js';
-import { retryRulesOf, type ClaimOptions } from './claim.js';
+import { Consumer } from './consumer.js';
 import type { QueueContext } from './context.js';
-import { Dispatcher } from './dispatcher.js';
-import type { Claimed } from './exchange.js';
-import { reasonText } from './failed.js';
+import type { Claimed } from './ending.js';
 import { Job } from './job.js';
+import { reasonText } from './reason.js';
+import type { ClaimOptions } from './retries.js';
 
 /** Less than the 30 s that Kubernetes gives a pod to stop. */
 const DRAIN_MS_DEFAULT = 25_000;
-/** A watch costs more than a short job, so the claims of running jobs are watched only from the next multiple of this time. */
-const WATCH_AFTER_MS = 1_000;
 
 /** Options of `Queue.work`. */
 export interface WorkOptions<Value = Uint8Array> extends ClaimOptions {
@@ -46,8 +44,8 @@ export interface WorkOptions<Value = Uint8Array> extends ClaimOptions {
   readonly onError?: (error: unknown, job: Job<Value> | undefined) => void;
 }
 
-interface Running {
-  readonly dispatcher: Dispatcher;
+interface Running<Value> {
+  readonly job: Job<Value>;
   readonly limit: Timer | undefined;
 }
 
@@ -65,19 +63,17 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
   readonly #codec: Codec<Value, never>;
   readonly #handler: (job: Job<Value>) => unknown;
   readonly #options: WorkOptions<Value>;
-  readonly #running = new Map<Job<Value>, Running>();
-  /** Jobs that have failed keep their slots until the store knows. */
-  #failingCount = 0;
-  #dispatcher: Dispatcher | undefined;
+  readonly #running = new Map<Claimed, Running<Value>>();
+  readonly #consumer: Consumer;
   /** The first aborts when the worker stops claiming, and the second when it stops waiting for its jobs. */
   readonly #draining = new AbortController();
   readonly #ending = new AbortController();
   /** The limits that callers of `close` have given. The default limit runs only as long as there are none. */
   readonly #drainLimits: (Timer | undefined)[] = [];
   #defaultLimit: Timer | undefined;
-  #watchTimer: Timer | undefined;
   #reportedTrouble: unknown;
-  #isOver = false;
+  /** Aborts when the worker sends nothing more. */
+  readonly #over = new AbortController();
   readonly #drained: Promise<boolean>;
   /** Resolves when the worker has stopped, because it or its client was closed. It never rejects. */
   readonly closed: Promise<void>;
@@ -97,6 +93,15 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     this.#context = context;
     this.#codec = codec;
     this.#handler = handler;
+    const concurrency = this.#options.concurrency ?? 1;
+    this.#consumer = new Consumer({ ...context, client: this.#reportingClient() }, this.#options, {
+      concurrency,
+      signal: this.#over.signal,
+      room: () => concurrency - this.#running.size,
+      start: this.#start.bind(this),
+      lose: (claimed, cause) => this.#running.get(claimed)?.job.lose(cause),
+      trouble: this.#trouble.bind(this),
+    });
     this.#drained = this.#run();
     this.closed = this.#drained.then(() => undefined);
   }
@@ -114,7 +119,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
       { outcome: 'definite' },
     );
     this.#draining.abort(reason);
-    if (this.#isOver) return this.#drained;
+    if (this.#over.signal.aborted) return this.#drained;
     const endAfter = (ms: number): Timer =>
       this.#context.client.raw.clock.after(ms, () => {
         this.#ending.abort(reason);
@@ -145,9 +150,9 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     if (signal?.aborted === true) close();
     const lease = await this.#claimUntilClosed();
     const isDrained = await this.#drain();
-    this.#isOver = true;
-    for (const timer of [...this.#drainLimits, this.#defaultLimit, this.#watchTimer])
-      timer?.cancel();
+    this.#over.abort();
+    this.#consumer.stopWatching();
+    for (const timer of [...this.#drainLimits, this.#defaultLimit]) timer?.cancel();
     if (lease !== undefined) await atMost(GIVE_UP_MS_MAX, lease.close(), raw);
     signal?.removeEventListener('abort', close);
     unregister();
@@ -156,130 +161,77 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
 
   /** Replaces a lease that is lost. Resolves with the last lease, if it is still open. */
   async #claimUntilClosed(): Promise<HeldLease | undefined> {
-    const client = this.#reportingClient();
+    const { client } = this.#consumer.context;
     const { signal } = this.#draining;
-    const slots = {
-      free: (): number =>
-        (this.#options.concurrency ?? 1) - this.#running.size - this.#failingCount,
-      start: this.#start.bind(this),
-      trouble: this.#trouble.bind(this),
-    };
-    for (let failures = 0; ;) {
-      let lease: HeldLease;
+    let lease: HeldLease | undefined;
+    for (let failures = 0; !signal.aborted; failures++) {
       try {
         await backoff(failures, signal, client.raw);
-        lease = await patiently(() => openLease(client, this.#options, signal), signal, client.raw);
-        failures = 0;
+        if (lease === undefined || lease.signal.aborted) {
+          lease = await patiently(
+            () => openLease(client, this.#options, signal),
+            signal,
+            client.raw,
+          );
+          failures = 0;
+        }
+        using scope = new WaitScope(client.raw.clock, Infinity, () => '', lease.signal, signal);
+        await this.#consumer.run({ client, lease, ownsLease: true, signal: scope.signal });
       } catch (error) {
-        if (signal.aborted) return undefined;
-        this.#trouble(error);
-        failures += 1;
-        continue;
+        if (error !== signal.reason) this.#trouble(error);
       }
-      using scope = new WaitScope(client.raw.clock, Infinity, () => '', lease.signal, signal);
-      const attempt = { client, lease, ownsLease: true, signal: scope.signal };
-      this.#dispatcher = new Dispatcher(this.#context, attempt, this.#options, slots);
-      await this.#dispatcher.run();
-      if (!lease.signal.aborted) return lease;
-      for (const job of this.#running.keys()) job.watch();
-      this.#trouble(lease.signal.reason);
     }
+    return lease?.signal.aborted === false ? lease : undefined;
   }
 
   async #drain(): Promise<boolean> {
-    const dispatcher = this.#dispatcher;
+    const consumer = this.#consumer;
     const { signal } = this.#ending;
-    const isDrained = (): boolean =>
-      this.#running.size + this.#failingCount === 0 && dispatcher?.isSettled !== false;
-    if (dispatcher !== undefined)
-      await unlessAborted(dispatcher.until(isDrained), signal).catch(() => undefined);
+    const isDrained = (): boolean => this.#running.size === 0 && consumer.isSettled;
+    await unlessAborted(consumer.until(isDrained), signal).catch(() => undefined);
     if (isDrained()) return true;
-    const unfinished = [...this.#running.keys()];
-    for (const job of unfinished) this.#stop(job);
-    const returning = unfinished.map((job) => job.giveBack(signal.reason));
+    const returning = [...this.#running].map(([claimed, { job }]) => {
+      this.#stop(claimed);
+      return job.giveBack(signal.reason);
+    });
     await atMost(GIVE_UP_MS_MAX, Promise.allSettled(returning), this.#context.client.raw);
     return false;
   }
 
-  #start({ item, claim, note }: Claimed, count: number, dispatcher: Dispatcher): void {
-    if (this.#ending.signal.aborted) return;
+  #start(claimed: Claimed, lease: HeldLease): void {
     const { client, keys } = this.#context;
-    const { clock } = client.raw;
-    const attempt = { ...retryRulesOf(this.#options), keys, count, note, isWatchedLater: true };
-    const job = new Job(client, item, claim, false, attempt, this.#codec);
+    const job = new Job(this.#consumer, claimed, lease, 'worker', this.#codec);
+    const fail = (error: unknown): void => {
+      if (!this.#stop(claimed)) return;
+      void job.fail(error);
+      this.#report(error, job);
+    };
+    const complete = (): void => {
+      if (!this.#stop(claimed)) return;
+      job.complete(() => {
+        this.#report(lost(`job "${job.id}"`), job);
+      });
+    };
     const timeoutMs = this.#options.timeoutMs ?? Infinity;
     const timeOut = (): void => {
       const message = `job "${job.id}" did not finish within ${timeoutMs} ms`;
       const error = new KvError('deadline', message, { outcome: 'definite' });
       job.interrupt(error);
-      void this.#fail(job, error);
+      fail(error);
     };
-    this.#running.set(job, {
-      dispatcher,
-      limit: timeoutMs === Infinity ? undefined : clock.after(timeoutMs, timeOut),
-    });
-    this.#watchTimer ??= clock.after(WATCH_AFTER_MS, () => {
-      this.#watchTimer = undefined;
-      for (const each of this.#running.keys()) each.watch();
-    });
+    const limit = timeoutMs === Infinity ? undefined : client.raw.clock.after(timeoutMs, timeOut);
+    this.#running.set(claimed, { job, limit });
     const run = async (): Promise<unknown> => await this.#handler(job);
-    const { id, traceContext } = job;
-    const result =
-      client.raw.hooks.runJob({ queue: keys.name, id, attempt: count, traceContext }, run) ?? run();
-    result.then(
-      () => {
-        this.#complete(job);
-      },
-      (error: unknown) => this.#fail(job, error),
-    );
+    const { id, attempt, traceContext } = job;
+    const info = { queue: keys.name, id, attempt, traceContext };
+    client.raw.hooks.runJob(info, run).then(complete, fail);
   }
 
-  /** Returns undefined for a job that has been dealt with: its handler has outlived a time limit. */
-  #stop(job: Job<Value>): Dispatcher | undefined {
-    const running = this.#running.get(job);
-    this.#running.delete(job);
-    running?.limit?.cancel();
-    return running?.dispatcher;
-  }
-
-  #complete(job: Job<Value>): void {
-    const dispatcher = this.#stop(job);
-    if (dispatcher === undefined) return;
-    const onLost = (): void => {
-      this.#report(lost(`job "${job.id}"`), job);
-    };
-    if (job.isHeld) {
-      dispatcher.complete({ operation: job.completion(), onLost });
-      return;
-    }
-    // A job is released already if its handler has called `done` or `fail` itself.
-    if (!job.isReleased) onLost();
-    void this.#release(() => job.release());
-  }
-
-  async #fail(job: Job<Value>, error: unknown): Promise<void> {
-    if (this.#stop(job) === undefined) return;
-    const releasing = this.#release(() => job.fail(error));
-    this.#report(error, job);
-    await releasing;
-  }
-
-  /** A claim that stayed would block its job for as long as the worker lives, so the release is repeated until it succeeds or the lease is lost. */
-  async #release(release: () => Promise<void>): Promise<void> {
-    const { raw } = this.#context.client;
-    this.#failingCount += 1;
-    for (let failures = 1; !this.#isOver; failures++) {
-      try {
-        await release();
-        break;
-      } catch (error) {
-        this.#trouble(error);
-        await backoff(failures, this.#ending.signal, raw).catch(() => undefined);
-        if (this.#ending.signal.aborted) break;
-      }
-    }
-    this.#failingCount -= 1;
-    this.#dispatcher?.jobReturned();
+  /** Frees the job's slot. False for a job that has been dealt with: its handler has outlived a time limit. */
+  #stop(claimed: Claimed): boolean {
+    this.#running.get(claimed)?.limit?.cancel();
+    this.#consumer.wake();
+    return this.#running.delete(claimed);
   }
 
   /** The client, with the errors that are retried going to `onError`. */

@@ -38,7 +38,11 @@ export function plan(state: ScheduleState | undefined, replica: Replica): Step |
   }
   const span = spanAt(state.unclaimed, nowMs);
   if (span === undefined) return undefined;
-  const afterMs = Math.max(span.afterMs ?? sinceMs, span.isPrior ? sinceMs : -Infinity);
+  const afterMs = Math.max(
+    span.afterMs ?? sinceMs,
+    span.isPrior ? sinceMs : -Infinity,
+    sameLocalTime(state, span, stored),
+  );
   // A new timetable has missed nothing either: until this replica started, the stored one applied.
   const changeMs = stored === timetable ? afterMs : Math.max(afterMs, sinceMs);
   const due = [
@@ -58,6 +62,22 @@ export function plan(state: ScheduleState | undefined, replica: Replica): Step |
   const unclaimed =
     changeMs > afterMs ? beginning(state.unclaimed, span, changeMs) : state.unclaimed;
   return { state: written(timetable, unclaimed, nowMs) };
+}
+
+/**
+ * Replicas whose time zone data differ put one local time at two instants. Returns the instant at which this replica has the tick that was claimed last,
+ * so that it does not claim that tick again. An expression such as `0 * * * *` has the same instants on both, and needs no correction.
+ */
+function sameLocalTime({ last }: ScheduleState, span: Span, timetable: Timetable): number {
+  const { spec } = timetable;
+  if (last?.offsetMs === undefined || last.tickMs !== span.afterMs || !('cron' in spec))
+    return -Infinity;
+  const { tickMs, offsetMs } = last;
+  const hasWildcard = /[*/]|@hourly/.test(
+    spec.cron.trim().split(/\s+/).slice(-5, -3).join() || spec.cron,
+  );
+  if (hasWildcard && timetable.next(tickMs - 1) === tickMs) return -Infinity;
+  return tickMs + offsetMs - (timetable.offsetMs?.(tickMs) ?? offsetMs);
 }
 
 /** Lets a timetable begin within a span. The earlier part is kept, in case the clock that says `atMs` is ahead. */

@@ -10,9 +10,15 @@ import { platform } from '../../calls/platform.js';
 import { isPassing, mayPass } from '../../calls/troubles.js';
 import { WaitScope, type WaitLimits } from '../../calls/wait.js';
 import type { KeyValue } from '../../data/key-value.js';
-import { put, when, type NestedOperation, type Operations } from '../../operations/operation.js';
+import {
+  find,
+  put,
+  when,
+  type NestedOperation,
+  type Operations,
+} from '../../operations/operation.js';
 import { untilChanged } from '../queue-position.js';
-import { reasonText } from '../queue/failed.js';
+import { reasonText } from '../queue/reason.js';
 import type { RecipeClient } from '../recipe-client.js';
 import { plan, type Step } from './plan.js';
 import { parseState, type ScheduleState } from './state.js';
@@ -45,8 +51,8 @@ export interface ScheduleOptions<Input> extends WaitLimits {
 export interface ScheduleTarget<Input> {
   readonly name: string;
   readonly priority: number;
-  /** The key that exists until the job is done or set aside. */
-  itemKey(job: { readonly id: string; readonly priority: number }): string;
+  /** The keys of which one exists until the job is done or set aside. */
+  queuedKeys(job: { readonly id: string; readonly priority: number }): readonly string[];
   addOperation(
     value: Input,
     job: { readonly id: string; readonly priority: number },
@@ -214,8 +220,7 @@ class RunningSchedule<Input> implements Schedule {
     const { kv } = this.#client;
     const timetable = this.#timetable;
     for (;;) {
-      const { kvs, revision } = await kv.get(this.#key, { signal });
-      const [pair] = kvs;
+      const pair = await kv.find(this.#key, { signal });
       const state = pair && parseState(pair.text());
       const stored = await this.#storedTimetable(state);
       const nowMs = this.#nowMs();
@@ -234,9 +239,10 @@ class RunningSchedule<Input> implements Schedule {
         this.#options.overlap === 'wait' &&
         state?.last !== undefined
       ) {
-        const key = this.#queue.itemKey(state.last);
-        const job = await kv.find(key, { signal, keysOnly: true });
-        if (job !== undefined) return { untilMs: Infinity, job: { key, afterRevision: revision } };
+        const then = this.#queue.queuedKeys(state.last).map((key) => find(key, { keysOnly: true }));
+        const { results, revision: afterRevision } = await kv.transact({ then }, { signal });
+        const key = results.find((job) => job !== undefined)?.keyText();
+        if (key !== undefined) return { untilMs: Infinity, job: { key, afterRevision } };
       }
       if (!(await this.#write(pair, step, signal))) continue;
       if (pair !== undefined && state === undefined)
@@ -270,7 +276,9 @@ class RunningSchedule<Input> implements Schedule {
       made.catch(() => undefined);
       throw new TypeError(ASYNCHRONOUS_VALUE);
     }
-    const claimed: ScheduleState = { ...state, last: { tickMs, ...job } };
+    const isOwn = state.timetable === this.#timetable.spec;
+    const offsetMs = isOwn ? this.#timetable.offsetMs?.(tickMs) : undefined;
+    const claimed: ScheduleState = { ...state, last: { tickMs, offsetMs, ...job } };
     return [put(this.#key, JSON.stringify(claimed)), this.#queue.addOperation(made, job)];
   }
 

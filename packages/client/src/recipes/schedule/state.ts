@@ -24,7 +24,13 @@ export interface ScheduleState {
   /** The clock of the last writer. */
   readonly writtenMs: number;
   /** The job that was added last. */
-  readonly last?: { readonly tickMs: number; readonly id: string; readonly priority: number };
+  readonly last?: {
+    readonly tickMs: number;
+    /** The offset of the time zone at that tick, by the data of the replica that added the job. */
+    readonly offsetMs?: number | undefined;
+    readonly id: string;
+    readonly priority: number;
+  };
 }
 
 const SPANS_MAX = 16;
@@ -65,7 +71,7 @@ export function parseState(text: string): ScheduleState | undefined {
     const isValid =
       ('everySeconds' in timetable
         ? timetable.everySeconds >= 1
-        : typeof timetable.cron === 'string') &&
+        : typeof timetable.cron === 'string' && typeof timetable.timeZone === 'string') &&
       unclaimed.length > 0 &&
       unclaimed.every(({ afterMs, beforeMs }) => isBound(afterMs) && isBound(beforeMs)) &&
       Number.isFinite(writtenMs) &&

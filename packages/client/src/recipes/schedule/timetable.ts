@@ -8,6 +8,8 @@ export interface Timetable {
   readonly spec: TimetableSpec;
   /** The first tick after `afterMs`, or Infinity if there is none. */
   next(afterMs: number): number;
+  /** How far the time zone is ahead of UTC at that time. An interval has no time zone. */
+  offsetMs?(atMs: number): number;
 }
 
 /** Rejects with `TypeError` for an invalid expression or time zone. */
@@ -17,14 +19,19 @@ export async function timetableOf(spec: TimetableSpec): Promise<Timetable> {
     return { spec, next: (afterMs) => (Math.floor(afterMs / everyMs) + 1) * everyMs };
   }
   const { cron, timeZone } = spec;
-  checkTimeZone(timeZone);
+  const offsetMs = offsetsOf(timeZone);
   // The calendar is loaded here, so that programs without a cron expression do not pay for it.
   const { Cron } = await import('croner');
   try {
     // croner would take this for the date of a single run.
     if (cron.includes(':')) throw new TypeError('it has a colon');
-    const calendar = new Cron(cron, { timezone: timeZone });
-    return { spec, next: (afterMs) => calendar.nextRun(new Date(afterMs))?.getTime() ?? Infinity };
+    // As in crontab(5), a list or a range of times is as fixed as a single one when the clocks change.
+    const calendar = new Cron(cron, { timezone: timeZone, fixedTimeRule: 'no-wildcard' });
+    return {
+      spec,
+      offsetMs,
+      next: (afterMs) => calendar.nextRun(new Date(afterMs))?.getTime() ?? Infinity,
+    };
   } catch (cause) {
     const why =
       cause instanceof Error ? cause.message.replace(/^CronPattern: /, '') : String(cause);
@@ -34,9 +41,14 @@ export async function timetableOf(spec: TimetableSpec): Promise<Timetable> {
   }
 }
 
-function checkTimeZone(timeZone: string): void {
+function offsetsOf(timeZone: string): (atMs: number) => number {
   try {
-    new Intl.DateTimeFormat('en', { timeZone });
+    const format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+    return (atMs) => {
+      const [, sign, hours = 0, minutes = 0] =
+        /GMT([+-])(\d+):(\d+)/.exec(format.format(atMs)) ?? [];
+      return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
+    };
   } catch (cause) {
     throw new TypeError(`timeZone must be a name such as 'Europe/Berlin', is "${timeZone}"`, {
       cause,

@@ -1,5 +1,5 @@
 /** One queue: its counts and schedules, who holds the running jobs, and why the failed ones failed. */
-import { contains, type Bytes } from '@kv/ctl/browser';
+import { covers, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { escaped } from '../../data/bytes.js';
@@ -11,6 +11,7 @@ import {
   readQueue,
   readRunning,
   retryJob,
+  settleAll,
   type FailedJob,
   type Queue,
   type RunningJob,
@@ -20,7 +21,7 @@ import { Button, Card, PageHeading, Table } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
 import { useAction, useGrants, useQuery, useSession } from '../../ui/hooks.js';
 import { Loaded, Problem, toast } from '../../ui/notices.js';
-import { hrefOf, keyHref, prefixHref } from '../../ui/route.js';
+import { hrefOf, prefixHref } from '../../ui/route.js';
 import { Schedules } from './schedules.js';
 
 const EVERY_MS = 2000;
@@ -70,8 +71,11 @@ export function QueueJobs({ name }: { readonly name: Bytes }): JSX.Element {
             <Counts queue={queue} />
             <Schedules schedules={queue.schedules} />
             {failed.length > 0 && (
-              <Card title="Failed jobs" about="They have used up their attempts.">
-                <Failed jobs={failed} />
+              <Card
+                title="Failed jobs"
+                about="They have used up their attempts, or their handler has given up."
+              >
+                <Failed name={name} jobs={failed} />
                 {more(failed.length, queue.counts.failed)}
               </Card>
             )}
@@ -104,17 +108,16 @@ function Counts({ queue: { counts } }: { readonly queue: Queue }): JSX.Element {
 function Running({ jobs }: { readonly jobs: readonly RunningJob[] }): JSX.Element {
   return (
     <Table label="Running jobs" headings={['Job', 'Holder', 'Lease', '#Attempt']}>
-      {jobs.map(({ id, attempt, claim: { key, value, lease } }) => (
-        <tr key={key}>
+      {jobs.map(({ id, priority, attempt, holder, lease }) => (
+        <tr key={`${priority}/${id}`}>
           <td>
             <Key bytes={id} />
           </td>
-          {/* A consumer without the option `value` stores the ID of its lease. */}
           <td>
-            {value === lease.toString(16) ? (
+            {holder === undefined ? (
               <span class="muted">Not named</span>
             ) : (
-              <bdi class="key">{previewOf(value)}</bdi>
+              <bdi class="key">{previewOf(holder)}</bdi>
             )}
           </td>
           <td>
@@ -122,20 +125,29 @@ function Running({ jobs }: { readonly jobs: readonly RunningJob[] }): JSX.Elemen
               {leaseText(lease)}
             </a>
           </td>
-          <td class="number">{previewOf(attempt)}</td>
+          <td class="number">{attempt}</td>
         </tr>
       ))}
     </Table>
   );
 }
 
-function Failed({ jobs }: { readonly jobs: readonly FailedJob[] }): JSX.Element {
+function Failed({
+  name,
+  jobs,
+}: {
+  readonly name: Bytes;
+  readonly jobs: readonly FailedJob[];
+}): JSX.Element {
   const session = useSession();
   const { writable } = useGrants();
   const { isBusy, error, run } = useAction();
   const [doomed, setDoomed] = useState<FailedJob>();
+  const [bulk, setBulk] = useState<'Retry' | 'Discard'>();
+  const mayChange = ({ reason }: FailedJob): boolean =>
+    reason !== undefined && covers(writable, spanOfPrefix(`${name}/`));
   const retry = async (job: FailedJob): Promise<void> => {
-    await retryJob(session, job);
+    await retryJob(session, name, job);
     toast('The job is back in the queue.');
   };
   return (
@@ -143,10 +155,10 @@ function Failed({ jobs }: { readonly jobs: readonly FailedJob[] }): JSX.Element 
       <Problem error={error} />
       <Table label="Failed jobs" headings={['Job and value', 'Reason', 'Failed at', '#Actions']}>
         {jobs.map((job) => (
-          <tr key={job.stored.key}>
+          <tr key={`${job.listed.revision}/${job.listed.priority}/${job.id}`}>
             <td class="job">
-              <Key bytes={job.id} href={keyHref(job.stored.key)} />
-              <bdi class="detail key">{previewOf(job.stored.value)}</bdi>
+              <Key bytes={job.id} />
+              <bdi class="detail key">{previewOf(job.value)}</bdi>
             </td>
             <td class="reason">
               {job.reason === undefined ? (
@@ -159,7 +171,7 @@ function Failed({ jobs }: { readonly jobs: readonly FailedJob[] }): JSX.Element 
               {job.failedMs !== undefined && timeText(job.failedMs - (job.failedMs % 1000))}
             </td>
             <td>
-              {contains(writable, job.stored.key) && (
+              {mayChange(job) && (
                 <div class="actions end job-actions">
                   <Button
                     label={`Retry ${keyText(job.id)}`}
@@ -184,12 +196,49 @@ function Failed({ jobs }: { readonly jobs: readonly FailedJob[] }): JSX.Element 
           </tr>
         ))}
       </Table>
+      {jobs.filter(mayChange).length > 1 && (
+        <div class="actions end">
+          {(['Retry', 'Discard'] as const).map((verb) => (
+            <Button
+              key={verb}
+              onClick={() => {
+                setBulk(verb);
+              }}
+            >
+              {verb} all
+            </Button>
+          ))}
+        </div>
+      )}
+      {bulk && (
+        <Confirm
+          title={`${bulk} all failed jobs?`}
+          verb={`${bulk} jobs`}
+          action={async () => {
+            const count = await settleAll(
+              session,
+              name,
+              bulk === 'Retry' ? 'retryAll' : 'discardAll',
+            );
+            toast(`${bulk === 'Retry' ? 'Retried' : 'Discarded'} ${countText(count)} of the jobs.`);
+          }}
+          onClose={() => {
+            setBulk(undefined);
+          }}
+        >
+          <p>
+            This applies to every failed job of <Key bytes={name} />, including those that are not
+            shown.
+            {bulk === 'Discard' && ' Their work will not be done.'}
+          </p>
+        </Confirm>
+      )}
       {doomed && (
         <Confirm
           title="Discard this job?"
           verb="Discard job"
           action={async () => {
-            await discardJob(session, doomed);
+            await discardJob(session, name, doomed);
             toast('Discarded the job.');
           }}
           onClose={() => {

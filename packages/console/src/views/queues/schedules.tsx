@@ -33,11 +33,11 @@ export function Schedules(props: {
     <Card title="Schedules">
       <Table label="Schedules" headings={['Schedule', 'Timetable', 'Last run', 'Next run']}>
         {schedules.map((schedule) => {
-          const { queue, name, stored, timetable, lastMs, nextMs } = schedule;
+          const { queue, name, key, timetable, lastMs, nextMs } = schedule;
           const mayDelete =
-            (isOverdue(schedule) || nextMs === undefined) && contains(writable, stored.key);
+            (isOverdue(schedule) || nextMs === undefined) && contains(writable, key);
           return (
-            <tr key={stored.key}>
+            <tr key={key}>
               <td>
                 <Key bytes={name} />
                 {hasQueues && (

@@ -163,7 +163,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       open: (signal) => client.queue(name).consume({ ...lease, signal }),
       isAwaited: () => true,
       fulfil: () => admin.queue(name).add('job', { id: 'job' }),
-      isUntouched: async () => (await admin.kv.count(prefix(`${name}/attempts/`))) === 0,
+      isUntouched: async () => ((await admin.queue(name).find({ id: 'job' }))?.attempts ?? 0) === 0,
     }),
   worker: (stage) => worker(stage, 1),
   // Several workers meet at the first job, and then wait behind each other.
@@ -179,7 +179,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       start: async (signal) => {
         const options = { everySeconds: 2, value: '', signal, onError: () => undefined };
         await using schedule = await client.queue(name).schedule('s', options);
-        for await (const batch of client.listThenWatch(prefix(`${name}/items/`), { signal })) {
+        for await (const batch of client.listThenWatch(prefix(`${name}/values/`), { signal })) {
           if (batch.type !== 'list' && nowMs() > sinceMs) return schedule.name;
         }
         return undefined;
