@@ -31,7 +31,7 @@ test(
       /no machine was changed.*First upgrade the cluster to 0\.7\.0/s,
     );
 
-    await underWriter(workstation, '--cluster-dir=prod --command-timeout=30s', async () => {
+    await underWriter(workstation, '--cluster-dir=prod', async () => {
       for (const programs of ['/run/kv', programsOf()]) {
         await install(programs);
         const output = await workstation.shell('kvutl cluster apply prod');

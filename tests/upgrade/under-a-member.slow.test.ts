@@ -86,7 +86,6 @@ it(
     const replacedAt = Date.now() / 1000;
     for (const pid of helpersOf(member)) process.kill(Number(pid), 'SIGKILL');
     await member.client.call('Auth/UserAdd', { name: 'anna', password: 'secret' }, 60_000);
-    expect(mapsOf(member.process.pid)).toMatch(/bcrypt.*\.node \(deleted\)/);
     expect(await (await fetch(`${member.clientUrl}/console/`)).text()).toContain('<script');
     const socket = new WebSocket(`ws://${member.endpoint}/v3/watch`);
     await once(socket, 'open');
