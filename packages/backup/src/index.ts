@@ -15,7 +15,7 @@ export { BackupError, LockedFile } from './errors.js';
 export type { BackupErrorCode } from './errors.js';
 export type { BackupFile, Moment } from './file-name.js';
 export type { FoundingRestore, RestoredForFounding } from './founding/restore-for-founding.js';
-export { restoreAnyInThread, restoreInThread } from './founding/run-in-thread.js';
+export { restoreAnyInThread } from './founding/run-in-thread.js';
 export type { BackupHistory } from './history.js';
 export { lineageFile, lineageOfRestore } from './lineage.js';
 export { outlineFile } from './listing/saved-outlines.js';

@@ -227,12 +227,12 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'tracker',
       '*',
     ],
-    ...['testing', 'index.ts'],
+    ...['testing', 'internal.ts', 'index.ts'],
   ],
   '@kv/mvcc': [
     ...['model.ts', 'errors.ts', 'formats', 'codec', 'backend', 'key-range.ts', 'index'],
     ...['api', 'records', 'state', 'core', 'reads', 'writes', 'maintenance', 'recovery', 'copies'],
-    ...['store.ts', 'copying.ts', 'offline', 'testing', 'index.ts'],
+    ...['store.ts', 'copying.ts', 'offline', 'testing', 'internal.ts', 'index.ts'],
   ],
   '@kv/load': ['identity.ts', 'budget', 'queue', 'iteration', 'schedulers', 'index.ts'],
   '@kv/rpc': [
@@ -318,7 +318,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'threads',
     ],
     ...['peers', 'preflight', 'backup', 'testing', 'handlers.ts', 'warm-up.ts', 'daemon'],
-    ...['listening.ts', 'gateway-index.ts', 'index.ts'],
+    ...['listening.ts', 'gateway-index.ts', 'internal.ts', 'index.ts'],
   ],
   '@kv/client': [
     ...['calls', 'data', 'transport', 'operations', 'watch', 'kv', 'lease', 'cluster', 'cache'],
@@ -351,6 +351,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'waiting.ts',
     'run.ts',
     'browser-index.ts',
+    'internal.ts',
     'index.ts',
   ],
   '@kv/proxy': [

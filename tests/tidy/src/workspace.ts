@@ -70,9 +70,29 @@ const PARSING: ts.CreateSourceFileOptions = {
   jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
 };
 
+const filesKnown = new Map<string, SourceFile>();
+
+/** Returns the file at a path relative to the root. Each is parsed once, as all of them take seconds. */
+export function parseFile(path: string): SourceFile {
+  const known = filesKnown.get(path);
+  if (known !== undefined) return known;
+  const text = readFileSync(join(root, path), 'utf8');
+  const isOfTests = /^tests\/(?!simulator\/|tidy\/)/.test(path);
+  const inPackage = path.replace(/^((packages|apps|tests)\/)?[^/]+/, '');
+  const file = {
+    path,
+    text,
+    lineCount: text.split('\n').length - 1,
+    isTest: isOfTests || /\.test\.ts$|\/(test|e2e|conformance|bench|testing)\//.test(inPackage),
+    syntax: ts.createSourceFile(path, text, PARSING),
+  };
+  filesKnown.set(path, file);
+  return file;
+}
+
 const sourcesOf = new Map<string, readonly SourceFile[]>();
 
-/** Every TypeScript file below a package, generated code excepted. Parsed once, as that takes seconds. */
+/** Every TypeScript file below a package, generated code excepted. */
 export function readSources(dir: string): readonly SourceFile[] {
   const known = sourcesOf.get(dir) ?? parseSources(dir);
   sourcesOf.set(dir, known);
@@ -83,20 +103,7 @@ function parseSources(dir: string): readonly SourceFile[] {
   return [...pathsBelow(join(root, dir))]
     .filter((path) => /\.tsx?$/.test(path) && !path.endsWith('.d.ts'))
     .sort()
-    .map((path) => {
-      const text = readFileSync(path, 'utf8');
-      return {
-        path: relative(root, path).replaceAll('\\', '/'),
-        text,
-        lineCount: text.split('\n').length - 1,
-        isTest:
-          ['tests/harness', 'tests'].includes(dir) ||
-          /\.test\.ts$|[\\/](test|e2e|conformance|bench|testing)[\\/]/.test(
-            path.slice(join(root, dir).length),
-          ),
-        syntax: ts.createSourceFile(path, text, PARSING),
-      };
-    });
+    .map((path) => parseFile(relative(root, path).replaceAll('\\', '/')));
 }
 
 const importsKnown = new WeakMap<SourceFile, readonly string[]>();

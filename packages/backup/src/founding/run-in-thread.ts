@@ -11,11 +11,10 @@ function runInThread<T>(task: FoundingRestore & { readonly isSnapshot?: true }):
   return runJob({ module, name: 'the restore thread', errorClasses: [BackupError] }, task);
 }
 
-/** Builds a founder's initial state from a continuous backup. Rejects with a BackupError if the request cannot or must not be restored. */
-export const restoreInThread = (task: FoundingRestore): Promise<RestoredForFounding> =>
-  runInThread(task);
-
-/** Like `restoreInThread`, but `address` may also name a snapshot file, which has no restore point. */
+/**
+ * Builds a founder's initial state from a continuous backup, or from a snapshot file, which has no restore point. Rejects with a BackupError
+ * if the request cannot or must not be restored.
+ */
 export function restoreAnyInThread(
   task: FoundingRestore,
 ): Promise<Omit<RestoredForFounding, 'point'> & Partial<RestoredForFounding>> {

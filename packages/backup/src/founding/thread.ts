@@ -1,4 +1,4 @@
-/** The worker thread that restores a backup for a founding. `restoreInThread` starts it, through the entry point `@kv/backup/founding-thread`. */
+/** The worker thread that restores a backup for a founding. `restoreAnyInThread` starts it, through the entry point `@kv/backup/founding-thread`. */
 import { serveJob } from '@kv/threads/worker';
 import { restoreForFounding, type FoundingRestore } from './restore-for-founding.js';
 import { snapshotForFounding } from './snapshot-for-founding.js';
