@@ -6,7 +6,7 @@
 import { importFfi } from '@kv/base/ffi';
 
 /** Resident memory must have grown by this much since the last trim before the next one is worth its time. */
-export const TRIM_GROWTH_BYTES: number = 16 * 1024 * 1024;
+const TRIM_GROWTH_BYTES: number = 16 * 1024 * 1024;
 
 /** After a peak, resident memory stays high without growing. It is then trimmed at every so many checks. */
 const CHECKS_PER_TRIM = 20;

@@ -1,5 +1,6 @@
 /** The ways in which the process exits. Each logs the reason, and uses the exit code that etcd has for that case. */
-import { openLogger, withoutSecrets } from '@kv/server';
+import { openLogger } from '@kv/server';
+import { withoutSecrets } from '@kv/server/internal';
 import { StartError, codesOf, hintFor } from '@kv/server/daemon';
 import { redactUrls } from '@kv/wire';
 import type { LogFields, Logger, LoggingConfig, Note, ParsedConfig, Problem } from '@kv/server';

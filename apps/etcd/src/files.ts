@@ -1,6 +1,6 @@
 /** Reads the configuration file. */
 import { readFileSync } from 'node:fs';
-import { systemText } from '@kv/server';
+import { systemText } from '@kv/server/internal';
 
 /** Returns the bytes of a file, or an error message in the format that etcd uses. */
 export function readFile(

@@ -9,7 +9,8 @@
  */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
-import { limitDeadBuffers, type MemoryGauge, type MemoryUse } from '@kv/server';
+import type { MemoryGauge, MemoryUse } from '@kv/server';
+import { limitDeadBuffers } from '@kv/server/internal';
 import { confirmingGauge, heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
 import { findAllocator, limitFreedMemory, returnFreedMemory } from './allocator.js';
 import {

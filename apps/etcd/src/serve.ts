@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { STOP_SIGNALS } from '@kv/base/signals';
-import { collectYoungGarbage, flagListing, goArchOf, usage } from '@kv/server';
+import { collectYoungGarbage, flagListing, goArchOf, usage } from '@kv/server/internal';
 import type { Logger, ParsedConfig } from '@kv/server';
 import {
   Daemon,

@@ -4,7 +4,7 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { LockFile } from '@kv/mvcc';
+import { LockFile } from '@kv/mvcc/internal';
 
 export const SCRATCH_PREFIX = 'kvutl-';
 

@@ -2,7 +2,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { findEngine } from '@kv/engine';
-import { describeDamage, MvccError } from '@kv/mvcc';
+import { MvccError } from '@kv/mvcc';
+import { describeDamage } from '@kv/mvcc/internal';
 import { failure, Hint } from './utility.js';
 
 /** Where the store is, seen from the data directory, from `member` and from `member/snap`. */

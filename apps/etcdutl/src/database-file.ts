@@ -116,7 +116,7 @@ async function indexWithoutLog(path: string, copyPath: string): Promise<number> 
 }
 
 /** Writes the store at `path` as a database of etcd. `store` is the place for a copy of it, which the caller removes. */
-export async function convert(
+async function convert(
   path: string,
   store: string,
   database: string,

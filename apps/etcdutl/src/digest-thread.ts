@@ -1,4 +1,4 @@
-/** The worker thread that computes the SHA-256 of a backup file. `withDigest` starts it. It imports little, so that it starts quickly. */
+/** Internal entry point. The worker thread that computes the SHA-256 of a backup file. `withDigest` starts it. It imports little, so that it starts quickly. */
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readSync } from 'node:fs';
 import { serveJob } from '@kv/threads/worker';

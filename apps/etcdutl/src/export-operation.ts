@@ -6,7 +6,8 @@ import { BoltReader, checkDatabase, FileSource } from '@kv/bolt';
 import type { Progress } from '@kv/ctl/grammar';
 import { openStore } from '@kv/engine';
 import { defaultMemberConfig, hideV2Entries, tryOpening } from '@kv/member';
-import { LockFile, MvccError, StoreContents } from '@kv/mvcc';
+import { MvccError, StoreContents } from '@kv/mvcc';
+import { LockFile } from '@kv/mvcc/internal';
 import {
   copy,
   exists,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Io } from '@kv/ctl';
 import { fromText } from '@kv/ctl/grammar';
-import { LockFile } from '@kv/mvcc';
+import { LockFile } from '@kv/mvcc/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { run } from './run.js';
 

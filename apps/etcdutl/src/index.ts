@@ -1,3 +1,2 @@
-/** Internal entry point: the commands of kvutl without the process around them, for the lifecycle simulation. */
+/** Internal entry point. Internal entry point: the commands of kvutl without the process around them, for the lifecycle simulation. */
 export { run } from './run.js';
-export type { Utility } from './utility.js';

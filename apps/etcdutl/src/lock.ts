@@ -1,7 +1,7 @@
 /** Waits until no member has a database open, for `--timeout`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retry } from '@kv/base';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { MvccError } from '@kv/mvcc';
 import { lockEtcdDatabase } from '@kv/mvcc/offline';
 import { logTo, type Utility } from './utility.js';

@@ -1,6 +1,6 @@
 /** What a command found, in the format that `--write-out` names. */
 import { table } from '@kv/ctl/grammar';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import type { Utility } from './utility.js';
 
 const BAD_FEATURE = 4;

@@ -1,5 +1,6 @@
 /** One run of kvutl: from the command line to the exit code. The only place that prints `Error: …`. */
-import { ExitCode, ExitError, OutputClosed, type Io } from '@kv/ctl';
+import { ExitCode, type Io } from '@kv/ctl';
+import { ExitError, OutputClosed } from '@kv/ctl/internal';
 import {
   findCommand,
   FlagError,

@@ -3,7 +3,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { system } from '@kv/base/system';
-import { isDiskFullError } from '@kv/mvcc';
+import { isDiskFullError } from '@kv/mvcc/internal';
 import { checkSpace, followLinks, withSignalListener } from '@kv/mvcc/offline';
 import {
   claim,

@@ -1,5 +1,6 @@
 /** `--storage-engine` of the commands that write a store. */
-import { ExitCode, ExitError } from '@kv/ctl';
+import { ExitCode } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { toText } from '@kv/ctl/grammar';
 import {
   convertStore,

@@ -1,6 +1,7 @@
 /** What a command of kvutl gets, and how it fails. */
 import { fromText, usageText, type CommandPath, type FlagSet } from '@kv/ctl/grammar';
-import { ExitError, type ExitCode, type Io } from '@kv/ctl';
+import type { ExitCode, Io } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { redactUrls } from '@kv/wire';
 
 /** A run of a command, as the command sees it. Arguments, errors and log lines are text; the values of `flags` and what `io` takes are bytes. */

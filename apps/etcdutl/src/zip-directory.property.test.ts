@@ -1,7 +1,7 @@
 /** Goal: any zip file is listed or refused with a message, and what its entries ask to be unpacked is no more than the file itself. */
 import { readFileSync } from 'node:fs';
 import { MemoryFile } from '@kv/bolt';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { newSeeds } from '@kv/harness/campaign';
 import { mutated, randomFrom } from '@kv/wire/testing';
 import { expect, it } from 'vitest';

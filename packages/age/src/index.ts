@@ -3,7 +3,6 @@ export { AgeError } from './errors.js';
 export type { AgeErrorCode } from './errors.js';
 export { decryptFile, isAgeFile } from './files.js';
 export { labelOf } from './header.js';
-export type { Header } from './header.js';
 export { newKeyPair, parseIdentities, readIdentities } from './identities.js';
 export type { Identities } from './identities.js';
 export { readSecretKeys } from './identity-files.js';

@@ -7,7 +7,7 @@ import type { BackupHistory, Gap, Span } from './history.js';
 
 export const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 
-export const describeSpan = ({ from, to }: Span): string =>
+const describeSpan = ({ from, to }: Span): string =>
   `revisions ${from.revision} to ${to.revision} (${isoTime(from.timeMs)} to ${isoTime(to.timeMs)})`;
 
 export const describeSpans = (spans: readonly Span[]): string =>

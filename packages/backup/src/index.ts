@@ -1,8 +1,6 @@
 /** `@kv/backup`: keeps a continuous backup of a cluster, and restores any revision or time from it. */
-export { AgeError, parseRecipients, readIdentities } from '@kv/age';
-export type { Identities, Recipients } from '@kv/age';
+export { AgeError, parseRecipients } from '@kv/age';
 export { Catalogue } from './catalogue.js';
-export type { MomentQuery } from './catalogue.js';
 export { historiesAfter, parseQuery } from './choose-history.js';
 export type { RestoreQuery } from './choose-history.js';
 export { ContinuousBackup } from './continuous-backup.js';
@@ -13,13 +11,13 @@ export { withIdentities } from './encrypted-files.js';
 export { encryptionSpansOf } from './encryption-state.js';
 export { BackupError, LockedFile } from './errors.js';
 export type { BackupErrorCode } from './errors.js';
-export type { BackupFile, Moment } from './file-name.js';
-export type { FoundingRestore, RestoredForFounding } from './founding/restore-for-founding.js';
+export type { Moment } from './file-name.js';
+export type { FoundingRestore } from './founding/restore-for-founding.js';
 export { restoreAnyInThread } from './founding/run-in-thread.js';
 export type { BackupHistory } from './history.js';
 export { lineageFile, lineageOfRestore } from './lineage.js';
 export { outlineFile } from './listing/saved-outlines.js';
-export { restoreMoment, storeIn } from './replay-run.js';
+export { storeIn } from './replay-run.js';
 export {
   bumpAbove,
   checkAlarms,
@@ -33,15 +31,11 @@ export {
 export { historyFor, restorePoint } from './restore-point.js';
 export type { RestorePoint, RestoreRequest } from './restore-point.js';
 export type { Run } from './runs.js';
-export type { BackupStatus, MomentStatus } from './status.js';
 export { openPlace, openTarget } from './target/open-target.js';
 export { parseBucket } from './target/s3.js';
-export type { BackupTarget, ScanRange, StoredFile } from './target/target.js';
+export type { BackupTarget, StoredFile } from './target/target.js';
 export { recordVerification } from './verification/record.js';
 export { runTrial } from './verification/restore-and-hash.js';
-export type { TrialResult, TrialTask } from './verification/restore-and-hash.js';
-export { attemptFile, type AttemptNote } from './verification/attempt-note.js';
-export type { MemoryGuardParts } from './verification/memory-guard.js';
+export { attemptFile } from './verification/attempt-note.js';
 export { listInThread, tryOutInThread } from './verification/run-in-thread.js';
-export type { TrialPlace } from './verification/run-in-thread.js';
-export { checkFiles, checkHistory } from './check-files.js';
+export { checkHistory } from './check-files.js';

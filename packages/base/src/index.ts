@@ -42,4 +42,4 @@ export { TaskDeadline } from './task-deadline.js';
 export type { OverdueCause, TaskName } from './task-names.js';
 export { parseGoUrl } from './go-url.js';
 export { isSecure, parseEtcdUrl, parseUrlList } from './url-list.js';
-export type { EtcdUrl, UrlScheme } from './url-list.js';
+export type { EtcdUrl } from './url-list.js';

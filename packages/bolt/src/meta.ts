@@ -21,7 +21,7 @@ import { BoltError } from './errors.js';
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
 const CHECKED_BYTES = 56;
-export const META_BYTES: number = CHECKED_BYTES + 8;
+const META_BYTES: number = CHECKED_BYTES + 8;
 
 export interface Meta {
   readonly pageBytes: number;

@@ -1,13 +1,11 @@
-/** The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, tables, the export format, and `client.env`. */
+/** Internal entry point. The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, tables, the export format, and `client.env`. */
 export { parseVariables } from '@kv/base/client-file';
 export {
   findCommand,
   FlagError,
   flagSetOf,
-  formatDuration,
   fromText,
   last,
-  nameOf,
   pathText,
   toText,
   UnknownCommandError,

@@ -1,8 +1,8 @@
 /** The commands of kvctl as a library: everything but the process around them. */
 export { run } from './run.js';
-export { OutputClosed, processIo } from './io.js';
+export { processIo } from './io.js';
 export { processEnvironment, takeArguments } from './process.js';
-export { ExitCode, ExitError } from './exit.js';
+export { ExitCode } from './exit.js';
 
 export type { ByteString } from '@kv/cli';
 export type { ServeConsole } from './console-server.js';

@@ -6,15 +6,13 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { convertStore, findEngine, openStore, type EngineName } from '@kv/engine';
+import { MvccStore, type Key, type LeaseId } from '@kv/mvcc';
 import {
   COMPRESSION_FEATURE,
   encodeFeatureSet,
   featureSetFormat,
   featureSetKey,
-  MvccStore,
-  type Key,
-  type LeaseId,
-} from '@kv/mvcc';
+} from '@kv/mvcc/internal';
 import { applyEntries } from '@kv/mvcc/testing';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import * as engine from './index.js';

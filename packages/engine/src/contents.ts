@@ -2,7 +2,7 @@
  * The in-memory state of one store on top of an engine: its records, rows and data format. This file loads that state,
  * and collects the changes to write.
  */
-import { firstFormat } from '@kv/mvcc';
+import { firstFormat } from '@kv/mvcc/internal';
 import { corruptError, newerFormatError, newestFormat } from '@kv/mvcc/backend';
 import { EngineFormats } from './formats.js';
 import { idOf, Names, placeOf, textOf } from './keys.js';

@@ -1,6 +1,7 @@
 /** Converts the errors of an engine or the file system to errors of the store. */
 import { dirname } from 'node:path';
-import { isDiskFullError, MvccError } from '@kv/mvcc';
+import { MvccError } from '@kv/mvcc';
+import { isDiskFullError } from '@kv/mvcc/internal';
 import { corruptError, isDiskFull } from '@kv/mvcc/backend';
 
 /** Engines pass on the text of a system error without its code. */

@@ -4,7 +4,7 @@
  */
 import { invariant } from '@kv/wire';
 import type { BackendFormats, RevisionTime } from '@kv/mvcc';
-import { firstFormat } from '@kv/mvcc';
+import { firstFormat } from '@kv/mvcc/internal';
 import { newestFormat, revisionTimesFormat } from '@kv/mvcc/backend';
 import { textOf } from './keys.js';
 import type { Rows } from './rows.js';

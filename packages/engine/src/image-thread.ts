@@ -2,7 +2,8 @@
 import { getPriority, setPriority } from 'node:os';
 import { isMainThread, workerData } from 'node:worker_threads';
 import { system } from '@kv/base/system';
-import { followCompression, SqliteBackend } from '@kv/mvcc';
+import { SqliteBackend } from '@kv/mvcc';
+import { followCompression } from '@kv/mvcc/internal';
 import { copyNiceness } from '@kv/mvcc/backend';
 import { serveRequests } from '@kv/threads/worker';
 import { takePart, type ImageRequest, type ImageTask } from './image-protocol.js';

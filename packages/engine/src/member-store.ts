@@ -13,7 +13,8 @@
 import { rmSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { shellWord } from '@kv/base/shell';
-import { LockFile, SqliteBackend, type Backend } from '@kv/mvcc';
+import { SqliteBackend, type Backend } from '@kv/mvcc';
+import { LockFile } from '@kv/mvcc/internal';
 import { exists, followLinks, remove, rename, sync } from '@kv/mvcc/offline';
 import {
   isEngineName,

@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { LockFile } from '@kv/mvcc';
+import { LockFile } from '@kv/mvcc/internal';
 import { corruptError, freeBytesOf, removeLeftoverCopies, syncDirectory } from '@kv/mvcc/backend';
 import { exists } from '@kv/mvcc/offline';
 import type { FreeBytes } from '@kv/mvcc';

@@ -1,6 +1,6 @@
 export type { Metadata, Peer } from './identity.js';
 export { MemoryBudget, openPinned } from './budget/memory-budget.js';
-export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from './budget/memory-budget.js';
+export type { BudgetAccount, BudgetHolder } from './budget/memory-budget.js';
 export { ThreadBudget, mirrorBudget } from './budget/thread-budget.js';
 export type { Entry, Work, WorkKind, WorkQueue } from './queue/fair-queue.js';
 export { Arrivals, acceptBursts } from './iteration/accept-bursts.js';

@@ -2,8 +2,7 @@
  * One member of a cluster, without any sockets: its configuration, the `Member` class, and the ports (injected
  * interfaces, not TCP ports) through which it does I/O.
  */
-export { adoptMember, isDatabase, isKeptOriginal } from '@kv/snapshot';
-export type { AdoptOptions } from '@kv/snapshot';
+export { isDatabase, isKeptOriginal } from '@kv/snapshot';
 export type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
 export type { MemberPorts, Witness } from './member-ports.js';
 export { GATEWAY_METHODS, WAITING_METHODS } from './member-services.js';
@@ -14,16 +13,16 @@ export { isRepairable } from './autopilot/founding-and-repair/member-io/damage.j
 export { SelfRepair } from './autopilot/founding-and-repair/member-io/self-repair.js';
 export type { RepairHost } from './autopilot/founding-and-repair/member-io/ports.js';
 export { takeOver, tryOpening } from './take-over.js';
-export type { ConvertedData, StoredCluster, TakeOverOptions } from './take-over.js';
+export type { ConvertedData, StoredCluster } from './take-over.js';
 export { DEFAULT_QUOTA_BYTES } from './state/quota.js';
 export { hideV2Entries } from './startup/v2-leftovers.js';
 export { openScratchMember } from './scratch-member.js';
 export { answerPeer, CLUSTER_ID_HEADER } from './peer-api/answer-peer.js';
 export type { PeerApi } from './peer-api/peer-api.js';
-export type { PeerQuestion, PeerReply } from './peer-api/peer-reply.js';
+export type { PeerReply } from './peer-api/peer-reply.js';
 export type { MemoryGauge, MemoryUse } from './ports/memory.js';
 export type { AuditedKey, AuditedKeys, AuditLog, AuditRecord } from './ports/audit.js';
-export type { AppliedPosition, BackedUpHash, BackupSource } from './ports/backup-source.js';
+export type { BackedUpHash, BackupSource } from './ports/backup-source.js';
 export type {
   BootstrapNetwork,
   Joining,
@@ -35,7 +34,6 @@ export type { MemberErrorCode } from './ports/errors.js';
 export type { ClusterId, MemberId } from './ports/ids.js';
 export { defaultMemberConfig } from './ports/member-config.js';
 export type { AutoCompaction, InitialMember, MemberConfig } from './ports/member-config.js';
-export { memberToJson } from './ports/member-record.js';
 export type { MemberRecord } from './ports/member-record.js';
 export { PeerError } from './ports/peer-errors.js';
 export type { PeerErrorCode } from './ports/peer-errors.js';
@@ -66,33 +64,20 @@ export {
   snapshotFormsOf,
 } from './requests/features.js';
 export type { PromotionFailure } from './pipeline/membership-failures.js';
-export type { Promotion } from './tasks/membership/promotion.js';
 export { LeaseQuestions } from './tasks/leases/lease-questions.js';
-export type {
-  Cancel,
-  LeaseAnswer,
-  LeaseProblem,
-  RemainingTime,
-  Renewal,
-} from './tasks/leases/primary-answers.js';
-export type { StoreHasher } from './tasks/integrity/hashes/store-hash.js';
+export type { LeaseAnswer, RemainingTime, Renewal } from './tasks/leases/primary-answers.js';
 export { decodeSnapshotBody, encodeSnapshotBody } from './snapshots/snapshot-body.js';
 export { findExportObstacle } from './startup/export-obstacle.js';
 export { foundingClusterId } from './startup/founding.js';
 export { clusterIdOf, foundingMemberId } from './startup/identity.js';
 export { askCluster } from './startup/remote-cluster.js';
-export {
-  checkVersion as checkClusterVersion,
-  isCompatible as isCompatibleCluster,
-} from './startup/version-window.js';
+export { checkVersion as checkClusterVersion } from './startup/version-window.js';
 export { findDifference } from './startup/same-urls.js';
-export type { ResolvingPorts } from './startup/same-urls.js';
 export { describeUserChange, Replay } from './startup/replay.js';
 export { storedAlarmOf } from './state/alarms.js';
 export { initialStateFolder, writeInitialState } from './startup/initial-state.js';
 export type { InitialState } from './startup/initial-state.js';
 export { restoreMember } from './startup/restore.js';
-export type { RestoreOptions } from './startup/restore.js';
 export {
   bootstrapProblem,
   initialClusterText,
@@ -101,43 +86,5 @@ export {
 export { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from './ports/cluster-identity.js';
 
 // These names were released here and must stay. They have moved to `@kv/base`, from which new code imports them.
-export {
-  bufferOver,
-  doublingBuckets,
-  errorOf,
-  formatDuration,
-  hexOf,
-  int64FromCounter,
-  isSecure,
-  noMetrics,
-  parseBool,
-  parsed,
-  parseDuration,
-  parseGoUrl,
-  parseInteger,
-  parseTime,
-  parseUrlList,
-  quote,
-  refused,
-  silentLogger,
-  systemClock,
-  textOf,
-  toMs,
-  utf8,
-} from '@kv/base';
-export type {
-  Clock,
-  Counter,
-  EtcdUrl,
-  Gauge,
-  Histogram,
-  LogFields,
-  Logger,
-  LogLevel,
-  LogValue,
-  Metrics,
-  Parsed,
-  Random,
-  Timer,
-} from '@kv/base';
-export type { HealthCause, HealthState, MemberHealth } from './ports/member-health.js';
+export { hexOf, refused, utf8 } from '@kv/base';
+export type { MemberHealth } from './ports/member-health.js';

@@ -13,9 +13,11 @@ import {
   type Random,
 } from '@kv/base';
 import { MemoryBudget } from '@kv/load';
-import { defaultMvccLimits, SqliteBackend, type Backend, type RequestResult } from '@kv/mvcc';
+import { SqliteBackend, type Backend, type RequestResult } from '@kv/mvcc';
+import { defaultMvccLimits } from '@kv/mvcc/internal';
 import type { Entry } from '@kv/raft';
-import { nodeFileSystem, SEGMENT_BYTES, type FileSystem } from '@kv/wal';
+import { nodeFileSystem, type FileSystem } from '@kv/wal';
+import { SEGMENT_BYTES } from '@kv/wal/internal';
 import type { AuditLog } from './ports/audit.js';
 import { noNetwork, type BootstrapNetwork } from './ports/bootstrap-network.js';
 import type { MemoryGauge } from './ports/memory.js';

@@ -6,7 +6,8 @@
  */
 import type { LogFields, Logger } from '@kv/base';
 import { newSeeds } from '@kv/harness/campaign';
-import { findIdentityRow, MvccStore } from '@kv/mvcc';
+import { MvccStore } from '@kv/mvcc';
+import { findIdentityRow } from '@kv/mvcc/internal';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { clusterService, kvService, MemberAddRequest } from '@kv/proto';
 import { identityService } from '@kv/proto/identity';

@@ -5,7 +5,8 @@
  * Promise: unforked
  */
 import { hexOf, utf8, type LogFields, type Logger } from '@kv/base';
-import { findFingerprint, MvccStore } from '@kv/mvcc';
+import { MvccStore } from '@kv/mvcc';
+import { findFingerprint } from '@kv/mvcc/internal';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import {
   clusterService,

@@ -3,7 +3,8 @@
  * adds it to the list from outside, and follows its tables through whole members in memory.
  */
 import { textOf, utf8 } from '@kv/base';
-import { encodeFeatureSet, featureSetKey, MvccStore, StoreContents } from '@kv/mvcc';
+import { MvccStore, StoreContents } from '@kv/mvcc';
+import { encodeFeatureSet, featureSetKey } from '@kv/mvcc/internal';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { AlarmRequest_AlarmAction, AlarmType, kvService, maintenanceService } from '@kv/proto';
 import { FeatureStatus_State as State, featuresService } from '@kv/proto/features';

@@ -42,9 +42,6 @@ import { isDisabledIn, isReadyFor, revisionTimes } from './requests/features.js'
 import { lookUpRevision } from './services/history/revision-lookup.js';
 import { openStorage, type Beginning, type Storage } from './startup/storage.js';
 
-export type { MemberHandle, MemberView } from './member-handle.js';
-export type { MemberPorts } from './member-ports.js';
-
 export class Member implements MemberHandle, RevisionSource {
   readonly services: readonly Service[];
   readonly peerApi: PeerApi;

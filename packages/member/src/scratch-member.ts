@@ -1,7 +1,7 @@
 /** A throwaway single-member cluster whose WAL and database are in memory. It runs the same code as a real member. */
 import type { Metrics } from '@kv/base';
 import { SqliteBackend } from '@kv/mvcc';
-import { volatileFileSystem } from '@kv/wal';
+import { volatileFileSystem } from '@kv/wal/internal';
 import { Member } from './member.js';
 import { defaultMemberConfig } from './ports/member-config.js';
 

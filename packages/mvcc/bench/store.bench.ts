@@ -12,7 +12,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { MvccStore, RangeTask, SqliteBackend } from '../dist/index.js';
+import { MvccStore, SqliteBackend } from '../dist/index.js';
+import { RangeTask } from '../dist/internal.js';
 import type { Key, KeyRange, LeaseId, RangeQuery, Revision } from '../dist/index.js';
 
 const EVERYTHING: KeyRange = { type: 'all' };

@@ -1,5 +1,5 @@
 /**
- * `@kv/mvcc/copying`: the entry point with which a worker thread reads a store in order to copy it. It exports as
+ * Internal entry point. `@kv/mvcc/copying`: the entry point with which a worker thread reads a store in order to copy it. It exports as
  * little as possible, because a thread is started for each copy, and loading modules takes half the time of a small
  * copy.
  */

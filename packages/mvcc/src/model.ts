@@ -1,5 +1,5 @@
 /**
- * The data types of the multi-version store. They depend neither on Node's types nor on a storage engine, so that
+ * Internal entry point. The data types of the multi-version store. They depend neither on Node's types nor on a storage engine, so that
  * `@kv/watch` can import them.
  *
  * A `Key` is a latin1 string with one character per byte, which {@link keyFromBytes} creates once, when a request is

@@ -1,3 +1,3 @@
 /** The proxies of the daemon: `etcd gateway` and `etcd grpc-proxy`. Loads no member. */
 export { runProxy } from './run.js';
-export type { ProxyPorts, RunningProxy } from './ports.js';
+export type { RunningProxy } from './ports.js';

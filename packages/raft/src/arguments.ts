@@ -1,4 +1,4 @@
-/** Checks the types of the values that an application passes to Raft or to its log. Each function throws a TypeError that names the field. */
+/** Internal entry point. Checks the types of the values that an application passes to Raft or to its log. Each function throws a TypeError that names the field. */
 import {
   checkArray,
   checkBigint,

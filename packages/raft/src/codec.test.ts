@@ -19,10 +19,8 @@ import {
   encodeHardState,
   encodeMessage,
   encodeSnapshot,
-  entrySize,
-  messageSize,
-  writeEntry,
 } from './codec.js';
+import { entrySize, messageSize, writeEntry } from './internal.js';
 import { RaftError } from './errors.js';
 import type { Message } from './message.js';
 import { bytesOf } from './testing/bytes.js';

@@ -5,15 +5,7 @@
  * A decoded value refers to the bytes that it was decoded from, without copying them. Unknown fields are skipped. Bytes
  * that are not the expected message, or that hold a number outside its range, cause `RaftError('malformed')`.
  */
-export {
-  decodeEntry,
-  decodeHardState,
-  encodeEntry,
-  encodeHardState,
-  entriesSize,
-  entrySize,
-  writeEntry,
-} from './codec/entry.js';
+export { decodeEntry, decodeHardState, encodeEntry, encodeHardState } from './codec/entry.js';
 export {
   decodeConfChange,
   decodeConfChangeV2,
@@ -23,6 +15,5 @@ export {
   encodeConfChangeV2,
   encodeConfState,
   encodeSnapshot,
-  snapshotSize,
 } from './codec/conf.js';
-export { decodeMessage, encodeMessage, messageSize, writeMessage } from './codec/message.js';
+export { decodeMessage, encodeMessage } from './codec/message.js';

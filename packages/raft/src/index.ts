@@ -1,7 +1,6 @@
 /** Raft as a pure state machine. This entry point has the node, the work that it hands out, and its settings. */
-export { resolveConfig, validateConfig } from './config.js';
-export type { Problem, Random, RaftConfig, ReadIndexMode, ResolvedConfig } from './config.js';
-export { LEAVE_JOINT, toConfChangeV2 } from './conf-change.js';
+export type { Random, RaftConfig, ReadIndexMode } from './config.js';
+export { LEAVE_JOINT } from './conf-change.js';
 export type {
   ConfChange,
   ConfChangeSingle,

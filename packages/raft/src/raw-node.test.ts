@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { confOf, entryOf, id, TestCluster, TestMember } from '../test/support/cluster.js';
-import { entrySize } from './codec.js';
+import { entrySize } from './internal.js';
 import { decodeConfChange, encodeConfChange } from './codec/conf.js';
 import { resolveConfig, validateConfig } from './config.js';
 import { RaftError } from './errors.js';

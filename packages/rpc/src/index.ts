@@ -1,8 +1,5 @@
 export { RpcCode, RpcError } from './errors.js';
 export { Http2Transport } from './server/http2-transport.js';
-export type { Http2TransportOptions } from './server/http2-transport.js';
-export { defaultConnectionLimits } from './server/limits.js';
-export type { ConnectionLimits } from './server/limits.js';
 export type {
   Metadata,
   Method,
@@ -18,12 +15,8 @@ export { StreamCallWrapper, UnaryCallWrapper } from './server/call-wrappers.js';
 export { TransportCall } from './server/transport-call.js';
 export { Routes } from './server/grpc/routes.js';
 export { consume } from './server/consume.js';
-export { MemoryBudget, ThreadBudget, acceptBursts, mirrorBudget } from '@kv/load';
-export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from '@kv/load';
 export { openStreamAccount } from './server/budget/stream-account.js';
-export type { SheddableCall } from './server/budget/stream-account.js';
 export { StreamBuffer } from './server/stream-buffer.js';
-export type { StreamBufferHost } from './server/stream-buffer.js';
 export type { ResponseParts } from './server/in-process/parted-unary.js';
 export { replyInParts } from './server/partial-reply.js';
 export { InProcessCalls } from './server/in-process/calls.js';
@@ -31,23 +24,16 @@ export type { InProcessCallsOptions } from './server/in-process/calls.js';
 export type { InProcessOptions } from './server/in-process/call.js';
 export type { CallerStream } from './server/in-process/stream.js';
 export { CallForwarder } from './server/forwarding/call-forwarder.js';
-export type { ForwardingOptions } from './server/forwarding/call-forwarder.js';
 export { CallReceiver } from './server/forwarding/call-receiver.js';
-export type { ReceivingOptions } from './server/forwarding/call-receiver.js';
 export { describeServices } from './server/forwarding/service-description.js';
-export type {
-  MethodDescription,
-  ServiceDescription,
-} from './server/forwarding/service-description.js';
+export type { ServiceDescription } from './server/forwarding/service-description.js';
 export { remoteAddressOf } from './server/socket-address.js';
 export { warmUp } from './server/warm-up.js';
-export type { WarmUpMethod, WarmUpOptions, WarmUpTarget } from './server/warm-up.js';
+export type { WarmUpMethod, WarmUpOptions } from './server/warm-up.js';
 export { systemAuthorities } from './tls/system-authorities.js';
 export { pemOf } from './tls/pem.js';
 export { issueCertificate } from './tls/certificate.js';
-export type { CertificateRequest } from './tls/certificate.js';
 export { der, readDer, Tag } from './tls/der.js';
-export type { DerValue } from './tls/der.js';
 export { freeBytes, singleUse } from './http2/single-use.js';
 export { NumberTable } from './server/number-table.js';
 export type { WebHandler, WebRequest } from './server/web/web-request.js';

@@ -1,4 +1,4 @@
-/** The JSON gateway and the console's files, for `kvctl console`, which serves them in front of a gRPC client instead of a member. */
+/** Internal entry point. The JSON gateway and the console's files, for `kvctl console`, which serves them in front of a gRPC client instead of a member. */
 export { GATEWAY_METHODS } from '@kv/member';
 export { gatewayHandler, jsonBytesMax } from './gateway/gateway.js';
 export type { GatewayOptions } from './gateway/gateway.js';

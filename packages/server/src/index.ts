@@ -6,19 +6,15 @@
 // For programs that run a member.
 export { Member } from '@kv/member';
 export type { MemberHandle, MemberPorts, MemberView, Witness } from '@kv/member';
-export { defaultMemberConfig } from '@kv/member';
 export type { AutoCompaction, InitialMember, MemberConfig } from '@kv/member';
 export { MemberError } from '@kv/member';
 export type { MemberErrorCode } from '@kv/member';
-export { FEATURE_VERSION, SERVER_VERSION } from '@kv/member';
-export { hexOf } from '@kv/base';
 
 // The ports (interfaces) for programs that supply their own clock, logger or network.
 export { systemClock } from '@kv/base';
 export type { Clock, Timer } from '@kv/base';
 export { silentLogger } from '@kv/base';
 export type { LogFields, Logger, LogLevel, LogValue } from '@kv/base';
-export { noMetrics } from '@kv/base';
 export type { Counter, Gauge, Histogram, Metrics } from '@kv/base';
 export { HttpTransport } from './peers/http-transport.js';
 export type { HttpTransportPorts } from './peers/http-transport.js';
@@ -26,7 +22,6 @@ export { clusterRoutes } from './peers/cluster-routes.js';
 export type { PeerApi } from '@kv/member';
 export { PeerError } from '@kv/member';
 export type { PeerErrorCode } from '@kv/member';
-export { noPeers } from '@kv/member';
 export type {
   LocalMember,
   PeerAnswer,
@@ -36,39 +31,26 @@ export type {
   SnapshotImage,
 } from '@kv/member';
 export type { BootstrapNetwork, LookupAnswer } from '@kv/member';
-export { withoutSecrets } from './config/secrets.js';
-export { discover, expectedServerName } from './discovery/discover.js';
-export type { DiscoverPorts, Discovery } from './discovery/discover.js';
+export type { Discovery } from './discovery/discover.js';
 export type { TokenDiscovery } from './discovery/discovery-client.js';
 export type { DiscoveryTls } from './discovery/discovery-credentials.js';
-export type { Resolver, SrvDiscovery, SrvRecord } from './discovery/srv-discovery.js';
+export type { SrvDiscovery } from './discovery/srv-discovery.js';
 export type { JoinSettings } from './join/credentials.js';
 export type { PasswordHasher, SignedTokens, TokenClaims, VerifiedClaims } from '@kv/member';
 export type { Random } from '@kv/base';
 export type { Alarm, AlarmType } from '@kv/member';
 
 // The building blocks of the daemon process around a member.
-export { adoptMember, isDatabase, isKeptOriginal, takeOver } from '@kv/member';
 export { parseConfig } from './config/parse-config.js';
 export type { ReadFile } from './config/parse-config.js';
 export type { DaemonConfig, ParsedConfig } from './config/daemon-config.js';
 export type { LoggingConfig } from './logging/logging-settings.js';
 export type { Note, Problem } from './config/report.js';
 export type { EtcdUrl } from '@kv/base';
-export { flagListing, usage } from './config/help.js';
-export { goArchOf, goPlatformOf, versionText } from './config/version.js';
-export { openTracing } from './tracing/tracing.js';
-export type { StartSpan, Tracing, TracingSettings } from './tracing/tracing.js';
-export type { LoadPackage } from './tracing/opentelemetry.js';
-export { openBackup } from './backup/open-backup.js';
-export type { BackupPorts } from './backup/open-backup.js';
+export type { TracingSettings } from './tracing/tracing.js';
 export type { BackupConfig } from './config/backup.js';
-export { convertStore, loadEngine, openStore, StorageEngineError } from '@kv/engine';
-export { BackupError } from '@kv/backup';
-export type { BackupErrorCode, BackupSettings, BackupStatus, ContinuousBackup } from '@kv/backup';
+export type { BackupSettings } from '@kv/backup';
 export { openLogger } from './logging/json-logger.js';
-export { openAuditFile } from './logging/audit-file.js';
-export type { AuditFilePorts } from './logging/audit-file.js';
 export type {
   AuditedKey,
   AuditedKeys,
@@ -77,32 +59,19 @@ export type {
   MemoryGauge,
   MemoryUse,
 } from '@kv/member';
-export { systemText } from './logging/sink.js';
 export { bcryptHasher } from './auth/password-hasher.js';
-export { openTokens } from './auth/auth-ports.js';
-export { AuthTokenError } from './auth/auth-token-error.js';
-export type { AuthTokenErrorCode } from './auth/auth-token-error.js';
 export type { JwtOptions, SigningMethod, TokenOptions } from './auth/token-options.js';
 export { Listener } from './transport/listener.js';
 export type { ListenerOptions, ListenerServices } from './transport/listener.js';
-export { ThreadedListener } from './threads/threaded-listener.js';
-export type { ThreadedServices } from './threads/threaded-listener.js';
 export { TlsError } from './tls/tls-error.js';
 export type { TlsErrorCode } from './tls/tls-error.js';
 export { ConnectingTls } from './tls/connecting-tls.js';
 export type { ConnectingTlsOptions } from './tls/connecting-tls.js';
-export { autoCertificate } from './tls/auto-tls.js';
 export type { AutoTls, TlsSettings } from './tls/tls-settings.js';
 export { clientCalls, clientTransport } from './transport/client-transport.js';
-export { warmUpTransport } from './transport/http2-client-transport.js';
-export { warmUpMember } from './warm-up.js';
 export { PrometheusMetrics } from './http/prometheus.js';
 export { grpcMetrics } from './http/grpc-metrics.js';
-export { descriptorsMax, processMetrics } from './http/process-metrics.js';
 export { peerRoutes } from './http/peer-routes.js';
 export { memberHandlers } from './handlers.js';
 export type { MemberHandlers, MemberHandlersOptions } from './handlers.js';
 export type { HttpHandler, HttpReply, HttpRequest } from './http/exchange.js';
-export { openClientBudget } from './transport/client-budget.js';
-export type { ClientBudget, ClientBudgetOptions } from './transport/client-budget.js';
-export { collectYoungGarbage, limitDeadBuffers } from './threads/dead-buffers.js';

@@ -6,7 +6,12 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { newSeeds } from '@kv/harness/campaign';
-import { COMPRESSION_FEATURE, encodeFeatureSet, featureSetFormat, featureSetKey } from '@kv/mvcc';
+import {
+  COMPRESSION_FEATURE,
+  encodeFeatureSet,
+  featureSetFormat,
+  featureSetKey,
+} from '@kv/mvcc/internal';
 import { keyFromBytes, MvccStore, SqliteBackend, type LeaseId, type StoreImage } from '@kv/mvcc';
 import { damageStore } from '@kv/mvcc/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';

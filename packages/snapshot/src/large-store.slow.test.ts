@@ -10,7 +10,7 @@ import {
   encodeFeatureSet,
   featureSetFormat,
   featureSetKey,
-} from '@kv/mvcc';
+} from '@kv/mvcc/internal';
 import { keyFromBytes, MvccStore, SqliteBackend, type LeaseId, type StoreImage } from '@kv/mvcc';
 import { damageStore } from '@kv/mvcc/testing';
 import { afterAll, expect, it } from 'vitest';

@@ -1,11 +1,7 @@
 /** Checks the options of a test cluster, and derives the configuration of each member. */
 import { types } from 'node:util';
-import {
-  defaultMemberConfig,
-  type Logger,
-  type MemberConfig,
-  type PasswordHasher,
-} from '@kv/server';
+import type { Logger, MemberConfig, PasswordHasher } from '@kv/server';
+import { defaultMemberConfig } from '@kv/server/internal';
 import { TestClusterError } from './errors.js';
 
 /** The name of a member. A cluster of three has the members `m1`, `m2` and `m3`. */

@@ -5,7 +5,6 @@
 import { MemoryBackend } from '@kv/mvcc/testing';
 import {
   Member,
-  noMetrics,
   silentLogger,
   type Logger,
   type MemberConfig,
@@ -13,6 +12,7 @@ import {
   type PasswordHasher,
   type Random,
 } from '@kv/server';
+import { noMetrics } from '@kv/server/internal';
 import { FaultyDisk, type CrashPolicy } from '@kv/wal/testing';
 import type { StatusError } from '@kv/client/transport';
 import type { VirtualClock } from './clock/virtual-clock.js';

@@ -3,7 +3,7 @@ export { decodeError } from './error-codec.js';
 export type { EncodedError } from './error-codec.js';
 export { forkHelper } from './launch.js';
 export { RequestThread } from './request-thread.js';
-export type { RequestThreadOptions, ThreadOptions } from './request-thread.js';
+export type { RequestThreadOptions } from './request-thread.js';
 export { runJob } from './run-job.js';
 export { ThreadError } from './thread-error.js';
 export type { ThreadErrorCode } from './thread-error.js';

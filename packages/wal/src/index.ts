@@ -1,6 +1,5 @@
 /** A write-ahead log in etcd's format. For whoever runs a Raft node, and for tools that read its files. */
 export { Wal } from './wal.js';
-export { SEGMENT_BYTES, UNSYNCED_BYTES_MAX } from './options.js';
 export type {
   AbridgeOptions,
   OpenOptions,
@@ -25,4 +24,3 @@ export type { WalErrorCode, WalErrorDetail } from './errors.js';
 // For whoever brings another disk, such as a simulator.
 export { nodeFileSystem } from './node-file-system.js';
 export type { FileHandle, FileSystem, OpenMode } from './file-system.js';
-export { volatileFileSystem } from './volatile-file-system.js';

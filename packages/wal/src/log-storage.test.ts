@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EMPTY_HARD_STATE, RaftError, toIndex, type Entry } from '@kv/raft';
 import { logStorageContract } from '@kv/raft/testing';
-import { entrySize } from '@kv/raft/codec';
+import { entrySize } from '@kv/raft/internal';
 import { entries, entry, ids, snapshot, state } from '../test/support.js';
 import { StableLog } from './index.js';
 

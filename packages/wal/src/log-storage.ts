@@ -6,7 +6,7 @@
  */
 import type { ConfState, Entry, HardState, LogIndex, LogStorage, Snapshot, Term } from '@kv/raft';
 import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, RaftError, toIndex, toTerm } from '@kv/raft';
-import { entrySize } from '@kv/raft/codec';
+import { entrySize } from '@kv/raft/internal';
 import {
   checkFunction,
   checkObject,

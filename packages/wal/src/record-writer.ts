@@ -3,7 +3,7 @@
  *
  * No object and no copy per entry beyond the entry's own bytes: an entry is encoded in place, then summed in place.
  */
-import { entrySize, writeEntry } from '@kv/raft/codec';
+import { entrySize, writeEntry } from '@kv/raft/internal';
 import type { Entry } from '@kv/raft';
 import { varintSize, writeVarint } from '@kv/wire';
 import { crc32cOfView } from '@kv/wire/crc32c';

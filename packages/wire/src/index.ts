@@ -22,7 +22,6 @@ export type { Brand } from './brand.js';
 export { decodeText, encodeText, fromByteString, toByteString } from './byte-string.js';
 export { DeferredError } from './deferred-error.js';
 export { readEndpoint, withLocalHost } from './endpoint.js';
-export type { EndpointParts } from './endpoint.js';
 export { brandError, CodedError } from './errors.js';
 export { Heap, NO_SLOT } from './heap.js';
 export type { HeapItem } from './heap.js';

@@ -14,7 +14,7 @@ export {
   randomMessage,
   type Random,
 } from './hostile-input.js';
-export { makeMistakes, type Maybe } from './testing/mistakes.js';
+export { makeMistakes } from './testing/mistakes.js';
 
 /** What Go's `proto.Unmarshal` made of some bytes. */
 export interface Verdict {

@@ -10,7 +10,8 @@ import {
   type BackupHistory,
   type Moment,
 } from '@kv/backup';
-import { ExitCode, ExitError } from '@kv/ctl';
+import { ExitCode } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { fromText, Progress } from '@kv/ctl/grammar';
 import { assertContinuous, historyOf, withBackup } from '../continuous-backup.js';
 import { failure, type UtilityCommand } from '../utility.js';

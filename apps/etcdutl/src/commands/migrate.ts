@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { BoltReader, FileSource } from '@kv/bolt';
-import { ExitCode, ExitError, type Io } from '@kv/ctl';
+import { ExitCode, type Io } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { Progress, toText } from '@kv/ctl/grammar';
 import { InternalRaftRequest } from '@kv/proto/internal';
 import { utf8Encoder } from '@kv/wire';

@@ -1,7 +1,8 @@
 /** `snapshot restore`: a new member out of a backup. This file reads the arguments and reports; `restore-operation.ts` does the work. */
 import { join } from 'node:path';
 import { parseUrlList, silentLogger, systemClock, type Parsed } from '@kv/base';
-import { ExitCode, ExitError } from '@kv/ctl';
+import { ExitCode } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { Progress, toText } from '@kv/ctl/grammar';
 import {
   bootstrapProblem,

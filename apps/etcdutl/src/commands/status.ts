@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { humanBytes } from '@kv/base';
 import { BoltReader, checkDatabase, type BoltBucket, type FileSource } from '@kv/bolt';
-import { ExitCode, ExitError } from '@kv/ctl';
+import { ExitCode } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { readRevisionKey } from '@kv/snapshot';
 import { utf8Encoder, WireReader } from '@kv/wire';
 import { crc32c } from '@kv/wire/crc32c';
@@ -13,7 +14,7 @@ import { withUnpacked } from '../unpack.js';
 import { failure, type UtilityCommand } from '../utility.js';
 
 /** What etcdutl says about a backup. */
-export interface BackupStatus {
+interface BackupStatus {
   readonly hash: number;
   readonly revision: number;
   readonly totalKey: number;
@@ -47,7 +48,7 @@ export const status: UtilityCommand = async (utility) => {
   return ExitCode.success;
 };
 
-export function statusOf(source: FileSource): BackupStatus {
+function statusOf(source: FileSource): BackupStatus {
   const database = new BoltReader(source);
   const problems = checkDatabase(database);
   if (problems.length > 0) {

@@ -1,6 +1,6 @@
 /** Runs the commands on a cluster's folder in a seeded order, repeats and interrupts them, and checks what must always hold. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { randomFrom } from '@kv/wire/testing';
 import { expect } from 'vitest';
 import { describeCertificate } from '../cluster/certificates/index.js';

@@ -2,7 +2,7 @@
  * The second part of the folder's model. Two operators with their own copies change a cluster through `apply`, beside a staging cluster. Any
  * step of any command may be its last.
  */
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { randomFrom } from '@kv/wire/testing';
 import { expect } from 'vitest';
 import { splitBundle } from '../cluster/certificates/index.js';

@@ -3,7 +3,7 @@
  * a second copy of the folder. The invariants compare each command with the truth, which no command can see whole.
  */
 import { errorOf } from '@kv/base';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { randomFrom } from '@kv/wire/testing';
 import { expect } from 'vitest';
 import { init } from '../cluster/folder/init.js';

@@ -5,7 +5,8 @@ import { dirname, join } from 'node:path';
 import { clearInterval, setInterval } from 'node:timers';
 import { openStore } from '@kv/engine';
 import { seededRandom } from '@kv/member/testing';
-import { MvccStore, verifyStore } from '@kv/mvcc';
+import { MvccStore } from '@kv/mvcc';
+import { verifyStore } from '@kv/mvcc/internal';
 import { databaseImage } from '@kv/snapshot';
 
 const { engine, seed, rounds } = JSON.parse(process.argv[2]);

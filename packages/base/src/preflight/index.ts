@@ -5,15 +5,12 @@
 export { checkPeerCertificates, isCutOff } from './certificates.js';
 export type { CertificateVerdict } from './certificates.js';
 export { enforce, PreflightError, resultsOf } from './result.js';
-export type { CheckResult, Results } from './result.js';
+export type { CheckResult } from './result.js';
 export { hasOlderRules } from './rules.js';
 export type { AccessFacts } from './rules.js';
 export { checkSameData } from './same-data.js';
 export { checkFreeSpace, checkQuota } from './space.js';
-export type { SpaceFacts } from './space.js';
 export { checkPeerListeners, checkPeerUrls, isLocalUrl, isWildcard, urlOf } from './urls.js';
-export type { PeerUrlFacts } from './urls.js';
 export { checkDirectoryUsers, checkTakeover } from './takeover.js';
-export type { MemberFacts, TakeoverFacts } from './takeover.js';
+export type { MemberFacts } from './takeover.js';
 export { checkPeerVersions } from './versions.js';
-export type { VersionFacts } from './versions.js';

@@ -40,7 +40,7 @@ export type FlagSpec =
 export type FlagValue = FlagSpec['default'];
 
 /** The value for `--flag=text`; throws an `Error` with the text of the conversion. */
-export function parseFlagValue(spec: FlagSpec, text: ByteString): FlagValue {
+function parseFlagValue(spec: FlagSpec, text: ByteString): FlagValue {
   switch (spec.type) {
     case 'bool':
       return parseBool(text);

@@ -46,7 +46,7 @@ function needed(access: NeededPermission['access'], { key, rangeEnd }: Keys): Ne
   return { access, key: new Uint8Array(key), rangeEnd: new Uint8Array(rangeEnd) };
 }
 
-export function ofRange(keys: Keys): readonly NeededPermission[] {
+function ofRange(keys: Keys): readonly NeededPermission[] {
   return [needed('read', keys)];
 }
 

@@ -17,7 +17,7 @@ export function plainTextOf(bytes: Bytes): string | undefined {
   return text === undefined || /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text;
 }
 
-export const hexOfByte = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
+const hexOfByte = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
 
 const byteOfHex = (hex: string): Bytes => String.fromCharCode(parseInt(hex, 16));
 

@@ -46,7 +46,7 @@ export function parseJson(text: string): Tree | undefined {
   }
 }
 
-export function entriesOf(tree: Tree | undefined): readonly Entry[] {
+function entriesOf(tree: Tree | undefined): readonly Entry[] {
   return typeof tree === 'object' && 'entries' in tree ? tree.entries : [];
 }
 

@@ -9,7 +9,7 @@ import { listLeases, readLeases } from './leases.js';
 import { readPage, type Stored } from './reads.js';
 import type { Session } from './session.js';
 
-export const EXAMINED_LEASES_MAX = 300;
+const EXAMINED_LEASES_MAX = 300;
 const LOCKS_MAX = 50;
 const CALLERS_MAX = 50;
 

@@ -10,7 +10,7 @@ import { gapAt, pointOf, readingOf, type Point, type Reading } from './traffic.j
 const INTERVAL_MS = 2000;
 /** While no view shows the observations, they are made this much less often. */
 const BACKGROUND_INTERVAL_MS = 10_000;
-export const CHART_MS = 600_000;
+const CHART_MS = 600_000;
 
 export interface Report {
   readonly observation: Observation;

@@ -1,7 +1,7 @@
 /** Finds the work queues of `@kv/client`. The store has no list of them, so they are recognized by the shape of their keys. */
 import { keyAfter, spanOfPrefix, type Bytes, type Span } from '@kv/ctl/browser';
 
-export const QUEUES_MAX = 30;
+const QUEUES_MAX = 30;
 const PAGE_KEYS = 500;
 const PAGES_MAX = 60;
 /** After this many pages without a queue, the search leaves out the rest of the folder that they share. */

@@ -38,7 +38,7 @@ export async function cancel(context: CommandContext): Promise<ExitCode> {
 }
 
 /** The version to go to. Throws `ExitError`. */
-export function targetVersion(args: readonly ByteString[]): ByteString {
+function targetVersion(args: readonly ByteString[]): ByteString {
   const [version] = args;
   if (version === undefined) throw badArgs('TARGET_VERSION not provided');
   if (args.length > 1) throw badArgs('too many arguments');

@@ -11,7 +11,7 @@ export interface Field {
   readonly encoded: Uint8Array;
 }
 
-export const EMPTY: Uint8Array = new Uint8Array(0);
+const EMPTY: Uint8Array = new Uint8Array(0);
 
 export function bytesOf(content: Content = EMPTY): Uint8Array {
   if (typeof content === 'bigint') throw new TypeError('a field has a number in place of bytes');
@@ -41,7 +41,7 @@ export function fieldsOf(message: Content | undefined): Field[] {
 export const contentAt = (message: Content | undefined, number: number): Content | undefined =>
   fieldsOf(message).findLast((field) => field.number === number)?.content;
 
-export function concat(parts: readonly Uint8Array[]): Uint8Array {
+function concat(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {

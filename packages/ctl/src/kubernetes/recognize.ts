@@ -1,4 +1,4 @@
-/** Recognizes Kubernetes' values by their first bytes. This entry point is small, so a program can decide here whether to load the decoder. */
+/** Internal entry point. Recognizes Kubernetes' values by their first bytes. This entry point is small, so a program can decide here whether to load the decoder. */
 import type { Bytes } from './bytes.js';
 
 export type Encoding = 'protobuf' | 'json' | 'cbor' | 'encrypted';

@@ -1,13 +1,8 @@
 /** Test support for engines and their users: the contract of an engine, and an engine in memory. */
 export { compareStores } from './compare-stores.js';
 export { engineContract } from './engine-contract.js';
-export type { EngineCase, EngineHarness } from './engine-contract.js';
 export { fileHarness } from './file-harness.js';
 export { keysOf, listPairs } from './map-listing.js';
-export type { MapListingOptions } from './map-listing.js';
 export { MemoryCopies } from './memory-copies.js';
-export type { MemoryCopiesOptions } from './memory-copies.js';
-export { MemoryEngine } from './memory-engine.js';
-export type { MemoryEngineOptions } from './memory-engine.js';
 export { storeHarness } from './store-harness.js';
 export { Names } from '../keys.js';

@@ -28,7 +28,7 @@ const COUNTED_STEP_BYTES: number = 256 * 1024;
  * The limit on the estimated total time to apply the pending costly writes (see `costly-writes.ts` of `@kv/member`). Every later write
  * and linearizable read waits for them.
  */
-export const WINDOW_APPLY_MS = 100;
+const WINDOW_APPLY_MS = 100;
 
 /** The number of the member's proposals without an outcome, and the size of their log entries. */
 type Pending = Readonly<Record<'size' | 'bytes', number>>;

@@ -4,12 +4,5 @@ export type { Feed } from './feed.js';
 export { Follower } from './follower.js';
 export { snapshotBackoffMs, stageNewStore } from './new-store.js';
 export { FollowError, kindOf } from './ports.js';
-export type {
-  FollowerFiles,
-  FollowErrorKind,
-  FollowSettings,
-  ReceivedSnapshot,
-  Source,
-  SourceEndpoint,
-} from './ports.js';
+export type { FollowSettings, Source, SourceEndpoint } from './ports.js';
 export { SourceMembers } from './source-members.js';

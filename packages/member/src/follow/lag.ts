@@ -11,7 +11,7 @@ import { kindOf } from './ports.js';
 import { wentBack } from './resumption.js';
 
 /** A follower that was not known to be current for longer than this has lagged. */
-export const LAG_TOLERANCE_MS = 3000;
+const LAG_TOLERANCE_MS = 3000;
 /** It is below the default timeout of kvctl, so that the client sees the reason. */
 const WAIT_MS_MAX = 4000;
 const SAMPLES = 1000;

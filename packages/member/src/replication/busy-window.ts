@@ -8,7 +8,7 @@
  */
 import type { Clock } from '@kv/base';
 
-export const BUSY_WINDOW_MS = 8;
+const BUSY_WINDOW_MS = 8;
 
 /** The thread is busy with long work if it ran this many steps in a sample, and was idle for at most this share of it. */
 const SAMPLE_MS = 20;

@@ -10,7 +10,7 @@ import type { LogIndex, RawNode, Status, Term } from '@kv/raft';
 import type { MemberId } from '../ports/ids.js';
 import type { DiskWaits } from './loop-parts.js';
 
-export const DISK_HANDOVER = 'transferring leadership because the disk is slow or stalled';
+const DISK_HANDOVER = 'transferring leadership because the disk is slow or stalled';
 
 /** The probe is appended when the leader has waited for this part of the election timeout. */
 const PROBE_TIMEOUTS = 0.5;

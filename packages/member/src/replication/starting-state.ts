@@ -5,7 +5,8 @@
  * explains why the check is sufficient.
  */
 import { hexOf, type Clock, type Logger } from '@kv/base';
-import { emptyFingerprint, findFingerprint, type MvccStore } from '@kv/mvcc';
+import type { MvccStore } from '@kv/mvcc';
+import { emptyFingerprint, findFingerprint } from '@kv/mvcc/internal';
 import type { Message } from '@kv/raft';
 import { MemberError } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';

@@ -5,13 +5,8 @@
  * feature can raise.
  */
 import { bufferOver } from '@kv/base';
-import {
-  decodeFeatureSet,
-  featureSetKey,
-  firstFormat,
-  type FeatureSet,
-  type MvccStore,
-} from '@kv/mvcc';
+import type { MvccStore } from '@kv/mvcc';
+import { decodeFeatureSet, featureSetKey, firstFormat, type FeatureSet } from '@kv/mvcc/internal';
 import type { Entry } from '@kv/raft';
 import { requestIn } from './request-field.js';
 import { featureSet, featureSwitches } from './features/feature-switches.js';

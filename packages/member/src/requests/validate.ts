@@ -3,7 +3,8 @@
  * that the same error is returned (etcd v3.7.1 server/etcdserver/api/v3rpc/key.go). Each function is pure, and returns
  * `undefined` for a valid request.
  */
-import { rangeStart, type Key, type KeyRange } from '@kv/mvcc';
+import type { Key, KeyRange } from '@kv/mvcc';
+import { rangeStart } from '@kv/mvcc/internal';
 import { assertNever } from '@kv/wire';
 import type { DeleteRangeCommand, PutCommand, RangeCommand, TxnCommand, TxnOp } from './command.js';
 import { KeyIntervals } from './key-intervals.js';

@@ -5,7 +5,7 @@
  */
 import { bufferOver, counterFromInt64 } from '@kv/base';
 import { runSeed, scaled } from '@kv/harness/campaign';
-import { runOfPairs } from '@kv/mvcc';
+import { runOfPairs } from '@kv/mvcc/internal';
 import type { Key, LeaseId, Revision, StoredKeyValue, StoreEvent } from '@kv/mvcc';
 import {
   DeleteRangeRequest,

@@ -12,7 +12,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { appendDigest, DIGEST_BYTES, stripDigest } from '@kv/base';
 import type { MsgSnap } from '@kv/raft';
-import { messageSize, writeMessage } from '@kv/raft/codec';
+import { messageSize, writeMessage } from '@kv/raft/internal';
 import { PeerError } from '../ports/peer-errors.js';
 import { readMessage } from '../ports/read-message.js';
 import type { SnapshotImage } from '../ports/peer-transport.js';

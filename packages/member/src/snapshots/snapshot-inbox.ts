@@ -14,7 +14,8 @@
  */
 import { join } from 'node:path';
 import { errorOf, utf8, type Clock, type Logger } from '@kv/base';
-import { describeDamage, isDiskFullError, MvccError, type PreparedStore } from '@kv/mvcc';
+import { MvccError, type PreparedStore } from '@kv/mvcc';
+import { describeDamage, isDiskFullError } from '@kv/mvcc/internal';
 import type { LogIndex, MsgSnap } from '@kv/raft';
 import type { importDatabase } from '@kv/snapshot';
 import type { FileSystem } from '@kv/wal';

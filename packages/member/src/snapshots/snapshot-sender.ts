@@ -8,7 +8,8 @@
  * installed.
  */
 import { errorOf, textOf, type Clock, type Logger, type Timer } from '@kv/base';
-import { isDiskFullError, type MvccStore } from '@kv/mvcc';
+import type { MvccStore } from '@kv/mvcc';
+import { isDiskFullError } from '@kv/mvcc/internal';
 import { toIndex, toTerm, type LogIndex, type MsgSnap } from '@kv/raft';
 import { databaseImage } from '@kv/snapshot';
 import { invariant } from '@kv/wire';

@@ -1,6 +1,7 @@
 /** Locks the WAL directory. Two members that shared a directory would overwrite each other's acknowledged entries. */
 import { join } from 'node:path';
-import { LockFile, MvccError } from '@kv/mvcc';
+import { MvccError } from '@kv/mvcc';
+import { LockFile } from '@kv/mvcc/internal';
 import { MemberError } from '../ports/errors.js';
 
 /** A lock that is held until it is released or the process exits, even by a crash. */

@@ -3,7 +3,8 @@
  * point. It uses the same applier as a running member.
  */
 import { bufferOver, quote } from '@kv/base';
-import { MvccStore, usersFormat, type Backend } from '@kv/mvcc';
+import { MvccStore, type Backend } from '@kv/mvcc';
+import { usersFormat } from '@kv/mvcc/internal';
 import type { Entry } from '@kv/raft';
 import { toIndex } from '@kv/raft';
 import { Applier, type ReplicatedState } from '../state/applier.js';

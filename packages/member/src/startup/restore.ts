@@ -4,7 +4,8 @@
  * the same cluster settings, so that all start from the same state.
  */
 import { hexOf, utf8 } from '@kv/base';
-import { SqliteBackend, type Backend, type KvHashBuilder } from '@kv/mvcc';
+import { SqliteBackend, type Backend } from '@kv/mvcc';
+import type { KvHashBuilder } from '@kv/mvcc/internal';
 import {
   liveKeys,
   readDatabase,

@@ -8,7 +8,8 @@
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
 import { shellWord } from '@kv/base/shell';
-import { defaultMvccLimits, MvccStore, type Backend } from '@kv/mvcc';
+import { MvccStore, type Backend } from '@kv/mvcc';
+import { defaultMvccLimits } from '@kv/mvcc/internal';
 import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
 import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
 import { toIndex, type Entry } from '@kv/raft';

@@ -1,12 +1,6 @@
 /** Reads the features of a store that no member has open, for the offline commands. */
-import {
-  decodeFeatureSet,
-  featureSetKey,
-  firstFormat,
-  StoreContents,
-  type FeatureSet,
-  type StoreSource,
-} from '@kv/mvcc';
+import { StoreContents, type StoreSource } from '@kv/mvcc';
+import { decodeFeatureSet, featureSetKey, firstFormat, type FeatureSet } from '@kv/mvcc/internal';
 import { featureSet, impliedFeatures } from '../requests/features.js';
 
 /** Throws MvccError `corrupt` if the store is damaged. */

@@ -1,5 +1,6 @@
 /** What a start does to the identity of the cluster in the store, before the member applies an entry or meets a peer. */
-import { findIdentityRow, recordIdentityRow, type MvccStore } from '@kv/mvcc';
+import type { MvccStore } from '@kv/mvcc';
+import { findIdentityRow, recordIdentityRow } from '@kv/mvcc/internal';
 import { handlesIdentity } from '../state/cluster-identity.js';
 
 /**

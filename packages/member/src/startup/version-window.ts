@@ -29,15 +29,6 @@ export type VersionVerdict =
   /** A response that the verdict depends on is missing. That says nothing about the version. */
   | { readonly type: 'unanswered' };
 
-/** Returns false also if no member responds. `checkVersion` tells the two apart. */
-export async function isCompatible(
-  others: readonly MemberRecord[],
-  timeoutMs: number,
-  ports: WindowPorts,
-): Promise<boolean> {
-  return (await checkVersion(others, timeoutMs, ports)).type === 'compatible';
-}
-
 /** Asks the members for the cluster's version, and asks again a few times while the verdict is `unanswered`. */
 export async function checkVersion(
   others: readonly MemberRecord[],

@@ -19,7 +19,8 @@
 import type { AuthOperation, AuthState } from '@kv/auth';
 import { bufferOver, utf8 } from '@kv/base';
 import type { Lessor } from '@kv/lease';
-import { emptyFingerprint, finishSteps, recordFingerprint, WorkMeter } from '@kv/mvcc';
+import { WorkMeter } from '@kv/mvcc';
+import { emptyFingerprint, finishSteps, recordFingerprint } from '@kv/mvcc/internal';
 import type { Key, MvccStore, PausableTxn, RequestResult, Steps, WriteTxn } from '@kv/mvcc';
 import { decodeConfChange } from '@kv/raft/codec';
 import type { ConfChange, ConfState, Entry, LogIndex, Term } from '@kv/raft';

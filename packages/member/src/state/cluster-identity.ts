@@ -5,8 +5,9 @@
  * Unlike the rest of the replicated state, the row may be missing on some members, because etcd and older releases skip
  * it. No outcome of a request depends on it.
  */
-import { findIdentityRow, recordIdentityRow } from '@kv/mvcc';
-import type { IdentityRow, MvccStore, WriteTxn } from '@kv/mvcc';
+import { findIdentityRow, recordIdentityRow } from '@kv/mvcc/internal';
+import type { MvccStore, WriteTxn } from '@kv/mvcc';
+import type { IdentityRow } from '@kv/mvcc/internal';
 import type { MemberId } from '../ports/ids.js';
 import type { IdentitySetCommand, MemberAttributesSetCommand } from '../requests/command.js';
 import { featureSet } from '../requests/features.js';

@@ -2,8 +2,10 @@
  * Evaluates the compares of a Txn request (etcd v3.7.1 server/etcdserver/txn/txn.go, applyCompare). It only reads from
  * the store and has no side effects.
  */
-import { RangeReader, borrowValue } from '@kv/mvcc';
-import type { FixedView, Key, ReaderMemory, Steps, StoredKeyValue, WorkMeter } from '@kv/mvcc';
+import { borrowValue } from '@kv/mvcc';
+import { RangeReader } from '@kv/mvcc/internal';
+import type { FixedView, Key, Steps, StoredKeyValue, WorkMeter } from '@kv/mvcc';
+import type { ReaderMemory } from '@kv/mvcc/internal';
 import { assertNever } from '@kv/wire';
 import type {
   Compare,

@@ -6,13 +6,8 @@
  * turned on. Until then, turning on revision times only raises the data format, as in formats 1 to 3, so that a cluster can
  * still go back to that release.
  */
-import {
-  encodeFeatureSet,
-  featureSetKey,
-  type FeatureSet,
-  type MvccStore,
-  type PausableTxn,
-} from '@kv/mvcc';
+import type { MvccStore, PausableTxn } from '@kv/mvcc';
+import { encodeFeatureSet, featureSetKey, type FeatureSet } from '@kv/mvcc/internal';
 import type { LogIndex } from '@kv/raft';
 import { assertNever, invariant } from '@kv/wire';
 import { MemberError } from '../ports/errors.js';

@@ -5,7 +5,8 @@
 import type { AuthState } from '@kv/auth';
 import { quote, textOf, utf8 } from '@kv/base';
 import { encodeLeaseRecord, leaseRecordKey, type LeaseId, type Lessor } from '@kv/lease';
-import { COST_US, MvccStore } from '@kv/mvcc';
+import { MvccStore } from '@kv/mvcc';
+import { COST_US } from '@kv/mvcc/internal';
 import type { Key, PausableTxn, Steps, WorkMeter } from '@kv/mvcc';
 import { isReadyFor, storedFeatures } from '../requests/features.js';
 import {

@@ -4,7 +4,8 @@
  * Key-value pairs that only the response needs, such as `prev_kv`, are not read here. On the member where the client is
  * waiting, `withReads` is true, and the outcome records a view of the store from which they can be read later.
  */
-import { COST_US, borrowValue } from '@kv/mvcc';
+import { borrowValue } from '@kv/mvcc';
+import { COST_US } from '@kv/mvcc/internal';
 import type {
   KeyRange,
   PausableTxn,

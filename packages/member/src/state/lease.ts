@@ -4,7 +4,7 @@
  */
 import { encodeLeaseRecord, leaseRecordKey, LeaseError } from '@kv/lease';
 import type { LeaseErrorCode, LeaseId, Lessor } from '@kv/lease';
-import { COST_US, sortInSteps } from '@kv/mvcc';
+import { COST_US, sortInSteps } from '@kv/mvcc/internal';
 import type { Steps, StoreEvent, WorkMeter, WriteTxn } from '@kv/mvcc';
 import type { LeaseCheckpointCommand, LeaseGrantCommand } from '../requests/command.js';
 import { DONE, rejected, type Outcome, type Rejection } from '../requests/outcome.js';

@@ -2,8 +2,9 @@
  * Decides whether a write fits its quotas by prefix, before it changes anything. A request is judged by its net effect on each quota, so one
  * that does not increase the use always fits. Most writes would fit even if all their keys were new, and need no look at the store.
  */
-import { COST_US, type MvccStore, type Key, type Steps, type WorkMeter } from '@kv/mvcc';
-import { rangeEnd, rangeStart } from '@kv/mvcc';
+import type { MvccStore, Key, Steps, WorkMeter } from '@kv/mvcc';
+import { COST_US } from '@kv/mvcc/internal';
+import { rangeEnd, rangeStart } from '@kv/mvcc/internal';
 import type { DeleteRangeCommand, PutCommand } from '../requests/command.js';
 import { KeyIntervals } from '../requests/key-intervals.js';
 import type { QuotaExcess } from '../requests/outcome.js';

@@ -7,7 +7,8 @@
  */
 import { bufferOver, textOf, utf8 } from '@kv/base';
 import type { Lessor } from '@kv/lease';
-import { keyFromBytes, keyToBytes, type MvccStore, NO_ACCOUNT } from '@kv/mvcc';
+import { keyFromBytes, keyToBytes, type MvccStore } from '@kv/mvcc';
+import { NO_ACCOUNT } from '@kv/mvcc/internal';
 import type {
   Key,
   LeaseId,

@@ -2,7 +2,7 @@
  * The numbers that every write needs from its quotas. They are in one array, with a cache line for each quota, because a thousand objects
  * and their boxed numbers lie all over the heap, and each of them would cost a put a cache miss.
  */
-import { NO_ACCOUNT } from '@kv/mvcc';
+import { NO_ACCOUNT } from '@kv/mvcc/internal';
 
 /** The fields of an account. A limit that does not apply is infinite. */
 export const Field = {

@@ -5,13 +5,14 @@
  * Whether a response is too large changes the replicated state, so it depends only on the keys that exist and on their bytes. It must not
  * depend on the work meter, because a walk of the index also visits deleted keys, and members remove those at different times.
  */
-import { rangeEnd, rangeStart, RangeReader } from '@kv/mvcc';
-import type { Key, ReaderMemory, Steps, WorkMeter } from '@kv/mvcc';
+import { rangeEnd, rangeStart, RangeReader } from '@kv/mvcc/internal';
+import type { Key, Steps, WorkMeter } from '@kv/mvcc';
+import type { ReaderMemory } from '@kv/mvcc/internal';
 import type { DeferredRead, Outcome, TxnOpOutcome } from '../requests/outcome.js';
 import { RESPONSE_BYTES_MAX } from './result-codec.js';
 
 /** A response is not kept if its ranges cover more keys than this together, whatever their limits. All members must use the same value. */
-export const RESPONSE_KEYS_MAX = 1000;
+const RESPONSE_KEYS_MAX = 1000;
 
 /** More than a `RangeReader` charges for the pairs of any response that is small enough to keep. */
 const MEMORY_BYTES_MAX: number = 1024 * 1024;

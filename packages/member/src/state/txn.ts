@@ -2,7 +2,7 @@
  * Executes Txn requests in three phases: choose all branches, check every operation that will run, then run the
  * operations (etcd v3.7.1 server/etcdserver/txn/txn.go).
  */
-import { COST_US } from '@kv/mvcc';
+import { COST_US } from '@kv/mvcc/internal';
 import type {
   FixedView,
   MvccStore,

@@ -4,7 +4,8 @@
  */
 import { noMetrics, silentLogger } from '@kv/base';
 import { MemoryBudget } from '@kv/load';
-import { finishSteps, MvccStore, WorkMeter } from '@kv/mvcc';
+import { MvccStore, WorkMeter } from '@kv/mvcc';
+import { finishSteps } from '@kv/mvcc/internal';
 import type { Backend, Key, LeaseId, PausableTxn, Revision } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { invariant } from '@kv/wire';

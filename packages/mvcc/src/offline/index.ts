@@ -1,10 +1,9 @@
-/** `@kv/mvcc/offline`: the procedure by which restore, takeover, export and convert change a stopped member's files. */
+/** Internal entry point. `@kv/mvcc/offline`: the procedure by which restore, takeover, export and convert change a stopped member's files. */
 export { isLockedByEtcd, lockEtcdDatabase } from './etcd-lock.js';
 export { copy, exists, followLinks, isInside, makeDirectory } from './files.js';
 export { remove, rename, sizeOf, sync } from './files.js';
-export { runOperation, settleOperation, STAGING_NAME } from './operation.js';
+export { runOperation, STAGING_NAME } from './operation.js';
 export type { Operation, Stage } from './operation.js';
-export type { Move } from './plan.js';
 export { withSignalListener } from '@kv/base/signals';
 export { checkSpace, freeSpace } from './space.js';
 export type { SpaceNeed } from './space.js';
@@ -13,5 +12,5 @@ export type { StagedLog } from './staged-log.js';
 export { SimulatedKill, withStepHook } from './steps.js';
 export type { Step } from './steps.js';
 export { isKeptOriginal, runTakeover } from './takeover.js';
-export type { AdoptedMember, AdoptOptions, EtcdConverter, StagedTakeover } from './takeover.js';
+export type { AdoptedMember, AdoptOptions, StagedTakeover } from './takeover.js';
 export { copyLog, logBytes, segmentNames } from './wal-segments.js';

@@ -15,7 +15,7 @@ const GROUP_RECORDS_MAX = 128;
  * The most bytes of records that one call of the backend loads, because more would block the event loop for too long. A
  * single record may exceed it.
  */
-export const GROUP_BYTES_MAX: number = 256 * 1024;
+const GROUP_BYTES_MAX: number = 256 * 1024;
 
 export class RecordGroup implements IndexMatches {
   readonly seqs: number[] = [];

@@ -1,5 +1,5 @@
 /**
- * The entry point `@kv/mvcc/response-plan`: a part of a response as instructions, which a thread without the store can carry out. It loads
+ * Internal entry point. The entry point `@kv/mvcc/response-plan`: a part of a response as instructions, which a thread without the store can carry out. It loads
  * no database engine.
  *
  * The plan is a series of sections. Each is a field number (1 byte) and a length (4), followed by a plan of pairs for that field

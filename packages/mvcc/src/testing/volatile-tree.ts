@@ -1,5 +1,5 @@
 /**
- * Simulates a power loss during an offline operation, on a real folder. It observes the operation's steps to learn what
+ * Internal entry point. Simulates a power loss during an offline operation, on a real folder. It observes the operation's steps to learn what
  * has been synced.
  *
  * A file in a staging folder is durable only if the operation itself has synced it and it has not changed since. Syncs

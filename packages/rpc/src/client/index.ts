@@ -1,6 +1,6 @@
 /** The client's half of gRPC: connections that carry calls, bytes in and bytes out. Nothing of the server's half is loaded. */
 export { RpcCode } from '../errors.js';
-export { ConnectionError, isLasting } from './connection-error.js';
+export { ConnectionError } from './connection-error.js';
 export type { ConnectionErrorCode } from './connection-error.js';
 export type { LinkSocket } from './link.js';
 export type {

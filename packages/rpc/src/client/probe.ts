@@ -44,7 +44,7 @@ export async function probe(
     : problem;
 }
 
-export function addressOf({
+function addressOf({
   address,
 }: Endpoint): { readonly path: string } | { readonly host: string; readonly port: number } {
   return address.kind === 'unix'
@@ -62,7 +62,7 @@ const secure = (endpoint: Endpoint, tls: TlsOptions): Socket =>
   );
 
 /** Whether the endpoint responds to a TLS handshake. Its certificate is not verified. */
-export async function speaksTls(endpoint: Endpoint): Promise<boolean> {
+async function speaksTls(endpoint: Endpoint): Promise<boolean> {
   const socket = secure(endpoint, { insecureSkipVerify: true });
   return new Promise((resolve) => {
     const finish = (answer: boolean): void => {

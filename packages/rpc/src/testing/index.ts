@@ -1,8 +1,7 @@
 /** The contract that every transport keeps, as a suite of tests, and what tests with real sockets need. */
 export { callContract } from './call-contract.js';
-export { freePorts } from './free-ports.js';
 export { startHttpProxy } from './http-proxy.js';
-export { hasKeepAlive, showsKeepAlive } from './keep-alive-probes.js';
+export { hasKeepAlive } from './keep-alive-probes.js';
 export { refusingAddresses } from './refusing-addresses.js';
 export { selfSigned, signedBy } from './self-signed.js';
 export type { SelfSigned } from './self-signed.js';

@@ -3,9 +3,6 @@ import { existsSync, readFileSync } from 'node:fs';
 
 const TABLES = ['/proc/net/tcp', '/proc/net/tcp6'];
 
-/** Only Linux tells. */
-export const showsKeepAlive: boolean = TABLES.some((path) => existsSync(path));
-
 /** Of the socket of this machine with these ports, its own first. */
 export function hasKeepAlive(localPort: number, remotePort: number): boolean {
   const rows = TABLES.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'));

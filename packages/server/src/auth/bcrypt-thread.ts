@@ -1,4 +1,4 @@
-/** The worker thread that computes bcrypt hashes, one at a time. `password-hasher.ts` starts it. */
+/** Internal entry point. The worker thread that computes bcrypt hashes, one at a time. `password-hasher.ts` starts it. */
 import { serveRequests } from '@kv/threads/worker';
 import { hashOf, matches } from './bcrypt.js';
 

@@ -1,10 +1,10 @@
 /**
- * Builds the output of `--version`. This file imports nothing, so that the daemon can print the version without loading
+ * Internal entry point. Builds the output of `--version`. This file imports nothing, so that the daemon can print the version without loading
  * a member.
  */
 
 /** The version of etcd whose API this server implements. */
-export const etcdVersion = '3.7.1';
+const etcdVersion = '3.7.1';
 
 /** What etcd prints in place of a commit that it does not know. */
 export const UNKNOWN_COMMIT = 'Not provided (use ./build instead of go build)';

@@ -122,7 +122,7 @@ function modeText(mode: number): string {
 }
 
 /** The content of the holder file, which identifies the process that uses the data directory. */
-export interface Holder {
+interface Holder {
   readonly pid: number;
   readonly host: string;
   readonly since: string;

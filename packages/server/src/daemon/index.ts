@@ -1,4 +1,4 @@
-/** `@kv/server/daemon`: the start and stop of a member with its listeners, which the program `etcd` and `@kv/embedded` share. */
+/** Internal entry point. `@kv/server/daemon`: the start and stop of a member with its listeners, which the program `etcd` and `@kv/embedded` share. */
 export { consoleUrl } from '../config/console.js';
 export { confirmingGauge } from './confirming-gauge.js';
 export { Daemon } from './daemon.js';

@@ -7,7 +7,7 @@ import type { Metrics } from '@kv/base';
 import { FEATURE_GATES } from '../config/feature-gates.js';
 
 /** Returns the number of open file descriptors of this process, or 0 if /proc is not available. */
-export function descriptorsUsed(): number {
+function descriptorsUsed(): number {
   try {
     return readdirSync('/proc/self/fd').length;
   } catch {

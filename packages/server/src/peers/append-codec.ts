@@ -13,7 +13,8 @@
  */
 import { toIndex, toTerm } from '@kv/raft';
 import type { Entry, LogIndex, Message, MsgApp, NodeId, Term } from '@kv/raft';
-import { decodeEntry, entrySize, messageSize, writeEntry, writeMessage } from '@kv/raft/codec';
+import { decodeEntry } from '@kv/raft/codec';
+import { entrySize, messageSize, writeEntry, writeMessage } from '@kv/raft/internal';
 import { ByteQueue } from './byte-queue.js';
 import { PeerError, readMessage, reading } from '@kv/member';
 import { FRAME_BYTES_MAX, FRAME_ENTRIES_MAX } from './limits.js';

@@ -8,7 +8,7 @@ import type { MemberId } from '@kv/member';
 import type { LogThrottle } from './log-throttle.js';
 
 /** Returns the response text for the refused member, which writes it to its own log. */
-export function lackingText(lacking: readonly string[]): string {
+function lackingText(lacking: readonly string[]): string {
   return `the cluster uses ${lacking.join(', ')}, which the release of this member does not know: start ${releaseWith(lacking)}`;
 }
 

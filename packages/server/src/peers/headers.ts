@@ -36,7 +36,7 @@ const HEADER_SNAPSHOT = 'x-kv-snapshot';
  * The header that lists the features that the sender supports, in requests and responses. etcd does
  * not send it; see {@link featuresIn}.
  */
-export const HEADER_FEATURES = 'x-kv-features';
+const HEADER_FEATURES = 'x-kv-features';
 /**
  * The header, in requests and responses, with the sender's fingerprint: an identifier of the data from which its
  * cluster started (an empty store or a restored snapshot). etcd neither sends nor reads it.

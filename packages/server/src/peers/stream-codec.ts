@@ -4,7 +4,7 @@
  * stream is in `append-codec.ts`.
  */
 import type { Message } from '@kv/raft';
-import { messageSize, writeMessage } from '@kv/raft/codec';
+import { messageSize, writeMessage } from '@kv/raft/internal';
 import { ByteQueue } from './byte-queue.js';
 import { PeerError, readMessage } from '@kv/member';
 import { FRAME_BYTES_MAX } from './limits.js';

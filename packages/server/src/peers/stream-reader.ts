@@ -22,7 +22,7 @@ export interface BodyListener {
 }
 
 /** Decodes the chunked transfer coding (RFC 9112 §7.1). */
-export class ChunkedDecoder {
+class ChunkedDecoder {
   readonly #listener: BodyListener;
   /** `size` and `extension` are the two parts of the line before a chunk, and `break` is the line end after it. */
   #state: 'size' | 'extension' | 'data' | 'break' | 'ended' = 'size';

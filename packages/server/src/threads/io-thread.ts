@@ -1,4 +1,4 @@
-/** An I/O thread (`--io-threads`). It owns a listening socket, handles TLS, HTTP and HTTP/2, and forwards each call to the main thread. It also reads the values of large lists. */
+/** Internal entry point. An I/O thread (`--io-threads`). It owns a listening socket, handles TLS, HTTP and HTTP/2, and forwards each call to the main thread. It also reads the values of large lists. */
 import { getHeapStatistics } from 'node:v8';
 import { workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';

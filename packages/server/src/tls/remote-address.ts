@@ -14,7 +14,7 @@ export interface Resolver {
   forward(name: string, wanted?: string): Promise<readonly string[]>;
 }
 
-export const systemResolver: Resolver = {
+const systemResolver: Resolver = {
   reverse: namesOf,
   async forward(name, wanted) {
     const found = await addressesOf(name, undefined, (ipv4) =>

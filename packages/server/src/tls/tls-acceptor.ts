@@ -16,7 +16,7 @@ import { demandsCertificates } from './tls-settings.js';
 import type { TlsSettings } from './tls-settings.js';
 
 /** The time limit for a TLS handshake. etcd uses the same (client/pkg/transport/listener_tls.go). */
-export const HANDSHAKE_TIMEOUT_MS = 10_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 export interface TlsAcceptorOptions {
   readonly settings: TlsSettings;

@@ -75,7 +75,7 @@ const opensslNames: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The default cipher suites for TLS 1.2: only those with forward secrecy and authenticated encryption. */
-export const defaultCiphers: readonly string[] = [...opensslNames.keys()].slice(0, 6);
+const defaultCiphers: readonly string[] = [...opensslNames.keys()].slice(0, 6);
 
 /**
  * Returns OpenSSL's name for a Go cipher suite, or undefined if the suite is unknown or OpenSSL no longer supports it.

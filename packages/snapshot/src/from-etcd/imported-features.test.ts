@@ -1,5 +1,5 @@
 // A store made from a database in etcd's format keeps the operator's decisions about features, and nothing that refers to the old log.
-import { decodeFeatureSet, encodeFeatureSet } from '@kv/mvcc';
+import { decodeFeatureSet, encodeFeatureSet } from '@kv/mvcc/internal';
 import { expect, it } from 'vitest';
 import { importedFeatures } from './imported-features.js';
 

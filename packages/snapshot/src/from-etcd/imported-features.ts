@@ -1,5 +1,5 @@
 /** Decides which set of features a store gets when it is made from a database in etcd's format. */
-import { decodeFeatureSet, encodeFeatureSet, type FeatureSet } from '@kv/mvcc';
+import { decodeFeatureSet, encodeFeatureSet, type FeatureSet } from '@kv/mvcc/internal';
 
 /** The only feature whose data are not in replicated tables, and therefore not in a backup. */
 const REVISION_TIMES = 'revision-times';

@@ -1,6 +1,7 @@
 /** Finds the keys that exist at the newest revision of a database in etcd's format, without building a store. */
 import { BoltError, BoltReader, type ByteSource } from '@kv/bolt';
-import type { Key, RecordCursor } from '@kv/mvcc';
+import type { Key } from '@kv/mvcc';
+import type { RecordCursor } from '@kv/mvcc/internal';
 import { WireError, WireReader, WireType } from '@kv/wire';
 import { crc32c } from '@kv/wire/crc32c';
 import { openRecords } from './read-database.js';

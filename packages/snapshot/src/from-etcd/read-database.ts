@@ -1,9 +1,17 @@
 /** Converts from etcd's file format: builds a store from an etcd database, or from a snapshot, which is a database followed by a digest. */
 import { BoltError, BoltReader, FileSource } from '@kv/bolt';
 import type { BoltBucket, BoltCursor, ByteSource } from '@kv/bolt';
-import { buildStore, formatForFeatures, featureSetKey, firstFormat, usersFormat } from '@kv/mvcc';
-import type { Backend, BucketName, KvHashBuilder, RecordCursor, StorePosition } from '@kv/mvcc';
-import { bumpRecordKey, encodeFeatureSet, type TableName } from '@kv/mvcc';
+import {
+  buildStore,
+  formatForFeatures,
+  featureSetKey,
+  firstFormat,
+  usersFormat,
+} from '@kv/mvcc/internal';
+import type { Backend, BucketName, StorePosition } from '@kv/mvcc';
+import type { KvHashBuilder, RecordCursor } from '@kv/mvcc/internal';
+import type { TableName } from '@kv/mvcc';
+import { bumpRecordKey, encodeFeatureSet } from '@kv/mvcc/internal';
 import { WireError } from '@kv/wire';
 import { importedFeatures } from './imported-features.js';
 import {

@@ -1,6 +1,6 @@
 /** The module that the store's worker thread loads to write a copy of the store in etcd's file format. */
 import { FileSink } from '@kv/bolt/writing';
-import type { CopyDatabase, StreamDatabase } from '@kv/mvcc';
+import type { CopyDatabase, StreamDatabase } from '@kv/mvcc/internal';
 import { SqliteSource, StoreContents, streamedSource, type CopyInOrder } from '@kv/mvcc/copying';
 import { streamContents, writeInOrder } from './stream-database.js';
 import { writeDatabase } from './write-database.js';

@@ -3,7 +3,8 @@
  * So a first pass lays out the file from the sizes of the records, without reading their values.
  */
 import type { ByteSink } from '@kv/bolt';
-import type { StoreContents, StreamStep } from '@kv/mvcc';
+import type { StoreContents } from '@kv/mvcc';
+import type { StreamStep } from '@kv/mvcc/internal';
 import type { CopyInOrder } from '@kv/mvcc/copying';
 import { invariant } from '@kv/wire';
 import { writeDatabase } from './write-database.js';

@@ -4,7 +4,8 @@
  */
 import { bufferOver } from '@kv/base';
 import { decodeCommand } from '@kv/member/internals';
-import { rangeEnd, rangeStart, type RequestResult } from '@kv/mvcc';
+import type { RequestResult } from '@kv/mvcc';
+import { rangeEnd, rangeStart } from '@kv/mvcc/internal';
 import type { QuotaListResponse } from '@kv/proto/quotas';
 import type { Entry } from '@kv/raft';
 import { changeQuotas, fits, useOf, type Quotas } from '../checkers/quota-rules.js';

@@ -3,7 +3,7 @@
  * so the next command notices an interrupted one, and finishes it.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { readRevocationLists } from '@kv/rpc/tls';
 import { failure, Hint } from '../../utility.js';
 import { urlsOf } from '../model/addresses.js';

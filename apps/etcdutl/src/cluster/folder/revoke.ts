@@ -12,7 +12,7 @@ import { commandOf, installSteps, type Report } from './next-steps.js';
 import { render } from './render.js';
 import { trustsOldCa } from './trust.js';
 
-export const memberCertificate = (name: string): string => `${name}/member.crt`;
+const memberCertificate = (name: string): string => `${name}/member.crt`;
 export const userCertificate = (name: string): string => `users/${name}/client.crt`;
 
 const withRevoked = (description: Description, serials: readonly string[]): Description => ({

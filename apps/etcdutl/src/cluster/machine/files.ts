@@ -3,7 +3,8 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemClock } from '@kv/base';
 import { systemCode } from '@kv/base/files';
-import { LockFile, MvccError } from '@kv/mvcc';
+import { MvccError } from '@kv/mvcc';
+import { LockFile } from '@kv/mvcc/internal';
 import { exists, remove, rename, sync } from '@kv/mvcc/offline';
 
 export interface NewFile {

@@ -1,7 +1,7 @@
 /** Gathers what a machine has, and hands it to the plan. It changes nothing. */
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { exists, freeSpace } from '@kv/mvcc/offline';
 import { Metadata } from '@kv/proto/internal';
 import { readRemainingLog } from '../../remaining-log.js';

@@ -8,7 +8,7 @@ export interface Variable {
   readonly comment?: string;
 }
 
-export function quoted(value: string): string {
+function quoted(value: string): string {
   if (/^[\w@%+=:,./-]*$/.test(value)) return value;
   return value.includes("'") ? `"${value.replaceAll(/["\\$`]/g, '\\$&')}"` : `'${value}'`;
 }

@@ -1,6 +1,6 @@
 /** Why a machine has not done what it was asked. Callers decide by the code, and never by the text. */
 import { errorOf } from '@kv/base';
-import { ExitError } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { Hint } from '../../utility.js';
 import { wordFor, type Message, type Reader } from './message.js';
 

@@ -11,7 +11,7 @@ export const LABEL_VARIABLE = 'KV_DATA_LABEL';
 export const SWITCHES: readonly string[] = ['KV_BUNDLE', 'KV_V8_TUNING', 'KV_WARM_UP'];
 
 /** The daemon's defaults. A test compares them with the daemon's own. */
-export const DEFAULTS = {
+const DEFAULTS = {
   quotaBytes: 2147483648,
   maxLearners: 1,
   electionTimeoutMs: 1000,

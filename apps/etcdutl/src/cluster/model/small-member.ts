@@ -8,7 +8,7 @@ import { memberNamed, type Description, type ListedMember } from './description.
 
 /** The folder's setting `small-member`. It is spelled like a flag, but no member gets it. */
 export const SMALL_MEMBER = 'ETCD_SMALL_MEMBER';
-export const LEADER_PRIORITY = 'ETCD_LEADER_PRIORITY';
+const LEADER_PRIORITY = 'ETCD_LEADER_PRIORITY';
 
 const MEMBERS_MIN = 3;
 
@@ -16,7 +16,7 @@ const MEMBERS_MIN = 3;
 export const shownSetting = (variable: string): string =>
   variable === SMALL_MEMBER ? 'small-member' : variable;
 
-export const isSmall = ({ ownSettings }: ListedMember): boolean =>
+const isSmall = ({ ownSettings }: ListedMember): boolean =>
   Number(ownSettings?.[LEADER_PRIORITY]) < 0;
 
 export const smallMemberOf = ({ members }: Description): string | undefined =>

@@ -44,7 +44,7 @@ export function wrongClocksOf({ members }: Observation): WrongClock[] {
   return [...(isOff(rightMs) ? [own] : []), ...ofMachines];
 }
 
-export const isValidAt = ({ notBeforeMs, notAfterMs }: Validity, ms: number): boolean =>
+const isValidAt = ({ notBeforeMs, notAfterMs }: Validity, ms: number): boolean =>
   notBeforeMs <= ms && ms <= notAfterMs;
 
 /** The members whose machines would refuse this certificate only because their clocks differ from the one that it was made for. */

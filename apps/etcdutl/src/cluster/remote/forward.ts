@@ -1,6 +1,7 @@
 /** Reads the command lines of `start`, `stop`, `wipe`, `uninstall` and `restart` on the workstation. */
 import { basename, dirname, join } from 'node:path';
-import { ExitCode, ExitError } from '@kv/ctl';
+import { ExitCode } from '@kv/ctl';
+import { ExitError } from '@kv/ctl/internal';
 import { toText } from '@kv/ctl/grammar';
 import { followLinks } from '@kv/mvcc/offline';
 import { failure, type Utility, type UtilityCommand } from '../../utility.js';

@@ -1,5 +1,5 @@
 /** A member's machine as the workstation sees it: one of the practice cluster, or a real one behind ssh. */
-import { OutputClosed } from '@kv/ctl';
+import { OutputClosed } from '@kv/ctl/internal';
 import type { Action, Consent, LogRequest, Outcome, Progress } from '../model/action.js';
 import type { MachineReport } from '../model/machine-report.js';
 import type { Reader } from '../model/message.js';

@@ -1,7 +1,8 @@
 /** `kvutl cluster logs`: shows the logs of members, from the workstation or on a member's machine. */
 import { basename, join } from 'node:path';
 import { errorOf } from '@kv/base';
-import { ExitCode, OutputClosed } from '@kv/ctl';
+import { ExitCode } from '@kv/ctl';
+import { OutputClosed } from '@kv/ctl/internal';
 import { failure, type Utility, type UtilityCommand } from '../../utility.js';
 import { readDescription } from '../folder/open.js';
 import { sshOptionsOf } from '../folder/ssh-login.js';

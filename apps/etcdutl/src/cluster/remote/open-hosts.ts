@@ -23,7 +23,7 @@ export interface HostOptions {
 /** `name` is a member's folder in the cluster's. `destination` replaces the machine that this folder names. */
 export type HostOf = (name: string, destination?: string) => Host;
 
-export const destinationOf = ({ sshHost, clientUrl }: MemberManifest): string =>
+const destinationOf = ({ sshHost, clientUrl }: MemberManifest): string =>
   sshHost ?? hostOf(new URL(clientUrl));
 
 export function manifestIn(folder: string): MemberManifest {

@@ -7,7 +7,7 @@
  */
 
 /** An early policy compacts old history from this part of the quota on. */
-export const NEAR_PART = 0.7;
+const NEAR_PART = 0.7;
 /**
  * A member has room again when it is below this part of the levels at which it refuses writes, on disk and in memory.
  * Every policy compacts from here on, or an alarm could stay although old history takes the room.

@@ -5,7 +5,8 @@
  * scheduler. Only a limited amount of such work is in the log at a time.
  */
 import type { ProposalWindow, Scheduler } from '@kv/load';
-import { COST_US, type KeyRange, type MvccStore } from '@kv/mvcc';
+import type { KeyRange, MvccStore } from '@kv/mvcc';
+import { COST_US } from '@kv/mvcc/internal';
 import type { RpcError, UnaryCall } from '@kv/rpc';
 import type { Draft, Proposer } from '../../replication/proposer.js';
 import type { DeleteRangeCommand, TxnCommand, TxnOp } from '../../requests/command.js';

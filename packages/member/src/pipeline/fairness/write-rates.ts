@@ -3,7 +3,7 @@
  * enters the log, so it delays no other tenant. This depends on the member's clock, and therefore cannot be decided when an entry is applied.
  */
 import type { Scheduler } from '@kv/load';
-import { NO_ACCOUNT } from '@kv/mvcc';
+import { NO_ACCOUNT } from '@kv/mvcc/internal';
 import { writeRateError } from '@kv/proto/quota-errors';
 import { RpcError, type UnaryCall } from '@kv/rpc';
 import type { MemberContext } from '../../context/context.js';

@@ -8,7 +8,7 @@ import {
   dictionaryFormat,
   featureSetFormat,
   releaseOf,
-} from '@kv/mvcc';
+} from '@kv/mvcc/internal';
 import { defineFeature, type Decoders } from './define.js';
 import type { Feature, SwitchableFeature } from '../feature.js';
 

@@ -1,5 +1,5 @@
 /** The functions with which a module declares a feature and its log entries. */
-import { featureSetFormat, isTableName } from '@kv/mvcc';
+import { featureSetFormat, isTableName } from '@kv/mvcc/internal';
 import { invariant } from '@kv/wire';
 import type { Command } from '../command.js';
 import { decodeNumber } from '../feature-codec.js';

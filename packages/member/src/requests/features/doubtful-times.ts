@@ -7,7 +7,8 @@
  * Older releases ignore that row and the additional fields of a mark, and record the same table as this one.
  */
 import { bufferOver, CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, utf8 } from '@kv/base';
-import { doubtfulTimesKey, type BucketReader, type BucketWriter } from '@kv/mvcc';
+import type { BucketReader, BucketWriter } from '@kv/mvcc';
+import { doubtfulTimesKey } from '@kv/mvcc/internal';
 import type { RevisionTimes } from '@kv/mvcc';
 import { partitionPoint } from '@kv/wire';
 

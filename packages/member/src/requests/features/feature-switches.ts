@@ -2,7 +2,7 @@
  * The ability to turn features off is itself something that older releases lack. It counts as two features, because its two parts
  * exclude different members for different lengths of time.
  */
-import { featureSetFormat, releaseOf } from '@kv/mvcc';
+import { featureSetFormat, releaseOf } from '@kv/mvcc/internal';
 import { decodeFeatureSwitch } from '../feature-codec.js';
 import { featureField, type Decoders } from './define.js';
 import type { Feature, FeatureField } from '../feature.js';

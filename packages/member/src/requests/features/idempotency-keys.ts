@@ -2,7 +2,8 @@
  * The feature `idempotency-keys`: the cluster keeps the results of writes that carry a key, so that a retry is not applied again. Its
  * entries wrap other requests and use an index in memory, so they are commands of their own, which `state/kept-results.ts` applies.
  */
-import { featureSetFormat, releaseOf, type TableName } from '@kv/mvcc';
+import type { TableName } from '@kv/mvcc';
+import { featureSetFormat, releaseOf } from '@kv/mvcc/internal';
 import type { Command, ResultsTickCommand } from '../command.js';
 import { decodeKeyedWrite } from '../keyed-write.js';
 import { defineFeature, featureField, type Decoders } from './define.js';

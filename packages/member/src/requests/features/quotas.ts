@@ -1,6 +1,7 @@
 /** The feature `quotas`: limits on the keys below a prefix. `state/prefix-quotas.ts` applies its entries, and DESIGN.md explains them. */
 import { textOf, utf8 } from '@kv/base';
-import { dictionaryFormat, releaseOf, type Key, type TableName } from '@kv/mvcc';
+import type { Key, TableName } from '@kv/mvcc';
+import { dictionaryFormat, releaseOf } from '@kv/mvcc/internal';
 import type { FeatureEntry, SwitchableFeature } from '../feature.js';
 import type { QuotaCount, SetQuota } from '../quota-changes.js';
 import { defineEntry, defineFeature, type Decoders } from './define.js';

@@ -3,7 +3,8 @@
  * leader resumes from it. `autopilot/founding-and-repair/` uses it, and `autopilot/DESIGN.md` has the safety argument.
  */
 import { textOf, utf8 } from '@kv/base';
-import { featureSetFormat, releaseOf, type TableName } from '@kv/mvcc';
+import type { TableName } from '@kv/mvcc';
+import { featureSetFormat, releaseOf } from '@kv/mvcc/internal';
 import { jsonWithIds, type MemberId } from '../../ports/ids.js';
 import { defineEntry, defineFeature, type Decoders } from './define.js';
 import type { FeatureEntry, SwitchableFeature } from '../feature.js';

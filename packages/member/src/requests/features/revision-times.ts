@@ -2,7 +2,7 @@
  * The feature `revision-times`: the leader logs the time of its clock, and every member records the revision that it has reached at
  * that entry. The times are not in a replicated table, because data format 2 has an SQL table for them.
  */
-import { doubtfulTimesKey, releaseOf } from '@kv/mvcc';
+import { doubtfulTimesKey, releaseOf } from '@kv/mvcc/internal';
 import { decodeNumber, encodeNumber } from '../feature-codec.js';
 import { defineEntry, defineFeature, type Decoders } from './define.js';
 import {

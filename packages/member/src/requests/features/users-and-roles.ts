@@ -3,7 +3,7 @@
  * be disabled. Its entries are applied like etcd's other requests, in `state/auth.ts`. It is not part of the stored set of features
  * either: a member of etcd can add the first user, and would not update the set.
  */
-import { releaseOf, usersFormat } from '@kv/mvcc';
+import { releaseOf, usersFormat } from '@kv/mvcc/internal';
 import { AuthField, decodeAuthRequest } from '../auth-codec.js';
 import type { Feature } from '../feature.js';
 import type { Decoders } from './define.js';

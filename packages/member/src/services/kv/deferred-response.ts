@@ -2,7 +2,7 @@
  * Sends a unary response whose key-value pairs are still in the store. The size of the response is computed first. A
  * small response is then sent in one piece, and a large one in parts, no faster than the client reads.
  */
-import { COST_US, RangeReader } from '@kv/mvcc';
+import { COST_US, RangeReader } from '@kv/mvcc/internal';
 import type { Steps } from '@kv/mvcc';
 import type { Piece } from '@kv/mvcc/response-plan';
 import { replyInParts, RpcCode } from '@kv/rpc';

@@ -4,7 +4,8 @@
  * into a single buffer.
  */
 import { allocate, finished } from '@kv/base';
-import { COST_US, type PairRun, type StoredKeyValue } from '@kv/mvcc';
+import type { PairRun, StoredKeyValue } from '@kv/mvcc';
+import { COST_US } from '@kv/mvcc/internal';
 import type { Piece } from '@kv/mvcc/response-plan';
 import { singleUse } from '@kv/rpc';
 import {

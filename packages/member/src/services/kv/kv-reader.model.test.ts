@@ -3,7 +3,8 @@
  * request at once and gives the expected bytes. Writes, compactions and other reads come between the steps, and clients stall or leave.
  */
 import { fixedThenNewSeeds } from '@kv/harness/campaign';
-import { MvccStore, runRangeQuery, valueOf } from '@kv/mvcc';
+import { MvccStore, valueOf } from '@kv/mvcc';
+import { runRangeQuery } from '@kv/mvcc/internal';
 import type { Key, KeyRange, LeaseId, RangeQuery, ReadView, Revision, WriteTxn } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { RpcCode } from '@kv/rpc';

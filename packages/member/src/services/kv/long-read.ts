@@ -5,7 +5,8 @@
 import type { Timer } from '@kv/base';
 import type { BudgetAccount } from '@kv/load';
 import { WorkMeter } from '@kv/mvcc';
-import type { FixedView, Pin, ReaderMemory, Steps } from '@kv/mvcc';
+import type { FixedView, Pin, Steps } from '@kv/mvcc';
+import type { ReaderMemory } from '@kv/mvcc/internal';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { UnaryCall } from '@kv/rpc';
 import {

@@ -2,7 +2,7 @@
  * Serves RangeStream: sends a range of any size in chunks, all from one revision and no faster than the client reads.
  * At most one chunk is in memory, beside the plan of the next.
  */
-import { orderChunk, RangeReader, readsKeysOnly, runOfPairs } from '@kv/mvcc';
+import { orderChunk, RangeReader, readsKeysOnly, runOfPairs } from '@kv/mvcc/internal';
 import type { PairRun, RangeQuery, Revision, Steps, StoredKeyValue } from '@kv/mvcc';
 import type { StreamCall } from '@kv/rpc';
 import type { RangeCommand } from '../../requests/command.js';

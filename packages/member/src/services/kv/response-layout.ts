@@ -3,7 +3,7 @@
  * A segment is either a few bytes of headers and length prefixes, or the pairs of one range. Together the segments give
  * the same bytes as `encodeResponse`.
  */
-import type { RangeReader } from '@kv/mvcc';
+import type { RangeReader } from '@kv/mvcc/internal';
 import { assertNever, invariant } from '@kv/wire';
 import type { DeferredRead, TxnOpOutcome } from '../../requests/outcome.js';
 import type { ResponseHeaders } from '../../context/header.js';

@@ -152,7 +152,7 @@ function portsOf(context: MemberContext, driver: FollowDriver): PromotionPorts {
 }
 
 /** A source whose clients have stopped still deletes the keys of leases that expire. A history that was compacted may hold anything. */
-export function hasClientWritesAfter(store: MvccStore, revision: Revision): boolean {
+function hasClientWritesAfter(store: MvccStore, revision: Revision): boolean {
   if (revision >= store.revision) return false;
   const from = (revision + 1) as Revision;
   const cursor = store.history({ range: { type: 'all' }, from, inParts: true });

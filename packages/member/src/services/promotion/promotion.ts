@@ -16,7 +16,7 @@ export interface PromotionRecord {
 }
 
 /** Clients count as stopped when the source has accepted no write of theirs for this long. */
-export const QUIET_MS = 2000;
+const QUIET_MS = 2000;
 /** A preparation lapses after this time. Otherwise an abandoned one would let a later disaster pass for a planned promotion. */
 export const PREPARATION_MS: number = 15 * 60_000;
 /** The source counts as stopped when this many probes in a row find no member, so that a member that restarts at once is noticed. */

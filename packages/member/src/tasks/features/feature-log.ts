@@ -1,6 +1,6 @@
 /** Writes the log messages that tell operators when a feature is turned on, disabled or allowed again. */
 import type { Logger } from '@kv/base';
-import type { FeatureSet } from '@kv/mvcc';
+import type { FeatureSet } from '@kv/mvcc/internal';
 import type { SwitchableFeature } from '../../requests/features.js';
 
 export function logFeatureChange(

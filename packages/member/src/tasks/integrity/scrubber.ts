@@ -13,7 +13,8 @@ import {
   type Logger,
   type Metrics,
 } from '@kv/base';
-import { describeDamage, MvccError, type MvccStore, type ScrubPass } from '@kv/mvcc';
+import { MvccError, type MvccStore, type ScrubPass } from '@kv/mvcc';
+import { describeDamage } from '@kv/mvcc/internal';
 
 export const SCRUB_INTERVAL_MS: number = 24 * 60 * 60 * 1000;
 

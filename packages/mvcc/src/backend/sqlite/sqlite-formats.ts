@@ -8,7 +8,7 @@ import type { BackendFormats, RevisionTime } from '../format-port.js';
 import { DELETE_TIMES_SQL, WRITE_TIME_SQL } from './statements.js';
 
 /** The SQL statements for the table of revision times. None of them may scan the whole table. */
-export const TIME_SQL: Readonly<Record<'write' | 'find' | 'scan' | 'delete', string>> = {
+const TIME_SQL: Readonly<Record<'write' | 'find' | 'scan' | 'delete', string>> = {
   write: WRITE_TIME_SQL,
   find: 'SELECT * FROM revision_time WHERE time_ms <= ? ORDER BY time_ms DESC LIMIT 1',
   scan: 'SELECT * FROM revision_time WHERE time_ms > ? ORDER BY time_ms LIMIT ?',

@@ -38,7 +38,7 @@ export const RecordKind = {
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
-export const BATCH_HEADER_BYTES = 8;
+const BATCH_HEADER_BYTES = 8;
 const RECORD_HEADER_BYTES = 9;
 const FIRST_BATCH_BYTES = 4096;
 const KEPT_BATCH_BYTES_MAX = 256 * 1024;

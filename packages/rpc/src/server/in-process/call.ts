@@ -25,7 +25,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 const DEADLINE_EXCEEDED = 'context deadline exceeded';
 const CONTEXT_CANCELED = 'context canceled';
 
-export const cancelledError = (): RpcError => new RpcError(RpcCode.cancelled, CONTEXT_CANCELED);
+const cancelledError = (): RpcError => new RpcError(RpcCode.cancelled, CONTEXT_CANCELED);
 
 export abstract class InProcessCall extends TransportCall {
   readonly metadata: Metadata;

@@ -1,6 +1,7 @@
 /** A copy of the leader's store for the member under repair, which fetches it in parts. There is at most one copy at a time. */
 import { errorOf } from '@kv/base';
-import { isDiskFullError, type StoreImage } from '@kv/mvcc';
+import type { StoreImage } from '@kv/mvcc';
+import { isDiskFullError } from '@kv/mvcc/internal';
 import { toIndex, type Term } from '@kv/raft';
 import type { MemberContext } from '../../../context/context.js';
 import { ticketOf, type Decision, type PartRequest } from '../protocol.js';

@@ -36,7 +36,7 @@ import { fetchStore, freeBytesFor, recordStore } from './replacement-store.js';
 const REPEAT_LOG_MS = 10_000;
 
 /** The error with which a member exits if its state machine refuses to start it. */
-export class RefusedStart extends MemberError {
+class RefusedStart extends MemberError {
   readonly hint: string | undefined;
 
   constructor({ code, message, hint, ...fields }: Refusal) {

@@ -13,7 +13,7 @@ import type {
   Refusal,
 } from './types.js';
 
-export const RETRY_MS = 250;
+const RETRY_MS = 250;
 /** How long a member that knows no peer listens for former ones. Running members dial twice a second. */
 export const LISTEN_MS = 1500;
 /** The limit on the URLs that are asked, which come from the network. */

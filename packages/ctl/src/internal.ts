@@ -1,0 +1,3 @@
+/** Internal entry point. What our other packages and tests need of `@kv/ctl` beyond its supported exports. */
+export { OutputClosed } from './io.js';
+export { ExitError } from './exit.js';
