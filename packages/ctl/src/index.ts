@@ -1,7 +1,7 @@
 /** The commands of kvctl as a library: everything but the process around them. */
 export { run } from './run.js';
 export { processIo } from './io.js';
-export { processEnvironment, takeArguments } from './process.js';
+export { processArguments, processEnvironment, takeArguments } from './process.js';
 export { ExitCode } from './exit.js';
 
 export type { ByteString } from '@kv/cli';

@@ -16,7 +16,7 @@ export async function takeArguments(program: string): Promise<readonly ByteStrin
  * Returns the arguments after the script. Node has decoded them as UTF-8, so any that were not valid are read again
  * from the operating system.
  */
-function processArguments(): readonly ByteString[] {
+export function processArguments(): readonly ByteString[] {
   const words = process.argv.slice(2);
   if (!words.some((word) => word.includes(REPLACEMENT))) return words.map(fromText);
   return originalArguments(words.length) ?? words.map(fromText);
