@@ -409,7 +409,7 @@ export class RawClient implements AsyncDisposable {
    *
    * @internal
    */
-  async denied(error: KvError, needs: readonly NeededPermission[]): Promise<KvError> {
+  async explainDenied(error: KvError, needs: readonly NeededPermission[]): Promise<KvError> {
     const { remedyOfDenied } = await import('./denied.js');
     const denied = { user: this.#token.user, needs };
     return changed(error, { denied, remedy: remedyOfDenied(denied) });
@@ -417,7 +417,7 @@ export class RawClient implements AsyncDisposable {
 
   async #denied(error: KvError, request: Uint8Array): Promise<KvError> {
     const { permissionsFor } = await import('./denied.js');
-    return this.denied(error, permissionsFor(error.methodPath, request));
+    return this.explainDenied(error, permissionsFor(error.methodPath, request));
   }
 
   /**

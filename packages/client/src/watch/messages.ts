@@ -33,7 +33,7 @@ export function watchMessages(
  * reason is not a known error.
  */
 export async function causeOfCancel(
-  raw: Pick<RawClient, 'denied'>,
+  raw: Pick<RawClient, 'explainDenied'>,
   { key, rangeEnd }: WatchCreateRequest,
   answer: WatchResponse,
 ): Promise<KvError | undefined> {
@@ -42,5 +42,5 @@ export async function causeOfCancel(
   if (code === undefined) return undefined;
   const error = new KvError(code, details, { outcome: 'definite' });
   if (code !== 'permissionDenied') return error;
-  return raw.denied(error, [{ access: 'read', key, rangeEnd }]);
+  return raw.explainDenied(error, [{ access: 'read', key, rangeEnd }]);
 }
