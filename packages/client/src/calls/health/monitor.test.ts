@@ -208,6 +208,18 @@ test('nothing is repeated when all members pause, even if one comes back last', 
   expect([call.state, counts('Range'), counts('Check')]).toEqual(['done', [1, 0, 0], [1, 1, 1]]);
 });
 
+test('after a pause of the client itself, no verdict comes before it has read its sockets', async () => {
+  const { clock, raw, first, counts } = await setUp();
+  first.frozenUntilMs = 60_000;
+  observed(read(raw));
+  await clock.advance(100);
+  clock.nowMs += 900;
+  await clock.advance(0);
+  expect(counts('Check')).toEqual([0, 0, 0]);
+  await clock.advance(250);
+  expect(counts('Check')).toEqual([1, 0, 0]);
+});
+
 test('a member from which bytes arrive is not frozen', async () => {
   const { clock, raw, first, counts } = await setUp();
   first.frozenUntilMs = 5_000;

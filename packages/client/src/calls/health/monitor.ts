@@ -52,6 +52,7 @@ export class Monitor {
   #retainCount = 0;
   #freshFromMs = Infinity;
   #isInDoubt = false;
+  #isDeferred = false;
   #isClosed = false;
   #timer: Timer | undefined;
   #wakeAtMs = Infinity;
@@ -198,14 +199,21 @@ export class Monitor {
   #wakeAt(atMs: number): void {
     if (atMs >= this.#wakeAtMs || this.#isClosed) return;
     this.#timer?.cancel();
-    this.#wakeAtMs = atMs;
-    const delayMs = Math.ceil(Math.max(0, atMs - this.#clock.monotonicMs()));
+    const nowMs = this.#clock.monotonicMs();
+    this.#wakeAtMs = Math.max(atMs, nowMs);
+    const delayMs = Math.ceil(this.#wakeAtMs - nowMs);
     this.#timer = this.#clock.after(delayMs, this.#run, true);
   }
 
   readonly #run = (): void => {
-    this.#wakeAtMs = Infinity;
     const nowMs = this.#clock.monotonicMs();
+    // After a pause of this process, timers run before the sockets are read. The silence may then be the client's own, so it reads first.
+    this.#isDeferred = !this.#isDeferred && nowMs - this.#wakeAtMs > QUIET_MS_MIN;
+    this.#wakeAtMs = Infinity;
+    if (this.#isDeferred) {
+      this.#wakeAt(nowMs + QUIET_MS_MIN);
+      return;
+    }
     const all = this.#connections.endpoints();
     for (const endpoint of all) endpoint.observe(nowMs);
     // Open checks would keep the process alive.
