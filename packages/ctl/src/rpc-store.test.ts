@@ -1,6 +1,6 @@
 /** Tests what a failed write of a plan says about its effect, and what a preview sends. */
 import { KvError, type RawClient } from '@kv/client/raw';
-import { kvService, type TxnRequest } from '@kv/proto/kv';
+import { kvService, type RangeRequest, type TxnRequest } from '@kv/proto/kv';
 import { expect, it } from 'vitest';
 import { RpcStore } from './rpc-store.js';
 
@@ -47,4 +47,29 @@ it.each([2, 3, 200])('tests the limits for %i steps without their values', async
   expect(sent.map(({ bytes }) => bytes.includes('secret'))).toEqual([false, false, true]);
   expect(probe?.compares).toBe(count);
   expect([0, 1, 2, 3, 4]).toContain((probe?.bytes.length ?? 0) - (write?.bytes.length ?? 0));
+});
+
+it.each([
+  [128, 1],
+  [8, 8],
+])('reads 64 keys from a server that allows %i operations with %i requests', async (opsMax, count) => {
+  let requests = 0;
+  const store = storeOver((_, { success }) => {
+    requests++;
+    if (success.length > opsMax) return Promise.reject(new KvError('tooManyOps', '', { outcome: 'definite' }));
+    const responses = success.map(({ request }) => {
+      const { key, revision } = request?.value as RangeRequest;
+      const kvs = key.length === 2 ? [] : [{ key, value: key, modRevision: revision }];
+      return { response: { $case: 'responseRange', value: { kvs } } };
+    });
+    return Promise.resolve({ responses });
+  });
+  const keys = Array.from({ length: 64 }, (_, at) => `k${at}`);
+  // The first call finds the limit.
+  await store.getEach(keys, 7n);
+  requests = 0;
+  expect(await store.getEach(keys, 7n)).toMatchObject(
+    keys.map((key) => (key.length === 2 ? undefined : { key, modRevision: 7n })),
+  );
+  expect(requests).toBe(count);
 });

@@ -65,6 +65,8 @@ export class RpcStore implements Store {
   readonly settings: CallSettings;
   readonly #options: RpcStoreOptions;
   readonly #isSerializable: boolean;
+  /** No RPC reports `--max-txn-ops`, so this is lowered by each refusal. */
+  #readsMax = Infinity;
 
   constructor(options: RpcStoreOptions) {
     this.client = options.client;
@@ -106,6 +108,35 @@ export class RpcStore implements Store {
   async get(key: Bytes, revision: bigint): Promise<Pair | undefined> {
     const { kvs } = await this.#range({ ...this.#keys(key, ''), revision });
     return kvs.map(this.#pairOf)[0];
+  }
+
+  async getEach(keys: readonly Bytes[], revision: bigint): ReturnType<Store['getEach']> {
+    if (keys.length <= 1) return Promise.all(keys.map((key) => this.get(key, revision)));
+    if (keys.length <= this.#readsMax) {
+      try {
+        return await this.#readTogether(keys, revision);
+      } catch (error) {
+        if (!(isKvError(error) && isTooLarge(error))) throw error;
+        if (error.code === 'tooManyOps') this.#readsMax = Math.min(this.#readsMax, keys.length - 1);
+      }
+    }
+    const half = Math.ceil(keys.length / 2);
+    const parts = [keys.slice(0, half), keys.slice(half)];
+    return (await Promise.all(parts.map((part) => this.getEach(part, revision)))).flat();
+  }
+
+  /** A transaction that only reads does not pass through the server's log. */
+  async #readTogether(keys: readonly Bytes[], revision: bigint): ReturnType<Store['getEach']> {
+    const serializable = this.#isSerializable;
+    const success = keys.map((key) => {
+      const value = RangeRequest.create({ ...this.#keys(key, ''), revision, serializable });
+      return RequestOp.create({ request: { $case: 'requestRange', value } });
+    });
+    const request = TxnRequest.create({ success });
+    const { responses } = await this.client.call(kvService.txn, request, this.settings);
+    return responses.map(({ response }) =>
+      response?.$case === 'responseRange' ? response.value.kvs.map(this.#pairOf)[0] : undefined,
+    );
   }
 
   async page(

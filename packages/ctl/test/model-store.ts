@@ -52,6 +52,10 @@ export class ModelStore implements Store {
     return Promise.resolve(this.at(revision).get(key));
   }
 
+  getEach(keys: readonly string[], revision: bigint): ReturnType<Store['getEach']> {
+    return Promise.resolve(keys.map((key) => this.at(revision).get(key)));
+  }
+
   page({ start, end }: Span, revision: bigint, limit: number): ReturnType<Store['page']> {
     const all = [...this.at(revision).values()]
       .filter(({ key }) => key >= start && (end === undefined || key < end))

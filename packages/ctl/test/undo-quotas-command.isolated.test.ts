@@ -51,7 +51,11 @@ class Server {
   readonly call = async (method: unknown, request: RangeRequest & TxnRequest): Promise<unknown> => {
     await Promise.resolve();
     if (method === quotasService.list) return { quotas: this.isListed ? [this.#quota()] : [] };
-    return method === kvService.range ? this.#range(request) : { succeeded: this.#txn(request) };
+    if (method === kvService.range) return this.#range(request);
+    const responses = request.success.flatMap(({ request: op }) =>
+      op?.$case === 'requestRange' ? { response: { $case: 'responseRange', value: this.#range(op.value) } } : [],
+    );
+    return { succeeded: responses.length > 0 || this.#txn(request), responses };
   };
 
   #quota(): unknown {

@@ -90,7 +90,7 @@ export async function* stepsToRevertIn(
   }
 }
 
-/** Yields the steps that store these contents. Keys are read one by one, because the user may not be allowed to read those between them. */
+/** Yields the steps that store these contents. Each key is named, because the user may not be allowed to read those between them. */
 export async function* stepsToStore(
   store: Store,
   contents: ReadonlyMap<Bytes, Content>,
@@ -99,7 +99,7 @@ export async function* stepsToStore(
   const keys = [...contents.keys()].sort();
   for (let from = 0; from < keys.length; from += READS_AT_A_TIME) {
     const some = keys.slice(from, from + READS_AT_A_TIME);
-    const pairs = await Promise.all(some.map((key) => store.get(key, now)));
+    const pairs = await store.getEach(some, now);
     for (const [at, key] of some.entries()) {
       const wanted = contents.get(key);
       if (!isSame(pairs[at], wanted)) yield stepOf(key, pairs[at], wanted);

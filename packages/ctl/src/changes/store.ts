@@ -39,6 +39,8 @@ export type WriteResult =
 /** Reads are linearizable, and revision 0 is the current one. Methods reject with any failure that their result cannot express. */
 export interface Store {
   get(key: Bytes, revision: bigint): Promise<Pair | undefined>;
+  /** Returns the pair of each key, in the same order, with as few requests as the server's limits allow. */
+  getEach(keys: readonly Bytes[], revision: bigint): Promise<readonly (Pair | undefined)[]>;
   page(
     span: Span,
     revision: bigint,
