@@ -80,6 +80,7 @@ it.each([
 
 it.each([
   ['true', 'standard input is empty'],
+  ['head -c 2000000 /dev/zero', 'standard input does not begin like a snapshot'],
   ['head -c 65536 plain.db', 'this one is truncated'],
   ["printf '\\3757zXZ\\000'", 'standard input is compressed with xz'],
   ["printf 'BZh9'", 'standard input is compressed with bzip2'],
@@ -92,6 +93,19 @@ it.each([
   expect([code, stderr]).toEqual([1, expect.stringContaining(text)]);
   expect(fs.existsSync(at('refused/member'))).toBe(false);
 });
+
+it('reads a snapshot that is longer than the part which is checked early', async () => {
+  const { stderr } = await sh('{ cat plain.db; head -c 2000000 /dev/zero; } | kvutl snapshot verify -');
+  expect(stderr).toContain('the snapshot matches its hash');
+});
+
+it.each(['kvctl import --yes --max-plan-bytes=1000 - </dev/zero', 'kvctl import --max-plan-bytes=1000 /dev/zero'])(
+  '%s refuses a line that never ends',
+  async (line) => {
+    const { code, stderr } = await sh(line);
+    expect([code, stderr]).toEqual([3, expect.stringContaining('larger than --max-plan-bytes=1000')]);
+  },
+);
 
 it('keeps the prompt for a password out of the snapshot, and warns of an alarm in it', async () => {
   await using alarmed = await Member.start();

@@ -45,6 +45,14 @@ function refuseOtherFormat(path: string): void {
   }
 }
 
+/** Keeps a pipe with something else from filling the disk. */
+function refuseUnknownStart(path: string): void {
+  if (isBackup(path) || isAgeFile(path) || packingOf(path) !== undefined) return;
+  refuseOtherFormat(path);
+  const hint = 'if another program has packed or encoded it, undo that first.';
+  throw failure(`${path} does not begin like a snapshot`, new Hint(hint));
+}
+
 function packingOf(path: string): Packing | undefined {
   if (!existsSync(path) || !statSync(path).isFile()) return undefined;
   return (['gzip', 'zip'] as const).find((packing) =>
@@ -70,7 +78,7 @@ export function withUnpacked<T>(
   work: (file: string) => Promise<T>,
   scratch?: string,
 ): Promise<T> {
-  if (isPipe(path)) return withPiped(path, (file) => withUnpacked(file, work, scratch), scratch);
+  if (isPipe(path)) return withPiped(path, refuseUnknownStart, (file) => withUnpacked(file, work, scratch), scratch);
   refuseOtherFormat(path);
   if (isAgeFile(path)) {
     const hint = 'this command takes no key. Use `kvutl snapshot verify --identity`.';
@@ -92,7 +100,7 @@ export function withDecrypted<T>(
   scratch?: string,
 ): Promise<T> {
   if (isPipe(path))
-    return withPiped(path, (file) => withDecrypted(file, identities, work, scratch), scratch);
+    return withPiped(path, refuseUnknownStart, (file) => withDecrypted(file, identities, work, scratch), scratch);
   if (!isAgeFile(path)) return withUnpacked(path, work, scratch);
   if (identities === undefined) {
     throw failure(`${path} is encrypted, and no identity was given`, new Hint(GIVE_IDENTITY));

@@ -1,6 +1,7 @@
 /** Parses the `NAME=value` files of a cluster's folder as systemd's `EnvironmentFile=` does. Node's `parseEnv` has other rules, and skips bad lines. */
 
-const ASSIGNMENT = /^\s*([A-Za-z_]\w*)\s*=\s*(.*?)\s*$/;
+/** Spaces around the value are trimmed separately, because a pattern for them would take quadratic time. */
+const ASSIGNMENT = /^([A-Za-z_]\w*)\s*=(.*)$/;
 
 function unquoted(text: string): string | undefined {
   if (/^'[^']*'$/.test(text)) return text.slice(1, -1);
@@ -14,8 +15,8 @@ export function parseVariables(text: string, path: string): Map<string, string> 
   const variables = new Map<string, string>();
   for (const [index, line] of text.split(/\r?\n/).entries()) {
     if (/^\s*([#;]|$)/.test(line)) continue;
-    const [, name, written = ''] = ASSIGNMENT.exec(line) ?? [];
-    const value = unquoted(written);
+    const [, name, written = ''] = ASSIGNMENT.exec(line.trim()) ?? [];
+    const value = unquoted(written.trim());
     if (name === undefined || value === undefined) {
       throw new Error(
         `${path}, line ${index + 1}: write NAME=value on one line, without "export", with matching quotes, and with no comment after it`,

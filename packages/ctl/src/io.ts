@@ -12,9 +12,9 @@ export interface Io {
   readAll(): Uint8Array;
   /**
    * Blocks until it can return one line with its newline. At the end of the input, it returns the remainder, which has
-   * no newline and may be empty.
+   * no newline and may be empty. It also returns, without a newline, once it has read more than `bytesMax`.
    */
-  readLine(): ByteString;
+  readLine(bytesMax?: number): ByteString;
   /** Prints the prompt on `output`, by default standard output, and reads a line, without echo if standard input is a terminal. */
   readSecret(prompt: ByteString, output?: 1 | 2): ByteString;
   /** Yields lines as they arrive, without blocking the process. Do not mix it with the blocking reads. */
@@ -54,7 +54,7 @@ export function processIo(): Io {
       writeFully(2, Buffer.from(bytes, 'latin1'));
     },
     readAll: () => input.all(),
-    readLine: () => input.line(),
+    readLine: (bytesMax) => input.line(bytesMax),
     readSecret: (prompt, output = 1) => {
       if (process.getBuiltinModule('node:tty').isatty(0)) {
         const text = Buffer.from(prompt, 'latin1').toString();
@@ -124,12 +124,13 @@ class StandardInput {
     return Buffer.concat(parts);
   }
 
-  line(): ByteString {
-    for (;;) {
+  line(bytesMax: number = Infinity): ByteString {
+    for (let line = ''; ; ) {
       const at = this.#pending.indexOf(NEWLINE);
-      if (at >= 0) return this.#take(at + 1);
-      const part = this.#read();
-      if (part === undefined) return this.#take(this.#pending.length);
+      if (at >= 0) return line + this.#take(at + 1);
+      line += this.#take(this.#pending.length);
+      const part = line.length > bytesMax ? undefined : this.#read();
+      if (part === undefined) return line;
       this.#append(part);
     }
   }

@@ -147,6 +147,14 @@ function faultyLineOf(text: string): number {
   return index < 0 ? lines.length : index + 1;
 }
 
+/** Our records have a few levels. Copying or writing one with thousands would overflow the stack. */
+const DEPTH_MAX = 32;
+
+function isDeeperThan(value: unknown, levels: number): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return levels === 0 || Object.values(value).some((each) => isDeeperThan(each, levels - 1));
+}
+
 /** Reads a JSON file whose format is at most `formatMax`. */
 export function parseRecord(text: string, path: string, formatMax: number = 1): unknown {
   requireMerged(text, path);
@@ -160,6 +168,8 @@ export function parseRecord(text: string, path: string, formatMax: number = 1): 
       `${path} is damaged: it is not valid JSON in line ${faultyLineOf(json)}. Look for a missing or surplus comma there, or at the end of the line before`,
     );
   }
+  if (isDeeperThan(record, DEPTH_MAX))
+    throw failure(`${path} is damaged: it is nested more than ${DEPTH_MAX} levels deep`);
   checkFields(record, { format: 'number' }, path);
   if ((record as { format: number }).format <= formatMax) return record;
   throw failure(`${path} was written by a newer release; use the kvutl of that release`);

@@ -21,7 +21,7 @@ export function parseFile<T>(
   bytesMax: number = Infinity,
 ): T {
   try {
-    return parse(limited(path === '-' ? inputLines(io) : fileLines(path), bytesMax));
+    return parse(limited(path === '-' ? inputLines(io, bytesMax) : fileLines(path, bytesMax), bytesMax));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EISDIR')
       throw new ExitError(ExitCode.error, `${quote(path)} is a folder, not a file`);
@@ -40,11 +40,12 @@ function* limited(lines: Iterable<ByteString>, bytesMax: number): Generator<Byte
   }
 }
 
-function* inputLines(io: Io): Generator<ByteString> {
-  for (let line = io.readLine(); line !== ''; line = io.readLine()) yield line;
+function* inputLines(io: Io, bytesMax: number): Generator<ByteString> {
+  for (let line = io.readLine(bytesMax); line !== ''; line = io.readLine(bytesMax)) yield line;
 }
 
-function* fileLines(path: ByteString): Generator<ByteString> {
+/** A line ends the file as soon as it is longer than `bytesMax`, so that the caller can refuse it before it fills the memory. */
+function* fileLines(path: ByteString, bytesMax: number = Infinity): Generator<ByteString> {
   const fd = openSync(toText(path), 'r');
   try {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
@@ -57,6 +58,7 @@ function* fileLines(path: ByteString): Generator<ByteString> {
       lines[0] = rest + (lines[0] ?? '');
       rest = lines.pop() ?? '';
       yield* lines;
+      if (rest.length > bytesMax) break;
     }
     yield rest;
   } finally {
