@@ -95,17 +95,19 @@ it.each([
 });
 
 it('reads a snapshot that is longer than the part which is checked early', async () => {
-  const { stderr } = await sh('{ cat plain.db; head -c 2000000 /dev/zero; } | kvutl snapshot verify -');
+  const { stderr } = await sh(
+    '{ cat plain.db; head -c 2000000 /dev/zero; } | kvutl snapshot verify -',
+  );
   expect(stderr).toContain('the snapshot matches its hash');
 });
 
-it.each(['kvctl import --yes --max-plan-bytes=1000 - </dev/zero', 'kvctl import --max-plan-bytes=1000 /dev/zero'])(
-  '%s refuses a line that never ends',
-  async (line) => {
-    const { code, stderr } = await sh(line);
-    expect([code, stderr]).toEqual([3, expect.stringContaining('larger than --max-plan-bytes=1000')]);
-  },
-);
+it.each([
+  'kvctl import --yes --max-plan-bytes=1000 - </dev/zero',
+  'kvctl import --max-plan-bytes=1000 /dev/zero',
+])('%s refuses a line that never ends', async (line) => {
+  const { code, stderr } = await sh(line);
+  expect([code, stderr]).toEqual([3, expect.stringContaining('larger than --max-plan-bytes=1000')]);
+});
 
 it('keeps the prompt for a password out of the snapshot, and warns of an alarm in it', async () => {
   await using alarmed = await Member.start();

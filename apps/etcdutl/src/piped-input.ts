@@ -58,7 +58,8 @@ export function withPiped<T>(
       return await work(file);
     } catch (error) {
       // The scratch file is gone when the user reads the message.
-      if (error instanceof Error) error.message = error.message.replaceAll(startFile, name).replaceAll(file, name);
+      if (error instanceof Error)
+        error.message = error.message.replaceAll(startFile, name).replaceAll(file, name);
       throw error;
     }
   }, scratch);

@@ -78,7 +78,13 @@ export function withUnpacked<T>(
   work: (file: string) => Promise<T>,
   scratch?: string,
 ): Promise<T> {
-  if (isPipe(path)) return withPiped(path, refuseUnknownStart, (file) => withUnpacked(file, work, scratch), scratch);
+  if (isPipe(path))
+    return withPiped(
+      path,
+      refuseUnknownStart,
+      (file) => withUnpacked(file, work, scratch),
+      scratch,
+    );
   refuseOtherFormat(path);
   if (isAgeFile(path)) {
     const hint = 'this command takes no key. Use `kvutl snapshot verify --identity`.';
@@ -100,7 +106,12 @@ export function withDecrypted<T>(
   scratch?: string,
 ): Promise<T> {
   if (isPipe(path))
-    return withPiped(path, refuseUnknownStart, (file) => withDecrypted(file, identities, work, scratch), scratch);
+    return withPiped(
+      path,
+      refuseUnknownStart,
+      (file) => withDecrypted(file, identities, work, scratch),
+      scratch,
+    );
   if (!isAgeFile(path)) return withUnpacked(path, work, scratch);
   if (identities === undefined) {
     throw failure(`${path} is encrypted, and no identity was given`, new Hint(GIVE_IDENTITY));

@@ -4,7 +4,10 @@ import { parseVariables } from './variables-file.js';
 
 it('reads a million spaces around and inside a value', () => {
   const spaces = ' '.repeat(1_000_000);
-  const variables = parseVariables(['', 'A', '=', 'a', 'b', '\n', 'B=', ''].join(spaces), 'etcd.env');
+  const variables = parseVariables(
+    ['', 'A', '=', 'a', 'b', '\n', 'B=', ''].join(spaces),
+    'etcd.env',
+  );
   expect([variables.get('A') === `a${spaces}b`, variables.get('B')]).toEqual([true, '']);
   expect(() => parseVariables(`A=${spaces}"a${spaces}\rb`, 'etcd.env')).toThrow('etcd.env, line 1');
 });

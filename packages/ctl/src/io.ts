@@ -125,7 +125,7 @@ class StandardInput {
   }
 
   line(bytesMax: number = Infinity): ByteString {
-    for (let line = ''; ; ) {
+    for (let line = ''; ;) {
       const at = this.#pending.indexOf(NEWLINE);
       if (at >= 0) return line + this.#take(at + 1);
       line += this.#take(this.#pending.length);

@@ -52,24 +52,28 @@ it.each([2, 3, 200])('tests the limits for %i steps without their values', async
 it.each([
   [128, 1],
   [8, 8],
-])('reads 64 keys from a server that allows %i operations with %i requests', async (opsMax, count) => {
-  let requests = 0;
-  const store = storeOver((_, { success }) => {
-    requests++;
-    if (success.length > opsMax) return Promise.reject(new KvError('tooManyOps', '', { outcome: 'definite' }));
-    const responses = success.map(({ request }) => {
-      const { key, revision } = request?.value as RangeRequest;
-      const kvs = key.length === 2 ? [] : [{ key, value: key, modRevision: revision }];
-      return { response: { $case: 'responseRange', value: { kvs } } };
+])(
+  'reads 64 keys from a server that allows %i operations with %i requests',
+  async (opsMax, count) => {
+    let requests = 0;
+    const store = storeOver((_, { success }) => {
+      requests++;
+      if (success.length > opsMax)
+        return Promise.reject(new KvError('tooManyOps', '', { outcome: 'definite' }));
+      const responses = success.map(({ request }) => {
+        const { key, revision } = request?.value as RangeRequest;
+        const kvs = key.length === 2 ? [] : [{ key, value: key, modRevision: revision }];
+        return { response: { $case: 'responseRange', value: { kvs } } };
+      });
+      return Promise.resolve({ responses });
     });
-    return Promise.resolve({ responses });
-  });
-  const keys = Array.from({ length: 64 }, (_, at) => `k${at}`);
-  // The first call finds the limit.
-  await store.getEach(keys, 7n);
-  requests = 0;
-  expect(await store.getEach(keys, 7n)).toMatchObject(
-    keys.map((key) => (key.length === 2 ? undefined : { key, modRevision: 7n })),
-  );
-  expect(requests).toBe(count);
-});
+    const keys = Array.from({ length: 64 }, (_, at) => `k${at}`);
+    // The first call finds the limit.
+    await store.getEach(keys, 7n);
+    requests = 0;
+    expect(await store.getEach(keys, 7n)).toMatchObject(
+      keys.map((key) => (key.length === 2 ? undefined : { key, modRevision: 7n })),
+    );
+    expect(requests).toBe(count);
+  },
+);

@@ -53,7 +53,9 @@ class Server {
     if (method === quotasService.list) return { quotas: this.isListed ? [this.#quota()] : [] };
     if (method === kvService.range) return this.#range(request);
     const responses = request.success.flatMap(({ request: op }) =>
-      op?.$case === 'requestRange' ? { response: { $case: 'responseRange', value: this.#range(op.value) } } : [],
+      op?.$case === 'requestRange'
+        ? { response: { $case: 'responseRange', value: this.#range(op.value) } }
+        : [],
     );
     return { succeeded: responses.length > 0 || this.#txn(request), responses };
   };

@@ -21,7 +21,9 @@ export function parseFile<T>(
   bytesMax: number = Infinity,
 ): T {
   try {
-    return parse(limited(path === '-' ? inputLines(io, bytesMax) : fileLines(path, bytesMax), bytesMax));
+    return parse(
+      limited(path === '-' ? inputLines(io, bytesMax) : fileLines(path, bytesMax), bytesMax),
+    );
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EISDIR')
       throw new ExitError(ExitCode.error, `${quote(path)} is a folder, not a file`);
