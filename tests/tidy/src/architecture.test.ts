@@ -27,7 +27,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/wal': ['@kv/base/system', '@kv/base/files', '@kv/raft'],
   '@kv/watch': ['@kv/mvcc'],
   '@kv/snapshot': ['@kv/threads', '@kv/bolt', '@kv/mvcc'],
-  '@kv/engine': ['@kv/base/system', '@kv/threads', '@kv/mvcc'],
+  '@kv/engine': ['@kv/base/shell', '@kv/base/system', '@kv/threads', '@kv/mvcc'],
   '@kv/engine-rocksdb': ['@kv/engine'],
   '@kv/engine-leveldb': ['@kv/engine'],
   '@kv/member': [
@@ -79,6 +79,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/cli': ['@kv/base/go', '@kv/base/lists', '@kv/base/process-one'],
   '@kv/ctl': [
+    '@kv/base/process-title',
+    '@kv/base/shell',
     '@kv/age',
     '@kv/base/signals',
     '@kv/base/client-file',
@@ -145,6 +147,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/embedded': ['@kv/threads', '@kv/server', '@kv/client', '@kv/rpc/client'],
   '@kv/etcd': [
+    '@kv/base/process-title',
     '@kv/base/build',
     '@kv/base/ffi',
     '@kv/base/signals',
