@@ -1,6 +1,7 @@
 /**
  * Tests `--force-new-cluster`. Goal: a member of a cluster that has lost its quorum continues alone, with its IDs and
  * every write acknowledged there. Method: three in-memory members, two of which are stopped.
+ * Promise: founded
  */
 import { silentLogger, type Logger } from '@kv/base';
 import {
