@@ -81,6 +81,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/ctl': [
     '@kv/base/process-title',
     '@kv/base/shell',
+    '@kv/base/system',
     '@kv/age',
     '@kv/base/signals',
     '@kv/base/client-file',
