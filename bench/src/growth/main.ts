@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type * as library from '@kv/client';
 import { BIN, Member } from '@kv/harness';
 import { wireTransport } from '@kv/rpc/client';
 import { Command } from 'commander';
@@ -35,7 +36,7 @@ const options = new Command('pnpm --filter @kv/bench growth')
 
 const { Client } = (await import(
   options.client === undefined ? '@kv/client' : pathToFileURL(resolve(options.client)).href
-)) as typeof import('@kv/client');
+)) as typeof library;
 const isChosen = (name: string): boolean => new RegExp(options.only).test(name);
 const directory = mkdtempSync(join(tmpdir(), 'kv-bench-'));
 const member = await Member.create({

@@ -3,7 +3,7 @@
  * silently.
  */
 import { fromText } from '@kv/cli';
-import { RawClient, type KvError } from '@kv/client/raw';
+import type { KvError, RawClient } from '@kv/client/raw';
 import type { Io } from './io.js';
 
 /**

@@ -292,7 +292,7 @@ class Run {
     const { client, totals } = this.#crowded;
     await this.#drive(client.kv.get('unrelated'));
     await this.#advance(1_000);
-    const before = { ...totals };
+    const before = { connections: totals.connections, requests: totals.requests };
     const errors = await this.#drive(this.#crowd());
     this.world.check(
       errors.length === 0,
