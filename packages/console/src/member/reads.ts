@@ -3,7 +3,7 @@
  * because every write is guarded by the revision that was read.
  */
 import type { KeySelector } from '@kv/client/browser';
-import { keyAfter, spanOfKey, type Bytes, type Pair, type Span } from '@kv/ctl/browser';
+import { keyAfter, type Pair, type Span } from '@kv/ctl/browser';
 import { kvService, RangeRequest, type KeyValue } from '@kv/proto/kv';
 import { fromBytes, toBytes } from '../data/bytes.js';
 import type { Session } from './session.js';
@@ -51,14 +51,6 @@ export async function readPage(
   const request = RangeRequest.create({ ...rangeOf(span), serializable: true, ...options });
   const { kvs, more, count, header } = await client.raw.call(kvService.range, request, { signal });
   return { pairs: kvs.map(storedOf), more, count: Number(count), revision: header?.revision ?? 0n };
-}
-
-export async function readKey(
-  session: Session,
-  key: Bytes,
-  signal: AbortSignal,
-): Promise<Stored | undefined> {
-  return (await readPage(session, spanOfKey(key), {}, signal)).pairs[0];
 }
 
 /** Counts the keys of a span that the user may read. */
