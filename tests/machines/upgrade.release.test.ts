@@ -10,6 +10,10 @@ import { NEEDS_SITE, startSite, underWriter } from './site.js';
 const INIT = 'init prod m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 --set KV_WARM_UP=off';
 const READY = 'All members have the folder, and are ready.';
 
+/** A supervisor starts the daemon by its real path, so all programs must appear at one. A built release finds Node three folders above it. */
+const PLACE = '/opt/programs/a/b/kv';
+const PREPARE = `mkdir -p ${PLACE}; ln -sfn ${PLACE} /opt/kv; ln -sfn /run/kv/.toolchain /opt/programs/.toolchain`;
+
 const programsOf = (commit?: string): string => `/run/kv/${relative(ROOT, releaseFolder(commit))}`;
 
 test(
@@ -20,7 +24,7 @@ test(
     await using site = await startSite(shared.path, 3);
     const { workstation, hosts } = site;
     const install = async (programs: string): Promise<void> => {
-      for (const host of hosts) await host.shell(`ln -sfn ${programs} /opt/kv`);
+      for (const host of hosts) await host.shell(`${PREPARE}; mount --bind ${programs} ${PLACE}`);
     };
     await install(programsOf());
     for (const line of [INIT, 'apply prod'])
