@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { NEEDS_SITE, startSite, underWriter } from './site.js';
 
 const INIT = 'init prod m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3 --set KV_WARM_UP=off';
-const READY = 'All members have the folder, and are ready.';
+const END_SUPERVISOR = `rm /var/lib/kvutl/.keep-running; while grep -qs 'backgroun[d]/main' /proc/[0-9]*/cmdline; do sleep 0.2; done`;
 
 /** A supervisor starts the daemon by its real path, so all programs must appear at one. A built release finds Node three folders above it. */
 const PLACE = '/opt/programs/a/b/kv';
@@ -38,9 +38,16 @@ test(
     await underWriter(workstation, '--cluster-dir=prod', async () => {
       for (const programs of ['/run/kv', programsOf()]) {
         await install(programs);
-        const output = await workstation.shell('kvutl cluster apply prod');
-        expect(output.match(/the programs change from/g)).toHaveLength(3);
-        expect(output).toContain(READY);
+        // These machines have no systemd, and a supervisor cannot start the programs of the other release.
+        await expect(workstation.shell('kvutl cluster apply prod m1')).rejects.toThrow(
+          'end that kvutl with SIGTERM',
+        );
+        for (const [at, host] of hosts.entries()) {
+          await host.shell(END_SUPERVISOR);
+          const output = await workstation.shell(`kvutl cluster apply prod m${at + 1}`);
+          expect(output).toContain('the programs change from');
+          expect(output).toContain(`m${at + 1} is ready.`);
+        }
       }
     });
   },

@@ -32,7 +32,7 @@ const STATUS = 'status.json';
 
 /** `home` is the folder of a supervisor, which may run the members of several machines. */
 export const lockPath = (home: string): string => join(home, '.supervisor.lock');
-/** The supervisor ends when this file is deleted, alone or with the whole cluster. It holds the path of the supervisor's daemon. */
+/** The supervisor ends when this file is deleted, alone or with the whole cluster. It holds the supervisor's `ownPrograms`. */
 export const keepRunningPath = (home: string): string => join(home, '.keep-running');
 
 export const isSupervised = (home: string): boolean => isLocked(lockPath(home));

@@ -3,12 +3,12 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { errorOf } from '@kv/base';
 import { withSignalListener } from '@kv/base/signals';
 import { failure } from '../../../utility.js';
-import { findDaemon } from '../../installation.js';
 import { tryLock } from '../files.js';
 import { pause, type Print } from '../machine.js';
 import { clearControl, keepRunningPath, lockPath } from './control.js';
 import { keepMember } from './keep-member.js';
 import type { Launch } from './member-process.js';
+import { ownPrograms } from './other-programs.js';
 
 export interface Supervision {
   readonly home: string;
@@ -45,7 +45,7 @@ export async function supervise({ home, launches, begin, print }: Supervision): 
   let begun: Promise<void> | undefined;
   await withSignalListener(onSignal, async () => {
     using _lock = await lockHome(home);
-    writeFileSync(keepRunningPath(home), findDaemon());
+    writeFileSync(keepRunningPath(home), ownPrograms());
     for (const { places } of launches()) clearControl(places);
     begun = Promise.resolve().then(begin).catch(fail);
     const kept = new Map<string, Promise<void>>();
