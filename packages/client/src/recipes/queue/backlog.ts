@@ -362,7 +362,10 @@ export class Backlog {
         workers.length,
       );
     }
-    return { candidates, isFresh: true, isScarce };
+    // A smaller last claim would split the worker's slots into groups that each send their own requests from then on.
+    const slotCount = this.#owner?.concurrency ?? 1;
+    const count = candidates.length - (candidates.length % slotCount) || candidates.length;
+    return { candidates: candidates.slice(0, count), isFresh: true, isScarce };
   }
 
   async #adopt(oldest: Waiting[]): Promise<void> {
