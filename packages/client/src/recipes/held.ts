@@ -57,11 +57,11 @@ export class Held implements AsyncDisposable {
     this.#client = client;
     this.#position = position;
     this.#ownsLease = ownsLease;
-    if (isWatched) this.#watch();
+    if (isWatched) this.watch();
   }
 
-  /** Makes the signal report the loss of the lease or the key. */
-  #watch(): void {
+  /** @internal Makes the signal report the loss of the lease or the key. */
+  watch(): void {
     const watching = (this.#watching = new AbortController());
     const { signal } = this.#position.lease;
     const onLeaseLost = (): void => {
@@ -241,8 +241,18 @@ export class Held implements AsyncDisposable {
     return lost(`${this.key}, which was released,`);
   }
 
+  /** Stops watching the key. Call it before deleting the key on purpose. */
+  protected stopWatching(): void {
+    this.#watching?.abort();
+  }
+
+  /** Is called by `release`, before the signal aborts. */
+  protected beforeRelease?(): Promise<void>;
+
   async #giveUp(): Promise<void> {
+    const preparing = this.beforeRelease?.();
     this.#end(() => this.releasedError());
+    if (preparing !== undefined) await preparing;
     await this.leave();
   }
 
@@ -289,7 +299,7 @@ export class Held implements AsyncDisposable {
 
   #end(reason: () => unknown): void {
     this.#isOver = true;
-    this.#watching?.abort();
+    this.stopWatching();
     this.#abort(reason);
   }
 

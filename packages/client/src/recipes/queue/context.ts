@@ -68,11 +68,16 @@ export async function sendAll(
   settings: CallSettings,
   results: StepResult[] = [],
 ): Promise<StepResult[]> {
-  if (steps.length === 0) return results;
+  const [first] = steps;
+  if (first === undefined) return results;
+  if (steps.length === 1) {
+    results.push({ type: 'txn', ...(await context.client.kv.transact(first, settings)) });
+    return results;
+  }
   try {
     results.push(...(await context.client.kv.transact({ then: steps }, settings)).results);
   } catch (error) {
-    if (steps.length === 1 || !doesNotFit(error)) throw error;
+    if (!doesNotFit(error)) throw error;
     const half = Math.ceil(steps.length / 2);
     await sendAll(context, steps.slice(0, half), settings, results);
     await sendAll(context, steps.slice(half), settings, results);

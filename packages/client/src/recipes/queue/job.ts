@@ -8,7 +8,7 @@ import type { Codec } from '../../data/codec.js';
 import { KvClient } from '../../kv/kv.js';
 import { withSubject } from '../../operations/amended.js';
 import { bound } from '../../operations/binding.js';
-import type { Condition, Operations } from '../../operations/operation.js';
+import type { Condition, NestedOperation, Operations } from '../../operations/operation.js';
 import { Held } from '../held.js';
 import { withPayload } from '../payload.js';
 import type { HeldLease } from '../recipe-client.js';
@@ -117,14 +117,20 @@ export class Job<Value = Uint8Array> extends Held {
     await this.release();
   }
 
+  /** @internal The transaction of `done`. */
+  completion(writes: Operations = []): NestedOperation {
+    const [{ context }, claimed] = [this.#consumer, this.#claimed];
+    const subject = `${fullName(context)}/${claimed.job}`;
+    const removal = leaving(context.keys, claimed).map((each) => withSubject(each, subject));
+    return endingStep(claimed.batch, [claimed], [...removal, ...writes]);
+  }
+
   async #finish(writes: Operations, settings: CallSettings): Promise<void> {
     const [consumer, claimed] = [this.#consumer, this.#claimed];
-    const { client, keys } = consumer.context;
+    const { client } = consumer.context;
     if (this.#kind !== 'worker') consumer.stopWatching();
-    const subject = `${fullName(consumer.context)}/${claimed.job}`;
-    const removal = leaving(keys, claimed).map((each) => withSubject(each, subject));
     const isClosing = claimed.batch.open.size === 1;
-    const step = endingStep(claimed.batch, [claimed], [...removal, ...writes]);
+    const step = this.completion(writes);
     const { succeeded } = await client.kv.transact(step, settings).catch((error: unknown) => {
       this.#mayBeDone ||= isUnknown(error) || settings.signal?.aborted === true;
       throw error;
@@ -211,11 +217,10 @@ export class Job<Value = Uint8Array> extends Held {
     };
   }
 
-  /** Ends the attempt as a failure, unless it has ended already. It is safe to call this again. */
-  override release(): Promise<void> {
-    if (!this.isReleased && !this.#isDone)
-      this.#outcome ??= this.#failure('the job was released without `done`');
-    return super.release();
+  /** An attempt that has no other outcome has failed. */
+  protected override beforeRelease(): Promise<void> {
+    if (!this.#isDone) this.#outcome ??= this.#failure('the job was released without `done`');
+    return Promise.resolve();
   }
 
   /** @internal */
