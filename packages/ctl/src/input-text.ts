@@ -1,6 +1,6 @@
 /** Prepares input that is read as lines. Its bytes are not decoded, because keys need not be text. */
 import { refuseUtf16 } from '@kv/wire';
-import { errorOf } from '@kv/base';
+import { errorOf } from '@kv/base/errors';
 import { ExitCode, ExitError } from './exit.js';
 
 const BYTE_ORDER_MARK = Buffer.from('\ufeff');

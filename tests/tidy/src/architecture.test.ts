@@ -89,6 +89,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/files',
     '@kv/base/lists',
     '@kv/base/secrets',
+    '@kv/base/errors',
     '@kv/base/build',
     '@kv/base/sizes',
     '@kv/base/urls',

@@ -3,7 +3,7 @@
  * command/global.go).
  */
 import { endpointsIn } from '@kv/base/lists';
-import { errorOf } from '@kv/base';
+import { errorOf } from '@kv/base/errors';
 import { passwordOfFile, readSecretFile } from '@kv/base/secrets';
 import { fromText, toBytes, toText, type ByteString, type FlagSet } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
