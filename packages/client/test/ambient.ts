@@ -7,7 +7,7 @@ export function ambientOf(clock: Clock, random: () => number = () => 0.5): Ambie
   return {
     clock,
     random,
-    hooks: new Hooks({}),
+    hookRunner: new Hooks({}),
     isClosed: false,
     wasConnected: false,
     pause: (delayMs, signal = new AbortController().signal) => pause(delayMs, signal, clock),

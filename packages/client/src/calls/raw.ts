@@ -76,7 +76,7 @@ export class RawClient implements AsyncDisposable {
   #closed: Promise<void> | undefined;
   readonly #token: TokenSource;
   /** @internal */
-  readonly hooks: Hooks;
+  readonly hookRunner: Hooks;
   readonly #caller: Caller;
   /**
    * The token with which each stream was opened. Many streams may be refused for the same old token, and one renewal
@@ -97,7 +97,7 @@ export class RawClient implements AsyncDisposable {
 
   private constructor(options: CheckedOptions) {
     this.#options = options;
-    this.hooks = new Hooks(options.hooks);
+    this.hookRunner = new Hooks(options.hooks);
     const channel = {
       tls: options.tls,
       keepAliveMs: options.keepAliveMs,
@@ -110,7 +110,7 @@ export class RawClient implements AsyncDisposable {
       const error = state.kind === 'connected' ? undefined : state.error;
       const info = { endpoint: endpoint.text, state: state.kind, error };
       this.#caller.connectionChanged(endpoint);
-      this.hooks.connection(info);
+      this.hookRunner.connection(info);
       if (error !== undefined) this.onConnectionProblem?.();
       this.firstContact.note(info, clock.monotonicMs(), this.#pool.isAwaited);
     };
@@ -126,12 +126,12 @@ export class RawClient implements AsyncDisposable {
       this.#closing.signal,
       options.clock,
     );
-    this.#caller = new Caller(options, this.#pool, this.#token, this.hooks);
+    this.#caller = new Caller(options, this.#pool, this.#token, this.hookRunner);
     if (options.hooks.onFreshness === undefined) return;
     // The first change comes with the first response, so a client that is never used does not connect.
     this.#pool.monitor.freshness.onChange((freshness) => {
       this.#keepProbing();
-      this.hooks.freshness(freshness);
+      this.hookRunner.freshness(freshness);
     });
   }
 
@@ -306,7 +306,7 @@ export class RawClient implements AsyncDisposable {
     this.#checkSize(method.path, bytes.length);
     const named = settings.endpoint === undefined ? undefined : this.#parse(settings.endpoint);
     const headers = headersOf(settings);
-    const hookState = this.hooks.begin(method.path, 'unary', bytes.length, headers);
+    const hookState = this.hookRunner.begin(method.path, 'unary', bytes.length, headers);
     const startMs = this.clock.monotonicMs();
     const scope = new CallScope(this.clock, timeoutMs, closing, settings.signal);
     const call: Call = {
@@ -350,11 +350,11 @@ export class RawClient implements AsyncDisposable {
   }
 
   #ended(call: Call, responseBytes: number, error: unknown): void {
-    if (!this.hooks.wantsResponses) return;
+    if (!this.hookRunner.wantsResponses) return;
     const { path, attempts, endpoint, startMs, hookState } = call;
     const durationMs = this.clock.monotonicMs() - startMs;
     const info = { methodPath: path, endpoint: endpoint?.text, durationMs, responseBytes };
-    this.hooks.end({ ...info, attempts, error }, hookState);
+    this.hookRunner.end({ ...info, attempts, error }, hookState);
   }
 
   #checkSize(methodPath: string, bytes: number): void {
@@ -409,15 +409,19 @@ export class RawClient implements AsyncDisposable {
    *
    * @internal
    */
-  async explainDenied(error: KvError, needs: readonly NeededPermission[]): Promise<KvError> {
+  static async denied(
+    client: object,
+    error: KvError,
+    needs: readonly NeededPermission[],
+  ): Promise<KvError> {
     const { remedyOfDenied } = await import('./denied.js');
-    const denied = { user: this.#token.user, needs };
+    const denied = { user: #token in client ? client.#token.user : undefined, needs };
     return changed(error, { denied, remedy: remedyOfDenied(denied) });
   }
 
   async #denied(error: KvError, request: Uint8Array): Promise<KvError> {
     const { permissionsFor } = await import('./denied.js');
-    return this.explainDenied(error, permissionsFor(error.methodPath, request));
+    return RawClient.denied(this, error, permissionsFor(error.methodPath, request));
   }
 
   /**
@@ -428,7 +432,7 @@ export class RawClient implements AsyncDisposable {
     settings: StreamSettings = {},
   ): Promise<ClientStream<Request, Response>> {
     const headers = headersOf(settings);
-    const hookState = this.hooks.begin(method.path, 'stream', 0, headers);
+    const hookState = this.hookRunner.begin(method.path, 'stream', 0, headers);
     const startMs = this.clock.monotonicMs();
     const scope = new CallScope(this.clock, Infinity, this.#closing.signal, settings.signal);
     let endpoint: Endpoint | undefined;
@@ -439,7 +443,7 @@ export class RawClient implements AsyncDisposable {
       if (isOver) return;
       isOver = true;
       const durationMs = this.clock.monotonicMs() - startMs;
-      this.hooks.end(
+      this.hookRunner.end(
         {
           methodPath: method.path,
           endpoint: endpoint?.text,

@@ -26,7 +26,7 @@ export interface Ambient {
   /** Calls `listener` whenever the client begins or ceases to follow the store. Returns a function that removes it. */
   onFreshness(listener: (freshness: Freshness) => void): () => void;
   /** @internal */
-  readonly hooks: Hooks;
+  readonly hookRunner: Hooks;
   /** @internal Calls `farewell` when the client closes, and returns a function that removes it. */
   onClose(farewell: Farewell): () => void;
   /**
@@ -46,7 +46,7 @@ export function reportingTo(
 ): Ambient {
   return {
     clock: ambient.clock,
-    hooks: ambient.hooks,
+    hookRunner: ambient.hookRunner,
     get isClosed(): boolean {
       return ambient.isClosed;
     },

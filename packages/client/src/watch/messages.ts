@@ -2,7 +2,7 @@
 import type { WatchCreateRequest, WatchResponse } from '@kv/proto/watch';
 import { findWireErrorKey } from '@kv/proto/errors';
 import { KvError } from '../calls/errors.js';
-import type { RawClient, StreamClient } from '../calls/raw.js';
+import { RawClient, type StreamClient } from '../calls/raw.js';
 import { openLink, type OpenLink } from './link.js';
 import {
   refusalOf,
@@ -33,7 +33,7 @@ export function watchMessages(
  * reason is not a known error.
  */
 export async function causeOfCancel(
-  raw: Pick<RawClient, 'explainDenied'>,
+  raw: object,
   { key, rangeEnd }: WatchCreateRequest,
   answer: WatchResponse,
 ): Promise<KvError | undefined> {
@@ -42,5 +42,5 @@ export async function causeOfCancel(
   if (code === undefined) return undefined;
   const error = new KvError(code, details, { outcome: 'definite' });
   if (code !== 'permissionDenied') return error;
-  return raw.explainDenied(error, [{ access: 'read', key, rangeEnd }]);
+  return RawClient.denied(raw, error, [{ access: 'read', key, rangeEnd }]);
 }

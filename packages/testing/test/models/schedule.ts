@@ -21,7 +21,7 @@ function queueWithClock({ kv, lease, raw }: Client, wallMs: () => number): Queue
   const ambient = {
     clock: { monotonicMs: () => clock.monotonicMs(), after: clock.after.bind(clock), wallMs },
     random: () => raw.random(),
-    hooks: raw.hooks,
+    hookRunner: raw.hookRunner,
     pause: raw.pause.bind(raw),
     beginning: raw.beginning.bind(raw),
     onFreshness: raw.onFreshness.bind(raw),

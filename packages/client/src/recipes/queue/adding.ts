@@ -55,7 +55,7 @@ export function additionOf(
   const job = jobName({ ...options, id: options.id ?? generated });
   const isAnonymous = (options.id ?? generated) === generated;
   const dueMs = dueTimeOf(options, nowMs) ?? nowMs;
-  const trace = options.trace ? client.raw.hooks.jobAdded(keys.name) : undefined;
+  const trace = options.trace ? client.raw.hookRunner.jobAdded(keys.name) : undefined;
   const subject = `${fullName(context)}/${job}`;
   const form = (conditions: readonly Condition[], then: Operations): NestedOperation => {
     const all = [...conditions, ...ballast(context, job, value)];

@@ -224,7 +224,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     const run = async (): Promise<unknown> => await this.#handler(job);
     const { id, attempt, traceContext } = job;
     const info = { queue: keys.name, id, attempt, traceContext };
-    client.raw.hooks.runJob(info, run).then(complete, fail);
+    client.raw.hookRunner.runJob(info, run).then(complete, fail);
   }
 
   /** Frees the job's slot. False for a job that has been dealt with: its handler has outlived a time limit. */
