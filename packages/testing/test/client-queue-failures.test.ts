@@ -120,7 +120,7 @@ test('one id twice in a transaction is added once, and `stm` adds a job with its
   await client.kv.stm(async (stm) => {
     await stm.get('order');
     if (++runs === 1) await client.kv.put('order', 'changed');
-    stm.add(queue.addOperation(`run ${runs}`, { priority: 1 }));
+    stm.addJob(queue.addOperation(`run ${runs}`, { priority: 1 }));
   });
   expect([await queue.size(), (await queue.take()).value]).toEqual([2, 'run 2']);
 });

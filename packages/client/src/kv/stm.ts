@@ -80,7 +80,7 @@ export interface Stm<Value = Uint8Array, Input = Bytes> {
   /** Buffers a delete until the commit. */
   delete(key: Bytes): void;
   /** Buffers an operation from `queue.addOperation` until the commit, so that the job is added together with the writes. */
-  add(operation: NestedOperation<never>): void;
+  addJob(operation: NestedOperation<never>): void;
 }
 
 interface Read<Value> {
@@ -191,9 +191,9 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     this.#edits.delete(nameOf(key));
   }
 
-  add(operation: NestedOperation<never>): void {
+  addJob(operation: NestedOperation<never>): void {
     if ((operation as { type?: unknown } | undefined)?.type !== 'txn')
-      throw new TypeError('stm.add takes the result of `queue.addOperation`');
+      throw new TypeError('stm.addJob takes the result of `queue.addOperation`');
     this.added.push(operation);
   }
 
