@@ -325,6 +325,52 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       '{"a":1}',
     ],
     [
+      'fields that the schema turns into undefined',
+      z.object({
+        a: n,
+        kind: z.literal('old').optional().catch(undefined),
+        none: n.nullish().transform((value) => value ?? undefined),
+      }),
+      '{"a":1,"kind":"new","none":null}',
+      setA,
+      '{"a":2,"kind":"new","none":null}',
+    ],
+    [
+      'swapped objects with stripped fields',
+      z.record(z.string(), z.object({ a: n })),
+      '{"x":{"a":1,"owner":"ann"},"y":{"a":2,"owner":"bob"}}',
+      (old) => ({ x: old['y'], y: old['x'] }),
+      '{"x":{"a":2,"owner":"bob"},"y":{"a":1,"owner":"ann"}}',
+    ],
+    [
+      'a renamed and changed object',
+      z.record(z.string(), z.object({ a: n, b: n.default(1), c: n.optional().catch(undefined) })),
+      `{"x":{"a":1,"c":"new","id":${ID}}}`,
+      (old) => ({ y: Object.assign(old['x'] as Doc, { a: 2 }) }),
+      `{"y":{"a":2,"c":"new","id":${ID}}}`,
+    ],
+    [
+      'an object that moves into an array',
+      z.object({ now: z.object({ a: n }).optional(), past: z.array(z.object({ a: n })) }),
+      '{"now":{"a":1,"b":1},"past":[{"a":0}]}',
+      (old) => ({ past: [...(old['past'] as Doc[]), old['now']] }),
+      '{"past":[{"a":0},{"a":1,"b":1}]}',
+    ],
+    [
+      'a long fraction that moves into a new object',
+      undefined,
+      '{"x":{"sum":12345678.123456789012345}}',
+      (old) => ({ archive: { all: [old['x']] } }),
+      '{"archive":{"all":[{"sum":12345678.123456789012345}]}}',
+    ],
+    [
+      'an object that moves to where its stripped field would show',
+      z.object({ x: z.object({ a: n }).optional(), y: z.looseObject({ a: n }).optional() }),
+      '{"x":{"a":1,"b":1}}',
+      (old) => ({ y: old['x'] }),
+      /"y.b"/,
+    ],
+    [
       'a change within a default',
       z.object({ o: z.object({ a: n, b: n }).default({ a: 1, b: 1 }), c: n.default(3) }),
       '{}',
@@ -386,6 +432,16 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
 });
 
 describe('a function that starts from the stored value', () => {
+  test('writes the fields that it adds, even if they equal the defaults', async () => {
+    const paused = z.boolean().default(false);
+    await client.kv.put('k', '{"l":[{}]}');
+    await view(json(z.object({ paused, l: z.array(z.object({ paused })) }))).update(
+      'k',
+      (_old, pair) => ({ ...(pair?.json() as Doc), l: [{ paused: false }], paused: false }),
+    );
+    expect(await stored()).toBe('{"l":[{"paused":false}],"paused":false}');
+  });
+
   const kv = view(json(z.object({ l: z.array(z.object({ a: z.number() })) })));
   const change = (edit: (doc: Doc & { l: Doc[] }) => Doc): Promise<unknown> =>
     kv.update('k', (_old, pair) => edit(pair?.json() as Doc & { l: Doc[] }));

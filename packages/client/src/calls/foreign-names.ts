@@ -92,6 +92,9 @@ const OF_SUBSCRIPTIONS: Readonly<Record<string, string>> = {
   durable: 'subscriber',
   durableName: 'subscriber',
   groupId: 'subscriber',
+  consumerGroup: 'subscriber',
+  subscriberName: 'subscriber',
+  subscriberId: 'subscriber',
   startRevision: 'fromRevision',
   afterRevision: 'fromRevision',
 };

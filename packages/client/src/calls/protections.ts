@@ -9,8 +9,19 @@ type Options = Readonly<Record<string, unknown>>;
 /** The patterns below match names in this form, so `ca_file`, `CAFile` and `etcdCaFile` are one name. */
 const plainName = (name: string): string => name.toLowerCase().replace(/[-_]|^etcd/g, '');
 
-/** A value such as `secure: false` asks for nothing. */
-const isAsking = (value: unknown): boolean => (value ?? false) !== false && value !== '';
+/** Most names ask for a protection with any value but false or an empty one. These ask for it with certain values. */
+const ASKING_VALUES: ReadonlyMap<string, readonly unknown[]> = new Map<string, readonly unknown[]>([
+  ['insecure', [false]],
+  ['insecuretransport', [false]],
+  ['protocol', ['https', 'https:']],
+  ['scheme', ['https']],
+  ['overwrite', [false]],
+  ['prevexist', [true, false]],
+]);
+
+function isAsking(plain: string, value: unknown): boolean {
+  return ASKING_VALUES.get(plain)?.includes(value) ?? ((value ?? false) !== false && value !== '');
+}
 
 const PREFIX = /^(namespace|(key)?prefix)$/;
 const USE_NAMESPACE = 'write `client.namespace(prefix)`';
@@ -50,6 +61,11 @@ export function refuseIgnoredProtections(
       'use `tls`, or endpoints with https://',
     ],
     [
+      /^(insecure(transport)?|protocol|scheme)$/,
+      isEncrypted,
+      'use `tls`, or endpoints with https://',
+    ],
+    [
       /^(rejectunauthorized|strictssl|(tls|ssl)?verify)$/,
       isEncrypted && verifies,
       'with `tls`, certificates are verified unless `tls.insecureSkipVerify` is true',
@@ -60,8 +76,8 @@ export function refuseIgnoredProtections(
   ];
   const check = (given: object, names: readonly string[], path: string): void => {
     for (const [name, value] of Object.entries(given)) {
-      if (names.includes(name) || !isAsking(value)) continue;
       const plain = plainName(name);
+      if (names.includes(name) || !isAsking(plain, value)) continue;
       const [, isInEffect, advice] = rules.find(([pattern]) => pattern.test(plain)) ?? [];
       const isRestriction = path !== '' && TLS_RESTRICTION.test(plain);
       if (isInEffect ?? !isRestriction) continue;
@@ -91,6 +107,14 @@ const OF_WRITES: readonly (readonly [name: RegExp, advice: string])[] = [
     /^(if|when|cas|dryrun|if(none)?match|if(not)?exists|(if|prev|expected)(value|version|index|revision))$/,
     'for a conditional write use create, replace, remove or a transaction',
   ],
+  [
+    /^((only)?if(absent|present|missing)|onlyif((not)?exists)?|createonly|prevexist|overwrite|nx|xx)$/,
+    'for a conditional write use create, replace, remove or a transaction',
+  ],
+  [
+    /^guard$/,
+    'write through the lock, as in `lock.put`, or put `lock.guard` into the `if` of a transaction',
+  ],
   [/^idempotencykey$/, "write `metadata: [['idempotency-key', key]]`, or give a job an `id`"],
   [/^(exat|pxat|expiresat)$/, 'a put takes `ttlSeconds`'],
 ];
@@ -106,8 +130,8 @@ const OF_KINDS: Readonly<Record<string, readonly [name: RegExp, advice: string]>
 
 /** Throws `TypeError` for such an option of a call. `kind` is an `OptionsKind`, and the call does not have the option. */
 export function refuseIgnoredProtection(name: string, value: unknown, kind: string): void {
-  if (!isAsking(value)) return;
   const plain = plainName(name);
+  if (!isAsking(plain, value)) return;
   const rules = [OF_KINDS[kind], ...(READS.test(kind) ? [] : OF_WRITES)];
   const advice = PREFIX.test(plain)
     ? USE_NAMESPACE

@@ -6,7 +6,7 @@ import { latin1 } from '../calls/bytes.js';
 import { KvError } from '../calls/errors.js';
 import { bytes, codecError, isJson, type Codec } from './codec.js';
 import { bytesOf, copyOf } from './data.js';
-import { differences, fieldOf, merge, type MergeRules, type Path } from './json-merge.js';
+import { differences, fieldOf, isNested, merge, type MergeRules, type Path } from './json-merge.js';
 import { literalOf, parseKeepingNumbers } from './json-numbers.js';
 import { wasParsed, type KeyValue } from './key-value.js';
 import { Encoded } from './scope.js';
@@ -39,6 +39,8 @@ export class Edit<Value, Input> {
   readonly #bytes: Value | undefined;
   /** The value as it was handed out. Decoding it again would not do, because a default may be random or the current time. */
   readonly #seen: string | undefined;
+  /** Undefined unless the value differs from the stored JSON, because otherwise there is nothing to keep. */
+  readonly #layout: Layout | undefined;
 
   /** Call this before the caller gets the pair, because it may change the value in place. */
   constructor(codec: Codec<Value, Input>, kv: KeyValue<Value>) {
@@ -46,6 +48,8 @@ export class Edit<Value, Input> {
     this.#kv = kv;
     this.#bytes = codec === (bytes as unknown) ? (withoutText(kv.bytes) as Value) : undefined;
     this.#seen = this.#snapshot();
+    const differs = isJson(codec) && this.#seen !== undefined && this.#seen !== kv.text();
+    this.#layout = differs ? layoutOf(this.value) : undefined;
   }
 
   /** The value for the caller. Throws `codec` as `KeyValue.value` does. */
@@ -99,15 +103,28 @@ export class Edit<Value, Input> {
           'Start from the stored value, which `kv.json()` returns: `kv` is the second argument in `update`, and the result of `stm.find`.',
       });
     };
-    const isCleared = (path: Path): boolean =>
-      Object.hasOwn(Object(path.slice(0, -1).reduce(fieldOf, result)) as object, path.at(-1) ?? '');
     const knowsStored = wasParsed(this.#kv);
+    const isCleared = (path: Path): boolean => {
+      const [parentPath, name] = [path.slice(0, -1), path.at(-1) ?? ''];
+      const parent = parentPath.reduce(fieldOf, result);
+      if (!Object.hasOwn(Object(parent) as object, name)) return false;
+      // A schema such as `catch(undefined)` hands out a field as undefined, and `{ ...old }` copies that without meaning to delete it.
+      const original = [...(this.#layout?.paths.get(parent) ?? parentPath), name];
+      return knowsStored || this.#layout?.undefinedFields.has(JSON.stringify(original)) !== true;
+    };
+    const originOf: MergeRules['originOf'] = (path) => {
+      const from = this.#layout?.paths.get(path.reduce(fieldOf, result));
+      if (from === undefined || JSON.stringify(from) === JSON.stringify(path)) return undefined;
+      const origin = [from.reduce(fieldOf, stored), from.reduce(fieldOf, seen)] as const;
+      return origin.every(isNested) ? origin : undefined;
+    };
 
     // The merged value must read as the returned one would. If it does not, the two differ in more than what the schema
     // ignores, and it is unclear which of them the caller meant. Defaults are written only if leaving them out makes it differ.
+    // A function that starts from the stored value gets no defaults, so it has set every field that it adds.
     let unclear: Path | undefined;
-    for (const defaults of ['none', 'changed', 'all'] as const) {
-      const rules: MergeRules = { knowsStored, defaults, isCleared, refuse };
+    for (const defaults of knowsStored ? (['all'] as const) : (['none', 'changed', 'all'] as const)) {
+      const rules: MergeRules = { knowsStored, defaults, isCleared, originOf, refuse };
       const text = JSON.stringify(merge(stored, seen, returned, rules));
       if (text === returnedText) return bytesOf('value', text);
       let paths: Path[];
@@ -125,6 +142,29 @@ export class Edit<Value, Input> {
     }
     return refuse(unclear ?? [], 'comes from a transform of the schema, and would be transformed twice or lost');
   }
+}
+
+/** What the JSON of a value does not show about it. */
+interface Layout {
+  /** The path of each object and array. It is undefined for one that occurs twice. */
+  readonly paths: ReadonlyMap<unknown, Path | undefined>;
+  /** The paths, as JSON, of the fields that are present but undefined. */
+  readonly undefinedFields: ReadonlySet<string>;
+}
+
+function layoutOf(root: unknown): Layout {
+  const paths = new Map<unknown, Path | undefined>();
+  const undefinedFields = new Set<string>();
+  const visit = (value: unknown, path: Path): void => {
+    const isKnown = paths.has(value);
+    if (value === undefined) undefinedFields.add(JSON.stringify(path));
+    if (!isNested(value) || ArrayBuffer.isView(value)) return;
+    paths.set(value, isKnown ? undefined : path);
+    if (isKnown) return;
+    for (const [name, part] of Object.entries(value)) visit(part, [...path, name]);
+  };
+  visit(root, []);
+  return { paths, undefinedFields };
 }
 
 /** JSON that differs whenever the value does, also for what JSON cannot hold. It equals the value's own JSON where that exists. */

@@ -16,12 +16,14 @@ export interface MergeRules {
   readonly defaults: 'none' | 'changed' | 'all';
   /** Whether the function has set this field to undefined, as opposed to leaving it out. */
   isCleared(path: Path): boolean;
+  /** If the function has moved the object at this path from elsewhere, returns what was stored and seen there. */
+  originOf(path: Path): readonly [stored: unknown, seen: unknown] | undefined;
   /** Throws the error for a change that can be understood in two ways. */
   refuse(path: Path, problem: string): never;
 }
 
 const isList = (value: unknown): value is readonly unknown[] => Array.isArray(value);
-const isNested = (value: unknown): value is Fields =>
+export const isNested = (value: unknown): value is Fields =>
   typeof value === 'object' && value !== null && !isLiteral(value);
 const isFields = (value: unknown): value is Fields => isNested(value) && !isList(value);
 
@@ -59,12 +61,15 @@ function hides(stored: unknown, seen: unknown): boolean {
 
 /** Returns the value to store, or undefined if the field is not to be stored. */
 export function merge(
-  stored: unknown,
-  seen: unknown,
+  storedHere: unknown,
+  seenHere: unknown,
   returned: unknown,
   rules: MergeRules,
   path: Path = [],
 ): unknown {
+  // Stripped fields and exact digits belong to an object, not to its place. Otherwise two swapped objects would get each other's.
+  const origin = isNested(returned) ? rules.originOf(path) : undefined;
+  const [stored, seen] = origin ?? [storedHere, seenHere];
   if (returned === undefined) {
     if (stored === undefined || seen !== undefined || rules.isCleared(path)) return undefined;
     if (!rules.knowsStored) return stored;
@@ -80,18 +85,32 @@ export function merge(
   if (stored === undefined) {
     if (rules.defaults !== 'all' && isSame(seen, returned)) return undefined;
     const isPartial = rules.defaults === 'none' && isFields(seen) && isFields(returned);
-    return isPartial ? merge({}, seen, returned, rules, path) : returned;
+    return isPartial ? merge({}, seen, returned, rules, path) : mergeNew(returned, rules, path);
   }
   const isRounded =
     isLiteral(stored) && isFraction(stored.rawJSON) && Number(stored.rawJSON) === returned;
   if (isRounded || isSame(stored, returned)) return stored;
-  if (isSame(seen, returned) && !(rules.knowsStored && hides(stored, seen))) return stored;
-  return isList(stored) && isList(returned)
+  const areLists = isList(stored) && isList(returned);
+  if (isSame(seen, returned) && !(rules.knowsStored && (areLists || hides(stored, seen))))
+    return stored;
+  return areLists
     ? mergeList(stored, seen, returned, rules, path)
-    : returned;
+    : mergeNew(returned, rules, path);
 }
 
-/** Elements have no identity. One that is equal to an earlier element counts as that element, and the others are paired in order. */
+/** A new value is stored as it was returned, except for the objects that the function has moved into it. */
+function mergeNew(returned: unknown, rules: MergeRules, path: Path): unknown {
+  if (!isNested(returned)) return returned;
+  const parts = Object.entries(returned).map(
+    ([name, part]) => [name, merge(undefined, undefined, part, rules, [...path, name])] as const,
+  );
+  return isList(returned) ? parts.map(([, part]) => part) : Object.fromEntries(parts);
+}
+
+/**
+ * The function may have copied the elements. One that is equal to an earlier element counts as that element, and the
+ * others are paired in order.
+ */
 function mergeList(
   stored: readonly unknown[],
   seen: unknown,
@@ -122,8 +141,8 @@ function mergeList(
   const isCertain = unmatched.length === 1 && returned.length === stored.length;
   return returned.map((each, index) => {
     const at = matches[index] ?? unmatched.pop();
-    const merged =
-      at === undefined ? each : merge(stored[at], seenAt(at), each, rules, [...path, String(index)]);
+    const [before, shown] = at === undefined ? [] : [stored[at], seenAt(at)];
+    const merged = merge(before, shown, each, rules, [...path, String(index)]);
     if (matches[index] === undefined && !isCertain && holds(merged, (value) => altered.has(value)))
       rules.refuse(path, 'is a changed array with values that were converted when they were read');
     return merged;
