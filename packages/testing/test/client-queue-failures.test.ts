@@ -108,6 +108,31 @@ describe('a handler', () => {
     expect([(await client.kv.find('result'))?.text(), await queue.size()]).toEqual(['holder', 1]);
     expect((await queue.take()).value).toBe('holder');
   });
+
+  test.each([
+    ['catches the error', 2, 'by attempt 2'],
+    ['does not wait', 2, 'by attempt 2'],
+    ['calls `done` without them', 1, undefined],
+  ])('whose writes are refused, and that %s, makes %i attempts', async (kind, count, result) => {
+    await setQuota(cluster, 'results/', { bytes: 100 });
+    await queue.add('');
+    const errors: unknown[] = [];
+    let attempts = 0;
+    await using _worker = queue.work(
+      async (job) => {
+        attempts = job.attempt;
+        const value = attempts === 1 ? 'x'.repeat(200) : `by attempt ${attempts}`;
+        const done = job.done({ writes: [put('results/a', value)] }).catch(() => undefined);
+        if (kind !== 'does not wait') await done;
+        if (kind === 'calls `done` without them') await job.done();
+      },
+      { onError: (error) => errors.push(error) },
+    );
+    await cluster.advance('5s');
+    const stored = await client.kv.find('results/a');
+    expect([attempts, stored?.text(), await queue.size()]).toEqual([count, result, 0]);
+    expect(errors.map(String)).toEqual(Array(count - 1).fill(expect.stringContaining('quota')));
+  });
 });
 
 test('one id twice in a transaction is added once, and `stm` adds a job with its writes', async () => {

@@ -45,6 +45,8 @@ export class Job<Value = Uint8Array> extends Held {
   /** Whether a `done` has failed that may have been applied. */
   #mayBeDone = false;
   #finishing: Promise<unknown> | undefined;
+  /** Why the last `done` has failed, if it had writes. */
+  #unwritten: { readonly error: unknown } | undefined;
   /** Whether the handler has asked if it still holds the job. */
   #isObserved = false;
   /** The item, decoded by the codec of the queue. If the codec refuses it, reading this throws `KvError` of code `codec`. */
@@ -106,13 +108,16 @@ export class Job<Value = Uint8Array> extends Held {
 
   /**
    * Removes the item from the queue, together with `writes`. Rejects with `lost` if another consumer has taken it back. The outcome of that error is
-   * `unknown` if an earlier call, which failed, may have removed the item.
+   * `unknown` if an earlier call, which failed, may have removed the item. If a call with `writes` fails and is the handler's last, the attempt fails even if the handler returns.
    */
   async done(options: DoneOptions = {}): Promise<void> {
     const writes = checkList('writes', checked(options, 'job.done').writes ?? []);
     if (this.isReleased) throw this.notHeldError();
     const finishing = this.#finish(writes, callSettings(options));
-    this.#finishing = finishing.catch(() => undefined);
+    this.#unwritten = undefined;
+    this.#finishing = finishing.catch((error: unknown) => {
+      if (writes.length > 0) this.#unwritten = { error };
+    });
     await finishing;
     await this.release();
   }
@@ -176,15 +181,20 @@ export class Job<Value = Uint8Array> extends Held {
 
   /**
    * @internal Ends the attempt of a handler that has returned. If the job is lost by now, the completion is still sent, because it takes effect only if
-   * no other consumer has the job. But a handler that could see the loss may have returned early, so its job runs again.
+   * no other consumer has the job. But a handler that could see the loss may have returned early, so its job runs again. So does a job whose `done` with
+   * writes has failed, because this completion would remove the job without them.
    */
-  complete(onLost: () => void): void {
+  complete(onLost: () => void, onFailed: (error: unknown) => void): void {
     const finishing = this.#finishing;
     this.#finishing = undefined;
-    if (finishing !== undefined) return void finishing.then(this.complete.bind(this, onLost));
+    if (finishing !== undefined)
+      return void finishing.then(this.complete.bind(this, onLost, onFailed));
     if (this.isReleased) return;
     if (this.#wasInterrupted()) onLost();
-    else {
+    else if (this.#unwritten !== undefined) {
+      this.#outcome = this.#failure(this.#unwritten.error);
+      onFailed(this.#unwritten.error);
+    } else {
       this.#outcome = { type: 'done' };
       if (!this.#mayBeDone) this.#onLost = onLost;
     }

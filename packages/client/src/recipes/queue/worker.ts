@@ -208,9 +208,12 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     };
     const complete = (): void => {
       if (!this.#stop(claimed)) return;
+      const report = (error: unknown): void => {
+        this.#report(error, job);
+      };
       job.complete(() => {
-        this.#report(lost(`job "${job.id}"`), job);
-      });
+        report(lost(`job "${job.id}"`));
+      }, report);
     };
     const timeoutMs = this.#options.timeoutMs ?? Infinity;
     const timeOut = (): void => {
