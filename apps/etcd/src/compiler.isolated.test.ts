@@ -26,25 +26,6 @@ it('has V8 expect freed buffers from the start, so that the first one discards n
   expect(execFileSync(process.execPath, words, { encoding: 'utf8' })).toContain('Detaching');
 });
 
-it('has ticks made as quickly after the heap was shrunk as before', () => {
-  const shapesOfTicks = (prepare: string): string => {
-    const program = `
-      const { prepareCompiler } = await import(${JSON.stringify(new URL('../dist/compiler.js', import.meta.url))});
-      ${prepare}
-      for (let round = 0; round < 3; round++) {
-        for (let n = 0; n < 100; n++) await new Promise((resolve) => process.nextTick(resolve));
-        await new Promise(setImmediate);
-        gc({ type: 'major', flavor: 'last-resort' });
-      }
-      eval('%DebugPrint(process.nextTick)');`;
-    const words = ['--expose-gc', '--allow-natives-syntax', '--input-type=module', '-e', program];
-    return execFileSync(process.execPath, words, { encoding: 'utf8' });
-  };
-  const gaveUp = 'DefineKeyedOwnPropertyInLiteral MEGAMORPHIC';
-  expect(shapesOfTicks('')).toContain(gaveUp);
-  expect(shapesOfTicks('prepareCompiler();')).not.toContain(gaveUp);
-});
-
 it('begins after the first second', () => {
   vi.useFakeTimers();
   optimizeEarly();

@@ -1,5 +1,4 @@
 /** Tunes when V8 optimizes the daemon's code, and prevents events that would make V8 discard optimized code. */
-import { createHook } from 'node:async_hooks';
 import { mayTuneV8, setV8Flag } from '@kv/base/v8-flags';
 
 /**
@@ -8,29 +7,6 @@ import { mayTuneV8, setV8Flag } from '@kv/base/v8-flags';
  */
 const OPTIMIZE_DELAY_MS = 1500;
 
-/**
- * The first Node version in which briefly enabling an async hook has no lasting cost. In older ones it can leave
- * promises slower.
- */
-const NODE_WITH_QUIET_HOOKS = 26;
-
-/** Holds a tick object so that the garbage collector cannot free it. Nothing reads this array. */
-const kept: object[] = [];
-
-/**
- * Keeps one tick object alive. Node creates such an object for each `process.nextTick`, and so for each read and write
- * of a socket. If none is alive when V8 shrinks the heap of an idle process, V8 frees their hidden class, and from then
- * on creating one takes six times as long.
- */
-function keepShapeOfTicks(): void {
-  const hook = createHook({
-    init: (_id, _type, _trigger, tick) => kept.push(tick),
-    trackPromises: false,
-  }).enable();
-  process.nextTick(() => undefined);
-  hook.disable();
-}
-
 /** Call this before V8 has optimized any code. */
 export function prepareCompiler(): void {
   if (!mayTuneV8()) return;
@@ -38,7 +14,6 @@ export function prepareCompiler(): void {
   // or for a large message. V8 would then discard nearly all optimized code under load, and need a second to recompile
   // it. So detach one now.
   new ArrayBuffer(1).transfer(0);
-  if (mayTuneV8(NODE_WITH_QUIET_HOOKS)) keepShapeOfTicks();
   // Node defines these globals as getters, which optimized code calls at each use. V8 treats plain properties as constants.
   for (const name of ['Buffer', 'performance'] as const) {
     Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
