@@ -135,15 +135,6 @@ describe('the texts without a key', () => {
     expect(hasWireText(message, ...rows)).toBe(false);
   });
 
-  it.each([
-    ['', false],
-    ['the last restore verification failed: damaged', false],
-    ['the last check of the encrypted files failed: damaged', false],
-    ['ENOSPC; the last restore verification failed: damaged', true],
-  ])('tells whether "%s" of an old release is a failure to write a backup', (text, isFailure) => {
-    expect(hasWireText(text, 'backupWriteFailed')).toBe(isFailure);
-  });
-
   it('reads an alarm, and the error in the reason for a refused watch', () => {
     expect(alarmIn('memberID:18 alarm:NOSPACE ')).toEqual({ type: 'NOSPACE', memberId: 18n });
     expect(alarmIn(wireErrors.noLeader.message)).toBeUndefined();

@@ -49,7 +49,7 @@ async function ask(line: string, onLine = (_: string): void => undefined): Promi
 const restore = `snapshot restore BACKUP --data-dir ${dataDir}`;
 
 it.each(['sqlite', 'rocksdb', 'leveldb'])('a backup is restored on %s', async (engine) => {
-  const { code, stderr } = await ask(`${restore} --storage-engine=${engine}`);
+  const { code, stderr } = await ask(`${restore} --storage-engine=${engine} --bump-revision=0`);
   expect(code, stderr).toBe(0);
   expect(findEngine(store)).toBe(engine);
   expect(existsSync(join(dataDir, 'member/wal'))).toBe(true);

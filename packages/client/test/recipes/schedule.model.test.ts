@@ -83,12 +83,11 @@ class Run {
   start(everySeconds: number, catchUp: number, skewMs: () => number): Promise<Schedule> {
     const { clock, random } = this;
     const wallMs = (): number => clock.nowMs + skewMs();
-    const read = ({ state } = this.stored): object => ({
-      kvs: state === undefined ? [] : [{ bytes: state, text: () => state }],
-    });
+    const read = ({ state } = this.stored): object | undefined =>
+      state === undefined ? undefined : { bytes: state, text: () => state };
     const client = {
       kv: {
-        get: () => this.#send(read),
+        find: () => this.#send(read),
         transact: (transaction: Transaction) => this.#send(() => this.#transact(transaction)),
       },
       raw: ambientOf(

@@ -1,6 +1,7 @@
 /**
  * Goal: with default settings, a lease that is not renewed expires although the leader keeps changing, and no checkpoint is left for a
  * member of etcd. Method: an in-memory cluster, whose transport can report a peer as etcd.
+ * Promise: expiring
  */
 import { decodeLeaseRecord, leaseId } from '@kv/lease';
 import { StoreContents } from '@kv/mvcc';
