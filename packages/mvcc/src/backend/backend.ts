@@ -211,6 +211,8 @@ export interface Backend {
   releaseSpace?(bytesMax: number): void;
   /** Whether the file of the write-ahead log is larger than `releaseSpace` would leave it. */
   hasLargeLog?(): boolean;
+  /** Whether `size` goes on counting the records that the open transaction has deleted, until that is committed. */
+  defersDeletions?(): boolean;
   /** The size of the files with their garbage. A backend omits this method if that is `size().bytes`. */
   fileBytes?(): number;
   /** Does the work of `compact` in parts, one for each step of the iterator. */

@@ -101,6 +101,9 @@ export class Compactor {
       state.overtakenCompaction = undefined;
       return true;
     });
+    // The quota must see the room that was made. Otherwise it sees it only after further writes have filled the shared transaction, and
+    // it may refuse those very writes.
+    if (finished && core.backend.defersDeletions?.() === true) core.commitGroup();
     if (!finished || overtaken !== undefined) return 'more';
     this.#finishHash(revision);
     return 'done';

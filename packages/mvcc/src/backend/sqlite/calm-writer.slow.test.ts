@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { runSeed } from '@kv/harness/campaign';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { applyMixed, describeStore, switchCompression } from '../../../test/mixed-workload.js';
-import { bytes, copyDatabase, scratch } from '../../../test/scratch.js';
+import { bytes, copyDatabase, key, NO_LEASE, request, scratch } from '../../../test/scratch.js';
 import { seededRandom } from '../../../test/seeded-random.js';
 import { MvccStore } from '../../store.js';
 import { MemoryBackend } from '../../testing/memory-backend.js';
@@ -92,3 +92,20 @@ it(`loses nothing when the load changes during checkpoints (KV_SEED=${runSeed})`
     expect(describeStore(survivor)).toEqual(describeStore(model));
   }
 }, 60_000);
+
+it('shows the room that a compaction has made without any further write', async () => {
+  const { backend } = await openWithWriter();
+  await using store = await MvccStore.open(backend);
+  const writes = store.begin();
+  for (let i = 0; i < 50; i++)
+    request(writes, () => writes.put(key('k'), new Uint8Array(20_000), NO_LEASE));
+  writes.end();
+  await store.checkpoint();
+  expect(store.size().inUseBytes).toBeGreaterThan(1_000_000);
+
+  const compaction = store.begin();
+  compaction.compact(store.revision);
+  compaction.end();
+  while (store.compactSlice() === 'more');
+  await expect.poll(() => store.size().inUseBytes, { timeout: 10_000 }).toBeLessThan(200_000);
+}, 30_000);

@@ -157,6 +157,10 @@ export class SqliteContents {
     else this.#changes.releasedPages = (this.#changes.releasedPages ?? 0) + pages;
   }
 
+  defersDeletions(): boolean {
+    return this.#changes !== undefined;
+  }
+
   hasLargeLog(): boolean {
     return this.connection.excessLogBytes() > 0;
   }
