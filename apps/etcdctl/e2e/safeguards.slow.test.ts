@@ -131,6 +131,18 @@ test('snapshot save keeps the previous file without a quorum, unless it is told 
   expect(JSON.parse(status.stdout)).toMatchObject({ totalKey: 1 });
 });
 
+test('snapshot save gives up on a member that was restarted without a quorum', async () => {
+  await using cluster = await Cluster.start({ members: 2 });
+  const survivor = await cluster.leader();
+  for (const member of cluster.members) await member.kill();
+  survivor.launch();
+  const path = cluster.path('nightly.db');
+  const args = [`--endpoints=${survivor.endpoint}`, 'snapshot', 'save', path];
+  const { exit, stderr } = await runHere(args, {}, '');
+  expect([exit, fs.existsSync(path), fs.existsSync(`${path}.part`)]).toEqual([5, false, false]);
+  expect(stderr).toMatch(/^Error: .* has not responded.*\nHint: .*--command-timeout/m);
+});
+
 test('a shell reads the settings of member add as text', async () => {
   await using server = await Member.start();
   const name = "db$(echo ran)`echo ran` it's";

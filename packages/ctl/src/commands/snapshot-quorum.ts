@@ -24,9 +24,11 @@ const LOGIN_CODES: readonly (number | undefined)[] = [
 interface Source {
   readonly client: RawClient;
   readonly endpoint: ByteString;
-  /** Limits the wait for a member that is down. */
+  /** Aborts after `timeoutMs`. */
   readonly signal: AbortSignal;
+  /** The limit of the whole command. It is Infinity without `--command-timeout`. */
   readonly timeoutMs: number;
+  readonly dialTimeoutMs: number;
 }
 
 /** Resolves once the member has applied every write that was acknowledged before the call. Otherwise throws `ExitError`. */
@@ -39,8 +41,26 @@ export async function requireCurrent(io: Io, source: Source): Promise<void> {
   }
 }
 
-async function confirm(io: Io, { client, endpoint, signal, timeoutMs }: Source): Promise<void> {
-  const { isLearner, leader } = await client.call(maintenanceService.status, {}, { signal });
+/** A member that was restarted without a quorum responds to no request, so a scheduled backup without a time limit would never end. */
+async function statusOf(source: Source): Promise<{ isLearner: boolean; leader: bigint }> {
+  const { client, endpoint, signal, timeoutMs, dialTimeoutMs } = source;
+  if (timeoutMs !== Infinity) return client.call(maintenanceService.status, {}, { signal });
+  const waitMs = Math.max(QUORUM_MS, dialTimeoutMs);
+  return client
+    .call(maintenanceService.status, {}, { timeoutMs: waitMs })
+    .catch((error: unknown) => {
+      if (!(error instanceof KvError) || error.code !== 'deadline') throw error;
+      throw new ExitError(
+        ExitCode.interrupted,
+        `${endpoint} has not responded (${errorText(error)}), so no snapshot was saved\n` +
+          'Hint: The member is down or unreachable, or has had no quorum since its start. Use another member, or set --command-timeout to wait longer.',
+      );
+    });
+}
+
+async function confirm(io: Io, source: Source): Promise<void> {
+  const { client, endpoint, timeoutMs } = source;
+  const { isLearner, leader } = await statusOf(source);
   if (isLearner) {
     if (leader === 0n) throw refusal(endpoint, 'it is a learner without a leader');
     io.stderr(

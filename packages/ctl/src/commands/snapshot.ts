@@ -57,6 +57,7 @@ export async function save(context: CommandContext): Promise<ExitCode> {
   }
   const configuration = await context.configure({ needsOneMember: true, io: messages });
   const timeoutMs = explicitTimeoutMs(context.flags, configuration.config);
+  const { dialTimeoutMs } = configuration.config;
   const timeout = limit(timeoutMs);
   const silence = setTimeout(() => {
     context.io.stderr(SILENCE_HINT);
@@ -72,7 +73,13 @@ export async function save(context: CommandContext): Promise<ExitCode> {
     const { client, endpoint } = await connectToOne(configuration);
     const fill: Fill = async (target) => {
       if (!acceptsStale)
-        await requireCurrent(io, { client, endpoint, signal: wait.signal, timeoutMs });
+        await requireCurrent(io, {
+          client,
+          endpoint,
+          signal: wait.signal,
+          timeoutMs,
+          dialTimeoutMs,
+        });
       return fetch(io, client, endpoint, target, encrypter, wait);
     };
     const version = await (isInPlace ? saveInPlace : saveToFile)(io, path, fill);
