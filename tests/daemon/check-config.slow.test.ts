@@ -34,3 +34,9 @@ it('checks the settings and their files while the member runs', async () => {
   expect(ignored.stderr).toContain('would serve clients without a certificate');
   expect(readdirSync(folder)).not.toContain('data');
 });
+
+it('reports a --force-new-cluster that was left in the settings', async () => {
+  const { code, stdout, stderr } = await run(DAEMON, ['--check-config', '--force-new-cluster']);
+  expect([code, stdout]).toEqual([1, '']);
+  expect(stderr).toMatch(/^Error: --force-new-cluster is set.*remove the flag/m);
+});

@@ -9,6 +9,13 @@ import { nodeProblem } from './node-version.js';
 
 type Checked = Extract<ParsedConfig, { type: 'run' | 'problems' }>;
 
+/**
+ * The data of etcd and of release 0.7.0 do not record that the previous start had the flag. So at an upgrade or a takeover a forgotten one
+ * would act, unless the other members keep a quorum without this one.
+ */
+const FORCE_FLAG_ERROR =
+  '--force-new-cluster is set, so the next start may remove all other members; remove the flag. If that start is meant to recover a lost quorum, leave the flag out of this check only';
+
 const withHint = (error: unknown, hint: unknown): string =>
   [error, hint].filter((part) => typeof part === 'string').join('; ');
 
@@ -47,6 +54,7 @@ export async function exitAfterFullCheck(parsed: Checked): Promise<never> {
       : (await checkNamedFiles(parsed.daemon)).map((error) =>
           withHint(error.message, 'hint' in error ? error.hint : undefined),
         );
+  if (parsed.type === 'run' && parsed.member.forceNewCluster) errors.push(FORCE_FLAG_ERROR);
   const ofNode = nodeProblem(process.versions.node, process.execPath);
   if (ofNode !== undefined) errors.push(ofNode.trim());
   if (errors.length === 0) writeSync(1, 'The configuration is valid.\n');

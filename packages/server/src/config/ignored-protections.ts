@@ -38,6 +38,7 @@ const PROTECTIONS: ReadonlyMap<string, Protection> = new Map([
   ...anyOf(['initial-root-password-file'], 'found its cluster without authentication'),
   ...anyOf(['audit-log'], 'write no audit log'),
   ...anyOf(['backup-dir'], 'write no backup'),
+  ...anyOf(['keep-history'], 'discard old history near its quota'),
   [
     'tls-min-version',
     {

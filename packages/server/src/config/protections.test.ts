@@ -107,6 +107,7 @@ describe('a setting that does not count', () => {
     ['--tls-min-version=TLS1.3', {}],
     ['--initial-root-password-file=p', {}],
     ['--backup-dir=b', {}],
+    ['', { ETCD_KEEP_HISTORY: 'true' }],
     ['', { ETCD_TRUSTED_CA_FILE: 'ca' }],
   ])('is refused beside a file: %s %j', (flag, environment) => {
     expect(verdict(`--config-file=f ${flag}`, environment, FILE)).toContain(
