@@ -80,6 +80,7 @@ export function storeOf(...revisions: readonly (readonly Entry[])[]): Store {
     key >= start && (end === undefined || key < end);
   return {
     get: (key, revision) => Promise.resolve(pairsAt(revision).find((pair) => pair.key === key)),
+    getEach: () => Promise.reject(new Error('only an import reads keys in batches')),
     page: (span, revision, limit) => {
       const pairs = pairsAt(revision).filter(({ key }) => isIn(span, key));
       return Promise.resolve({ pairs: pairs.slice(0, limit), more: pairs.length > limit });
