@@ -1,4 +1,5 @@
-/** Parses `client.env`, in which `kvutl cluster` records how to reach a cluster. Everything here is text, not bytes. */
+/** Parses `client.env`, in which `kvutl cluster` records how to reach a cluster. Its values are text, not bytes. */
+import { refuseUtf16 } from '@kv/wire';
 import { parseVariables } from './variables-file.js';
 
 export { parseVariables };
@@ -17,9 +18,11 @@ export interface ClientFile {
 }
 
 /** `folder` is that of a cluster or of one of its users. The file's paths are relative to it, so that it can be moved. */
-export function parseClientFile(text: string, folder: string): ClientFile {
+export function parseClientFile(bytes: Uint8Array, folder: string): ClientFile {
   const paths = process.getBuiltinModule('node:path');
   const path = paths.join(folder, CLIENT_FILE);
+  refuseUtf16(bytes, path);
+  const text = new TextDecoder().decode(bytes);
   const variables = new Map([...parseVariables(text, path)].filter(([, value]) => value !== ''));
   const required = (name: string): string => {
     const value = variables.get(name);

@@ -18,7 +18,7 @@ interface Contents {
 function read(folder: string): Contents {
   const { readFileSync } = process.getBuiltinModule('node:fs');
   try {
-    const { flags } = parseClientFile(readFileSync(`${folder}/${CLIENT_FILE}`, 'utf8'), folder);
+    const { flags } = parseClientFile(readFileSync(`${folder}/${CLIENT_FILE}`), folder);
     return {
       endpoints: flags.endpoints.match(/[^\s,]+/g) ?? [],
       tls: { caFile: flags.cacert, certFile: flags.cert, keyFile: flags.key },

@@ -8,13 +8,13 @@ const paths = process.getBuiltinModule('node:path');
 /** `folder` is that of a cluster or of one of its users. */
 export function readClientFile(folder: string): ClientFile {
   const path = paths.join(folder, CLIENT_FILE);
-  let text: string;
+  let bytes: Buffer;
   try {
-    text = fs.readFileSync(path, 'utf8');
+    bytes = fs.readFileSync(path);
   } catch (cause) {
     throw new Error(`open ${path}: ${errnoText(cause)}`, { cause });
   }
-  return parseClientFile(text, folder);
+  return parseClientFile(bytes, folder);
 }
 
 export const hasClientFile = (folder: string): boolean =>
