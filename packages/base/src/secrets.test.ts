@@ -26,6 +26,7 @@ it('refuses a password file in UTF-16, but reads other invalid bytes as they wer
 it.each([
   ['a', true, ['a']],
   ['a\n\n', true, ['a\n\n', 'a']],
+  ['a\r', true, ['a\r', 'a']],
   ['a\n\n', false, ['a\n\n']],
 ])('tries the first line of %j only if it is wrong (%s)', async (value, isWrong, tried) => {
   const logIn = vi.fn((_password: string) => Promise.reject(new Error('no')));

@@ -43,7 +43,8 @@ export async function tryPassword<T>(
   try {
     return await logIn(password);
   } catch (error) {
-    const line = passwordOfFile(Buffer.from(password)).password;
+    // `"$(cat FILE)"` removes the line feed of a Windows line ending, and leaves its carriage return. Put the line feed back.
+    const line = passwordOfFile(Buffer.from(`${password}\n`)).password;
     if (line === password || line === '' || !isWrongPassword(error)) throw error;
     return logIn(line);
   }
