@@ -40,3 +40,17 @@ it('reports a --force-new-cluster that was left in the settings', async () => {
   expect([code, stdout]).toEqual([1, '']);
   expect(stderr).toMatch(/^Error: --force-new-cluster is set.*remove the flag/m);
 });
+
+it('checks the password file of a follower', async () => {
+  const file = join(testFolder(), 'password');
+  const check = (encoding: BufferEncoding): ReturnType<typeof run> => {
+    writeFileSync(file, '\ufeffsecret\r\n', encoding);
+    const login = ['--follow-user=root', `--follow-password-file=${file}`];
+    return run(DAEMON, ['--check-config', '--follow=127.0.0.1:1', ...login]);
+  };
+
+  expect((await check('utf8')).code).toBe(0);
+  const refused = await check('utf16le');
+  expect(refused.code).toBe(1);
+  expect(refused.stderr).toContain('the password file is in UTF-16');
+});

@@ -23,7 +23,14 @@ function loadedTls(daemon: DaemonConfig): readonly TlsSettings[] {
   ];
 }
 
-/** Returns an error for each setting whose file or address a start would refuse. */
+/** A follower reads these files for each connection, so it would start with an unusable one, and then copy nothing. */
+async function checkFollowFiles({ follow }: DaemonConfig): Promise<void> {
+  if (follow === undefined) return;
+  const { readCredentials } = await import('../join/credentials.js');
+  await readCredentials(follow.source, '--follow');
+}
+
+/** Returns an error for each setting whose file or address the member would refuse. */
 export async function checkNamedFiles(daemon: DaemonConfig): Promise<readonly Error[]> {
   const { authTokens = { type: 'simple' } } = daemon;
   const checks: readonly (() => unknown)[] = [
@@ -31,6 +38,7 @@ export async function checkNamedFiles(daemon: DaemonConfig): Promise<readonly Er
     () => openTokens(authTokens, silentLogger),
     () => checkRecipients(daemon),
     () => checkBackupAddress(daemon),
+    () => checkFollowFiles(daemon),
   ];
   const errors: Error[] = [];
   for (const check of checks) {
