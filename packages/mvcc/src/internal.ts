@@ -37,3 +37,4 @@ export {
   followCompression,
   formatForFeatures,
 } from './state/compression.js';
+export { checkNodeVersion } from './backend/sqlite/engine-version.js';

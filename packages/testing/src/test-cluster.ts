@@ -3,6 +3,7 @@ import type { Client } from '@kv/client';
 import { StatusError } from '@kv/client/transport';
 import { RpcCode } from '@kv/rpc';
 import { seededRandom } from '@kv/member/testing';
+import { checkNodeVersion } from '@kv/mvcc/internal';
 import type { CrashPolicy } from '@kv/wal/testing';
 import { describeMembers, findLeader } from './agreement.js';
 import { VirtualClock } from './clock/virtual-clock.js';
@@ -79,6 +80,8 @@ export class TestCluster implements AsyncDisposable {
 
   /** @internal */
   static async open(plan: ClusterPlan): Promise<TestCluster> {
+    // A store on disk makes this check when it opens. One in memory would start on an old Node, and fail later with a TypeError.
+    checkNodeVersion(process.versions.node);
     const cluster = new TestCluster(plan);
     await cluster.#startAll();
     cluster.#founded = await cluster.snapshot();

@@ -1,5 +1,5 @@
 /** Goal: each misuse is reported at once, with a remedy. Method: make each mistake, and check its code. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { Client } from '@kv/client';
 import {
   createTestCluster,
@@ -107,4 +107,13 @@ test('manual time: a call that waits for an election waits for advance', async (
   expect(cluster.nowMs).toBe(beganMs);
   await cluster.advance('10s');
   expect((await read).count).toBe(1);
+});
+
+test('a Node that is too old is refused before a member starts', async () => {
+  const { node } = process.versions;
+  onTestFinished(() => {
+    Object.defineProperty(process.versions, 'node', { value: node });
+  });
+  Object.defineProperty(process.versions, 'node', { value: '20.20.2' });
+  await expect(createTestCluster()).rejects.toThrow('Node 20.20.2 is too old');
 });
