@@ -23,7 +23,7 @@ function loadedTls(daemon: DaemonConfig): readonly TlsSettings[] {
   ];
 }
 
-/** A follower reads these files for each connection, so it would start with an unusable one, and then copy nothing. */
+/** A follower reads these files for each connection. Those of a join are not checked, because the operator may delete them afterwards. */
 async function checkFollowFiles({ follow }: DaemonConfig): Promise<void> {
   if (follow === undefined) return;
   const { readCredentials } = await import('../join/credentials.js');
