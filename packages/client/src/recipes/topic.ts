@@ -251,15 +251,15 @@ export class Topic<Value = Uint8Array, Input = Bytes> {
   }
 
   /** The topic's key at a revision. */
-  async #lastAt(revision: number, signal: AbortSignal): Promise<KeyValue | undefined | 'gone'> {
+  #lastAt(revision: number, signal: AbortSignal): Promise<KeyValue | undefined | 'gone'> {
     const { kv, raw } = this.#client;
-    try {
-      return await patiently(() => kv.find(this.name, { signal, revision }), signal, raw);
-    } catch (error) {
+    // `patiently` would repeat the read after these errors too, but this revision never becomes readable again.
+    const unlessGone = (error: unknown): 'gone' => {
       if (error instanceof KvError && ['compacted', 'futureRevision'].includes(error.code))
         return 'gone';
       throw error;
-    }
+    };
+    return patiently(() => kv.find(this.name, { signal, revision }).catch(unlessGone), signal, raw);
   }
 
   #read(signal: AbortSignal): Promise<GetResult> {

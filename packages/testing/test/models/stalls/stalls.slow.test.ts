@@ -10,11 +10,17 @@ import { defects } from './defects.ts';
 import { scenarios } from './scenarios.ts';
 import { searchSeed } from './search.ts';
 
-test.each(fixedThenNewSeeds(5, 50))('no caller stalls or leaks with seed %d', async (seed) => {
-  const { violations, lines } = await searchSeed(seed);
-  const again = `npm run sim -- --stalls --seed ${seed}`;
-  expect(violations, [...lines, again].join('\n')).toEqual([]);
-});
+/** Two compactions in a row overtake a durable subscriber. */
+const FOUND = [96_069_161];
+
+test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
+  'no caller stalls or leaks with seed %d',
+  async (seed) => {
+    const { violations, lines } = await searchSeed(seed);
+    const again = `npm run sim -- --stalls --seed ${seed}`;
+    expect(violations, [...lines, again].join('\n')).toEqual([]);
+  },
+);
 
 // A seed chooses among all scenarios, so a new scenario changes its course. Replay a failure at the commit where it occurred.
 test('a seed takes the same course again after other seeds', async () => {
