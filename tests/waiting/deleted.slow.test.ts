@@ -38,6 +38,8 @@ it('keeps the last copy when all data directories are deleted under load', SLOW,
     }
   });
   await expect.poll(() => acknowledged.length, { timeout: 60_000 }).toBeGreaterThan(500);
+  // The members have also waited for each other at the founding.
+  const linesBefore = members.map(({ process }) => process.lines.length);
   for (const member of members) member.deleteData();
   state = 'deleted';
   for (const { clientUrl } of members) await expectWaiting(clientUrl, 'withdrawn', /was deleted/);
@@ -46,10 +48,12 @@ it('keeps the last copy when all data directories are deleted under load', SLOW,
   expect(late).toEqual([]);
   // The way out of a lost quorum begins with stopping the members, so their logs must not point to it.
   const hints = (): readonly unknown[] =>
-    members.flatMap(({ process }) =>
-      process.lines.flatMap(({ msg, hint }) =>
-        msg === 'autopilot waits for the cluster' ? (hint ?? []) : [],
-      ),
+    members.flatMap(({ process }, at) =>
+      process.lines
+        .slice(linesBefore[at])
+        .flatMap(({ msg, hint }) =>
+          msg === 'autopilot waits for the cluster' ? (hint ?? []) : [],
+        ),
     );
   await expect.poll(hints).not.toEqual([]);
   for (const hint of hints()) expect(hint).toMatch(/^do not stop this member/);
