@@ -97,17 +97,17 @@ for (const { binary, skipReason } of SERVERS) {
   );
 }
 
-test('a password that an older release took from a whole file still logs in', async () => {
+test('a file gives only its first line, and a stored password of several lines logs in as a variable', async () => {
   await withUsers(DAEMON, async (run, dir) => {
     const file = join(dir, 'password');
     await run('user add old:first\nsecond');
     await run('auth enable');
     writeFileSync(file, 'first\nsecond\n');
-    expect(await run(`user get old --user old --password-file ${file}`)).toMatchObject({ exit: 0 });
+    expect(await run(`user get old --user old --password-file ${file}`)).toMatchObject({ exit: 2 });
+    const whole = { ETCDCTL_PASSWORD: 'first\nsecond' };
+    expect(await run('user get old --user old', '', whole)).toMatchObject({ exit: 0 });
     const env = { ETCDCTL_PASSWORD: 'secret\n' };
     expect(await run('get m --user alice', '', env)).toMatchObject({ exit: 0 });
-    writeFileSync(file, 'first\nthird\n');
-    expect(await run(`user get old --user old --password-file ${file}`)).toMatchObject({ exit: 2 });
   });
 });
 
