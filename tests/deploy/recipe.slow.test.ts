@@ -67,8 +67,9 @@ describe("the chart's production values", needs(needHelm()), () => {
       rootPasswordFile: '/auth/password',
       backup: { target: TARGET, recipient: RECIPIENT },
     });
-    // The chart has a certificate for each port.
-    expect(flags.map((flag) => flag.replace(/\/tls\/\w+\//, ''))).toEqual(
+    expect(flags.join()).not.toContain('strict-founding');
+    // The chart has a certificate for each port, and leaves strict founding to the daemon's default.
+    expect([...flags, '--strict-founding'].map((flag) => flag.replace(/\/tls\/\w+\//, ''))).toEqual(
       expect.arrayContaining(settings.map(argumentOf)),
     );
   });

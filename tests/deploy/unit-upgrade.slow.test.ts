@@ -50,7 +50,7 @@ it("the unit serves the store in etcd's data directory, and the directory of the
   const { etcd, ofUnit } = stateFolder();
   await request(etcd, { method: 'PUT', body: 'kept' });
   const former = join(etcd, 'member');
-  expect((await refusal(former)).hint).toBe(`start with --data-dir=${etcd}`);
+  expect((await refusal(former)).hint).toBe(`start with --data-dir='${etcd}'`);
   expect(existsSync(join(former, 'member'))).toBe(false);
   expect(await request(ofUnit)).toBe('kept');
 }, 120_000);

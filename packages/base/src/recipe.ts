@@ -67,7 +67,7 @@ export const FIXED_SETTINGS: readonly RecipeSetting[] = [
   ...partOf('autopilot', 'ours', [
     'autopilot',
     'true',
-    'The cluster repairs a member whose data is lost or damaged, and makes room near the quota.',
+    'The cluster repairs a member whose data is lost or damaged, and makes room earlier.',
   ]),
   ...partOf('stepping aside', 'ours', [
     'step-aside',
