@@ -130,7 +130,8 @@ test('says so when its only member freezes, and ends at the first Ctrl+C', async
   await expect.poll(() => holder.stdout, PATIENCE).toContain('lock/');
   const waiter = kvctl(stack, [member], 'lock', '--ttl=600', 'lock');
   const watch = kvctl(stack, [member], 'watch', 'key');
-  await expect.poll(() => watchersOn(member), PATIENCE).toBe(2);
+  // The holder watches its own key, and the waiter the holder's.
+  await expect.poll(() => watchersOn(member), PATIENCE).toBe(3);
   member.pause();
   for (const command of [holder, waiter, watch]) {
     await expect

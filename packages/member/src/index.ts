@@ -88,3 +88,4 @@ export { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from './ports/cl
 // These names were released here and must stay. They have moved to `@kv/base`, from which new code imports them.
 export { hexOf, refused, utf8 } from '@kv/base';
 export type { MemberHealth } from './ports/member-health.js';
+export { peerOrigin } from './ports/bootstrap-network.js';

@@ -51,3 +51,8 @@ export const noNetwork: BootstrapNetwork = Object.freeze({
   get: (url: string) => Promise.reject(new Error(`${url} is not reached: there is no network`)),
   resolve: (host: string) => Promise.reject(new Error(`${host} is not known: there is no network`)),
 });
+
+/** Returns the URL to which a request's path is appended. Only the URL of a Unix socket can have a path, and etcd ignores it between members. */
+export function peerOrigin(url: string): string {
+  return url.replace(/^(unixs?:\/\/[^/]+)\/.*|\/+$/i, '$1');
+}

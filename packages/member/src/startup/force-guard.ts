@@ -7,7 +7,7 @@ import { hexOf, type Logger } from '@kv/base';
 import type { Entry } from '@kv/raft';
 import { decodeConfChange } from '@kv/raft/codec';
 import type { FileSystem } from '@kv/wal';
-import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
+import { peerOrigin, type BootstrapNetwork } from '../ports/bootstrap-network.js';
 import { MemberError } from '../ports/errors.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import type { MemberRecord } from '../ports/member-record.js';
@@ -102,7 +102,7 @@ function findLedPeer(
     id === memberId ? [] : peerUrls,
   );
   const reads = [...new Set(urls)].map(async (url) => {
-    const response = await bootstrap.get(`${url}/downgrade/enabled`, requestTimeoutMs);
+    const response = await bootstrap.get(`${peerOrigin(url)}/downgrade/enabled`, requestTimeoutMs);
     if (response.status === 200 && response.clusterId === hexOf(clusterId)) return url;
     throw new Error(`${url} has no leader of this cluster`);
   });

@@ -6,7 +6,7 @@
 import { errorOf, fieldsOf, hexOf, parseJson, textIn, type Logger } from '@kv/base';
 import { checkPeerVersions, type CheckResult } from '@kv/base/preflight';
 import { FEATURE_VERSION } from '../ports/version.js';
-import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
+import { peerOrigin, type BootstrapNetwork } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { ASKING_ROUNDS } from './remote-cluster.js';
 
@@ -120,7 +120,7 @@ async function ask(
 ): Promise<string | undefined> {
   for (const url of peerUrls) {
     try {
-      const { status, body } = await network.get(url + path, timeoutMs);
+      const { status, body } = await network.get(peerOrigin(url) + path, timeoutMs);
       if (status === 200) return body.toString('utf8');
     } catch (error) {
       const fields = { address: url + path, error: errorOf(error) };

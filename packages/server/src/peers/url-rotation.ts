@@ -1,4 +1,5 @@
 /** Chooses which of a peer's URLs to dial. One URL is used until it fails, and then the next. */
+import { peerOrigin } from '@kv/member';
 import { invariant } from '@kv/wire';
 
 export class UrlRotation {
@@ -41,6 +42,5 @@ export class UrlRotation {
 
 function withoutSlash(urls: readonly string[]): readonly string[] {
   invariant(urls.length > 0, 'a peer has an address');
-  // Drop the path of a Unix socket URL. Only those URLs can have one, and etcd ignores it between members.
-  return urls.map((url) => url.replace(/^(unixs?:\/\/[^/]+)\/.*|\/+$/i, '$1'));
+  return urls.map(peerOrigin);
 }

@@ -1,6 +1,7 @@
 /** Runs the cluster's side of a repair in a member: gives the state machine its events and its view, and carries out its effects. */
 import { hexOf, textOf, utf8, type Gauge } from '@kv/base';
 import type { ConfChange } from '@kv/raft';
+import { peerOrigin } from '../../../ports/bootstrap-network.js';
 import { memberToJson, promotionToJson, type MemberRecord } from '../../../ports/member-record.js';
 import { isDisabledIn } from '../../../requests/features.js';
 import { repair } from '../../../requests/features/repair.js';
@@ -154,7 +155,9 @@ export class Repairer {
   async #prove(member: MemberRecord, request: RepairRequest, isVerified: boolean): Promise<Proofs> {
     const { bootstrap } = this.#context.ports;
     const responses = await Promise.allSettled(
-      member.peerUrls.map((url) => bootstrap.get(url + REPAIR_TICKET_PATH, CALL_BACK_MS)),
+      member.peerUrls.map((url) =>
+        bootstrap.get(peerOrigin(url) + REPAIR_TICKET_PATH, CALL_BACK_MS),
+      ),
     );
     const heard = responses.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
     const isAsker = heard.some(({ body }) => textOf(body) === ticketOf(request.secret));

@@ -1,5 +1,6 @@
 /** Sends the requests of a member that cannot start to its peers. A request that fails is no response, and is never taken for one. */
 import { errorOf } from '@kv/base';
+import { peerOrigin } from '../../../ports/bootstrap-network.js';
 import type { ResolvedPorts } from '../../../member-ports.js';
 import type { ClusterId } from '../../../ports/ids.js';
 import { askCluster } from '../../../startup/remote-cluster.js';
@@ -49,7 +50,11 @@ export class Asker {
     const question = { clusterId: ANY_CLUSTER, body: encodeRepairMessage(request) };
     const replies = await Promise.all(
       urls.map(async (url) => {
-        const asking = this.#ports.bootstrap.get(url + REPAIR_PATH, ASK_MS_MAX, question);
+        const asking = this.#ports.bootstrap.get(
+          peerOrigin(url) + REPAIR_PATH,
+          ASK_MS_MAX,
+          question,
+        );
         return { url, reply: await this.#orSilence(url, asking) };
       }),
     );
@@ -65,7 +70,7 @@ export class Asker {
     const body = encodeRepairMessage({ secret: this.#ownSecret(), index, offset });
     const question = { clusterId: ANY_CLUSTER, body };
     const response = await this.#ports.bootstrap.get(
-      url + REPAIR_STORE_PATH,
+      peerOrigin(url) + REPAIR_STORE_PATH,
       PART_MS_MAX,
       question,
     );
@@ -90,7 +95,7 @@ export class Asker {
     const [cluster, reply] = await Promise.all([
       this.#orSilence(url, askCluster(bootstrap, url, timeoutMs)),
       asksStanding
-        ? this.#orSilence(url, bootstrap.get(url + STANDING_PATH, timeoutMs))
+        ? this.#orSilence(url, bootstrap.get(peerOrigin(url) + STANDING_PATH, timeoutMs))
         : undefined,
     ]);
     if (reply?.status === 404 && cluster !== undefined) {

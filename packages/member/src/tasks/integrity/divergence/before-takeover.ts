@@ -3,7 +3,7 @@
  * this store the other, so it finds a difference even if that arose a moment before etcd was stopped.
  */
 import { fieldsOf, hexOf, parseJson, textOf } from '@kv/base';
-import type { BootstrapNetwork } from '../../../ports/bootstrap-network.js';
+import { peerOrigin, type BootstrapNetwork } from '../../../ports/bootstrap-network.js';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
 import type { MemberRecord } from '../../../ports/member-record.js';
 import { lookUpHash } from '../hashes/peer-hash.js';
@@ -61,7 +61,9 @@ async function askReport(
   { network, clusterId }: ConvertedMember,
 ): Promise<{ readonly outline: Outline; readonly differsFrom: readonly string[] } | undefined> {
   for (const url of peerUrls) {
-    const response = await network.get(url + DIVERGENCE_PATH, ASK_MS_MAX).catch(() => undefined);
+    const response = await network
+      .get(peerOrigin(url) + DIVERGENCE_PATH, ASK_MS_MAX)
+      .catch(() => undefined);
     if (response === undefined) continue;
     const fields = fieldsOf(parseJson(textOf(response.body)));
     const outline = outlineIn(fields['outline']);

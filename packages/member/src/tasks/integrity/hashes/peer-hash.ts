@@ -3,7 +3,7 @@
  * (etcd v3.7.1 etcdserver/corrupt.go).
  */
 import { errorOf, utf8 } from '@kv/base';
-import type { BootstrapNetwork } from '../../../ports/bootstrap-network.js';
+import { peerOrigin, type BootstrapNetwork } from '../../../ports/bootstrap-network.js';
 import type { MemberRecord } from '../../../ports/member-record.js';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
 import type { PeerTransport } from '../../../ports/peer-transport.js';
@@ -62,7 +62,10 @@ export async function lookUpHash(
   for (const url of peerUrls) {
     try {
       const request = { clusterId, clusterIdentity, body: bodyOf(revision) };
-      const result = resultOf(id, await network.get(url + HASH_PATH, timeoutMs, request));
+      const result = resultOf(
+        id,
+        await network.get(peerOrigin(url) + HASH_PATH, timeoutMs, request),
+      );
       if (result.type === 'hash') return result;
       ({ reason } = result);
     } catch (error) {
