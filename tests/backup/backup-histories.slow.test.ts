@@ -116,7 +116,7 @@ it(
     expect(chosen.text).toMatch(/later revisions.*--bump-revision=\d+ --mark-compacted/);
     expect(chosen.text).toMatch(/restored snapshot.*"revision": 4, "hash": \d+/);
     const restored = await serve(1);
-    await daemon?.line('the backup holds other histories, which never expire');
+    await daemon.line('the backup holds other histories, which never expire');
     expect((await restore('--at', '5')).text).toContain('revision 5 is ambiguous');
 
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });

@@ -17,7 +17,7 @@ it.each([
     members: 1,
     tls: 'mutual',
     users: USERS,
-    args: ['--bcrypt-cost=4', flag],
+    args: ['--bcrypt-cost=4', '--cors=https://page.example', flag],
   });
   const { clientUrl } = cluster.member(0);
   const web = cluster.authority.issue('web', { usage: 'client', hasCommonName: false });

@@ -233,7 +233,7 @@ describe('a preferred member', () => {
     const [a] = await open([1, 0, 0], { leaderProbationMs: 10_000 });
     await crashAndReturn(a);
     const report = { ...a.member.peerApi.healthReport(), isHealthy: false };
-    vi.spyOn(a.member.peerApi, 'healthReport').mockReturnValue(report as never);
+    vi.spyOn(a.member.peerApi, 'healthReport').mockReturnValue(report);
     expect(await secondsUntilItLeads(a, MINUTE)).toBe(Infinity);
   });
 

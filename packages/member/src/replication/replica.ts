@@ -163,7 +163,9 @@ export class Replica {
       members: () => state.membership.members(),
       clock,
       logger,
-      reconnect: (isStale) => ports.peers.reconnect(isStale),
+      reconnect: (isStale) => {
+        ports.peers.reconnect(isStale);
+      },
     });
     this.identityGuard = new IdentityGuard({
       self: memberId,
@@ -171,7 +173,9 @@ export class Replica {
       membership: state.membership,
       clock,
       logger,
-      reconnect: (isStale) => ports.peers.reconnect(isStale),
+      reconnect: (isStale) => {
+        ports.peers.reconnect(isStale);
+      },
     });
     this.#peerStates = new PeerStates({
       fileSystem: ports.fileSystem,
@@ -363,7 +367,11 @@ export class Replica {
 
   #makeTransferCopies({ peers }: ReplicaPorts): TransferCopies {
     const copies = this.conflicts.wrap(
-      this.rollback.wrap({ send: (messages) => peers.sendCopies(messages) }),
+      this.rollback.wrap({
+        send: (messages) => {
+          peers.sendCopies(messages);
+        },
+      }),
     );
     return new TransferCopies({
       node: this.#node,

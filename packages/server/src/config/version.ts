@@ -4,7 +4,7 @@
  */
 
 /** The version of etcd whose API this server implements. */
-const etcdVersion = '3.7.1';
+const ETCD_VERSION = '3.7.1';
 
 /** What etcd prints in place of a commit that it does not know. */
 export const UNKNOWN_COMMIT = 'Not provided (use ./build instead of go build)';
@@ -31,7 +31,7 @@ export const goPlatformOf = (platform: string): string => GO_PLATFORM[platform] 
 export function versionText(runtime: Runtime): string {
   const { packageVersion, nodeVersion, platform, arch } = runtime;
   return [
-    `etcd Version: ${etcdVersion}`,
+    `etcd Version: ${ETCD_VERSION}`,
     `Git SHA: ${runtime.commit ?? UNKNOWN_COMMIT}`,
     `Go Version: node${nodeVersion.replace(/^v/, '')}`,
     `Go OS/Arch: ${goPlatformOf(platform)}/${goArchOf(arch)}`,

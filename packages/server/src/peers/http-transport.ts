@@ -254,8 +254,12 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       receive: (message) => {
         if (!this.#features.isLeftOut(message.from)) receiver.receive(message);
       },
-      receiveCopies: (messages) => receiver.receiveCopies(messages),
-      announcedPriority: (id, priority) => receiver.announcedPriority(id, priority),
+      receiveCopies: (messages) => {
+        receiver.receiveCopies(messages);
+      },
+      announcedPriority: (id, priority) => {
+        receiver.announcedPriority(id, priority);
+      },
       unreachable: (id) => {
         receiver.unreachable(id);
       },

@@ -25,7 +25,7 @@ afterEach(async () => {
 
 /** Returns the leader of a cluster in which a lease of a minute has a checkpoint. `isOurs` is what the transport knows of each peer. */
 async function open(isOurs: (id: MemberId) => boolean | undefined = () => true) {
-  const transport = MemoryNetwork.prototype.transport;
+  const transport = Reflect.get(MemoryNetwork.prototype, 'transport');
   vi.spyOn(MemoryNetwork.prototype, 'transport').mockImplementation(function (
     this: MemoryNetwork,
     process,
