@@ -57,17 +57,27 @@ it.each([
     'unknown',
   ],
   ['has compacted the revision alone', { refusal: compacted }, 'different'],
+  [
+    'has compacted a later revision than our newest',
+    { refusal: compacted, compactedAt: 5 },
+    'different',
+  ],
+  [
+    'has such a revision for a moment',
+    { refusal: compacted, compactedAt: 5, later: { revision: 6 } },
+    'unknown',
+  ],
   ['lacks the revision after a read', { refusal: future }, 'different'],
   ['lags and cannot read', { refusal: future, readStatus: 500 }, 'unknown'],
   ['is ahead for a moment', { hash: { revision: 6 }, later: { revision: 6 } }, 'equal'],
   ['stays ahead', { hash: { revision: 6 } }, 'different'],
   ['is ahead of a member that cannot read', { hash: { revision: 6 }, readsMax: 1 }, 'unknown'],
 ])('an etcd member that %s', async (_, given, type) => {
-  const { hash, refusal, readStatus, later, readsMax } = {
-    ...{ hash: {}, refusal: '', readStatus: 200, later: {}, readsMax: 2 },
+  const { hash, refusal, readStatus, later, readsMax, compactedAt } = {
+    ...{ hash: {}, refusal: '', readStatus: 200, later: {}, readsMax: 2, compactedAt: 2 },
     ...given,
   };
-  const store = { revision: 5 as Revision, compactRevision: 2 as Revision };
+  const store = { revision: 5 as Revision, compactRevision: compactedAt as Revision };
   let reads = 0;
   const verdict = await compareWithEtcd(1n as MemberId, {
     hasher: { hashAt: () => Promise.resolve(OWN) },

@@ -27,6 +27,9 @@ export interface EtcdComparisonParts {
 
 const UNKNOWN: KeyVerdict = { type: 'unknown' };
 
+const isCompacted = (result: PeerHashResult): boolean =>
+  result.type === 'none' && result.reason === HASH_REFUSALS.compacted;
+
 /** Never rejects. */
 export async function compareWithEtcd(
   id: MemberId,
@@ -45,6 +48,14 @@ export async function compareWithEtcd(
     if (theirs.type === 'none' && theirs.reason === HASH_REFUSALS.future) {
       const evidence = `this member has revision ${asked}, which the other lacks although it has applied the same entries`;
       return { type: 'different', evidence };
+    }
+    // etcd refuses a hash at its compact revision, so an equal member would respond like this too. Whether it has the next revision tells them apart.
+    if (isCompacted(theirs) && store.compactRevision === asked) {
+      const next = await askHash(peers, id, asked + 1, HASH_MS_MAX);
+      if (next.type === 'none' && !isCompacted(next)) return UNKNOWN;
+      await linearizableRead();
+      const evidence = `the other has revision ${asked + 1}, but the same entries have brought this member only to revision ${asked}`;
+      return store.revision === asked ? { type: 'different', evidence } : UNKNOWN;
     }
     if (leadOf(theirs, asked, store) !== undefined) await linearizableRead();
     const lead = leadOf(theirs, asked, store);
