@@ -29,6 +29,7 @@ export function flagTable(flags) {
 function runnable(parent, names, inherited) {
   const byName = (a, b) => (nameOf(a) < nameOf(b) ? -1 : 1);
   return (parent.commands ?? []).toSorted(byName).flatMap((command) => {
+    if (command.isHidden) return [];
     const shared = [...(command.persistentFlags ?? []), ...inherited];
     const own = { command, names, flags: [...(command.flags ?? []), ...shared] };
     const below = runnable(command, [...names, nameOf(command)], shared);

@@ -43,7 +43,7 @@ test('logs in once, leaves no key, and keeps a member in maintenance', options, 
   expect((await host.shell('kvutl cluster logs m1 -n 2')).trimEnd().split('\n')).toHaveLength(2);
   await workstation.shell('kvutl cluster logs prod -f -n 1 >followed 2>&1 & echo $! >follower');
   await eventually(workstation, '[ -s followed ]');
-  await cluster('stop prod/m1 --ssh --maintenance');
+  await cluster('stop prod m1 --maintenance');
   await eventually(workstation, 'grep -q "has stopped" followed');
   await workstation.shell('kill $(cat follower)');
   await eventually(host, '! grep -qa "cluster.agen[t]" /proc/[0-9]*/cmdline');
@@ -51,7 +51,7 @@ test('logs in once, leaves no key, and keeps a member in maintenance', options, 
   await cluster('revoke prod root');
   expect(await cluster('apply prod')).toContain('m1 stays stopped for maintenance');
   await host.shell('[ -s /etc/etcd/revoked.crl ] && ! pidof etcd');
-  expect(await cluster('start prod/m1 --ssh')).toContain('m1 is ready.');
+  expect(await cluster('start prod m1')).toContain('m1 is ready.');
 });
 
 test("serves without the backup's mount, unless it has no data", options, async () => {

@@ -88,7 +88,7 @@ test(
     }
     const first = await user.foreground(`--port=${user.port}`);
     await user.kvctl('put greeting hello');
-    expect(await user.cluster('wipe cluster/m2')).toContain('m2 has lost its data.');
+    expect(await user.cluster('wipe cluster m2')).toContain('m2 has lost its data.');
     expect(await user.cluster('wipe cluster/m2')).toContain('m2 already had no data.');
     expect(await user.countMembers()).toBe(2);
     expect(await user.cluster('start m2')).toContain('m2 is ready.');

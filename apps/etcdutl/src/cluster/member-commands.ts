@@ -13,7 +13,7 @@ const foreground = yes(
 const background = yes('background', 'On a machine without systemd, leave a supervisor running');
 
 const viaSsh: readonly FlagSpec[] = [
-  yes('ssh', "Do this from the workstation, on the machines of the given members' folders"),
+  yes('ssh', "Use ssh for a member's folder that was copied out of the cluster's"),
   sshOption,
 ];
 
@@ -28,32 +28,40 @@ const action =
     };
   };
 
-/** These run on the workstation if they get --ssh or a whole cluster's folder, and otherwise on the member's own machine. */
+/** `install DIR` is for the practice cluster, or for a cluster of one. A real machine runs one member. */
+async function install(): Promise<UtilityCommand> {
+  const [command, { memberFoldersOf, selectionInFolder }] = await Promise.all([
+    action('install')(),
+    import('./remote/selection.js'),
+  ]);
+  return (utility) => {
+    const selection = selectionInFolder(utility.args);
+    return command(selection ? { ...utility, args: memberFoldersOf(selection) } : utility);
+  };
+}
+
 const operation = (name: Verb) => async (): Promise<UtilityCommand> => {
-  const [actions, { isClusterFolder }] = await Promise.all([
+  const [actions, { localArgumentsOf }] = await Promise.all([
     import('./machine/actions.js'),
-    import('./folder/disk.js'),
+    import('./remote/route.js'),
   ]);
   return async (utility) => {
-    const { args, flags } = utility;
-    if (name === 'start') actions.requireNotRemoved(utility);
-    const isRemote = flags.bool('ssh') || (name === 'uninstall' && flags.isSet('host'));
-    if (isRemote || args.some(isClusterFolder))
-      await (await import('./remote/forward.js')).forward(name, utility, actions[name]);
-    else await actions[name](utility);
+    const args = await localArgumentsOf(utility);
+    if (args === undefined) await (await import('./remote/forward.js')).forward(name, utility);
+    else await actions[name]({ ...utility, args });
     return ExitCode.success;
   };
 };
 
 function needsFolder(args: readonly string[]): void {
   if (args.length === 0 || args.includes(''))
-    throw new FlagError("name a member's folder, such as cluster/m1");
+    throw new FlagError("name the cluster's folder, and then its members, such as: cluster m1");
 }
 
 export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
   {
-    use: 'install <member folder>...',
-    short: 'Installs or updates a member on this machine from its folder, and starts it',
+    use: 'install <folder> [member]...',
+    short: 'Installs or updates a member on this machine, for automation without ssh',
     flags: [
       ...consent,
       yes('dry-run', 'Only print what would change, and what would be refused'),
@@ -66,7 +74,7 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
       wait,
     ],
     checkArgs: needsFolder,
-    load: action('install'),
+    load: install,
   },
   {
     use: 'run [folder]',
@@ -90,18 +98,14 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
     load: action('run'),
   },
   {
-    use: 'start <folder>...',
-    short:
-      "Starts members, or a whole cluster if given the cluster's folder, and waits until they are ready",
+    use: 'start <folder> [member]...',
+    short: 'Starts members, by default all, and waits until they are ready',
     flags: [
       yes(
         'force-new-cluster',
         'After the quorum is lost for good, remove all other members; writes that this one lacks are lost',
       ),
-      yes(
-        'allow-fork',
-        'With --force-new-cluster and --ssh, go on although other members are seen running',
-      ),
+      yes('allow-fork', 'With --force-new-cluster, go on although other members are seen running'),
       yes(
         'adopt-data',
         'Accept data that the member has not created, after you have restored them for it by hand',
@@ -119,8 +123,8 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
     load: operation('start'),
   },
   {
-    use: 'stop <folder>...',
-    short: "Stops members, or a whole cluster if given the cluster's folder",
+    use: 'stop <folder> [member]...',
+    short: 'Stops members, by default all',
     flags: [
       yes('maintenance', 'Keep it stopped, also after an apply or a reboot, until "cluster start"'),
       unasked,
@@ -130,7 +134,7 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
     load: operation('stop'),
   },
   {
-    use: 'wipe <member folder>...',
+    use: 'wipe <folder> <member>...',
     short: 'Stops a member and takes its data away, so that its next start repairs it',
     flags: [
       yes(
@@ -144,7 +148,7 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
     load: operation('wipe'),
   },
   {
-    use: 'uninstall <folder>...',
+    use: 'uninstall <folder> [member]...',
     short:
       'Takes the unit, the settings and the keys off the machine of a removed member, or of all; the data stay',
     flags: [
@@ -156,7 +160,7 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
   },
   {
     use: 'logs <folder> [member]...',
-    short: "Shows the end of the members' logs; on a member's machine, it takes that member's name",
+    short: "Shows the end of the members' logs",
     flags: [
       {
         name: 'lines',
@@ -176,11 +180,13 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
   {
     use: 'agent',
     short: "Serves one request of a workstation's kvutl, which runs this through ssh",
+    isHidden: true,
     load: action('agent'),
   },
   {
     use: 'describe',
     short: "Prints the settings and the SECRET keys of this machine's member as JSON, for adopt",
+    isHidden: true,
     load: action('describe'),
   },
 ];

@@ -30,6 +30,8 @@ export interface CommandSpec<C = unknown> {
   readonly plainUse?: boolean;
   /** Never among the suggestions for an unknown name. */
   readonly isUnsuggested?: boolean;
+  /** Only our own programs call it, so the help, the completion and the reference leave it out. */
+  readonly isHidden?: boolean;
   /** Throws `FlagError` for arguments that the grammar itself refuses. */
   readonly checkArgs?: (args: readonly ByteString[], path: CommandPath) => void;
 }
@@ -41,6 +43,11 @@ export const HELP_FLAG_NAME = 'help';
 
 export function nameOf(spec: CommandSpec): string {
   return spec.use.split(' ', 1)[0] ?? '';
+}
+
+/** The sub-commands that users are shown. */
+export function visibleCommands<C>(spec: CommandSpec<C>): CommandSpec<C>[] {
+  return (spec.commands ?? []).filter(({ isHidden }) => isHidden !== true);
 }
 
 export function pathText(path: CommandPath): string {
@@ -159,7 +166,7 @@ const SUGGESTION_DISTANCE_MAX = 2;
 
 function suggestions(spec: CommandSpec, word: ByteString): string {
   const lower = word.toLowerCase();
-  const names = (spec.commands ?? [])
+  const names = visibleCommands(spec)
     .filter(({ isUnsuggested }) => isUnsuggested !== true)
     .map(nameOf)
     .filter(

@@ -5,6 +5,7 @@ import {
   localFlags,
   nameOf,
   pathText,
+  visibleCommands,
   type CommandPath,
   type CommandSpec,
 } from './command.js';
@@ -50,7 +51,7 @@ export function usageText(
   if (spec.load !== undefined) text += `\n  ${useLine(path, local.length > 0)}`;
   if (spec.commands !== undefined) text += `\n  ${pathText(path)} [command]`;
   if (spec.examples !== undefined) text += `\n\nExamples:\n${spec.examples}`;
-  if (spec.commands !== undefined) text += commandLists(path, spec.commands);
+  if (spec.commands !== undefined) text += commandLists(path, visibleCommands(spec));
   text += flagLists(local);
   if (inherited.length > 0) text += `\n\nGlobal Flags:\n${flagUsages(inherited).trimEnd()}`;
   if (spec.commands !== undefined) {

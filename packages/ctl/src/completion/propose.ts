@@ -189,7 +189,8 @@ function hasOwnFlagSet(spec: CommandSpec, flags: FlagSet): boolean {
 }
 
 function commandNames(spec: CommandSpec, current: ByteString): Proposal[] {
-  return [...(spec.commands ?? [])]
+  return (spec.commands ?? [])
+    .filter(({ isHidden }) => isHidden !== true)
     .map((command) => ({ text: nameOf(command), description: command.short }))
     .filter(({ text }) => text.startsWith(current))
     .sort((a, b) => (a.text < b.text ? -1 : 1));

@@ -304,5 +304,21 @@ it('says how to give a new machine its programs, and how to clear the old one', 
   world.stop('m3');
   const report = await world.run((draft) => replace(draft, 'm3=10.0.0.4'));
   expect(report).toContain('kvutl cluster apply prod m3 --archive FILE');
-  expect(report).toMatch(/kvutl cluster uninstall prod.m3 --ssh --host 10\.0\.0\.3/);
+  expect(report).toMatch(/kvutl cluster uninstall prod m3 --host 10\.0\.0\.3/);
+});
+
+it("keeps a member's port when it moves, unless the new address has one", async () => {
+  const world = new World();
+  const members = ['m1=10.0.0.1:3379', 'm2=10.0.0.2:3379', 'm3=10.0.0.3:3379'];
+  await world.run((draft) => init(draft, { members }));
+  world.install();
+  for (const [argument, port] of [
+    ['m3=10.0.0.8', 3379],
+    ['m3=10.0.0.9:2379', 2379],
+  ] as const) {
+    world.stop('m3');
+    await world.run((draft) => replace(draft, argument));
+    expect(world.description.members[2]).toMatchObject({ name: 'm3', port });
+    world.install();
+  }
 });

@@ -9,18 +9,25 @@ import {
   checkName,
   formatMember,
   parseMember,
+  parseMove,
   urlsOf,
   isLoopback,
   type MemberAddress,
 } from '../model/addresses.js';
 import { memberNamed, reborn, type Description, type ListedMember } from '../model/description.js';
-import { asArgument } from '../model/env-file.js';
 import { applicationEndpointsOf } from '../model/small-member.js';
 import { removalRefusal, replacementRefusal } from '../plan/operations.js';
 import { confirmedMembers, isAt, loadChecked } from './check.js';
 import type { Draft } from './draft.js';
 import { asRoot } from './keys.js';
-import { aliasNotes, doctorSteps, installSteps, sizeNotes, type Report } from './next-steps.js';
+import {
+  aliasNotes,
+  commandOf,
+  doctorSteps,
+  installSteps,
+  sizeNotes,
+  type Report,
+} from './next-steps.js';
 import { observeDirectly, requireAccepted } from './observe.js';
 import { manifestOf, render } from './render.js';
 import { revokeLeaving } from './revoke.js';
@@ -49,7 +56,7 @@ const programSteps = (draft: Draft, { name, host }: MemberAddress): Report =>
 /** The others refuse the old member's revoked certificate, so they cannot tell it that it was removed. */
 const formerMachineSteps = (draft: Draft, { name, host, sshHost }: ListedMember): Report => [
   `If the old machine returns, its member keeps running, but the others refuse it. Take the member and its keys off that machine with:`,
-  `  kvutl cluster uninstall ${asArgument(draft.shown(name))} --ssh --host ${sshHost ?? host}`,
+  commandOf(draft, 'uninstall', name, '--host', sshHost ?? host),
 ];
 
 /** Makes `member` a learner, in place of `former`, and writes the folder. It checks for obstacles first, so that it does not remove a member in vain. Returns the names to install, or none if that is all. */
@@ -135,7 +142,7 @@ export async function add(draft: Draft, argument: string): Promise<Report> {
 export async function replace(draft: Draft, argument: string): Promise<Report> {
   const { newId } = draft.ports;
   const { description } = await loadChecked(draft);
-  const address = argument.includes('=') ? parseMember(argument) : undefined;
+  const address = argument.includes('=') ? parseMove(argument, description.members) : undefined;
   const former = memberNamed(description, address?.name ?? argument);
   const { name } = former;
   if (description.members.length === 1) {
@@ -199,7 +206,7 @@ export async function remove(draft: Draft, name: string): Promise<Report> {
     ...revocation.lines,
     ...installSteps(draft, next.members),
     'Then take the unit, the settings and the keys off its machine:',
-    `  kvutl cluster uninstall ${asArgument(draft.shown(name))} --ssh`,
+    commandOf(draft, 'uninstall', name),
     ...listNotes(next),
   ];
 }

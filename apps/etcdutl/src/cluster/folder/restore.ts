@@ -3,7 +3,7 @@ import { failure, Hint } from '../../utility.js';
 import {
   checkBackupTarget,
   checkMembers,
-  parseMember,
+  parseMove,
   type MemberAddress,
 } from '../model/addresses.js';
 import {
@@ -62,7 +62,7 @@ async function requireStopped(
   throw failure(
     `these members are still running: ${running.join(', ')}`,
     new Hint(
-      `a member that still has its data may have writes that the backup lacks. To restore all the same, first run \`kvutl cluster stop ${running.map((name) => asArgument(draft.shown(name))).join(' ')} --ssh\`.${cancel}`,
+      `a member that still has its data may have writes that the backup lacks. To restore all the same, first run \`${draft.command('stop', ...running)}\`.${cancel}`,
     ),
   );
 }
@@ -202,7 +202,7 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
   const { newId } = draft.ports;
   const { description: present, isUnknown } = await surveyRestore(draft, options.skipsCheck);
   const description = isUnknown ? present : withoutRestore(present);
-  const moved = (options.members ?? []).map(parseMember);
+  const moved = (options.members ?? []).map((each) => parseMove(each, description.members));
   checkMembers(moved);
   for (const { name } of moved) memberNamed(description, name);
   const members = description.members.map((member) =>

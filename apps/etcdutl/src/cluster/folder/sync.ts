@@ -1,13 +1,19 @@
 /** `kvutl cluster sync`: makes an outdated copy of the folder fit the running cluster. */
 import type { Member } from '@kv/client';
 import { failure, Hint } from '../../utility.js';
-import { checkMembers, formatMember, parseMember, type MemberAddress } from '../model/addresses.js';
+import {
+  checkMembers,
+  formatMember,
+  parseMember,
+  parseMove,
+  type MemberAddress,
+} from '../model/addresses.js';
 import type { ListedMember } from '../model/description.js';
 import { isAt, isOwnCluster, requireNoRestore, survey, unlistedUsers } from './check.js';
 import type { Draft } from './draft.js';
 import { asRoot, signerOf } from './keys.js';
 import type { Report } from './next-steps.js';
-import { render } from './render.js';
+import { descriptionOf, render } from './render.js';
 
 export interface SyncOptions {
   /** Present addresses, to find the cluster or to give a member its aliases. */
@@ -29,7 +35,9 @@ function addressOf(member: Member, known: readonly MemberAddress[]): MemberAddre
 
 export async function sync(draft: Draft, options: SyncOptions = {}): Promise<Report> {
   const { cluster, newId } = draft.ports;
-  const given = (options.members ?? []).map(parseMember);
+  const given = (options.members ?? []).map((each) =>
+    parseMove(each, descriptionOf(draft).members),
+  );
   const found = await survey(draft, given);
   requireNoRestore(draft, found);
   if (found.views.length === 0) {

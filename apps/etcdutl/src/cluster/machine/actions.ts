@@ -8,12 +8,11 @@ import type { Consent, LogRequest, StartAction } from '../model/action.js';
 import { DESCRIPTION_FILE } from '../model/description.js';
 import { RESTORE_KEY_FILE } from '../model/member-folder.js';
 import { wordFor } from '../model/message.js';
-import { quoted } from '../model/quoting.js';
 import { planCluster } from '../plan/cluster-plan.js';
 import { describePlan, wordPlan } from '../plan/member-plan.js';
 import { explainFullDisk, installMember } from './install-member.js';
 import { applyPlan } from './install.js';
-import { isPracticeCluster, machinesFolder, practiceMachine } from './laptop/machines.js';
+import { isPracticeCluster, practiceMachine } from './laptop/machines.js';
 import { mustNotStart } from './log-lines.js';
 import type { Machine, Print } from './machine.js';
 import { isInMaintenance, staysStopped } from './maintenance.js';
@@ -30,7 +29,6 @@ import {
 } from './perform.js';
 import { readInstalled } from './read-installed.js';
 import { runInForeground, thisServer } from './server/server.js';
-import { endSupervisor } from './supervisor/control.js';
 import { planInstall, surveyInstall, type Plan } from './survey.js';
 
 export const printer =
@@ -56,8 +54,8 @@ export function foldersOf({ args }: Utility): string[] {
 }
 
 /** Only the folder knows this for sure: the others refuse a removed member's certificate, so they cannot tell it. */
-export function requireNotRemoved(utility: Utility): void {
-  const removed = foldersOf(utility)
+export function requireNotRemoved(folders: readonly string[]): void {
+  const removed = folders
     .map((folder) => readManifestIn(folder))
     .find((manifest) => manifest?.isRemoved === true);
   if (removed !== undefined) throw failure(mustNotStart(removed.name));
@@ -65,10 +63,6 @@ export function requireNotRemoved(utility: Utility): void {
 
 function machineOf(folder: string, { args, flags }: Utility, isForeground = false): Machine {
   const path = followLinks(folder);
-  if (isPracticeCluster(path))
-    throw failure(
-      `${folder} is a whole cluster. Name one of its members, such as ${quoted(join(folder, 'm1'))}`,
-    );
   if (isPracticeCluster(dirname(path))) {
     if (isForeground)
       throw failure(
@@ -183,6 +177,7 @@ export const startActionOf = (utility: Utility): StartAction => ({
 export async function start(utility: Utility): Promise<void> {
   const isForeground = utility.flags.bool('foreground');
   const action = startActionOf(utility);
+  requireNotRemoved(foldersOf(utility));
   if (action.forcesNewCluster === true && (isForeground || utility.args.length > 1)) {
     throw failure(
       '--force-new-cluster takes one member, and no --foreground. Without systemd, run it beside the command with --foreground',
@@ -207,13 +202,7 @@ async function announced(utility: Utility): Promise<Target[]> {
 
 export async function stop(utility: Utility): Promise<void> {
   const print = printer(utility);
-  const [first = '', ...more] = utility.args;
   const isMaintenance = utility.flags.bool('maintenance');
-  if (more.length === 0 && !isMaintenance && isPracticeCluster(first)) {
-    await endSupervisor(machinesFolder(first));
-    print('The cluster has stopped.');
-    return;
-  }
   for (const target of await announced(utility))
     await perform(target, { type: 'stop', isMaintenance }, print);
 }

@@ -41,7 +41,8 @@ export async function busyAddresses(urls: readonly URL[]): Promise<string[]> {
   return busy;
 }
 
-async function isOwn(host: string): Promise<boolean> {
+/** Whether the host is an address of this machine. Rejects if its name cannot be looked up. */
+export async function isOwnHost(host: string): Promise<boolean> {
   const found = await lookup(host, { all: true }).catch((error: unknown) => {
     throw failure(
       `this machine cannot look up the member's host ${host}: ${errorOf(error).message}`,
@@ -63,13 +64,13 @@ export async function requireOwnAddress({
 }: MemberCopy): Promise<void> {
   const urls = listenUrls(settings).filter((url) => !isWildcard(url));
   const areOwn = await Promise.all(
-    certifiedAddresses.filter((each) => !isLoopback(each)).map(isOwn),
+    certifiedAddresses.filter((each) => !isLoopback(each)).map(isOwnHost),
   );
   if (urlsIn(configOf(settings).listenPeerUrls).every(isWildcard) && !areOwn.includes(true)) {
     urls.push(...urlsIn(configOf(settings).peerUrls));
   }
   for (const host of new Set(urls.map(hostOf))) {
-    if (await isOwn(host)) continue;
+    if (await isOwnHost(host)) continue;
     throw failure(
       `this is the folder of ${manifest.name}, which runs on ${host}, and this machine does not have that address. Install it on that machine. ` +
         `To move the member here, give ${manifest.name}=ADDRESS to "kvutl cluster replace", or during a restore to "kvutl cluster restore". ` +

@@ -107,3 +107,7 @@ export interface Machine {
 
 /** Waits between two polls. This is Node's timer, because one of the clock port would not keep the process alive. */
 export const pause = (): Promise<void> => wait(200);
+
+/** For a command that has found no member on this machine, or may not act on it. */
+export const FROM_WORKSTATION =
+  "For a member on another machine, name the cluster's folder and then the member";

@@ -4,10 +4,10 @@ import { systemClock } from '@kv/base';
 import { exists } from '@kv/mvcc/offline';
 import { secretPaths, type Installed } from '../model/installed.js';
 import type { Peer } from '../model/machine-report.js';
-import { onFolder, say } from '../model/message.js';
+import { byPlace, onFolder, onMember, say } from '../model/message.js';
 import { problem } from '../model/problem.js';
 import { deleteFiles } from './files.js';
-import { pause, type Machine, type Print } from './machine.js';
+import { FROM_WORKSTATION, pause, type Machine, type Print } from './machine.js';
 import { conditionOf, peersOf } from './probes.js';
 import { Progress } from './progress.js';
 import { readInstalled } from './read-installed.js';
@@ -38,7 +38,7 @@ export function requireInstalled({ places }: Pick<Machine, 'places'>): Installed
   if (installed !== undefined) return installed;
   throw problem(
     'not-installed',
-    'no member is installed here. Run "kvutl cluster install" with its folder',
+    say`no member is installed here. ${byPlace(`${FROM_WORKSTATION}. To install one here, run `, 'Run ')}${onMember('install', 'FOLDER')}`,
   );
 }
 

@@ -73,7 +73,10 @@ function parseHost(text: string, wrong: (problem: string) => Error): string {
 }
 
 /** Reads `NAME=HOST[:PORT][,ALIAS...]`. */
-export function parseMember(argument: string): MemberAddress {
+export const parseMember = (argument: string): MemberAddress => parseMove(argument, []);
+
+/** Like `parseMember`. One of the `present` members keeps its port, which firewalls and applications know, unless the argument has one. */
+export function parseMove(argument: string, present: readonly MemberAddress[]): MemberAddress {
   const wrong = (problem: string): Error => failure(`${argument}: ${problem}`);
   const [, name = '', value = ''] = /^([^=]*)=(.*)$/s.exec(argument) ?? [];
   if (value === '') throw wrong('write a member as NAME=HOST, such as m1=10.0.0.1');
@@ -81,11 +84,11 @@ export function parseMember(argument: string): MemberAddress {
   if (value.includes('://')) throw wrong('give a host such as 10.0.0.1, and not a URL');
   if (value.includes('=')) throw wrong('separate the members with spaces');
   const [first = '', ...others] = value.split(',');
-  const [, host = first, digits = String(PORT_DEFAULT)] =
-    /^(\[.*\]|[^:]*):([^:]*)$/.exec(first) ?? [];
+  const usual = present.find((each) => each.name === name)?.port ?? PORT_DEFAULT;
+  const [, host = first, digits = String(usual)] = /^(\[.*\]|[^:]*):([^:]*)$/.exec(first) ?? [];
   const port = /^\d+$/.test(digits) ? Number(digits) : 0;
   if (port < 1 || port > PORT_MAX) throw wrong(`the port must be a number from 1 to ${PORT_MAX}`);
-  if (port === PORT_DEFAULT + 1) {
+  if (port === PORT_DEFAULT + 1 && port !== usual) {
     throw wrong(
       `give the port for clients, usually ${PORT_DEFAULT}; the peer port is the next one`,
     );

@@ -11,7 +11,7 @@ it.each([
   [
     onMember('wipe', '/root/m1', '--set-aside-data'),
     '"kvutl cluster wipe /root/m1 --set-aside-data"',
-    `"kvutl cluster wipe 'my prod/m1' --set-aside-data --ssh"`,
+    `"kvutl cluster wipe 'my prod' m1 --set-aside-data"`,
   ],
   [
     onMember('install', 'm1', '--set-aside-data'),

@@ -2,7 +2,6 @@
  * Messages whose advice is data. A machine finds a problem, but only the command that the user ran knows how to word the remedy: in a shell on
  * that machine, or on the workstation with the cluster's folder.
  */
-import { join } from 'node:path';
 import { asArgument } from './env-file.js';
 import { quoted } from './quoting.js';
 
@@ -77,8 +76,7 @@ function wordAdvice(advice: Advice, reader: Reader | undefined): string {
       const { verb, folder, flags } = advice;
       if (reader === undefined) return command(verb, quoted(folder), ...flags);
       if (verb === 'install') return command('apply', asArgument(reader.dir), ...flags);
-      const path = asArgument(join(reader.dir, reader.name));
-      return command(verb, path, ...flags, ...(reader.isRemote ? ['--ssh'] : []));
+      return command(verb, asArgument(reader.dir), reader.name, ...flags);
     }
     case 'folder-command': {
       const known = advice.dir === undefined ? 'DIR' : quoted(advice.dir);

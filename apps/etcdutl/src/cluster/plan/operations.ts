@@ -1,5 +1,4 @@
 /** Plans the commands that stop, start, restart or remove members, against an observation of the whole cluster. */
-import { join } from 'node:path';
 import { asArgument } from '../model/env-file.js';
 import type { InstalledReport } from '../model/machine-report.js';
 import type { MemberObservation, Observation } from '../model/observation.js';
@@ -42,8 +41,11 @@ export interface Decision {
 export const onCluster = ({ dir }: Observation, verb: string, ...args: string[]): string =>
   `\`${['kvutl cluster', verb, ...[dir, ...args].map(asArgument)].join(' ')}\``;
 
-export const onMembers = ({ dir }: Observation, verb: string, names: readonly string[]): string =>
-  `\`kvutl cluster ${verb} ${names.map((name) => asArgument(join(dir, name))).join(' ')} --ssh\``;
+export const onMembers = (
+  observation: Observation,
+  verb: string,
+  names: readonly string[],
+): string => onCluster(observation, verb, ...names);
 
 export const revokeCommand = (observation: Observation, serials: readonly string[]): string =>
   onCluster(observation, 'revoke', ...serials.flatMap((each) => ['--serial', each]));

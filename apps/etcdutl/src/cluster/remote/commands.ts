@@ -28,14 +28,11 @@ export const remoteCommands: readonly CommandSpec<UtilityCommand>[] = [
     load: async () => (await import('./handlers.js')).apply,
   },
   {
-    use: 'status <folder>',
+    use: 'status <folder> [member]...',
     short:
       'Shows each member with its machine, clock, certificate and folder, and names the problems',
     flags: [sshOption],
-    checkArgs: (args) => {
-      needsFolder(args);
-      if (args.length > 1) throw new FlagError("name only the cluster's folder");
-    },
+    checkArgs: needsFolder,
     load: async () => (await import('./status.js')).status,
   },
   {

@@ -1,24 +1,32 @@
 /** Reads the command lines of `start`, `stop`, `wipe`, `uninstall` and `restart` on the workstation. */
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { ExitCode } from '@kv/ctl';
 import { ExitError } from '@kv/ctl/internal';
 import { toText } from '@kv/ctl/grammar';
-import { followLinks } from '@kv/mvcc/offline';
 import { failure, type Utility, type UtilityCommand } from '../../utility.js';
 import { isClusterFolder } from '../folder/disk.js';
 import { observeDirectly, requireAccepted, requireObservable } from '../folder/observe.js';
 import { openFolder, withFolder } from '../folder/open.js';
 import { descriptionOf } from '../folder/render.js';
 import { sshOptionsOf } from '../folder/ssh-login.js';
-import { foldersOf, printer, startActionOf, waitMsOf } from '../machine/actions.js';
-import { isPracticeCluster } from '../machine/laptop/machines.js';
+import {
+  foldersOf,
+  printer,
+  requireNotRemoved,
+  startActionOf,
+  waitMsOf,
+} from '../machine/actions.js';
+import { isPracticeCluster, machinesFolder } from '../machine/laptop/machines.js';
 import { announceOutage } from '../machine/outage.js';
+import { endSupervisor } from '../machine/supervisor/control.js';
 import { withSshUser } from '../model/description.js';
+import { asArgument } from '../model/env-file.js';
 import { formerMachineRefusal } from '../plan/operations.js';
 import { outageAmong } from '../plan/quorum.js';
 import { Hosts, sightMachine } from './observe.js';
 import { hostsOf, manifestIn } from './open-hosts.js';
 import { actOnEach, isRecovery, operate, type Operation } from './operate.js';
+import { memberFoldersOf, oneSelectionOf, selectionsOf } from './selection.js';
 
 export type Verb = 'start' | 'stop' | 'wipe' | 'uninstall';
 
@@ -119,65 +127,42 @@ async function clearFormerMachine(utility: Utility, dir: string, name: string): 
   await actOnEach([name], { ...options, action: { type: 'uninstall' } });
 }
 
-/** Returns the cluster's folder and the member's name in it. A link to a member's folder leads to its cluster's. */
-function locate(folder: string): { dir: string; name: string } {
-  manifestIn(folder);
-  const path = isClusterFolder(dirname(folder)) ? folder : followLinks(folder);
-  return { dir: dirname(path), name: basename(path) };
-}
+/** After a cluster's folder, a bare name is a member of that cluster, and never one of `KVCTL_CLUSTER_DIR`. */
+const argumentsOf = (utility: Utility): readonly string[] =>
+  isClusterFolder(utility.args[0] ?? '') ? utility.args : foldersOf(utility);
 
-/** Runs a command that has `--ssh`, or a whole cluster's folder. The practice cluster has its machines here, so `local` serves its members. */
-export async function forward(
-  verb: Verb,
-  utility: Utility,
-  local: (utility: Utility) => Promise<void>,
-): Promise<void> {
+/** Runs a command for which `localArgumentsOf` has found that it must reach the members' machines. */
+export async function forward(verb: Verb, utility: Utility): Promise<void> {
   const { flags } = utility;
-  const folders = foldersOf(utility);
-  const [first = ''] = folders;
   const action = operationOf(verb, utility);
-  const isWhole = folders.some(isClusterFolder);
+  const selections = selectionsOf(argumentsOf(utility));
   const hasHost = verb === 'uninstall' && flags.isSet('host');
-  const endsPractice =
-    action.type === 'stop' && action.isMaintenance !== true && isPracticeCluster(first);
-  if (
-    !hasHost &&
-    (endsPractice || folders.some((each) => isPracticeCluster(dirname(followLinks(each)))))
-  )
-    return local(utility);
-  if (verb === 'start' && flags.bool('foreground')) throw failure('--ssh takes no --foreground');
-  if ((isRecovery(action) || hasHost) && (isWhole || folders.length > 1))
-    throw failure(`--${hasHost ? 'host' : 'force-new-cluster'} takes one member, such as DIR/m1`);
-  if (isWhole) {
-    if (verb === 'wipe')
-      throw failure(`wipe takes members, such as ${join(first, 'm1')}, and no whole cluster`);
-    if (folders.length > 1) {
-      const example = join(folders.find(isClusterFolder) ?? first, 'm1');
-      throw failure(
-        `name either a cluster's folder alone, or the folders of members, as in "kvutl cluster ${verb} ${example} --ssh"`,
-      );
-    }
-    return inFolder(utility, first, action, undefined);
-  }
-  const members = folders.map(locate);
-  for (const dir of new Set(members.map((each) => each.dir))) {
-    const names = members.filter((each) => each.dir === dir).map(({ name }) => name);
-    if (hasHost) await clearFormerMachine(utility, dir, names[0] ?? '');
+  if (verb === 'start' && flags.bool('foreground'))
+    throw failure("--foreground takes this machine's member, and no --ssh");
+  const isOneMember = selections.length === 1 && selections[0]?.names?.length === 1;
+  if ((isRecovery(action) || hasHost) && !isOneMember)
+    throw failure(`--${hasHost ? 'host' : 'force-new-cluster'} takes one member, such as DIR m1`);
+  if (verb === 'start')
+    requireNotRemoved(selections.filter(({ names }) => names).flatMap(memberFoldersOf));
+  for (const { dir, names } of selections) {
+    if (names === undefined) await onWholeCluster(utility, dir, action);
+    else if (hasHost) await clearFormerMachine(utility, dir, names[0] ?? '');
     else if (isUsable(utility, dir, action)) await inFolder(utility, dir, action, names);
     else await withoutFolder(utility, dir, action, names);
   }
 }
 
-/** It takes `DIR m1` like `apply`, and `DIR/m1` like `stop`. */
+async function onWholeCluster(utility: Utility, dir: string, action: Operation): Promise<void> {
+  if (action.type === 'wipe')
+    throw failure(`wipe takes members, such as ${asArgument(dir)} m1, and no whole cluster`);
+  if (action.type === 'stop' && action.isMaintenance !== true && isPracticeCluster(dir)) {
+    await endSupervisor(machinesFolder(dir));
+    printer(utility)('The cluster has stopped.');
+  } else await inFolder(utility, dir, action, undefined);
+}
+
 export const restart: UtilityCommand = async (utility) => {
-  const { args } = utility;
-  const [first = '', ...rest] = args;
-  const members =
-    !isClusterFolder(first) && isClusterFolder(dirname(first)) ? args.map(locate) : [];
-  const dir = members[0]?.dir ?? first;
-  if (members.some((each) => each.dir !== dir)) throw failure('name the members of one cluster');
-  const names = members.length > 0 ? members.map(({ name }) => name) : rest;
-  const action = { type: 'restart', waitMs: waitMsOf(utility) } as const;
-  await inFolder(utility, dir, action, names.length > 0 ? [...new Set(names)] : undefined);
+  const { dir, names } = oneSelectionOf(argumentsOf(utility));
+  await inFolder(utility, dir, { type: 'restart', waitMs: waitMsOf(utility) }, names);
   return ExitCode.success;
 };

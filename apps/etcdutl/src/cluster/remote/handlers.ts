@@ -14,12 +14,11 @@ import { applyFolder } from './apply.js';
 import { describeAt } from './describe-at.js';
 import { Hosts } from './observe.js';
 import { hostsOf } from './open-hosts.js';
+import { oneSelectionOf } from './selection.js';
 
 export const apply: UtilityCommand = async (utility) => {
-  const {
-    args: [dir = '', ...names],
-    flags,
-  } = utility;
+  const { flags } = utility;
+  const { dir, names = [] } = oneSelectionOf(utility.args);
   const sshOptions = sshOptionsOf(flags, descriptionOf(openFolder(dir)).ssh);
   const archive = flags.isSet('archive') ? toText(flags.string('archive')) : undefined;
   await using hosts = new Hosts(await hostsOf(dir, { sshOptions, archive }));

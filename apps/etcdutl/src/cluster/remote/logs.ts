@@ -1,40 +1,25 @@
 /** `kvutl cluster logs`: shows the logs of members, from the workstation or on a member's machine. */
-import { basename, join } from 'node:path';
 import { errorOf } from '@kv/base';
 import { ExitCode } from '@kv/ctl';
 import { OutputClosed } from '@kv/ctl/internal';
 import { failure, type Utility, type UtilityCommand } from '../../utility.js';
-import { readDescription } from '../folder/open.js';
+import { openFolder, readDescription } from '../folder/open.js';
+import { descriptionOf } from '../folder/render.js';
 import { sshOptionsOf } from '../folder/ssh-login.js';
 import { foldersOf, logRequestOf, logs as logsHere, printer } from '../machine/actions.js';
-import { readManifestIn } from '../machine/member-copy.js';
-import { memberNamed } from '../model/description.js';
 import { hostsOf } from './open-hosts.js';
-
-interface Selection {
-  readonly dir: string;
-  readonly names: readonly string[];
-}
+import {
+  isInClusterFolder,
+  oneSelectionOf,
+  selectionInFolder,
+  type Selection,
+} from './selection.js';
 
 /** Returns undefined if the arguments mean the member of this machine: its bare name, or a copy of its folder. */
 function selectionOf(utility: Utility): Selection | undefined {
-  const [dir = '', ...named] = utility.args;
-  const description = readManifestIn(dir) === undefined ? readDescription(dir) : undefined;
-  if (description !== undefined) {
-    const members = named.map((name) => memberNamed(description, name));
-    return {
-      dir,
-      names: (named.length > 0 ? members : description.members).map(({ name }) => name),
-    };
-  }
   const folders = foldersOf(utility);
-  const [parent = '', ...others] = new Set(folders.map((folder) => join(folder, '..')));
-  const isInCluster =
-    folders.every((folder) => readManifestIn(folder) !== undefined) &&
-    readDescription(parent) !== undefined;
-  if (!isInCluster && !utility.flags.bool('ssh')) return undefined;
-  if (others.length > 0) throw failure('name the members of one cluster');
-  return { dir: parent, names: folders.map((folder) => basename(folder)) };
+  const isRemote = utility.flags.bool('ssh') || folders.every(isInClusterFolder);
+  return selectionInFolder(utility.args) ?? (isRemote ? oneSelectionOf(folders) : undefined);
 }
 
 export const logs: UtilityCommand = async (utility) => {
@@ -43,7 +28,8 @@ export const logs: UtilityCommand = async (utility) => {
     await logsHere(utility);
     return ExitCode.success;
   }
-  const { dir, names } = selection;
+  const { dir } = selection;
+  const names = selection.names ?? descriptionOf(openFolder(dir)).members.map(({ name }) => name);
   const request = logRequestOf(utility);
   const hostOf = await hostsOf(dir, {
     sshOptions: sshOptionsOf(utility.flags, readDescription(dir)?.ssh),

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { failure } from '../../utility.js';
 import { isPracticeCluster } from '../machine/laptop/machines.js';
 import { readManifestIn } from '../machine/member-copy.js';
+import { isInstalledHere } from '../machine/server/server.js';
 import { hostOf } from '../model/addresses.js';
 import type { MemberManifest } from '../model/member-folder.js';
 import type { Host } from './host.js';
@@ -44,7 +45,8 @@ export async function hostsOf(dir: string, options: HostOptions): Promise<HostOf
   return (name, destination) => {
     const manifest = manifestIn(join(dir, name));
     const remote = { destination: destination ?? destinationOf(manifest), options: sshOptions };
-    const connection = new Connection({ ...remote, connectSeconds }, inTurn);
+    const isHere = destination === undefined && isInstalledHere(manifest);
+    const connection = new Connection({ ...remote, connectSeconds, isHere }, inTurn);
     return new SshHost(connection, { dir, name, manifest, archive });
   };
 }

@@ -104,7 +104,7 @@ it('changes no machine if one has programs that are too old, even if an archive 
 it('does not advise starting a member on data that the folder has given up', async () => {
   const world = await applied();
   world.stop('m3');
-  expect(await statusText(world)).toContain('kvutl cluster start prod/m3');
+  expect(await statusText(world)).toContain('kvutl cluster start prod m3');
   await world.run((draft) => replace(draft, 'm3'));
   const text = await statusText(world);
   expect(text).toContain('m3 is stopped. Do not start it');

@@ -20,6 +20,8 @@ export interface Remote {
   /** The operator's options, each as for `-o`. */
   readonly options: readonly string[];
   readonly connectSeconds?: number | undefined;
+  /** Whether the destination is this machine, whose shell then runs the scripts without ssh. */
+  readonly isHere?: boolean;
 }
 
 /** Sends bytes to the running script. Resolves with false once the script has ended. */
@@ -217,9 +219,12 @@ export class Connection implements AsyncDisposable {
     const flags = [...options, ...own].flatMap((option) => ['-o', option]);
     const mark = this.#mark;
     const command = ['sh', '-c', AS_ROOT, 'sh', mark, 'sh', '-c', SHELL, 'sh', mark].map(quote);
-    const ssh = spawn('ssh', ['-T', ...flags, '--', destination, command.join(' ')], {
-      windowsHide: true,
-    });
+    const ssh =
+      this.#remote.isHere === true
+        ? spawn('sh', ['-c', command.join(' ')])
+        : spawn('ssh', ['-T', ...flags, '--', destination, command.join(' ')], {
+            windowsHide: true,
+          });
     this.#ssh = ssh;
     // The end of the output says more than the broken pipe.
     ssh.stdin.on('error', () => undefined);

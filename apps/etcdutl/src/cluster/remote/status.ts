@@ -7,11 +7,13 @@ import { openFolder } from '../folder/open.js';
 import { descriptionOf } from '../folder/render.js';
 import { sshOptionsOf } from '../folder/ssh-login.js';
 import { printer } from '../machine/actions.js';
+import { memberNamed } from '../model/description.js';
 import type { Observation } from '../model/observation.js';
 import { verdictOf } from '../plan/standing.js';
-import { describeStatus, statusOf } from '../plan/status.js';
+import { describeStatus, statusOf, type Status } from '../plan/status.js';
 import { Hosts, observe } from './observe.js';
 import { hostsOf } from './open-hosts.js';
+import { oneSelectionOf } from './selection.js';
 
 const CONNECT_SECONDS = 5;
 const REQUEST_MS = 3000;
@@ -34,14 +36,26 @@ async function withSecondLook(draft: Draft, observation: Observation): Promise<O
   return { ...observation, members };
 }
 
+/** The state of a member depends on what the others see, so all are observed even if only some are shown. */
+function narrowed(whole: Status, names: readonly string[] | undefined): Status {
+  const isShown = (name: string | null): boolean =>
+    name === null || (names?.includes(name) ?? true);
+  return {
+    ...whole,
+    members: whole.members.filter(({ name }) => isShown(name)),
+    problems: whole.problems.filter(({ member }) => isShown(member)),
+  };
+}
+
 export const status: UtilityCommand = async (utility) => {
   const { args, flags, io } = utility;
-  const [dir = ''] = args;
+  const { dir, names } = oneSelectionOf(args);
   const format = flags.string('write-out');
   if (!['simple', 'table', 'json'].includes(format))
     throw failure('status prints a table, or JSON with --write-out=json');
   const draft = openFolder(dir);
   const description = descriptionOf(draft);
+  for (const name of names ?? []) memberNamed(description, name);
   const sshOptions = sshOptionsOf(flags, description.ssh);
   await using hosts = new Hosts(
     await hostsOf(dir, { sshOptions, connectSeconds: CONNECT_SECONDS }),
@@ -51,7 +65,7 @@ export const status: UtilityCommand = async (utility) => {
     // At a terminal, ssh may be waiting for a passphrase.
     reportMs: () => (io.isInteractive === true ? undefined : REPORT_MS),
   });
-  const found = statusOf(await withSecondLook(draft, observation));
+  const found = narrowed(statusOf(await withSecondLook(draft, observation)), names);
   const lines = format === 'json' ? [JSON.stringify(found)] : describeStatus(found);
   for (const line of lines) printer(utility)(line);
   return found.problems.length === 0 ? ExitCode.success : ExitCode.error;

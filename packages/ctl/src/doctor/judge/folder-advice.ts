@@ -6,7 +6,7 @@ const INSTALL = 'run `kvutl cluster apply DIR`';
 const REPLACE =
   "run `kvutl cluster replace DIR NAME=HOST` with the cluster's folder, and then run `kvutl cluster apply DIR --set-aside-data`";
 const IF_HUNG = 'If its process hangs, run `kvutl cluster restart DIR NAME`';
-const START = 'Start it with `kvutl cluster start DIR/NAME --ssh`';
+const START = 'Start it with `kvutl cluster start DIR NAME`';
 
 const ADVICE = {
   repairable: `${START}, even if its data are lost: autopilot then repairs it. ${IF_HUNG}. If its machine is lost, ${REPLACE}.`,

@@ -4,13 +4,21 @@ import { dirname, join } from 'node:path';
 import { system } from '@kv/base/system';
 import { failure } from '../../../utility.js';
 import { findDaemon } from '../../installation.js';
-import { INSTALLED_DIR } from '../../model/member-folder.js';
+import { INSTALLED_DIR, type MemberManifest } from '../../model/member-folder.js';
 import { DEFAULT_DATA_DIR, PRIVATE_DATA_DIR, type Places } from '../../model/places.js';
 import { mayLackBackupTarget, type Settings } from '../../model/settings.js';
 import { makeFolder } from '../files.js';
 import { ensureStarted } from '../install.js';
 import { printLogFile } from '../log-file.js';
-import type { Account, Machine, Needs, Preparation, Print } from '../machine.js';
+import {
+  FROM_WORKSTATION,
+  type Account,
+  type Machine,
+  type Needs,
+  type Preparation,
+  type Print,
+} from '../machine.js';
+import { readInstalled } from '../read-installed.js';
 import { startInBackground } from '../supervisor/background.js';
 import { endSupervisor, isSupervised, supervisedService } from '../supervisor/control.js';
 import { supervise } from '../supervisor/supervise.js';
@@ -47,6 +55,25 @@ const CONTROL = '/var/lib/kvutl';
 
 const BACKGROUND_LOG = '/var/log/etcd.log';
 
+const SERVER_PLACES: Places = {
+  files: INSTALLED_DIR,
+  settings: '/etc/default/etcd',
+  data: DEFAULT_DATA_DIR,
+  control: CONTROL,
+};
+
+/** Whether this machine has that member, at its present address. Only root can tell, and only root could act on it. */
+export function isInstalledHere({ clusterId, name, peerUrl }: MemberManifest): boolean {
+  if (!system.hasLinuxInterfaces || process.getuid?.() !== 0) return false;
+  try {
+    const own = readInstalled(SERVER_PLACES)?.manifest;
+    return own?.clusterId === clusterId && own.name === name && own.peerUrl === peerUrl;
+  } catch {
+    // Damaged settings on the workstation must not block a command for other machines.
+    return false;
+  }
+}
+
 /** With `mayDetach`, a machine without systemd gets a supervisor that outlives the command. */
 export function thisServer(isForeground: boolean, mayDetach: boolean = false): Machine {
   if (!system.hasLinuxInterfaces) {
@@ -56,7 +83,7 @@ export function thisServer(isForeground: boolean, mayDetach: boolean = false): M
   }
   if (process.getuid?.() !== 0) {
     throw failure(
-      "only root can install, start and stop this machine's member. Repeat the command with sudo",
+      `only root can install, start and stop this machine's member. Repeat the command with sudo. ${FROM_WORKSTATION}`,
     );
   }
   const hasSupervisor = isSupervised(CONTROL);
@@ -68,12 +95,7 @@ export function thisServer(isForeground: boolean, mayDetach: boolean = false): M
   const usesSystemd = !isForeground && !hasSupervisor && hasSystemd();
   // Deleting the link /var/lib/etcd does not delete the data, and systemd would bring them back.
   const isUnlinked = usesSystemd && !existsSync(DEFAULT_DATA_DIR);
-  const places: Places = {
-    files: INSTALLED_DIR,
-    settings: '/etc/default/etcd',
-    data: isUnlinked ? PRIVATE_DATA_DIR : DEFAULT_DATA_DIR,
-    control: CONTROL,
-  };
+  const places = isUnlinked ? { ...SERVER_PLACES, data: PRIVATE_DATA_DIR } : SERVER_PLACES;
   return {
     hasClusterFolder: false,
     mayDeleteData: false,
