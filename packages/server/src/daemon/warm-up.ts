@@ -1,6 +1,6 @@
 /**
  * Runs synthetic requests before the daemon is ready, so that V8 has compiled the request path when the first clients
- * arrive. docs/benchmarks.md has the gain and the cost.
+ * arrive. apps/etcd/DESIGN.md has the gain and the cost.
  */
 import { systemClock, type Logger } from '@kv/base';
 import type { Member } from '@kv/member';
