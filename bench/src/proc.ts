@@ -1,7 +1,7 @@
 /** What Linux reports about a process in /proc. See proc(5). */
-import { readFileSync, readdirSync } from 'node:fs';
+import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 
-const TICK_MICROS = 10_000;
+export const TICK_MICROS = 10_000;
 /** Positions in the file `stat`, counted from the field after the program's name. */
 const STAT = { parent: 1, ownTimes: 11, childTimes: 13 };
 
@@ -37,6 +37,21 @@ export function mainThreadTimesOf(pid: number): ThreadTimes {
     .split(' ')
     .map(Number);
   return { runMicros: runNanos / 1000, waitMicros: waitNanos / 1000 };
+}
+
+/** The exact CPU time of each running thread of a process, in microseconds, by the thread's ID. */
+export function threadMicrosOf(pid: number): Map<string, number> {
+  const times = new Map<string, number>();
+  for (const id of readdirSync(`/proc/${pid}/task`)) {
+    const text = unlessGone(() => readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8'));
+    if (text !== undefined) times.set(id, parseInt(text) / 1000);
+  }
+  return times;
+}
+
+/** Lowers the process's `VmHWM` to its present resident memory. */
+export function resetResidentPeakOf(pid: number): void {
+  writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }
 
 /** Adds up the named lines of one of the process's files. */
