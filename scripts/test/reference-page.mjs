@@ -1,6 +1,7 @@
 /**
- * Keeps the generated parts of the pages in `docs/reference` up to date. A part lies between `<!-- begin: NAME -->` and
- * `<!-- end: NAME -->`. A test renders the part from the code and compares it with the page. With `KV_UPDATE_DOCS=1` it rewrites the part
+ * Keeps the generated parts of the reference pages up to date. A page is named by its path from `docs/reference`, without `.md`.
+ * A part lies between `<!-- begin: NAME -->` and `<!-- end: NAME -->`.
+ * A test renders the part from the code and compares it with the page. With `KV_UPDATE_DOCS=1` it rewrites the part
  * first.
  */
 import assert from 'node:assert/strict';

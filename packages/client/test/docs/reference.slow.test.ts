@@ -1,6 +1,6 @@
 /**
  * Goal: the API reference can be built, with every type that it names and no broken link (typedoc treats warnings as errors), and
- * `docs/reference/client.md` lists every class and function. With `KV_UPDATE_DOCS=1` the test rewrites that page.
+ * `docs/api.md` lists every class and function. With `KV_UPDATE_DOCS=1` the test rewrites that page.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,6 +17,8 @@ interface Reflection {
   readonly flags: { readonly isStatic?: boolean; readonly isExternal?: boolean };
   readonly children?: readonly Reflection[];
 }
+
+const PAGE = '../../packages/client/docs/api';
 
 /** Values of typedoc's `ReflectionKind`. */
 const KIND = { variable: 32, function: 64, class: 128, constructor: 512, method: 2048 } as const;
@@ -48,12 +50,12 @@ function checkPage(exported: readonly Reflection[]): void {
   const values = exported.filter(({ kind }) => kind === KIND.function || kind === KIND.variable);
   const row = (each: Reflection): string[] => [code(each.name), membersOf(each)];
   checkDescribedTable(
-    'client',
+    PAGE,
     'functions',
     ['Name', 'Description'],
     values.map(({ name }) => [code(name)]),
   );
-  checkDescribedTable('client', 'classes', ['Class', 'Members', 'Description'], classes.map(row));
+  checkDescribedTable(PAGE, 'classes', ['Class', 'Members', 'Description'], classes.map(row));
 }
 
 test(
