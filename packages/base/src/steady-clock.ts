@@ -1,7 +1,7 @@
 /**
  * Notices jumps of the wall clock by comparing it with the monotonic clock. A jump may be an error or the correction of
  * one, and only time can tell: the new reading is trusted once the clock has kept to it for `CLOCK_SETTLE_MS`.
- * docs/reference/clocks.md states the rule that its users follow.
+ * "The wall clock" in docs/reference/host.md states the rule that its users follow.
  */
 import type { Clock } from './clock.js';
 
