@@ -1,6 +1,6 @@
 /**
  * Writes a database in etcd's file format (bbolt) from front to back, in one pass over its contents and with a few pages in memory.
- * Only the meta pages are written last, when it is known where the root is: so the file is complete before it can be sent on as a stream. DESIGN.md says why.
+ * Only the meta pages are written last, when it is known where the root is: so the file is complete before it can be sent on as a stream. The package's README says why.
  */
 import { BucketWriter } from './bucket-writer.js';
 import {

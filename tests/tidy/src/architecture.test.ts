@@ -461,13 +461,16 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
     expect(wrong).toEqual([]);
   });
 
-  it('has a README, and a DESIGN with a sentence for each dependency', () => {
+  it('has a README, and a design with a sentence for each dependency', () => {
     expect(existsSync(join(root, dir, 'README.md')), `${dir}/README.md`).toBe(true);
     const dependencies = Object.keys(manifest.dependencies ?? {}).filter(
       (d) => !d.startsWith('@kv/'),
     );
     if (dir.startsWith('apps/') && dependencies.length === 0) return;
-    const design = readFileSync(join(root, dir, 'DESIGN.md'), 'utf8');
+    // A small internal package has its design in its README.
+    const page = existsSync(join(root, dir, 'DESIGN.md')) ? 'DESIGN.md' : 'README.md';
+    const design = readFileSync(join(root, dir, page), 'utf8');
+    expect(design, `${dir}/${page}`).toMatch(/^#+ Design\b/m);
     expect(dependencies.filter((name) => !design.includes(name))).toEqual([]);
   });
 });

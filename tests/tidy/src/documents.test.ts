@@ -49,7 +49,7 @@ describe('the pages', () => {
     const sourcePath =
       /(^|\/)src\/|^(apps|harness|packages|scripts|tests|tidy)\/|\/.+\/$|\.(mjs|tsx)$/;
     const named = pages
-      .filter(({ path }) => forContributors.test(path))
+      .filter(({ path, text }) => forContributors.test(path) || /^## Design$/m.test(text))
       .flatMap(({ path, text }) =>
         [...text.matchAll(/`(\w[\w./-]*)`/g)].map(([, name = '']) => ({ path, name })),
       )
