@@ -24,8 +24,17 @@ const COPYING_FILES = ['*.md', 'deploy/*', '*/src/*version.ts'];
 /** These files name the files of earlier releases. */
 const HISTORY = ['CHANGELOG.md', '.changeset', 'tests/compatibility', 'docs/guides/upgrade.md'];
 
-/** The headings of the changelog by the kind of a change. A changeset belongs to the first kind that it names. */
-const HEADINGS = { major: 'Breaking changes', minor: 'Features', patch: 'Fixes' };
+/**
+ * The headings of the changelog by the kind of a change. A changeset belongs to the first kind that it names. One with an upgrade step
+ * comes first instead, so that an operator finds all steps in one list.
+ */
+const HEADINGS = {
+  upgrade: 'Changes with upgrade steps',
+  major: 'Breaking changes',
+  minor: 'Features',
+  patch: 'Fixes',
+};
+const UPGRADE_STEP = /^\*\*Upgrade:\*\*/m;
 
 const read = (tree, path) => readFileSync(join(tree, path), 'utf8');
 
@@ -65,9 +74,9 @@ export function outdatedFiles(version, tree = root) {
 export function withSection(changelog, version, changesets) {
   const items = changesets.flatMap((changeset) => {
     const [, packages = '', text = ''] = /^\s*---\n(.*?)^---\n(.*)/ms.exec(changeset) ?? [];
-    const kind = Object.keys(HEADINGS).find((each) =>
-      new RegExp(`:\\s*['"]?${each}\\b`).test(packages),
-    );
+    const kind = UPGRADE_STEP.test(text)
+      ? 'upgrade'
+      : Object.keys(HEADINGS).find((each) => new RegExp(`:\\s*['"]?${each}\\b`).test(packages));
     const item = `- ${text.trim().replace(/\n(?!\n)/g, '\n  ')}`;
     return kind === undefined ? [] : [{ kind, item }];
   });

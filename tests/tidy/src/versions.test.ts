@@ -83,6 +83,19 @@ describe('a new version', () => {
         '### Fixes\n\n- Locks cost $& less:\n\n  - in time\n\n## 1.0.0\n\nOld.\n',
     );
   });
+
+  it('has all its upgrade steps in the first list of that section', () => {
+    const changesets = [
+      "---\n'@kv/etcd': minor\n---\n\nAdd a flag.\n",
+      "---\n'@kv/client': patch\n---\n\nRefuse a typo.\n\n**Upgrade:** Correct it.\n",
+      "---\n'@kv/etcd': minor\n---\n\nChange a default.\n\n**Upgrade:** Set it.\n",
+    ];
+    expect(withSection('## 1.0.0\n', '1.1.0', changesets)).toBe(
+      '## 1.1.0\n\n### Changes with upgrade steps\n\n' +
+        '- Refuse a typo.\n\n  **Upgrade:** Correct it.\n- Change a default.\n\n  **Upgrade:** Set it.\n\n' +
+        '### Features\n\n- Add a flag.\n\n## 1.0.0\n',
+    );
+  });
 });
 
 /** Loaded by name when a flag asks for them, so no package declares them. */
