@@ -45,9 +45,10 @@ describe('the manual in the archive', () => {
   });
 
   it('keeps pictures, and names a linked file that only the repository has', () => {
-    const readme = copies.find(({ path }) => path === 'README.md')?.text;
-    expect(readme).toMatch(/!\[.*\]\(docs\/console\.png\)/);
-    expect(readme).toContain('(`CONTRIBUTING.md` in the repository)');
+    const textOf = (page: string): string | undefined =>
+      copies.find(({ path }) => path === page)?.text;
+    expect(textOf('docs/guides/console.md')).toMatch(/!\[.*\]\(\.\.\/console\.png\)/);
+    expect(textOf('README.md')).toContain('(`CONTRIBUTING.md` in the repository)');
   });
 
   it('is not written if a page links to a file that does not exist', () => {
