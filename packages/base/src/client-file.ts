@@ -10,6 +10,8 @@ export const CLIENT_FILE = 'client.env';
 export interface ClientFile {
   /** The values of kvctl's global flags with these names. */
   readonly flags: Readonly<Record<'endpoints' | 'cacert' | 'cert' | 'key', string>>;
+  /** Those of the endpoints that a client should use only while no other is healthy, separated by commas. */
+  readonly fallbackEndpoints: string | undefined;
   /** The folder or URL of the continuous backup. */
   readonly backup: string | undefined;
   readonly backupKeyFile: string | undefined;
@@ -42,6 +44,7 @@ export function parseClientFile(bytes: Uint8Array, folder: string): ClientFile {
       cert: located('ETCDCTL_CERT'),
       key: located('ETCDCTL_KEY'),
     },
+    fallbackEndpoints: variables.get('KVCTL_FALLBACK_ENDPOINTS'),
     backup: optional('KVCTL_BACKUP'),
     backupKeyFile: optional('KVCTL_BACKUP_KEY_FILE'),
     ...(variables.get('KVCTL_LOGIN') === 'password' && { needsPassword: true }),

@@ -12,15 +12,23 @@ export type FolderOptions = Omit<ClientOptions, 'endpoints' | 'tls'>;
 
 interface Contents {
   readonly endpoints: readonly string[];
+  readonly fallbacks: readonly string[];
   readonly tls: ClientTlsOptions;
 }
+
+const listIn = (text = ''): string[] => text.match(/[^\s,]+/g) ?? [];
 
 function read(folder: string): Contents {
   const { readFileSync } = process.getBuiltinModule('node:fs');
   try {
-    const { flags } = parseClientFile(readFileSync(`${folder}/${CLIENT_FILE}`), folder);
+    const { flags, fallbackEndpoints } = parseClientFile(
+      readFileSync(`${folder}/${CLIENT_FILE}`),
+      folder,
+    );
+    const endpoints = listIn(flags.endpoints);
     return {
-      endpoints: flags.endpoints.match(/[^\s,]+/g) ?? [],
+      endpoints,
+      fallbacks: listIn(fallbackEndpoints).filter((each) => endpoints.includes(each)),
       tls: { caFile: flags.cacert, certFile: flags.cert, keyFile: flags.key },
     };
   } catch (error) {
@@ -53,12 +61,13 @@ export async function openFolder<Opened extends { readonly raw: RawClient }>(
     throw configError(`the folder provides \`${name}\`: leave it out, or use \`Client.open\``);
   }
   const folder = process.getBuiltinModule('node:path').resolve(path);
-  const contents = read(folder);
+  const { fallbacks, ...contents } = read(folder);
   const client = await open({ ...options, ...contents }).catch((error: unknown) => {
     if (!(error instanceof KvError)) throw error;
     const problem = withFileNames(error.message, contents.tls);
     throw configError(`cannot connect with the folder ${folder}: ${problem}`, error);
   });
+  client.raw.setFallbacks(fallbacks);
   followEndpoints(client.raw, folder, contents.endpoints);
   return client;
 }
@@ -69,7 +78,8 @@ function followEndpoints(raw: RawClient, folder: string, first: readonly string[
   const update = (): void => {
     if (raw.isClosed) return;
     try {
-      const { endpoints } = read(folder);
+      const { endpoints, fallbacks } = read(folder);
+      raw.setFallbacks(fallbacks);
       // An unchanged file must not undo `Client.sync`, and an edited one must not turn TLS off.
       if (endpoints.join() === known) return;
       if (!endpoints.every((text) => parseEndpoint(text, true).secure)) return;

@@ -112,6 +112,19 @@ test('the client follows new endpoints, but none from half a file or without TLS
   expect(await waiting).toBe(2);
 });
 
+test('the client uses a fallback only while the other endpoint is down', async () => {
+  await using large = await serve(1n);
+  await using small = await serve(2n);
+  const [first, second] = [`https://${small.endpoint}`, `https://${large.endpoint}`];
+  writeFileSync(envFile, `${envOf(`${first},${second}`)}KVCTL_FALLBACK_ENDPOINTS=${first}\n`);
+  await using client = await Client.openFolder(folder, { timeoutMs: 60_000 });
+  const count = (): Promise<number> => client.kv.count('k');
+  await expect.poll(count).toBe(1);
+  expect([await count(), await count(), await count()]).toEqual([1, 1, 1]);
+  await large[Symbol.asyncDispose]();
+  expect(await count()).toBe(2);
+});
+
 test('the remedy names the certificate if the member keeps closing the connection', async () => {
   const server = createServer(before, (socket) => socket.end().resume()).listen(0, '127.0.0.1');
   await once(server, 'listening');

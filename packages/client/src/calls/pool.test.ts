@@ -87,6 +87,21 @@ function setUp(waitForReady = false): {
 const nameOf = ({ channel }: Lent): string => channel.endpoint.text;
 
 describe('turns', () => {
+  test('a fallback gets calls only while the others fail, also after a change of endpoints', () => {
+    const { pool, channels } = setUp();
+    const turns = (outcome: 'answered' | 'lost'): string[] =>
+      Array.from({ length: 4 }, () => {
+        const lent = pool.take();
+        lent?.release(nameOf(lent) === 'a:1' ? outcome : 'answered');
+        return lent === undefined ? '' : nameOf(lent);
+      });
+    pool.setFallbacks(endpoints('c', 'd'));
+    pool.setEndpoints(endpoints('a', 'b', 'd'));
+    expect(turns('answered')).toEqual(['a:1', 'b:1', 'a:1', 'b:1']);
+    channels.get('b:1')?.fail(new Error('down'));
+    expect(turns('lost')).toEqual(['a:1', 'd:1', 'd:1', 'd:1']);
+  });
+
   test('each endpoint in turn', async () => {
     const { take } = setUp();
     const names: string[] = [];

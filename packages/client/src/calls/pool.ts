@@ -27,6 +27,8 @@ const HURRY_LAST_MS = 400;
 /** The least time between two replacements of a connection whose calls fail. It grows, because the whole cluster may be in trouble. */
 const REPLACE_FIRST_MS = 500;
 const REPLACE_LAST_MS = 5_000;
+/** A fallback comes after the other endpoints of its rank, and before those of the next. */
+const FALLBACK_PENALTY = 0.5;
 
 export interface PoolOptions {
   readonly transport: Transport;
@@ -54,6 +56,7 @@ export interface Lent {
 class Slot extends EndpointHealth<Use> {
   callCount = 0;
   isConnecting = false;
+  isFallback = false;
   readonly hurries = new Throttle(RECONNECT_MS_MIN, HURRY_LAST_MS);
   readonly replacements = new Throttle(REPLACE_FIRST_MS, REPLACE_LAST_MS);
   spare: { readonly channel: Channel; readCount: number } | undefined;
@@ -71,6 +74,7 @@ export class Pool {
   /** Callbacks that wake the callers who wait for a connection, so that they check again after a change. */
   readonly #waiting = new Set<() => void>();
   readonly #oneCluster: OneCluster;
+  #fallbackKeys: readonly string[] = [];
   #hold: NodeJS.Timeout | undefined;
   #next = 0;
   /** Whether a connection has ever been lent. */
@@ -122,8 +126,20 @@ export class Pool {
       this.#extra.delete(key);
     }
     this.#slots = [...after.values()];
+    this.#markFallbacks();
     for (const [key, slot] of before) if (!after.has(key)) this.#retire(slot);
     this.#wakeAll();
+  }
+
+  /** These endpoints stay connected, but get calls only while no other is as healthy. */
+  setFallbacks(endpoints: readonly Endpoint[]): void {
+    this.#fallbackKeys = endpoints.map(keyOf);
+    this.#markFallbacks();
+  }
+
+  #markFallbacks(): void {
+    for (const slot of this.#slots)
+      slot.isFallback = this.#fallbackKeys.includes(keyOf(slot.channel.endpoint));
   }
 
   #makeSlot(endpoint: Endpoint): Slot {
@@ -318,7 +334,8 @@ export class Pool {
     for (let i = 0; i < slots.length && bestRank > Rank.healthy; i++) {
       const slot = slots[(this.#next + i) % slots.length];
       if (slot?.channel.isReady !== true) continue;
-      const rank = slots.length > 1 ? this.monitor.rank(slot, nowMs) : Rank.healthy;
+      const health = slots.length > 1 ? this.monitor.rank(slot, nowMs) : Rank.healthy;
+      const rank = slot.isFallback ? health + FALLBACK_PENALTY : health;
       if (rank >= bestRank) continue;
       best = slot;
       bestRank = rank;

@@ -235,6 +235,15 @@ export class RawClient implements AsyncDisposable {
     this.#pool.setEndpoints(endpoints.map((text) => this.#parse(text)));
   }
 
+  /**
+   * Names the endpoints that get calls only while no other is healthy. The mark outlasts `setEndpoints`.
+   *
+   * @internal
+   */
+  setFallbacks(endpoints: readonly string[]): void {
+    this.#pool.setFallbacks(endpoints.map((text) => this.#parse(text)));
+  }
+
   #parse(text: string): Endpoint {
     return parseEndpoint(text, this.#options.hasTls);
   }

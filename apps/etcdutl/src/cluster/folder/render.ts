@@ -26,7 +26,7 @@ import {
   SNAPSHOT_FILE,
   type MemberManifest,
 } from '../model/member-folder.js';
-import { membersForApplications } from '../model/small-member.js';
+import { applicationEndpointsOf, fallbackEndpointsOf } from '../model/small-member.js';
 import { CredentialWriter, type CredentialOptions } from './credentials.js';
 import { digestOf, Draft } from './draft.js';
 import { BACKUP_KEY_FILE, certificateOfCa, hasExpired, signerOf } from './keys.js';
@@ -191,20 +191,16 @@ class Renderer {
       KVCTL_BACKUP: backup.target,
       KVCTL_BACKUP_KEY_FILE: BACKUP_KEY_FILE,
     };
-    this.#draft.put('client.env', this.#clientEnv('users/root/', members, ofBackup));
+    this.#draft.put('client.env', this.#clientEnv('users/root/', ofBackup));
     for (const name of this.#draft.ports.files.list()) {
       if (!members.some((member) => member.name === name)) this.#formerMember(name);
     }
     for (const member of members) this.#member(member);
   }
 
-  #clientEnv(
-    prefix: string,
-    members: readonly ListedMember[],
-    more: Readonly<Record<string, string>> = {},
-  ): string {
+  #clientEnv(prefix: string, more: Readonly<Record<string, string>> = {}): string {
     return Object.entries({
-      ETCDCTL_ENDPOINTS: members.map((each) => urlsOf(each).clientUrl).join(','),
+      ETCDCTL_ENDPOINTS: applicationEndpointsOf(this.#description),
       ETCDCTL_CACERT: `${prefix}ca.crt`,
       ETCDCTL_CERT: `${prefix}client.crt`,
       ETCDCTL_KEY: `${prefix}client.key`,
@@ -215,9 +211,9 @@ class Renderer {
 
   #user(name: string): void {
     this.#credentials.user(name);
-    const description = this.#description;
-    const members = name === 'root' ? description.members : membersForApplications(description);
-    this.#draft.put(`users/${name}/client.env`, this.#clientEnv('', members));
+    const fallbacks = fallbackEndpointsOf(this.#description);
+    const more = fallbacks === '' ? {} : { KVCTL_FALLBACK_ENDPOINTS: fallbacks };
+    this.#draft.put(`users/${name}/client.env`, this.#clientEnv('', more));
   }
 
   #member(member: ListedMember): void {

@@ -137,11 +137,11 @@ function gatewayWarning(before: Description, after: Description): readonly strin
   ];
 }
 
-/** The applications' endpoints change with the small member. */
+/** The applications' folders say which member is the small one. */
 function endpointSteps(draft: Draft, before: Description, after: Description): Report {
   if (smallMemberOf(before) === smallMemberOf(after) || after.users.length < 2) return [];
   return [
-    `Give each application its folder from ${draft.shown('users')} again: it has other endpoints.`,
+    `Give each application its folder from ${draft.shown('users')} again: it says which endpoints to prefer.`,
   ];
 }
 

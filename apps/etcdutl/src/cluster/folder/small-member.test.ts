@@ -1,4 +1,4 @@
-/** Goal: the setting `small-member` lowers one member's priority, and keeps applications away from it. Method: examples, in memory. */
+/** Goal: the setting `small-member` lowers one member's priority, and makes it the last choice of applications. Method: examples, in memory. */
 import { expect, it } from 'vitest';
 import { MEMBERS, World, type Command } from '../../testing/cluster-world.js';
 import { parseEnv } from '../model/env-file.js';
@@ -27,17 +27,19 @@ async function running(): Promise<World> {
 
 const priorities = (world: World) =>
   ['m1', 'm2', 'm3'].map((name) => world.env(name)['ETCD_LEADER_PRIORITY']);
-const hostsIn = (world: World, path: string) =>
+const FALLBACKS = 'KVCTL_FALLBACK_ENDPOINTS';
+const hostsIn = (world: World, path: string, variable = 'ETCDCTL_ENDPOINTS') =>
   parseEnv(world.read(path), path)
-    .get('ETCDCTL_ENDPOINTS')
+    .get(variable)
     ?.match(/\d+(?=:2379)/g)
     ?.join();
 
-it('marks one member at init, and only root gets its endpoint', async () => {
+it('marks one member at init, which applications get as a fallback', async () => {
   const world = await running();
   expect(priorities(world)).toEqual([undefined, undefined, '-1']);
   expect(world.env('m3')).not.toHaveProperty('ETCD_SMALL_MEMBER');
-  expect(hostsIn(world, 'users/app/client.env')).toBe('1,2');
+  expect(hostsIn(world, 'users/app/client.env')).toBe('1,2,3');
+  expect(hostsIn(world, 'users/app/client.env', FALLBACKS)).toBe('3');
   expect(hostsIn(world, 'users/root/client.env')).toBe('1,2,3');
   expect(hostsIn(world, 'client.env')).toBe('1,2,3');
   await world.run(initWith('m3'));
@@ -46,31 +48,34 @@ it('marks one member at init, and only root gets its endpoint', async () => {
 
 it('moves the mark, and removes it', async () => {
   const world = await running();
-  expect(await world.run((draft) => set(draft, marking('m1')))).toContain('other endpoints');
+  expect(await world.run((draft) => set(draft, marking('m1')))).toContain('endpoints to prefer');
   expect(priorities(world)).toEqual(['-1', undefined, undefined]);
-  expect(hostsIn(world, 'users/app/client.env')).toBe('2,3');
+  expect(hostsIn(world, 'users/app/client.env')).toBe('2,3,1');
+  expect(hostsIn(world, 'users/app/client.env', FALLBACKS)).toBe('1');
   const unset: Command = (draft) => set(draft, { ETCD_SMALL_MEMBER: undefined });
   expect(await world.run(unset)).toContain('written: small-member is unset.');
   expect(priorities(world)).toEqual([undefined, undefined, undefined]);
   expect(hostsIn(world, 'users/app/client.env')).toBe('1,2,3');
+  expect(hostsIn(world, 'users/app/client.env', FALLBACKS)).toBeUndefined();
   await expect(world.run(unset)).rejects.toThrow('small-member cannot be unset');
 });
 
-it('keeps the mark on a new machine, and never leaves an application with one endpoint', async () => {
+it('keeps the mark on a new machine', async () => {
   const world = await running();
   world.state.running.delete('https://10.0.0.3:2379');
-  expect(await world.run((draft) => replace(draft, 'm3=10.0.0.9'))).not.toContain('endpoints');
+  expect(await world.run((draft) => replace(draft, 'm3=10.0.0.9'))).toContain('new endpoints');
+  expect(hostsIn(world, 'users/app/client.env', FALLBACKS)).toBe('9');
   expect(priorities(world)).toEqual([undefined, undefined, '-1']);
   world.install();
   await world.run((draft) => remove(draft, 'm2'));
   expect(hostsIn(world, 'users/app/client.env')).toBe('1,9');
 });
 
-it('leaves the small member out of the endpoints that it prints for applications', async () => {
+it('has the small member last among the endpoints that it prints for applications', async () => {
   const world = await running();
   world.state.running.delete('https://10.0.0.2:2379');
   expect(await world.run((draft) => replace(draft, 'm2=10.0.0.9'))).toMatch(
-    /new endpoints: https:\/\/10.0.0.1:2379,https:\/\/10.0.0.9:2379$/m,
+    /new endpoints: https:\/\/10.0.0.1:2379,https:\/\/10.0.0.9:2379,https:\/\/10.0.0.3:2379$/m,
   );
 });
 

@@ -1,5 +1,5 @@
 /**
- * The member on a small or distant machine, which should not lead and to which applications should not connect. The mark is its own
+ * The member on a small or distant machine, which should not lead and which applications should use last. The mark is its own
  * `--leader-priority`, so it survives a replacement and an adoption.
  */
 import { failure } from '../../utility.js';
@@ -22,17 +22,19 @@ const isSmall = ({ ownSettings }: ListedMember): boolean =>
 export const smallMemberOf = ({ members }: Description): string | undefined =>
   members.find(isSmall)?.name;
 
-/** Returns the members whose endpoints an application gets. */
-export function membersForApplications({ members }: Description): readonly ListedMember[] {
-  const large = members.filter((member) => !isSmall(member));
-  // With one endpoint, an application would have nowhere to go when that member steps aside.
-  return large.length >= 2 ? large : members;
-}
+const endpointsOf = (members: readonly ListedMember[]): string =>
+  members.map((member) => urlsOf(member).clientUrl).join(',');
 
-export const applicationEndpointsOf = (description: Description): string =>
-  membersForApplications(description)
-    .map((member) => urlsOf(member).clientUrl)
-    .join(',');
+/**
+ * Applications get every member, because the small one may be the only way to the leader, or the only survivor. It comes last, for the clients
+ * that try their endpoints in order.
+ */
+export const applicationEndpointsOf = ({ members }: Description): string =>
+  endpointsOf(members.toSorted((a, b) => Number(isSmall(a)) - Number(isSmall(b))));
+
+/** Returns those of the applications' endpoints that our client uses only while no other is healthy. */
+export const fallbackEndpointsOf = ({ members }: Description): string =>
+  endpointsOf(members.filter(isSmall));
 
 /** Marks the member with this name and no other, or with undefined none. */
 export function withSmallMember(description: Description, name: string | undefined): Description {
