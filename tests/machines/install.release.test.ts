@@ -152,7 +152,7 @@ test(
     await server.shell('cmp /opt/kv/deploy/etcd.service /etc/systemd/system/etcd.service');
     const unit = await server.shell('SYSTEMD_LOG_LEVEL=debug systemd-analyze verify etcd.service');
     for (const line of [
-      'ReadWritePaths: -/srv/backup',
+      'ReadWritePaths: -/srv\n',
       'Environment: KV_BACKUP_MOUNT=/srv',
       '/bin/rm -f /run/etcd-one-start.env /etc/etcd/restore.key',
     ]) {

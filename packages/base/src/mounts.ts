@@ -2,6 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 
+/** Stands for the mount point of a folder that should be shared, although no mount of it is known. */
+export const UNKNOWN_MOUNT = 'unknown';
+
 export interface Mount {
   readonly id: string;
   readonly parentId: string;

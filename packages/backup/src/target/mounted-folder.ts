@@ -1,8 +1,9 @@
 /**
  * A backup folder that is used only while its file system is mounted. An empty mount point would otherwise look like an empty backup, and the
- * leader would begin a new history on its own disk.
+ * leader would begin a new history on its own disk. With `UNKNOWN_MOUNT`, the only sign of the share is a backup that another member has
+ * begun, so nothing is written before that.
  */
-import { isMounted } from '@kv/base/mounts';
+import { isMounted, UNKNOWN_MOUNT } from '@kv/base/mounts';
 import type { BackupTarget, ScanRange, StoredFile } from './target.js';
 
 type Folder = BackupTarget & Required<Pick<BackupTarget, 'scan' | 'folders'>>;
@@ -25,7 +26,7 @@ export class MountedFolder implements BackupTarget {
   }
 
   async *scan(range: ScanRange): AsyncGenerator<readonly StoredFile[]> {
-    this.#requireMount();
+    await this.#awaitMount();
     yield* this.folder.scan(range);
     this.#requireMount();
   }
@@ -35,12 +36,17 @@ export class MountedFolder implements BackupTarget {
   }
 
   async *read(name: string): AsyncGenerator<Uint8Array> {
-    this.#requireMount();
+    await this.#awaitMount();
     yield* this.folder.read(name);
   }
 
-  write(name: string, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
-    return this.#guarded(() => this.folder.write(name, chunks, signal));
+  async write(name: string, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
+    if (this.#point === UNKNOWN_MOUNT && (await this.folder.folders()).length === 0) {
+      throw new Error(
+        `${this.address} has no backup and is on no mount, so the other members may not share it. Mount the share, or set KV_BACKUP_MOUNT=/ if they do`,
+      );
+    }
+    await this.#guarded(() => this.folder.write(name, chunks, signal));
   }
 
   remove(name: string): Promise<void> {
@@ -57,13 +63,24 @@ export class MountedFolder implements BackupTarget {
 
   /** The second check rejects a result that may come from the disk below, because the mount went away meanwhile. */
   async #guarded<T>(work: () => Promise<T>): Promise<T> {
-    this.#requireMount();
+    await this.#awaitMount();
     const result = await work();
     this.#requireMount();
     return result;
   }
 
+  /** autofs drops an idle mount from the kernel's table, and mounts it again only when a process looks at its path. */
+  async #awaitMount(): Promise<void> {
+    if (this.#hasMount()) return;
+    await this.folder.folders().catch(() => undefined);
+    this.#requireMount();
+  }
+
+  #hasMount(): boolean {
+    return this.#point === UNKNOWN_MOUNT || this.#isMounted(this.#point);
+  }
+
   #requireMount(): void {
-    if (!this.#isMounted(this.#point)) throw new Error(`${this.#point} is not mounted`);
+    if (!this.#hasMount()) throw new Error(`${this.#point} is not mounted`);
   }
 }

@@ -1,10 +1,11 @@
 /** Starts the continuous backup if `--backup-dir` is set, and completes it when a standalone member stops. */
+import { access } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { AgeError, BackupError, openTarget, parseRecipients } from '@kv/backup';
 import type { ContinuousBackup } from '@kv/backup';
 import { systemClock, type Logger, type Metrics } from '@kv/base';
-import { isMounted } from '@kv/base/mounts';
+import { isMounted, UNKNOWN_MOUNT } from '@kv/base/mounts';
 import { system } from '@kv/base/system';
 import type { Member, MemberConfig } from '@kv/member';
 import { CodedError } from '@kv/wire';
@@ -41,6 +42,7 @@ export async function checkBackupAddress({ backup }: BackupOptions['daemon']): P
   if (backup === undefined) return;
   const target = await openTarget(backup.address).catch(refuseTarget);
   target.close();
+  if (backup.mount === UNKNOWN_MOUNT) return;
   if (backup.mount === undefined || (system.hasLinuxInterfaces && isAbsolute(backup.mount))) return;
   throw new StartError(
     'discovery failed',
@@ -49,6 +51,12 @@ export async function checkBackupAddress({ backup }: BackupOptions['daemon']): P
 }
 
 const MOUNT_POLL_MS = 1000;
+
+/** Like `isMounted`, but first looks at a missing mount, because autofs mounts it only then. */
+async function mounts(point: string): Promise<boolean> {
+  if (!isMounted(point)) await access(`${point}/.`).catch(() => undefined);
+  return isMounted(point);
+}
 
 /**
  * Resolves when the backup's file system is mounted. Only a member without data calls this: it would take an empty mount point for proof that
@@ -59,14 +67,14 @@ export async function awaitBackupMount(
   report: (progress: { readonly reason: string; readonly hint: string }) => void,
 ): Promise<void> {
   const mount = backup?.address.startsWith('s3://') === false ? backup.mount : undefined;
-  if (mount === undefined || isMounted(mount)) return;
+  if (mount === undefined || mount === UNKNOWN_MOUNT || (await mounts(mount))) return;
   const hint = `mount ${mount}. The member then continues by itself`;
   logger.log('warn', 'the member has no data, and waits for the mount of its backup', {
     mount,
     hint,
   });
   report({ reason: `it has no data, and ${mount}, which holds its backup, is not mounted`, hint });
-  while (!isMounted(mount)) await wait(MOUNT_POLL_MS);
+  while (!(await mounts(mount))) await wait(MOUNT_POLL_MS);
 }
 
 function refuseTarget(error: unknown): never {

@@ -12,6 +12,7 @@ import { holdsData } from '../data.js';
 import { giveTree, makeFolder, namesIn, readIfPresent } from '../files.js';
 import type { Account, Needs } from '../machine.js';
 import { USER } from './account.js';
+import { mayBeUnshared } from './mounts.js';
 
 export interface UsedFolder {
   /** The setting that names it. */
@@ -20,6 +21,8 @@ export interface UsedFolder {
   readonly isWritten: boolean;
   /** The mount point of the backup's folder. The member starts without that mount. */
   readonly mount?: string | undefined;
+  /** Whether the backup's folder, unless it has a mount, may be another one than the other members have. */
+  readonly mayBeUnshared?: boolean;
 }
 
 /** Matches the values that name no path: a bucket, or a stream for a log. */
@@ -42,7 +45,11 @@ export function usedFolders(
     ...named('ETCD_LOG_OUTPUTS', settings.get('ETCD_LOG_OUTPUTS')?.split(',')),
   ];
   return [
-    ...named('ETCD_BACKUP_DIR').map((each) => ({ ...each, mount: backupMount })),
+    ...named('ETCD_BACKUP_DIR').map((each) => ({
+      ...each,
+      mount: backupMount,
+      mayBeUnshared: mayBeUnshared(settings),
+    })),
     ...['ETCD_DATA_DIR', 'ETCD_WAL_DIR'].flatMap((variable) => named(variable)),
     ...logs.map((log) => ({ ...log, path: dirname(log.path) })),
     ...(isRestoring ? named('ETCD_INITIAL_RESTORE_FROM') : []).map((each) => ({

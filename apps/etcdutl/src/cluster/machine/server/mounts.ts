@@ -3,11 +3,17 @@ import { spawnSync } from 'node:child_process';
 import { lstatSync, readlinkSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { systemCode } from '@kv/base/files';
-import { isMounted, readMounts, unescapeMountPath, type Mount } from '@kv/base/mounts';
+import {
+  isMounted,
+  readMounts,
+  unescapeMountPath,
+  UNKNOWN_MOUNT,
+  type Mount,
+} from '@kv/base/mounts';
 import { isInside } from '@kv/mvcc/offline';
 import type { MachineProblem } from '../../model/machine-report.js';
 import { PRIVATE_DATA_DIR, type Places } from '../../model/places.js';
-import { configOf, type Settings } from '../../model/settings.js';
+import { configOf, mayLackBackupTarget, type Settings } from '../../model/settings.js';
 import { dataFolders } from '../data.js';
 import { deleteFiles, readIfPresent, replaceFiles } from '../files.js';
 
@@ -84,10 +90,19 @@ export function backupMountOf(
   const { backupTarget = '' } = configOf(settings);
   if (!backupTarget.startsWith('/')) return undefined;
   const chosen = settings.get(MOUNT_VARIABLE);
-  if (chosen !== undefined) return chosen === '' || chosen === '/' ? undefined : chosen;
+  if (chosen !== undefined) return ['', '/', UNKNOWN_MOUNT].includes(chosen) ? undefined : chosen;
   const recorded = readIfPresent(recordPath(places))?.toString();
   return mountPointOf(backupTarget, tables, recorded ? [recorded] : []);
 }
+
+/**
+ * A small member need not have the share. If its folder is on no mount, it is either an empty stand-in, or the real one because this machine is
+ * the file server. Only the contents can tell, so the daemon gets `UNKNOWN_MOUNT`, unless the operator has chosen a value.
+ */
+export const mayBeUnshared = (settings: Settings): boolean =>
+  settings.has(MOUNT_VARIABLE)
+    ? settings.get(MOUNT_VARIABLE) === UNKNOWN_MOUNT
+    : mayLackBackupTarget(settings);
 
 /** Another process asks the file server, because a call into a dead mount would block this one for ever. */
 function responds(point: string, limitMs: number): boolean {
@@ -105,6 +120,8 @@ export function backupMountTrouble(
   limitMs: number = PLAN_MS_MAX,
 ): string | undefined {
   if (point === undefined) return undefined;
+  // autofs mounts a share only when somebody looks at it.
+  if (!isMounted(point)) responds(point, limitMs);
   const mounts = readMounts();
   const subject = `${point}, which holds the backup,`;
   if (!isMounted(point, mounts)) return `${subject} is not mounted`;

@@ -1,6 +1,7 @@
 /** A real machine, on which the member runs as a user of its own, under systemd or under `--foreground`. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { UNKNOWN_MOUNT } from '@kv/base/mounts';
 import { system } from '@kv/base/system';
 import { failure } from '../../../utility.js';
 import { findDaemon } from '../../installation.js';
@@ -37,6 +38,7 @@ import {
   missingMounts,
   MOUNT_VARIABLE,
   backupMountTrouble,
+  mayBeUnshared,
   missingDataMounts,
   recordBackupMount,
 } from './mounts.js';
@@ -213,7 +215,8 @@ export function runInForeground(
     return user;
   };
   const variables = (settings: Settings): Record<string, string> => ({
-    [MOUNT_VARIABLE]: backupMountOf(settings, machine.places) ?? '',
+    [MOUNT_VARIABLE]:
+      backupMountOf(settings, machine.places) ?? (mayBeUnshared(settings) ? UNKNOWN_MOUNT : ''),
   });
   makeFolder(CONTROL, 0o700);
   return supervise({

@@ -30,7 +30,7 @@ describe('the drop-in', needs(need.linux()), () => {
 
   it.each([
     ['/mnt/share/etcd', '/mnt/share', '/mnt'],
-    ['/backup/etcd', '/backup', '/backup/etcd'],
+    ['/backup/etcd', '/backup', '/backup'],
   ])('does not depend on the mount of %s, and tells the daemon of it', (path, mount, opened) => {
     const settings = new Map([['ETCD_BACKUP_DIR', path]]);
     const text = dropInText('/opt/kv', usedFolders({ settings, isRestoring: false }, mount), []);
@@ -41,6 +41,15 @@ describe('the drop-in', needs(need.linux()), () => {
       `ReadWritePaths="-${opened}"`,
       `Environment="KV_BACKUP_MOUNT=${mount}"`,
     ]);
+  });
+
+  it('keeps a small member without the share from beginning a backup on its own disk', () => {
+    const guard = 'Environment="KV_BACKUP_MOUNT=unknown"';
+    const large = { ETCD_BACKUP_DIR: '/mnt/backup' };
+    const small = { ...large, ETCD_LEADER_PRIORITY: '-1' };
+    expect(dropIn(small)).toContain(guard);
+    expect(dropIn(large)).not.toContain(guard);
+    expect(dropIn({ ...small, KV_BACKUP_MOUNT: '/' })).not.toContain(guard);
   });
 
   it('is refused for paths that the member would not find', () => {

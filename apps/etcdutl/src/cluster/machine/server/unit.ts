@@ -1,6 +1,7 @@
 /** The released systemd unit, and the drop-in that fits it to one machine. */
 import { lstatSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { UNKNOWN_MOUNT } from '@kv/base/mounts';
 import { followLinks, isInside } from '@kv/mvcc/offline';
 import { failure } from '../../../utility.js';
 import { INSTALLATION } from '../../installation.js';
@@ -50,13 +51,17 @@ function quoted(path: string): string {
 /**
  * The unit does not depend on the backup's mount: systemd never retries a start whose dependency has failed, so a slow file server would keep
  * every member down. The daemon checks the mount itself. To open a path, systemd has to look it up, which fails or hangs while the file
- * server is away. So the unit opens the folder above the mount point, and lets the backup's own folder be missing if that would be the root.
+ * server is away. So the unit opens the folder above the mount point, or the mount point itself if that folder is the root.
+ *
+ * It must never open a folder below the mount point. systemd would make that a mount of its own, and the kernel does not pass an unmount on to
+ * a mount that has another below it. The member would then keep writing to a share that the machine has given up.
  */
-function backupLines({ path, mount }: UsedFolder): string[] {
-  const opened = mount === undefined || dirname(mount) === '/' ? path : dirname(mount);
+function backupLines({ path, mount, mayBeUnshared }: UsedFolder): string[] {
+  const opened = mount === undefined ? path : dirname(mount) === '/' ? mount : dirname(mount);
+  const guard = mount ?? (mayBeUnshared === true ? UNKNOWN_MOUNT : undefined);
   return [
     `ReadWritePaths=${quoted(`-${opened}`)}`,
-    ...(mount === undefined ? [] : [`Environment=${quoted(`${MOUNT_VARIABLE}=${mount}`)}`]),
+    ...(guard === undefined ? [] : [`Environment=${quoted(`${MOUNT_VARIABLE}=${guard}`)}`]),
   ];
 }
 
