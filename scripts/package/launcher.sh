@@ -9,7 +9,12 @@ while [ -L "$self" ]; do
     *) self=${self%/*}/$link ;;
   esac
 done
-lib=$(CDPATH= cd "${self%/*}/../lib" && pwd -P) || exit 1
+lib=$(CDPATH= cd "${self%/*}/../lib" 2>/dev/null && pwd -P)
+if [ ! -f "$lib/node" ] || [ ! -f "$lib/PROGRAM/dist/main.js" ]; then
+  echo "${self##*/}: this file only starts the program in the archive's folder lib, which is not beside ${self%/*}." >&2
+  echo "Unpack the whole archive, for example in /opt/kv, and link to it instead of copying: ln -sf /opt/kv/bin/${self##*/} $self" >&2
+  exit 1
+fi
 # Node needs a library that Debian does not always have.
 export LD_LIBRARY_PATH="${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$lib/system"
 if [ -r /proc/self/status ]; then

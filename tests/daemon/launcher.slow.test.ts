@@ -4,9 +4,9 @@
  * built.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BIN, DaemonProcess, memberArgs, need, needs } from '@kv/harness';
+import { BIN, DaemonProcess, memberArgs, need, needs, ROOT } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { testFolder } from '../support/per-test.js';
 
@@ -56,3 +56,17 @@ describe.each(['etcd', 'kvctl', 'kvutl'])('%s', (name) => {
     expect(status).toBe(1);
   });
 });
+
+it.each([[[]], [['lib', 'lib/node']]])(
+  "the archive's launcher says what it lacks where it is copied alone, beside %j",
+  (folders) => {
+    const prefix = testFolder();
+    for (const folder of ['bin', ...folders]) mkdirSync(join(prefix, folder));
+    const copy = join(prefix, 'bin', 'etcd');
+    copyFileSync(join(ROOT, 'scripts/package/launcher.sh'), copy);
+    const { status, stderr } = spawnSync('sh', [copy], { env, encoding: 'utf8' });
+    expect(stderr).toMatch(/^etcd: .*\nUnpack the whole archive/);
+    expect(stderr).toContain(`ln -sf /opt/kv/bin/etcd ${copy}`);
+    expect(status).toBe(1);
+  },
+);

@@ -14,13 +14,18 @@ const own: MemberRecord = {
   isLearner: false,
 };
 
-function warnings(url: string, members: readonly MemberRecord[]): readonly unknown[] {
+function warnings(
+  url: string,
+  members: readonly MemberRecord[],
+  names = ['a'],
+): readonly unknown[] {
   const lines: (LogFields | undefined)[] = [];
   const logger: Logger = {
     enabled: () => true,
     log: (_level, _message, fields) => void lines.push(fields),
   };
-  warnIfMoved({ initialAdvertisePeerUrls: [url] }, ID, members, logger);
+  const initialCluster = names.map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
+  warnIfMoved({ name: 'a', initialAdvertisePeerUrls: [url], initialCluster }, ID, members, logger);
   return lines.map((fields) => fields?.['hint']);
 }
 
@@ -28,6 +33,15 @@ it('tells a moved lone member how to update its peer URL', () => {
   expect(warnings('http://new:2380', [own])).toEqual([
     expect.stringContaining('kvctl member update ab --peer-urls=http://new:2380'),
   ]);
+});
+
+it('calls a member that was restored alone a second cluster, but not a survivor that has moved', () => {
+  const restored = { ...own, name: 'default', peerUrls: ['http://localhost:2380'] };
+  const [hint] = warnings('http://a:2380', [restored], ['a', 'b', 'c']);
+  expect(hint).toContain('the others never get its writes');
+  expect(hint).not.toContain('member update');
+  expect(warnings('http://a:2380', [own], ['a', 'b', 'c']).join()).toContain('member update');
+  expect(warnings('http://a:2380', [restored]).join()).toContain('member update');
 });
 
 it('is silent if the URL is the same or was not given', () => {

@@ -38,9 +38,12 @@ export function checkDataIsOwn(
 /**
  * As in etcd, the flag is ignored once the member has data. A member with peers notices a stale URL at once, but a lone one serves as usual,
  * until a second member is added and cannot reach it.
+ *
+ * A snapshot that was restored for one member alone looks similar, but has the name or the URL that a restore gives by default. A new URL
+ * would only hide that this member has left the cluster of `--initial-cluster`.
  */
 export function warnIfMoved(
-  config: Pick<MemberConfig, 'initialAdvertisePeerUrls'>,
+  config: Pick<MemberConfig, 'name' | 'initialAdvertisePeerUrls' | 'initialCluster'>,
   ownId: MemberId,
   members: readonly MemberRecord[],
   logger: Logger,
@@ -48,8 +51,24 @@ export function warnIfMoved(
   const [only] = members;
   if (members.length !== 1 || only?.id !== ownId) return;
   const urls = config.initialAdvertisePeerUrls.toSorted().join();
-  const isDefault = urls === defaultMemberConfig.initialAdvertisePeerUrls.join();
-  if (isDefault || urls === only.peerUrls.toSorted().join()) return;
+  const listed = only.peerUrls.toSorted().join();
+  const byDefault = defaultMemberConfig.initialAdvertisePeerUrls.join();
+  if (urls === byDefault || urls === listed) return;
+  const others = config.initialCluster
+    .map(({ name }) => name)
+    .filter((name) => name !== config.name);
+  const isRestoredAlone = only.name !== config.name || listed === byDefault;
+  if (config.initialCluster.length > 1 && isRestoredAlone) {
+    logger.log(
+      'warn',
+      'this member is a second cluster, apart from the others of --initial-cluster',
+      {
+        others,
+        hint: 'its data list no other member, as after a snapshot was restored for it alone, so the others never get its writes. Stop it. If they still have a quorum, move its data directory aside and have it repaired or replaced. Otherwise restore the same snapshot on every member, with its --name, --initial-cluster and --initial-advertise-peer-urls',
+      },
+    );
+    return;
+  }
   logger.log('warn', 'the member list has other peer URLs than --initial-advertise-peer-urls', {
     'peer-urls': only.peerUrls,
     hint: `if this member has moved, run "kvctl member update ${hexOf(ownId)} --peer-urls=${urls}" before you add another`,

@@ -177,7 +177,12 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
       if (!isForced) checkDataIsOwn(config, identity.memberId, stored.members());
       // The other members of a forced start are removed only when its entries are applied.
       const remaining = stored.members().filter(({ id }) => !isForced || id === identity.memberId);
-      warnIfMoved(config, identity.memberId, remaining, ports.logger);
+      warnIfMoved(
+        isForced ? { ...config, initialCluster: [] } : config,
+        identity.memberId,
+        remaining,
+        ports.logger,
+      );
       const recovered = isForced
         ? await continueAlone(identity, found, store, stored, wal, ports)
         : found;
