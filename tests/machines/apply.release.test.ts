@@ -116,7 +116,7 @@ test(
       await workstation.shell(
         'ETCDCTL_COMMAND_TIMEOUT=5s ETCDCTL_DIAL_TIMEOUT=5s kvctl --cluster-dir=prod doctor || true',
       ),
-    ).toContain('do not start it');
+    ).toContain('Do not start it. Run `kvutl cluster replace prod m2`');
     await cluster('stop prod/m1 --ssh');
     await expect(cluster('start prod/m2 --ssh')).rejects.toThrow(
       'a forced recovery has removed m2',

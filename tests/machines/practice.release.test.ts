@@ -229,6 +229,35 @@ test('advises no start of a removed member while the quorum is lost', options, a
   await user.cluster('stop cluster');
 });
 
+test('status and doctor give one verdict, from a maintenance to lost disks', options, async () => {
+  using user = await laptop();
+  const outputOf = (run: Promise<string>): Promise<string> => run.catch(String);
+  const doctor = () =>
+    outputOf(user.kvctl('doctor --sample-interval=100ms --dial-timeout=3s --command-timeout=3s'));
+  const status = () => outputOf(user.cluster('status cluster'));
+  await user.cluster(`run --background --port=${user.port}`);
+  await user.kvctl('put greeting hello');
+  await user.cluster('stop cluster m3 --maintenance');
+  const planned = await doctor();
+  expect(planned).toContain('member-in-maintenance');
+  expect(planned).not.toContain('cluster start');
+
+  await user.cluster('wipe cluster m2 m3 --yes');
+  await eventually(async () => {
+    const metrics = await fetch(`http://127.0.0.1:${user.port + 2}/metrics`);
+    expect(await metrics.text()).toContain('kv_server_stepped_aside 1');
+  });
+  const lost = await status();
+  expect(lost).toMatch(/^m1 +no-quorum +2 /m);
+  const [remedy = 'no recovery'] =
+    /Too few voters.*kvutl cluster recover cluster.*/.exec(lost) ?? [];
+  expect(await doctor()).toContain(remedy);
+
+  await user.cluster('stop cluster');
+  for (const output of [await status(), await doctor()])
+    expect(output).toContain('Start the practice cluster with `kvutl cluster run cluster`');
+});
+
 test(
   'restores a snapshot file while it is stopped, and beside a member that was forgotten',
   options,

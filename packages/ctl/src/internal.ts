@@ -1,3 +1,6 @@
 /** Internal entry point. What our other packages and tests need of `@kv/ctl` beyond its supported exports. */
 export { OutputClosed } from './io.js';
 export { ExitError } from './exit.js';
+export { wordAdvice } from './doctor/judge/advice.js';
+
+export type { Advice } from './doctor/judge/advice.js';

@@ -11,6 +11,7 @@ import type {
   Backup,
   EndpointFacts,
   Facts,
+  FolderStatus,
   Member,
   Metrics,
   PeerCertificate,
@@ -1310,18 +1311,63 @@ describe("with a cluster's folder", () => {
     ['certificate-expiring', 'renew', expiring('--peer-cert-file')],
     ['certificate-expiring', 'replace-ca', expiring('--trusted-ca-file')],
     ['certificate-expiring', undefined, expiring('AWS_CA_BUNDLE')],
-    ['member-down', 'start', [lonely, silent]],
-    ['member-not-started', 'apply', [lonely, { ...silent, member: { name: '' } }]],
-    ['repair-refused', 'replace', [{ state: { repairsRefused: ['b'] } }]],
+    ['member-down', 'status', [lonely, silent]],
+    ['member-not-started', 'status', [lonely, { ...silent, member: { name: '' } }]],
+    ['repair-refused', 'stop', [{ state: { repairsRefused: ['b'] } }]],
+    ['store-damaged', 'stop', [damage('b', 'damaged'), silent]],
   ])('the advice for %s names the command %s', (id, command, changes) => {
-    const [usual, found] = [false, true].map((hasClusterFolder) =>
-      diagnose({ ...factsOf(changes), hasClusterFolder }, LIMITS).findings.find(
-        (each) => each.id === id,
-      ),
+    const [usual, found] = [undefined, { dir: 'prod' }].map((folder) =>
+      diagnose({ ...factsOf(changes), folder }, LIMITS).findings.find((each) => each.id === id),
     );
     expect(usual?.advice).not.toContain('kvutl cluster');
-    expect(/kvutl cluster ([\w-]+)/.exec(found?.advice ?? '')?.[1]).toBe(command);
+    expect(/kvutl cluster ([\w-]+) prod/.exec(found?.advice ?? '')?.[1]).toBe(command);
     expect(found?.steps).toEqual([]);
+  });
+
+  /** `status` has found the member b in this state. */
+  function withStatus(changes: Change[], state: string, hasQuorum = true): Diagnosis {
+    const own = { code: 'member', member: 'b', text: `b is ${state}`, remedy: 'For b.' };
+    const lost = { code: 'no-quorum', member: null, text: 'no quorum', remedy: 'For all.' };
+    const status: FolderStatus = {
+      format: 1,
+      hasQuorum,
+      members: [{ name: 'b', clientUrl: 'https://b:2379', peerUrl: 'https://b:2380', state }],
+      problems: [...(state === 'maintenance' ? [] : [own]), ...(hasQuorum ? [] : [lost])],
+    };
+    return diagnose({ ...factsOf(changes), folder: { dir: 'prod', status } }, LIMITS, ['recipe']);
+  }
+  const adviceFor = ({ findings }: Diagnosis, id: FindingId): string[] =>
+    findings.filter((each) => each.id === id).map(({ advice }) => advice);
+  const leaderless: Change = {
+    state: { hasLeader: false, isLeader: false },
+    endpoint: { read: failed },
+  };
+
+  it('leaves a maintenance alone', () => {
+    const diagnosis = withStatus([lonely, silent], 'maintenance');
+    expect(idsOf(diagnosis)).toEqual(['no-fault-tolerance', 'member-in-maintenance']);
+    expect(JSON.stringify(diagnosis.findings)).not.toMatch(/cluster start|replace|remove/);
+  });
+
+  it('repeats the verdicts of status on a member and on the quorum', () => {
+    const diagnosis = withStatus([leaderless, silent, silent], 'stopped', false);
+    expect(adviceFor(diagnosis, 'member-down')).toEqual(['For b.']);
+    expect(adviceFor(diagnosis, 'no-quorum')).toEqual(['For all.']);
+    const dark = withStatus([silent, silent, silent], 'stopped', false);
+    expect(adviceFor(dark, 'no-quorum')).toEqual(['For all.']);
+  });
+
+  it('reports no lost quorum if the machines have seen one', () => {
+    const diagnosis = withStatus([leaderless, silent, silent], 'serving');
+    expect(idsOf(diagnosis)).not.toContain('no-quorum');
+    expect(adviceFor(diagnosis, 'member-unreachable')).toContain('For b.');
+  });
+
+  it('advises a recovery after a lost quorum, even without status', () => {
+    const facts = { ...factsOf([leaderless, silent, silent]), folder: { dir: 'DIR' } };
+    expect(adviceFor(diagnose(facts, LIMITS), 'no-quorum').join()).toMatch(
+      /cluster recover DIR.*NAME=HOST/,
+    );
   });
 });
 

@@ -76,5 +76,5 @@ export function applyClusterDir(
   }
   const remaining = new Map(environment);
   for (const name of decided) remaining.delete(variableOf(name));
-  return { flagNames: [...values.keys()], environment: remaining };
+  return { path: folder, flagNames: [...values.keys()], environment: remaining };
 }

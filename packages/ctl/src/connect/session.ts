@@ -21,6 +21,8 @@ export interface ConfigureOptions {
 
 /** What `--cluster-dir` has contributed to a run. */
 export interface AppliedFolder {
+  /** As the user has written it. */
+  readonly path: ByteString;
   /** The flags whose values come from the folder. */
   readonly flagNames: readonly string[];
   /** The variables that still apply. */

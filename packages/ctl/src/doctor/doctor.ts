@@ -8,6 +8,7 @@ import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
 import { unsupported } from '../print/printer.js';
 import { commandLine } from './command-line.js';
+import { folderFacts } from './gather/folder.js';
 import { gather } from './gather/gather.js';
 import type { Place } from './gather/visit.js';
 import { diagnose, type Diagnosis } from './judge/diagnose.js';
@@ -61,8 +62,13 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
       roundMs,
       sampleMs,
     });
+    const access = folder && {
+      path: toText(folder.path),
+      kvutl: context.kvutl,
+      isInteractive: io.isInteractive === true,
+    };
     const diagnosis = diagnose(
-      { ...facts, hasClusterFolder: folder !== undefined },
+      { ...facts, folder: access && folderFacts(access, facts) },
       limits,
       ignored,
     );

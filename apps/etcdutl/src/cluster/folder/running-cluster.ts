@@ -2,7 +2,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { causesOf, errorOf, retry } from '@kv/base';
 import { systemCode } from '@kv/base/files';
-import { Client, KvError, prefix, type KvErrorCode, type Permission } from '@kv/client';
+import {
+  Client,
+  KvError,
+  prefix,
+  wireTransport,
+  type ClientOptions,
+  type KvErrorCode,
+  type Permission,
+} from '@kv/client';
 import { clusterService, MemberListRequest } from '@kv/proto/cluster';
 import { maintenanceService } from '@kv/proto/maintenance';
 import { obstacleOf } from '@kv/rpc/port';
@@ -37,6 +45,21 @@ const ignoring =
     if (!hasCode(error, [code])) throw error;
   };
 
+/** A request to one endpoint is meant for that member, even if it has stepped aside. It is then the only way to learn its revision. */
+const openClient = (
+  options: Connection & Pick<ClientOptions, 'timeoutMs' | 'auth'>,
+): Promise<Client> =>
+  Client.open({
+    ...options,
+    transport: {
+      channel: (endpoint, settings) =>
+        wireTransport.channel(endpoint, {
+          ...settings,
+          isOperator: options.endpoints.length === 1,
+        }),
+    },
+  });
+
 /** An adopted cluster may not take root's certificate as a login. Root's password then comes from the variables of kvctl. */
 async function asLoggedIn<T>(
   connection: Connection,
@@ -44,7 +67,7 @@ async function asLoggedIn<T>(
   work: (client: Client) => Promise<T>,
 ): Promise<T> {
   const attempt = async (auth?: { user: string; password: string }): Promise<T> => {
-    await using client = await Client.open({ ...connection, timeoutMs, ...(auth && { auth }) });
+    await using client = await openClient({ ...connection, timeoutMs, ...(auth && { auth }) });
     return await work(client);
   };
   return attempt().catch((error: unknown) => {
@@ -174,7 +197,7 @@ export const runningCluster: RunningCluster = {
     if (systemCode(obstacle) === 'ECONNREFUSED')
       return { outcome: 'silent', reason: 'connection refused' };
     try {
-      await using client = await Client.open({ ...connection, timeoutMs: PROBE_MS });
+      await using client = await openClient({ ...connection, timeoutMs: PROBE_MS });
       await client.maintenance.status();
       return { outcome: 'serves' };
     } catch (error) {

@@ -305,7 +305,11 @@ export async function votersAtOnce(
       .filter(({ isLearner }) => isLearner !== true)
       .map(async (member) => {
         if (!isOwn(member, settings))
-          return { ...(await probeVoter(member, settings)), isSelf: false };
+          return {
+            ...(await probeVoter(member, settings)),
+            address: member.url.host,
+            isSelf: false,
+          };
         const condition = (await own) ?? { state: 'silent', reason: 'not running' };
         const problem =
           condition.state === 'ready'
@@ -313,7 +317,13 @@ export async function votersAtOnce(
             : condition.state === 'silent'
               ? condition.reason
               : 'not ready';
-        return { name: member.name, isSelf: true, isRunning: own !== undefined, problem };
+        return {
+          name: member.name,
+          address: member.url.host,
+          isSelf: true,
+          isRunning: own !== undefined,
+          problem,
+        };
       }),
   );
 }

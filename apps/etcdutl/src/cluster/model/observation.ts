@@ -92,6 +92,8 @@ export interface Observation {
   readonly ancestry: readonly string[];
   readonly supersedesBelow: number;
   readonly revoked: readonly string[];
+  /** Whether this is a practice cluster whose supervisor does not run, so that no member can be started alone. Only `status` asks. */
+  readonly isPracticeDown?: boolean;
   /** The workstation's clock. */
   readonly nowMs: number;
   readonly members: readonly MemberObservation[];

@@ -1,5 +1,5 @@
 /** Weighs what the workstation, the machines and the leader have seen of each member. */
-import type { InstalledReport } from '../model/machine-report.js';
+import type { InstalledReport, Peer } from '../model/machine-report.js';
 import type {
   MemberObservation,
   Observation,
@@ -80,13 +80,20 @@ export function isUnlisted(observation: Observation, member: MemberObservation):
   return rosters.length > 0 && rosters.every((roster) => entryOf(roster, member) === undefined);
 }
 
-/** The first machine whose member has made a linearizable read through `name`. */
-const witnessOf = (observation: Observation, name: string): string | undefined =>
-  observation.members.find((each) =>
+/** A name alone does not identify a member: an outdated folder has the old address of one that was replaced. */
+const isSame = ({ name, address }: Peer, member: MemberObservation): boolean =>
+  name === member.name && (address === undefined || address === new URL(member.peerUrl).host);
+
+/** The first machine whose member has made a linearizable read through this one. */
+function witnessOf(observation: Observation, member: MemberObservation): string | undefined {
+  const roster = confirmedRosterOf(observation);
+  if (roster !== undefined && entryOf(roster, member) === undefined) return undefined;
+  return observation.members.find((each) =>
     installedOf(observation, each)?.voters.some(
-      (voter) => voter.name === name && voter.problem === undefined,
+      (voter) => isSame(voter, member) && voter.problem === undefined,
     ),
   )?.name;
+}
 
 function firstHandVerdict(
   observation: Observation,
@@ -138,11 +145,11 @@ function linkVerdict(observation: Observation, peerUrl: string): Verdict | undef
 }
 
 export function verdictOf(observation: Observation, member: MemberObservation): Verdict {
-  const { name, direct } = member;
+  const { direct } = member;
   const firstHand = firstHandVerdict(observation, member);
   if (firstHand?.state === 'serving' || firstHand?.state === 'learner') return firstHand;
   // A completed read outweighs a probe that was too impatient, or a machine at a wrong address.
-  const witness = witnessOf(observation, name);
+  const witness = witnessOf(observation, member);
   if (witness !== undefined)
     return { state: 'serving', fact: `serves, as the machine of ${witness} sees it` };
   if (firstHand !== undefined) return firstHand;

@@ -1,11 +1,12 @@
 /** Turns an observation into what `kvutl cluster status` shows: a row for each member, and the problems with their remedies. */
 import { OUTRANKED_MS_MAX } from '@kv/base/recipe';
+import { wordAdvice, type Advice } from '@kv/ctl/internal';
+import { asArgument } from '../model/env-file.js';
 import type { MachineProblem } from '../model/machine-report.js';
 import type { MemberObservation, Observation } from '../model/observation.js';
 import { describeOffset, isOff, offsetOf, wrongClocksOf } from './clocks.js';
 import { driftOf, missedRevocations, type Drift } from './drift.js';
 import { spareOf } from './majority.js';
-import { onCluster, onMembers, revokeCommand } from './operations.js';
 import {
   confirmedRosterOf,
   entryOf,
@@ -22,6 +23,8 @@ import {
 /** Null stands for what could not be seen, or does not exist. */
 export interface MemberStatus {
   readonly name: string;
+  readonly clientUrl: string;
+  readonly peerUrl: string;
   readonly machine: string | null;
   readonly state: MemberState;
   readonly isLeader: boolean;
@@ -70,10 +73,12 @@ const minutesOf = (ms: number): number => Math.round(ms / 60_000);
 const dayOf = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
 
 function rowOf(observation: Observation, member: MemberObservation): MemberStatus {
-  const { name, place, direct } = member;
+  const { name, clientUrl, peerUrl, place, direct } = member;
   const { programs, certificate, backupTarget } = installedOf(observation, member) ?? {};
   return {
     name,
+    clientUrl,
+    peerUrl,
     machine: place ?? null,
     state: verdictOf(observation, member).state,
     isLeader: isLeader(observation, member),
@@ -94,13 +99,41 @@ const awaitsNewData = (observation: Observation, member: MemberObservation): boo
   !member.intent.adoptsData &&
   installedOf(observation, member)?.dataId !== member.intent.dataId;
 
-function installRemedy(observation: Observation, { name, machine }: MemberObservation): string {
-  const apply = onCluster(observation, 'apply');
-  if (machine.state !== 'seen' || machine.report.programs !== '') return `Run ${apply}.`;
+/** Joins plain sentences and the remedies that name commands. */
+const advise = ({ dir }: Observation, ...parts: readonly (string | Advice)[]): string =>
+  parts
+    .map((part) => (typeof part === 'string' ? part : wordAdvice(part, asArgument(dir))))
+    .join(' ');
+
+/** Whether a majority of the voters was seen with data, so that starting and connecting them is enough. */
+function hasIntactMajority(observation: Observation): boolean {
+  const voters = votersOf(observation);
+  const intact = observation.members.filter(
+    (each) => voters.some(({ name }) => name === each.name) && hasData(observation, each),
+  );
+  return voters.length - intact.length <= spareOf(voters.length);
+}
+
+const hasData = (observation: Observation, member: MemberObservation): boolean =>
+  member.direct.state === 'responds' || installedOf(observation, member)?.hasData === true;
+
+function installRemedy(observation: Observation, { name, machine }: MemberObservation): Advice {
+  if (machine.state !== 'seen' || machine.report.programs !== '') return { code: 'apply' };
   // Without a member's name, an archive would upgrade and restart those that serve.
   return hasQuorum(votersOf(observation)) === true
-    ? `Run ${apply}. If its machine lacks the programs, first run ${onCluster(observation, 'apply', name, '--archive', 'FILE')}.`
-    : `Run ${apply}, with --archive FILE if its machine lacks the programs.`;
+    ? { code: 'apply-after-archive', member: name }
+    : { code: 'apply-with-archive' };
+}
+
+function stoppedRemedy(observation: Observation, member: MemberObservation): string | Advice {
+  if (observation.isPracticeDown === true) return { code: 'run-practice' };
+  if (awaitsNewData(observation, member)) return { code: 'apply-instead-of-start' };
+  if (isUnlisted(observation, member))
+    return 'The members that run do not list it, so it was probably removed. Bring the others back first.';
+  if (hasData(observation, member)) return { code: 'start', member: member.name };
+  return hasQuorum(votersOf(observation)) === true || hasIntactMajority(observation)
+    ? { code: 'start-to-repair', member: member.name }
+    : 'It has no data, and only a quorum can repair it.';
 }
 
 function stateRemedy(
@@ -109,40 +142,32 @@ function stateRemedy(
   state: MemberState,
 ): string | undefined {
   const { name } = member;
-  const logs = onCluster(observation, 'logs', name);
+  const check = 'Check its machine and the network.';
   switch (state) {
     case 'serving':
     case 'maintenance':
       return undefined;
     case 'stopped':
-      if (awaitsNewData(observation, member))
-        return `Do not start it, because the folder has a restore or a replacement for it. Run ${onCluster(observation, 'apply')}.`;
-      return isUnlisted(observation, member)
-        ? 'The members that run do not list it, so it was probably removed. Bring the others back first.'
-        : `${logs} may say why. Start it with ${onMembers(observation, 'start', [name])}.`;
+      return advise(observation, stoppedRemedy(observation, member));
     case 'hung':
-      return `Read ${logs}, and then run ${onCluster(observation, 'restart', name)}.`;
+      return advise(observation, { code: 'restart', member: name });
     case 'not-installed':
-      return installRemedy(observation, member);
+      return advise(observation, installRemedy(observation, member));
     case 'disconnected':
     case 'unknown':
       // Only a quorum can replace a member.
       return hasQuorum(votersOf(observation)) === true
-        ? `Check its machine and the network. If the machine is lost, run ${onCluster(observation, 'replace', `${name}=HOST`)}.`
-        : 'Check its machine and the network. If a majority is lost for good, see "Recover from a lost quorum" in docs/guides/members.md.';
+        ? advise(observation, check, { code: 'replace-if-lost', member: name })
+        : check;
     case 'learner':
     case 'no-quorum':
     case 'waiting':
     case 'running':
-      return `If that lasts, read ${logs}.`;
+      return advise(observation, { code: 'read-logs-if-lasting', member: name });
   }
 }
 
-function machineRemedy(
-  observation: Observation,
-  name: string,
-  code: MachineProblem['code'],
-): string {
+function machineRemedy(name: string, code: MachineProblem['code']): string | Advice {
   switch (code) {
     case 'data-mount-missing':
       return 'Mount it, and then start the member.';
@@ -153,8 +178,27 @@ function machineRemedy(
     case 'foreign-data':
       return 'Check that the right disk is mounted.';
     case 'exited':
-      return `Read ${onCluster(observation, 'logs', name)}.`;
+      return { code: 'read-logs', member: name };
   }
+}
+
+function quorumRemedy(observation: Observation): string {
+  const { members, isPracticeDown } = observation;
+  if (isPracticeDown === true) return advise(observation, { code: 'run-practice' });
+  const { length } = votersOf(observation);
+  const rule = `The cluster serves only while ${length - spareOf(length)} of its voters run and reach each other.`;
+  if (members.every((each) => awaitsNewData(observation, each)))
+    return 'The folder has a restore that is not applied yet.';
+  if (hasIntactMajority(observation)) {
+    const held = members
+      .filter((each) => verdictOf(observation, each).state === 'maintenance')
+      .map(({ name }): Advice => ({ code: 'end-maintenance', member: name }));
+    return advise(observation, rule, ...held, { code: 'recover-if-lasting' });
+  }
+  const isEmpty =
+    members.some(({ machine }) => machine.state === 'seen') &&
+    !members.some((each) => hasData(observation, each));
+  return advise(observation, rule, { code: isEmpty ? 'recover-unless-new' : 'recover' });
 }
 
 function memberFindings(observation: Observation, member: MemberObservation): Finding[] {
@@ -168,9 +212,19 @@ function memberFindings(observation: Observation, member: MemberObservation): Fi
   const roster = confirmedRosterOf(observation);
   const remedy = stateRemedy(observation, member, state);
   const isRemoved = roster !== undefined && installed !== undefined && !entryOf(roster, installed);
-  if (intent.isEvicted || (isRemoved && installed.dataId === intent.dataId)) {
-    const replace = onCluster(observation, 'replace', name);
-    add('removed', `the cluster no longer has ${name}`, `Do not start it. Run ${replace}.`);
+  const [movedTo] =
+    (roster && !entryOf(roster, member) && roster.find((each) => each.name === name)?.peerUrls) ||
+    [];
+  if (movedTo !== undefined && !awaitsNewData(observation, member)) {
+    const text = `the cluster has ${name} at ${movedTo}, so ${observation.dir} is an outdated copy`;
+    add(
+      'folder-ahead',
+      text,
+      advise(observation, 'Do not start the member at its old address.', { code: 'sync' }),
+    );
+  } else if (intent.isEvicted || (isRemoved && installed.dataId === intent.dataId)) {
+    const replace = advise(observation, { code: 'replace-removed', member: name });
+    add('removed', `the cluster no longer has ${name}`, replace);
   } else if (occupant !== undefined && installed === undefined) {
     const owner = occupant.clusterId === observation.clusterId ? 'this' : 'another';
     const text = `the machine of ${name} has the member ${occupant.name} of ${owner} cluster`;
@@ -193,14 +247,14 @@ function memberFindings(observation: Observation, member: MemberObservation): Fi
   if (machine.state === 'failed')
     add('machine', `the machine of ${name} could not be asked: ${machine.reason}`, '');
   for (const { code, text } of installed?.problems ?? [])
-    add(code, `on the machine of ${name}, ${text}`, machineRemedy(observation, name, code));
+    add(code, `on the machine of ${name}, ${text}`, advise(observation, machineRemedy(name, code)));
   const expiresMs = installed?.certificate?.notAfterMs ?? Infinity;
   if (expiresMs - observation.nowMs < EXPIRY_WARNING_MS) {
     const verb = expiresMs < observation.nowMs ? 'expired' : 'expires';
     add(
       'certificate',
       `the certificate of ${name} ${verb} on ${dayOf(expiresMs)}`,
-      `Run ${onCluster(observation, 'renew')}, and apply the folder.`,
+      advise(observation, { code: 'renew' }),
     );
   }
   return findings;
@@ -215,18 +269,18 @@ function folderFindings(observation: Observation): Finding[] {
   const [ahead, behind] = [namesWith('ahead'), namesWith('behind')];
   if (ahead !== '') {
     const text = `${observation.dir} is an outdated copy: it lacks changes that are installed on ${ahead}`;
-    const remedy = `Use the current copy. If that is lost, run ${onCluster(observation, 'sync')}.`;
+    const remedy = advise(observation, { code: 'sync' });
     return [{ code: 'folder-ahead', member: null, text, remedy }];
   }
   // `sync` makes an outdated copy the current one, but cannot learn the revocations that it has missed.
   const { names, serials } = missedRevocations(observation, observation.members);
   if (serials.length > 0) {
     const text = `${observation.dir} lacks revocations that are installed on ${names.join(', ')}`;
-    const remedy = `Run ${revokeCommand(observation, serials)}, and apply the folder.`;
+    const remedy = advise(observation, { code: 'revoke', serials });
     return [{ code: 'folder-lacks-revocation', member: null, text, remedy }];
   }
   if (behind === '') return [];
-  const remedy = `Run ${onCluster(observation, 'apply')}. With --dry-run, it lists them.`;
+  const remedy = advise(observation, { code: 'apply' }, 'With --dry-run, it lists them.');
   const text = `the folder has changes that have not reached ${behind}`;
   return [{ code: 'folder-behind', member: null, text, remedy }];
 }
@@ -254,7 +308,7 @@ export function statusOf(observation: Observation): Status {
     code: 'no-quorum',
     member: null,
     text: 'no member was seen in a quorum',
-    remedy: `The cluster serves only while ${voters.length - spareOf(voters.length)} of its voters run and reach each other.`,
+    remedy: quorumRemedy(observation),
   };
   const clocks = wrongClocksOf(observation).map(({ name, text }): Finding => ({
     code: 'clock',

@@ -74,8 +74,51 @@ it('advises the replacement of a lost machine only while a quorum can carry it o
   expect(await statusText(world)).toContain('replace prod m3=HOST');
   world.stop('m2');
   const text = await statusText(world);
-  expect(text).toContain('Recover from a lost quorum');
+  expect(text).toMatch(/If you cannot bring them together, run `kvutl cluster recover prod`/);
+  expect(text).toContain('kvutl cluster start prod m2');
   expect(text).not.toContain('replace');
+});
+
+it('advises a recovery, and no start, when most disks are lost', async () => {
+  const world = await applied();
+  const wipe = (name: string) =>
+    world.run(world.operate({ type: 'wipe', setsAside: true }, [name]));
+  await wipe('m3');
+  expect(await statusText(world)).toMatch(/start prod m3`\. It gets its data from a quorum/);
+  await wipe('m2');
+  const text = await statusText(world);
+  expect(text).toMatch(/Too few voters were seen with their data.*kvutl cluster recover prod/);
+  expect(text).not.toContain('kvutl cluster start');
+  await wipe('m1');
+  expect(await statusText(world)).toMatch(/If this one has run before, run `kvutl cluster recover/);
+});
+
+it('advises a recovery with the new addresses when no machine is found', async () => {
+  const cuts = [1, 2, 3].flatMap((n) =>
+    ['workstation', SSH].map((from) => [from, url(n)] as const),
+  );
+  expect(await statusText(await withFaults({ cuts }))).toMatch(/recover prod`.*NAME=HOST/);
+});
+
+it('mentions the end of a maintenance only if the quorum depends on it', async () => {
+  const world = await applied();
+  await world.run(world.operate({ type: 'stop', isMaintenance: true }, ['m3']));
+  expect(await statusText(world)).not.toContain('start prod m3');
+  world.stop('m2');
+  expect(await statusText(world)).toContain('Ask the operator who has stopped m3');
+});
+
+it('does not take the successor of a replaced member for the one in an outdated folder', async () => {
+  const world = await applied();
+  const files = new Map(world.state.files);
+  world.stop('m3');
+  await world.run((draft) => replace(draft, 'm3=10.0.0.9'));
+  await world.run(world.apply());
+  world.state = { ...world.state, files };
+  const text = await statusText(world);
+  expect(text).toMatch(/^m3 +10\.0\.0\.3 +stopped /m);
+  expect(text).toMatch(/has m3 at https:\/\/10\.0\.0\.9:2380.*kvutl cluster sync prod/);
+  expect(text).not.toMatch(/cluster (start|replace)/);
 });
 
 it('advises an archive only for the new machine, which may lack the programs', async () => {

@@ -7,6 +7,8 @@ import { openFolder } from '../folder/open.js';
 import { descriptionOf } from '../folder/render.js';
 import { sshOptionsOf } from '../folder/ssh-login.js';
 import { printer } from '../machine/actions.js';
+import { isPracticeCluster, machinesFolder } from '../machine/laptop/machines.js';
+import { isSupervised } from '../machine/supervisor/control.js';
 import { memberNamed } from '../model/description.js';
 import type { Observation } from '../model/observation.js';
 import { verdictOf } from '../plan/standing.js';
@@ -65,7 +67,11 @@ export const status: UtilityCommand = async (utility) => {
     // At a terminal, ssh may be waiting for a passphrase.
     reportMs: () => (io.isInteractive === true ? undefined : REPORT_MS),
   });
-  const found = narrowed(statusOf(await withSecondLook(draft, observation)), names);
+  const isPracticeDown = isPracticeCluster(dir) && !isSupervised(machinesFolder(dir));
+  const found = narrowed(
+    statusOf(await withSecondLook(draft, { ...observation, isPracticeDown })),
+    names,
+  );
   const lines = format === 'json' ? [JSON.stringify(found)] : describeStatus(found);
   for (const line of lines) printer(utility)(line);
   return found.problems.length === 0 ? ExitCode.success : ExitCode.error;

@@ -10,9 +10,12 @@ import {
   type Cluster,
 } from './cluster.js';
 import type { Notes } from './finding.js';
-import { remedyInFolder } from './folder-advice.js';
+import { adviceInFolder, replacementOf } from './folder-advice.js';
 import { isConnectedToLeader } from './quorum.js';
 import { capitalized } from './text.js';
+
+const REPLACE_BY_HAND =
+  'Then replace the member: remove it, and add a new one with an empty data directory on a sound disk. A removed member cannot rejoin.';
 
 export function checkAutopilot(cluster: Cluster, notes: Notes): void {
   findPartial(cluster, notes);
@@ -22,6 +25,7 @@ export function checkAutopilot(cluster: Cluster, notes: Notes): void {
     if (isWaiting(cluster, id)) continue;
     const absent = cluster.absent.find((member) => member.id === id);
     const isDown = absent !== undefined && isConnectedToLeader(cluster, absent) === false;
+    const inFolder = adviceInFolder(cluster.facts, replacementOf(cluster, id));
     notes.find({
       id: 'repair-refused',
       summary: `${capitalized(labelOfId(cluster, id))} is no longer repaired automatically.`,
@@ -29,10 +33,9 @@ export function checkAutopilot(cluster: Cluster, notes: Notes): void {
         'it needed too many repairs, or its repair had to begin again too often',
         'the leader reports it in kv_repair_refused, and has the reason in its log',
       ],
-      advice:
-        'Check its disk, which is probably failing. Then replace the member: remove it, and add a new one with an empty data directory on a sound disk. A removed member cannot rejoin.',
-      ...(isDown && { steps: [clusterStep(cluster, ['member', 'remove', id])] }),
-      ...remedyInFolder(cluster, 'failing'),
+      advice: `Check its disk, which is probably failing. ${inFolder ?? REPLACE_BY_HAND}`,
+      ...(isDown &&
+        inFolder === undefined && { steps: [clusterStep(cluster, ['member', 'remove', id])] }),
     });
   }
 }

@@ -44,7 +44,7 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
       summary: 'The cluster keeps no continuous backup.',
       evidence,
       advice: `${advice} Ignore this if you save snapshots on a schedule.`,
-      ...remedyInFolder(cluster, 'noBackup'),
+      ...remedyInFolder(cluster, { code: 'begin-backup' }),
     });
     return;
   }
@@ -196,7 +196,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
       ],
       advice:
         'Run `kvutl snapshot verify --identity` on the backup every day, on a machine that has the key.',
-      ...remedyInFolder(cluster, 'unverified'),
+      ...remedyInFolder(cluster, { code: 'verify-backup' }),
     });
     return;
   }

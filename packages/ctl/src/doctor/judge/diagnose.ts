@@ -17,6 +17,7 @@ import {
   type Severity,
   type Step,
 } from './finding.js';
+import { throughFolder } from './folder-advice.js';
 import { checkFollower } from './follower.js';
 import { checkFreeSpace } from './free-space.js';
 import { checkIntegrity } from './integrity.js';
@@ -163,7 +164,9 @@ export function diagnose(
     status: examined.length === 0 ? 'unknown' : status,
     examined,
     identities: identitiesIn(facts),
-    findings: isSplit ? findings.map(withoutChanges) : findings,
+    findings: findings.map((each) =>
+      isSplit ? withoutChanges(each) : throughFolder(cluster, each),
+    ),
     checks,
   };
 }

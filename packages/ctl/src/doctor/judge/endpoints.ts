@@ -9,7 +9,7 @@ import {
 } from './cluster.js';
 import type { EndpointFacts, Failure } from './facts.js';
 import type { Notes } from './finding.js';
-import { remedyInFolder } from './folder-advice.js';
+import { adviceInFolder, verdictAt } from './folder-advice.js';
 import { afterSaving, checkForks } from './forks.js';
 import { withTls } from './urls.js';
 
@@ -42,18 +42,25 @@ function findUnreachable(cluster: Cluster, notes: Notes): void {
     } else if (failure.kind === 'serverCertificate') {
       notes.gap(`${endpoint.url} was not contacted: ${failure.reason}`);
     } else if (!['wrongScheme', 'clientCertificate', 'credentials'].includes(failure.kind)) {
+      const verdict = verdictAt(cluster, endpoint.address);
       notes.find({
         id: 'endpoint-unreachable',
         summary: `No member responds at ${endpoint.url}.`,
-        evidence: [failure.reason],
-        advice:
-          'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. etcd and release 0.3.0 do not respond until they have had a leader.',
-        // The check of the members reports those that the cluster lists, so this one is known only to the folder.
-        ...(cluster.members?.every(({ name }) => name !== '') === true &&
-          remedyInFolder(cluster, 'unlisted')),
+        evidence: [failure.reason, ...(verdict?.evidence ?? [])],
+        advice: verdict?.advice ?? unreachableAdvice(cluster),
       });
     }
   }
+}
+
+function unreachableAdvice({ facts, members }: Cluster): string {
+  const askStatus = adviceInFolder(facts, { code: 'ask-status' });
+  if (askStatus === undefined)
+    return 'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. etcd and release 0.3.0 do not respond until they have had a leader.';
+  // The check of the members reports those that the cluster lists, so this one is known only to the folder.
+  return members?.every(({ name }) => name !== '') === true
+    ? `The cluster does not list this member, so do not start it on its old data. ${askStatus}`
+    : askStatus;
 }
 
 function findProxies(endpoints: readonly EndpointFacts[], notes: Notes): void {

@@ -31,6 +31,31 @@ export interface Failure {
   readonly reason: string;
 }
 
+/** The part of the output of `kvutl cluster status --write-out=json` that `doctor` uses. */
+export interface FolderStatus {
+  readonly format: 1;
+  readonly hasQuorum: boolean | null;
+  readonly members: readonly {
+    readonly name: string;
+    readonly clientUrl: string;
+    readonly peerUrl: string;
+    readonly state: string;
+  }[];
+  readonly problems: readonly {
+    readonly code: string;
+    readonly member: string | null;
+    readonly text: string;
+    readonly remedy: string;
+  }[];
+}
+
+export interface FolderFacts {
+  /** The cluster's folder as one argument of a shell, or `DIR` if the user has only an application's. */
+  readonly dir: string;
+  /** It is asked for only while a member is missing, and needs the cluster's folder and kvutl. */
+  readonly status?: FolderStatus | undefined;
+}
+
 export interface Facts {
   /** When the observation ended, by the observer's clock. */
   readonly nowMs: number;
@@ -40,8 +65,8 @@ export interface Facts {
   readonly peerCertificates: readonly PeerCertificate[];
   /** The certificates in the files of `--cert` and `--cacert`. */
   readonly localCertificates: readonly LocalCertificate[];
-  /** Whether the user has named a folder of `kvutl cluster init`. The advice then names the commands for that folder. */
-  readonly hasClusterFolder?: boolean;
+  /** Set if the user has named a folder of `kvutl cluster`. The advice then names the commands for that folder. */
+  readonly folder?: FolderFacts | undefined;
   /** The users are asked for only if a release of etcd runs whose permission rules differ from ours. */
   readonly access?: Observed<AccessFacts>;
   /** The hashes of one etcd member and of ours, at one revision. They are asked for only while members of both kinds run. */

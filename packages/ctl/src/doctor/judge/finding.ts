@@ -14,6 +14,7 @@ export const SEVERITIES = {
   'single-voter': 'info',
   'even-voters': 'info',
   'member-down': 'warning',
+  'member-in-maintenance': 'info',
   'member-not-started': 'warning',
   'member-unreachable': 'warning',
   'member-waiting': 'warning',

@@ -1,31 +1,77 @@
-/** The advice for a cluster that `kvutl cluster init` has made. A change of its members by hand would leave its folder out of date. */
+/**
+ * Fits the findings to a cluster that has a folder. A client port cannot tell a crash from a maintenance, or a lost disk from a stopped process.
+ * So for a member that does not respond, `doctor` repeats the verdict of `kvutl cluster status`, which has asked its machine.
+ */
+import { wordAdvice, type Advice } from './advice.js';
 import type { Cluster } from './cluster.js';
+import type { Facts, FolderStatus, Member } from './facts.js';
 import type { Finding } from './finding.js';
+import { addressOf } from './urls.js';
 
-const INSTALL = 'run `kvutl cluster apply DIR`';
-const REPLACE =
-  "run `kvutl cluster replace DIR NAME=HOST` with the cluster's folder, and then run `kvutl cluster apply DIR --set-aside-data`";
-const IF_HUNG = 'If its process hangs, run `kvutl cluster restart DIR NAME`';
-const START = 'Start it with `kvutl cluster start DIR NAME`';
+type Remedy = Pick<Finding, 'advice' | 'steps'>;
 
-const ADVICE = {
-  repairable: `${START}, even if its data are lost: autopilot then repairs it. ${IF_HUNG}. If its machine is lost, ${REPLACE}.`,
-  down: `${START}. ${IF_HUNG}. Only if its data or its machine are lost, ${REPLACE}.`,
-  failing: `Check its disk, which is probably failing. Then stop the member, ${REPLACE}.`,
-  notStarted: `To start it, ${INSTALL} with the cluster's folder. If it was added by mistake, run \`kvutl cluster remove DIR NAME\` with the cluster's folder.`,
-  unlisted: `The cluster does not list this member, as after a forced recovery, so do not start it on its old data. To bring it back, ${REPLACE}.`,
-  unverified:
-    "Run `kvutl snapshot verify DIR` with the cluster's folder every day, on a machine that can reach the backup.",
-  noBackup: `Run \`kvutl cluster set DIR backup-dir=URL\` with the cluster's folder. Then ${INSTALL}.`,
-};
+const MAINTENANCE =
+  'An operator has stopped it on purpose, and starts it when the work is done. Until then, do not restart any other member.';
 
-export const GROW_IN_FOLDER: string = `run \`kvutl cluster add DIR NAME=HOST\` with the cluster's folder, and then ${INSTALL}`;
+/** Returns undefined for a cluster without a folder. */
+export const adviceInFolder = ({ folder }: Facts, advice: Advice): string | undefined =>
+  folder && wordAdvice(advice, folder.dir);
 
 /** Returns the fields that replace the usual remedy of a finding, or none for a cluster without a folder. */
-export function remedyInFolder(
+export function remedyInFolder({ facts }: Cluster, advice: Advice): Remedy | undefined {
+  const text = adviceInFolder(facts, advice);
+  return text === undefined ? undefined : { advice: text, steps: [] };
+}
+
+/** What `status` says of one member. */
+export interface Verdict extends Remedy {
+  readonly state: string;
+  readonly evidence: readonly string[];
+}
+
+function verdictWhere(
   { facts }: Cluster,
-  problem:
-    'repairable' | 'down' | 'failing' | 'notStarted' | 'unlisted' | 'unverified' | 'noBackup',
-): Pick<Finding, 'advice' | 'steps'> | undefined {
-  return facts.hasClusterFolder === true ? { advice: ADVICE[problem], steps: [] } : undefined;
+  isMeant: (row: FolderStatus['members'][number]) => boolean,
+): Verdict | undefined {
+  const { members = [], problems = [] } = facts.folder?.status ?? {};
+  const row = members.find(isMeant);
+  if (row === undefined) return undefined;
+  const own = problems.filter(({ member }) => member === row.name);
+  const remedies = [...new Set(own.map(({ remedy }) => remedy))].filter((each) => each !== '');
+  const isHeld = row.state === 'maintenance';
+  // The member may have come back between the two observations.
+  if (!isHeld && remedies.length === 0) return undefined;
+  return {
+    state: row.state,
+    evidence: own.map(({ text }) => text),
+    advice: isHeld ? MAINTENANCE : remedies.join(' '),
+    steps: [],
+  };
+}
+
+export const verdictOn = (cluster: Cluster, { peerUrls }: Member): Verdict | undefined =>
+  verdictWhere(cluster, ({ peerUrl }) => peerUrls.includes(peerUrl));
+
+export const verdictAt = (cluster: Cluster, address: string): Verdict | undefined =>
+  verdictWhere(cluster, ({ clientUrl }) => addressOf(clientUrl) === address);
+
+/** Returns the problem of `status` that says that no member serves, if it has one. */
+export const lostQuorumIn = ({ facts }: Cluster): FolderStatus['problems'][number] | undefined =>
+  facts.folder?.status?.problems.find(({ code }) => code === 'no-quorum');
+
+/** A name comes from the cluster, and goes into a command only if it is one that a folder can have. */
+export function replacementOf({ members }: Cluster, id: string | undefined): Advice {
+  const name = members?.find((member) => member.id === id)?.name ?? '';
+  return { code: 'replace-damaged', member: /^\w[\w.-]*$/.test(name) ? name : 'NAME' };
+}
+
+/** Turns a finding whose whole command removes a damaged member into one that replaces it through the folder. */
+export function throughFolder<Found extends Finding>(cluster: Cluster, finding: Found): Found {
+  const [step, ...more] = finding.steps ?? [];
+  const [noun, verb, id] = step?.args ?? [];
+  if (noun !== 'member' || verb !== 'remove' || more.length > 0) return finding;
+  const text = adviceInFolder(cluster.facts, replacementOf(cluster, id));
+  return text === undefined
+    ? finding
+    : { ...finding, advice: `${finding.advice} ${text}`, steps: [] };
 }

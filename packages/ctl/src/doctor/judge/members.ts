@@ -13,7 +13,7 @@ import {
 } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
-import { remedyInFolder } from './folder-advice.js';
+import { remedyInFolder, verdictOn } from './folder-advice.js';
 import { checkHealth, ownJudgement } from './health.js';
 import { mustBeReplaced } from './integrity.js';
 import { checkLinks } from './links.js';
@@ -23,6 +23,9 @@ import { findWaiting } from './waiting.js';
 
 /** A member lags if, at the second sample, it still lacks more than this many of the entries that were committed at the first. */
 const LAG_ENTRIES_MAX = 1000;
+
+/** The states of `kvutl cluster status` in which a member is known not to take part. */
+const DOWN_STATES = ['stopped', 'hung', 'not-installed', 'disconnected'];
 
 const IF_STOPPING =
   'If it was told to stop, it may be waiting for a stalled disk, as its log would say. It then no longer counts towards the quorum, so do not restart any other member.';
@@ -55,6 +58,10 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
   // A member that only this machine cannot reach is healthy, so a removal is proposed only if the leader misses the member too.
   const removal =
     isConnected === false ? { steps: [clusterStep(cluster, ['member', 'remove', member.id])] } : {};
+  const verdict = verdictOn(cluster, member);
+  const inFolder = verdict
+    ? { advice: verdict.advice, steps: [] }
+    : remedyInFolder(cluster, { code: 'ask-status' });
   if (member.name === '') {
     notes.find({
       id: 'member-not-started',
@@ -65,7 +72,7 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
           ? 'It runs, and the leader is connected to it, so wait until it has caught up. To see what it waits for, add its client URL to --endpoints.'
           : 'Start it with --initial-cluster-state=existing, and wait until it has caught up. If it was added by mistake, remove it.',
       ...removal,
-      ...(isConnected !== true && remedyInFolder(cluster, 'notStarted')),
+      ...(isConnected !== true && inFolder),
     });
     return;
   }
@@ -73,18 +80,29 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
     ({ url, failure, now }) =>
       `${url}: ${(failure ?? now.status.failure)?.reason ?? 'another member responds there'}`,
   );
-  if (isConnected === false) {
+  if (verdict?.state === 'maintenance') {
+    notes.find({
+      id: 'member-in-maintenance',
+      summary: `${capitalized(label)} is stopped for maintenance.`,
+      evidence,
+      advice: verdict.advice,
+    });
+    return;
+  }
+  evidence.push(...(verdict?.evidence ?? []));
+  if (verdict ? DOWN_STATES.includes(verdict.state) : isConnected === false) {
     const isRepaired = canRepair(cluster, member.id);
     notes.find({
       id: 'member-down',
       summary: `${capitalized(label)} is down.`,
-      evidence: [...evidence, 'the leader has no connection to it'],
+      evidence:
+        isConnected === false ? [...evidence, 'the leader has no connection to it'] : evidence,
       advice: isRepaired
         ? 'Start it with its usual command line if its process has exited, even if its data are lost: autopilot then repairs it. A member that cannot be repaired exits again, and its log says what to do instead. If its machine is lost, start it on a new one with the same name and URLs.'
         : 'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
       // The member may be waiting for its repair where this machine cannot reach it, and a removal would end that.
       ...(isRepaired ? {} : removal),
-      ...remedyInFolder(cluster, isRepaired ? 'repairable' : 'down'),
+      ...inFolder,
     });
     return;
   }
@@ -93,6 +111,7 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
     summary: `${capitalized(label)} cannot be reached from this machine.`,
     evidence: isConnected === true ? [...evidence, 'the leader is connected to it'] : evidence,
     advice: `${mayBeStopping(cluster, member) ? `${IF_STOPPING} ` : ''}Check that it runs, and check its --advertise-client-urls, its certificate and the firewall. If this machine reaches it by another address, add that to --endpoints.`,
+    ...(!mayBeStopping(cluster, member) && inFolder),
   });
 }
 

@@ -12,7 +12,7 @@ import {
 } from './cluster.js';
 import { CONNECTION_REFUSED, type Member } from './facts.js';
 import type { Notes } from './finding.js';
-import { GROW_IN_FOLDER } from './folder-advice.js';
+import { adviceInFolder, lostQuorumIn, verdictOn } from './folder-advice.js';
 import { ownJudgement } from './health.js';
 import { counted } from './text.js';
 
@@ -49,9 +49,13 @@ export function checkQuorum(cluster: Cluster, notes: Notes): void {
     if (voters.length > 0) checkTolerance(cluster, voters, majority, notes);
     return;
   }
+  if (cluster.facts.folder?.status?.hasQuorum === true) {
+    notes.gap('`kvutl cluster status` has seen a quorum, but none of its members responded here');
+    return;
+  }
   const asked = cluster.responders.filter(({ state }) => !state.isLearner || !state.hasLeader);
   if (asked.length === 0) {
-    if (findLeaderlessWaiters(cluster, notes)) return;
+    if (findLeaderlessWaiters(cluster, notes) || findSilentOutage(cluster, notes)) return;
     notes.gap(cluster.responders.length === 0 ? 'no member responded' : 'only learners responded');
     return;
   }
@@ -74,7 +78,8 @@ export function checkQuorum(cluster: Cluster, notes: Notes): void {
 }
 
 /** A member that starts without a quorum never begins to serve, so it can show the outage only by what it waits for. */
-function findLeaderlessWaiters({ responders, waiters }: Cluster, notes: Notes): boolean {
+function findLeaderlessWaiters(cluster: Cluster, notes: Notes): boolean {
+  const { responders, waiters } = cluster;
   const isLeaderless = ({ waiting: { phase, reason } }: Waiter): boolean =>
     ['starting', 'repairing'].includes(phase) &&
     hasWireText(reason, 'waitsForLeader', 'noLeaderResponded');
@@ -87,9 +92,35 @@ function findLeaderlessWaiters({ responders, waiters }: Cluster, notes: Notes): 
         ? `${label} has lost its data or cannot open it, and a repair needs a quorum of the others`
         : `${label}: ${waiting.reason}`,
     ),
-    advice: `Start the members that are down, on their own data directories. If one exits, the last line of its log has the cause. ${IF_LOST}`,
+    advice:
+      quorumAdviceInFolder(cluster) ??
+      `Start the members that are down, on their own data directories. If one exits, the last line of its log has the cause. ${IF_LOST}`,
   });
   return true;
+}
+
+/** Without a response from any voter, only the machines can show that the cluster is down. */
+function findSilentOutage(cluster: Cluster, notes: Notes): boolean {
+  const problem = lostQuorumIn(cluster);
+  if (problem === undefined) return false;
+  notes.find({
+    id: 'no-quorum',
+    summary: 'No member was seen in a quorum, neither from here nor from the machines.',
+    evidence:
+      cluster.facts.folder?.status?.members.map(({ name, state }) => `${name}: ${state}`) ?? [],
+    advice: problem.remedy,
+  });
+  return true;
+}
+
+function quorumAdviceInFolder(cluster: Cluster): string | undefined {
+  const [ask, recover] = (['ask-status', 'recover-if-lasting'] as const).map((code) =>
+    adviceInFolder(cluster.facts, { code }),
+  );
+  return (
+    lostQuorumIn(cluster)?.remedy ??
+    (ask && `${ask} A majority of the voters must run and reach each other. ${recover ?? ''}`)
+  );
 }
 
 function quorumAdvice(cluster: Cluster): string {
@@ -97,6 +128,8 @@ function quorumAdvice(cluster: Cluster): string {
   if (waiters.some(({ waiting }) => waiting.phase === 'withdrawn')) {
     return 'First save the data, as the finding wal-deleted says.';
   }
+  const inFolder = quorumAdviceInFolder(cluster);
+  if (inFolder !== undefined) return inFolder;
   const down = absent.filter(({ id }) => !isWaiting(cluster, id));
   if (waiters.length > 0 && down.length === 0) return `${SEE_WAITERS} ${IF_LOST}`;
   const which =
@@ -123,7 +156,7 @@ function checkTolerance(
     cluster.leader?.endpoint.now.metrics.value?.isEtcd === false
       ? 'start a new member with `--join` and the client URL of a running one'
       : 'add a learner with `kvctl member add --learner`, start it, and promote it';
-  const grow = cluster.facts.hasClusterFolder === true ? GROW_IN_FOLDER : growByHand;
+  const grow = adviceInFolder(cluster.facts, { code: 'grow' }) ?? growByHand;
   // A repair takes a voter away for a while, and brings it back.
   const isRepairing = cluster.repairing.size > 0;
   if (voters.length === 1 && !isRepairing) {
@@ -137,9 +170,10 @@ function checkTolerance(
     const complete = listedMembers(cluster, notes).some(({ isLearner }) => isLearner)
       ? 'the learner can become the third'
       : grow;
+    const isPlanned = failed.every((each) => verdictOn(cluster, each)?.state === 'maintenance');
     const restore =
       failed.length > 0
-        ? 'Bring the failed voters back, or replace them. Until then, do not restart any other member.'
+        ? `${isPlanned ? 'Wait for the end of the maintenance' : 'Bring the failed voters back, or replace them'}. Until then, do not restart any other member.`
         : `Grow the cluster to three voters: ${complete}.`;
     const onlyWait = failed.length > 0 && failed.every(({ id }) => isWaiting(cluster, id));
     notes.find({

@@ -2,6 +2,7 @@
 import { everyMetrics, labelOf, listedMembers, type Cluster } from './cluster.js';
 import type { Certificate, Facts, Member, ServerCertificate } from './facts.js';
 import type { Notes } from './finding.js';
+import { adviceInFolder } from './folder-advice.js';
 import { DAY_MS, durationText, timeText } from './text.js';
 import { isLocal, isTlsUrl } from './urls.js';
 
@@ -16,14 +17,11 @@ const RENEW_AUTHORITY =
 const RENEW_SELF_SIGNED =
   'One member at a time, stop it, delete the folder fixtures in its data directory, and start it. It then generates new certificates.';
 
-const INSTALL = 'run `kvutl cluster apply`';
-const RENEW_IN_FOLDER = `Run \`kvutl cluster renew\` on the cluster's folder. Then ${INSTALL}. Give the applications their new certificates too.`;
-const REPLACE_CA_IN_FOLDER = `Run \`kvutl cluster replace-ca\` on the cluster's folder, which makes one step at a time and prints the next. After each step, ${INSTALL}. If the CA has already expired, add --at-once.`;
-
 /** Returns the advice for a certificate that `kvutl cluster` manages, by the flag that names its file. */
-function renewalInFolder(flag: string): string | undefined {
-  if (/^--(cert|(peer-)?cert-file)$/.test(flag)) return RENEW_IN_FOLDER;
-  return /^--(cacert|(peer-)?trusted-ca-file)$/.test(flag) ? REPLACE_CA_IN_FOLDER : undefined;
+function renewalInFolder(facts: Facts, flag: string): string | undefined {
+  if (/^--(cert|(peer-)?cert-file)$/.test(flag)) return adviceInFolder(facts, { code: 'renew' });
+  const isCa = /^--(cacert|(peer-)?trusted-ca-file)$/.test(flag);
+  return isCa ? adviceInFolder(facts, { code: 'replace-ca' }) : undefined;
 }
 
 /** One place where a certificate was found. */
@@ -88,18 +86,14 @@ function renewalOf(source: string): string {
 }
 
 /** Makes at most one finding for all uses of one certificate. */
-function checkValidity(
-  [first, ...others]: readonly Use[],
-  { nowMs, hasClusterFolder }: Facts,
-  notes: Notes,
-): void {
+function checkValidity([first, ...others]: readonly Use[], facts: Facts, notes: Notes): void {
   if (first === undefined) return;
+  const { nowMs } = facts;
   const { subject, notBeforeMs, notAfterMs } = first.certificate;
   const what = `${first.isServed === true ? 'The' : 'A'} certificate ${first.place}`;
   // Only the member knows where its certificate comes from, and so how to renew it.
   const { source } = [first, ...others].find(({ isReported }) => isReported === true) ?? first;
-  const advice =
-    (hasClusterFolder === true ? renewalInFolder(source) : undefined) ?? renewalOf(source);
+  const advice = renewalInFolder(facts, source) ?? renewalOf(source);
   const evidence = [
     `${subject} is valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`,
     ...others.map(({ place }) => `it is used ${place}`),
