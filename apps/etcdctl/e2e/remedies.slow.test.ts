@@ -116,7 +116,7 @@ describe('no connection', { timeout: 120_000 }, () => {
       expect(await complaint(...flags, 'get', 'a')).toEqual([
         timedOut,
         expect.stringMatching(
-          /^Hint: https:.*closed by the server\. The member may have refused --cert/,
+          /^Hint: https:.*closed by the server\. A member closes the connection .* refuses --cert/,
         ),
       ]);
     });

@@ -2,8 +2,8 @@
 import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
 import type { ServeConsole } from '@kv/ctl';
 
-/** Returns the exit code. `kvutl` is the path of that program's main module. */
-export async function runCommand(kvutl: string, serveConsole?: ServeConsole): Promise<number> {
+/** Returns the exit code. */
+export async function runCommand(serveConsole?: ServeConsole): Promise<number> {
   ignoreStraySignals();
   await exitOnSignalsAsProcessOne();
   // Only the container image sets this variable, so other installations do not load the module.
@@ -15,5 +15,5 @@ export async function runCommand(kvutl: string, serveConsole?: ServeConsole): Pr
     }
   }
   const { run, processEnvironment, processIo, takeArguments } = await import('@kv/ctl');
-  return run(await takeArguments('kvctl'), processEnvironment(), processIo(), serveConsole, kvutl);
+  return run(await takeArguments('kvctl'), processEnvironment(), processIo(), serveConsole);
 }

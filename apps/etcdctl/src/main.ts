@@ -10,16 +10,13 @@ const bundle =
     ? undefined
     : loadBundle(new URL('bundle/kvctl.js', import.meta.url), () => import.meta.resolve('@kv/ctl'));
 
-/** The two programs lie side by side in the archive, in the workspace, and in `node_modules`. */
-const kvutl = `${import.meta.dirname}/../../etcdutl/dist/main.js`;
-
 if (bundle === undefined) {
   const { runCommand } = await import('./command.js');
   process.exit(
-    await runCommand(kvutl, async (settings) => (await import('./console.js')).serve(settings)),
+    await runCommand(async (settings) => (await import('./console.js')).serve(settings)),
   );
 }
-const code = await (bundle.exports as typeof Command).runCommand(kvutl);
+const code = await (bundle.exports as typeof Command).runCommand();
 // A command that has failed has run little of its code.
 if (code === 0) bundle.updateCache();
 process.exit(code);

@@ -13,8 +13,6 @@ export interface CommandContext {
   readonly environment: Environment;
   readonly io: Io;
   readonly serveConsole?: ServeConsole | undefined;
-  /** See `run`. */
-  readonly kvutl?: string | undefined;
   /**
    * Checks the global options and the output format, and opens the client. Called once a command has checked its own arguments, since the
    * first mistake is the one that is reported. The run closes the client.

@@ -64,16 +64,11 @@ it.each(['proxy', 'nameLookup', 'closedByServer'] as const)(
   },
 );
 
-it('does not blame the certificate for a member that may have stepped aside', () => {
-  const closed = {
-    endpoint: 'https://a:1',
-    message: 'closed',
-    obstacle: 'closedByServer',
-  } as const;
-  const hint = remedyOf(timeout([closed, { endpoint: 'https://b:1', message: 'no response' }]));
-  expect(hint).toMatch(/stepped aside.*alone in --endpoints/);
-  expect(hint).not.toContain('revoked');
-  expect(remedyOf(timeout([closed]))).toContain('revoked');
+it('does not blame the certificate alone for a member that may have stepped aside', () => {
+  const error = timeout([
+    { endpoint: 'https://a:1', message: 'closed', obstacle: 'closedByServer' },
+  ]);
+  expect(remedyOf(error)).toMatch(/stepped aside.*refuses --cert.*`kvctl doctor`/);
 });
 
 it('names the argument of the compaction that frees space', () => {

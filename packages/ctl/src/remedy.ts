@@ -55,10 +55,9 @@ const OWN_LIMIT =
   'Split the request, or raise the limit of kvctl with --max-request-bytes; members have a separate flag of the same name.';
 const NO_CONNECTION =
   'No connection was made: check --endpoints, and whether the member is down, frozen or unreachable. Use its client port, usually 2379, and not its peer port. A member that has just started accepts clients only once its cluster has a leader.';
-const CERTIFICATE_REFUSED =
-  "The member may have refused --cert, because it is revoked or from another CA: the member's log has the reason. Also check that this is its client port.";
+/** The two causes look the same from here. */
 const ASIDE_OR_REFUSED =
-  'A member closes the connection if it has stepped aside, as it does without a quorum, or if it refuses --cert. `kvctl doctor` says which it is.';
+  "A member closes the connection if it has stepped aside, as it does without a quorum, or if it refuses --cert as revoked or from another CA: `kvctl doctor` and the member's log say which. Also check that this is its client port.";
 const MEMBER_CHANGE_UNKNOWN =
   'The change may have been made, or lost to another one at the same time: see `kvctl member list` before you repeat it. `kvctl endpoint status` shows whether the cluster has a leader.';
 const MEMBER_CHANGE_PATH = /^\/etcdserverpb\.Cluster\/Member(Add|Remove|Update|Promote)$/;
@@ -98,10 +97,8 @@ function noConnectionSentence({ unconnected = [] }: KvError): string {
   if (has('nameLookup')) return `${problems}. Check the name servers of this machine.`;
   if (has('accessDenied', 'unix'))
     return `${problems}. This user may not open that socket: run the command as the user who runs the member.`;
-  if (!has('closedByServer', 'https:')) return NO_CONNECTION;
-  return unconnected.length > 1
-    ? `${problems}. ${ASIDE_OR_REFUSED} ${ADDRESS_ALONE}`
-    : `${problems}. ${CERTIFICATE_REFUSED}`;
+  if (has('closedByServer', 'https:')) return `${problems}. ${ASIDE_OR_REFUSED}`;
+  return NO_CONNECTION;
 }
 
 /** Returns the hint for an error whose code has several causes. */

@@ -29,17 +29,16 @@ const UNLIMITED: readonly string[] = ['watch', 'lock', 'elect', 'keep-alive', 'm
 
 /**
  * Runs one command line, and resolves with the exit code. `args` and `environment` are byte strings. Without `serveConsole`, the command
- * `console` fails. `kvutl` is the path of that program's main module, through which `doctor` asks the machines of a cluster's folder. Never rejects.
+ * `console` fails. Never rejects.
  */
 export async function run(
   args: readonly ByteString[],
   environment: Environment,
   io: Io,
   serveConsole?: ServeConsole,
-  kvutl?: string,
 ): Promise<ExitCode> {
   try {
-    return await dispatch({ args, environment, io, serveConsole, kvutl });
+    return await dispatch({ args, environment, io, serveConsole });
   } catch (error) {
     if (error instanceof OutputClosed) return OUTPUT_CLOSED_CODE;
     if (error instanceof ExitError) return await report(io, error);
@@ -86,7 +85,6 @@ interface Invocation {
   readonly environment: Environment;
   readonly io: Io;
   readonly serveConsole: ServeConsole | undefined;
-  readonly kvutl: string | undefined;
 }
 
 async function execute(
@@ -158,7 +156,7 @@ class Resources {
   }
 
   context(): CommandContext {
-    const { args, environment, io, serveConsole, kvutl } = this.#invocation;
+    const { args, environment, io, serveConsole } = this.#invocation;
     return {
       flags: this.#flags,
       args: this.#flags.args,
@@ -166,7 +164,6 @@ class Resources {
       environment,
       io,
       serveConsole,
-      kvutl,
       configure: (options) => this.#configure(options),
       open: () => this.#open(),
     };

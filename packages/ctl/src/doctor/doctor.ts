@@ -62,16 +62,8 @@ export async function doctor(context: CommandContext): Promise<ExitCode> {
       roundMs,
       sampleMs,
     });
-    const access = folder && {
-      path: toText(folder.path),
-      kvutl: context.kvutl,
-      isInteractive: io.isInteractive === true,
-    };
-    const diagnosis = diagnose(
-      { ...facts, folder: access && folderFacts(access, facts) },
-      limits,
-      ignored,
-    );
+    const known = folder && folderFacts(toText(folder.path), facts, io.isInteractive === true);
+    const diagnosis = diagnose({ ...facts, folder: known }, limits, ignored);
     printer.report(reportOf(diagnosis, (steps) => commandLine(steps, flags, environment, folder)));
     return EXIT_CODES[diagnosis.status];
   } finally {

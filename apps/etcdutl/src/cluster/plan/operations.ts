@@ -41,11 +41,8 @@ export interface Decision {
 export const onCluster = ({ dir }: Observation, verb: string, ...args: string[]): string =>
   `\`${['kvutl cluster', verb, ...[dir, ...args].map(asArgument)].join(' ')}\``;
 
-export const onMembers = (
-  observation: Observation,
-  verb: string,
-  names: readonly string[],
-): string => onCluster(observation, verb, ...names);
+const onMembers = (observation: Observation, verb: string, names: readonly string[]): string =>
+  onCluster(observation, verb, ...names);
 
 export const revokeCommand = (observation: Observation, serials: readonly string[]): string =>
   onCluster(observation, 'revoke', ...serials.flatMap((each) => ['--serial', each]));

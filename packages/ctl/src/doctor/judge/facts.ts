@@ -33,7 +33,7 @@ export interface Failure {
 
 /** The part of the output of `kvutl cluster status --write-out=json` that `doctor` uses. */
 export interface FolderStatus {
-  readonly format: 1;
+  readonly format: number;
   readonly hasQuorum: boolean | null;
   readonly members: readonly {
     readonly name: string;
