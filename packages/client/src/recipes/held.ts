@@ -9,16 +9,14 @@ import { checkTransaction } from '../operations/kv-wire.js';
 import {
   put,
   type Condition,
-  type GetResult,
   type Operations,
   type PutResult,
   type Transaction,
   type TransactionResult,
 } from '../operations/operation.js';
 import type { CallSettings } from '../calls/raw.js';
-import { patiently } from '../calls/wait.js';
 import type { QueuePosition } from './owner-key.js';
-import { abandonQueue, leaveQueue, lost, stillThere, untilChanged } from './queue-position.js';
+import { abandonQueue, leaveQueue, lost, stillThere, watchForLoss } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
 /** The guarded writes of a lock, a permit, a leadership or a job, through a codec. See `Held.withCodec`. */
@@ -274,21 +272,13 @@ export class Held implements AsyncDisposable {
     }
   }
 
-  /** Never rejects. If the key cannot be watched, the lease still reports a loss. */
-  async #watchKey(signal: AbortSignal): Promise<void> {
+  #watchKey(signal: AbortSignal): Promise<void> {
     const { key, createRevision } = this.#position;
-    try {
-      for (let revision = createRevision; ;) {
-        await untilChanged(this.#client, key, { afterRevision: revision, only: 'delete', signal });
-        const look = (): Promise<GetResult> => this.#client.kv.get(key, { signal, keysOnly: true });
-        const found = await patiently(look, signal, this.#client.raw);
-        if (found.kvs[0]?.createRevision !== createRevision) break;
-        revision = found.revision;
-      }
-      this.lose(undefined);
-    } catch {
-      // It was released, the client was closed, or the server refused the watch.
-    }
+    return watchForLoss(this.#client, key, createRevision, signal, async () => {
+      const { kvs, revision } = await this.#client.kv.get(key, { signal, keysOnly: true });
+      if (kvs[0]?.createRevision !== createRevision) this.lose(undefined);
+      return revision;
+    });
   }
 
   /** @internal */

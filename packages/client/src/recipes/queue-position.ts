@@ -10,7 +10,7 @@ import type { KeyValue } from '../data/key-value.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { del, find, put, when, type Condition, type ReadOptions } from '../operations/operation.js';
-import { atMost, GIVE_UP_MS_MAX, patiently, WaitScope } from '../calls/wait.js';
+import { atMost, backoff, GIVE_UP_MS_MAX, patiently, WaitScope } from '../calls/wait.js';
 import type { WatchEvent, WatchOptions } from '../watch/watch.js';
 import {
   createOwnerKey,
@@ -223,6 +223,29 @@ export async function untilChanged(
     if (!isCompacted && !(error instanceof Resumed)) throw error;
   }
   return false;
+}
+
+/**
+ * Calls `check` whenever `key` may have been deleted, until the signal aborts or the client closes. `check` resolves with the revision at which
+ * it has read. Never rejects. A holder has no call that could fail, so a refusal is retried: the password or the role may be changing just now.
+ */
+export async function watchForLoss(
+  client: RecipeClient,
+  key: KeySelector,
+  afterRevision: number,
+  signal: AbortSignal,
+  check: () => Promise<number>,
+): Promise<void> {
+  for (let failures = 0; !signal.aborted && !client.raw.isClosed;) {
+    try {
+      await backoff(failures, signal, client.raw);
+      await untilChanged(client, key, { afterRevision, only: 'delete', signal });
+      afterRevision = await patiently(check, signal, client.raw);
+      failures = 0;
+    } catch {
+      failures += 1;
+    }
+  }
 }
 
 /**

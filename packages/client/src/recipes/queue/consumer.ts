@@ -11,7 +11,7 @@ import { backoff, patiently, unlessAborted } from '../../calls/wait.js';
 import { bytesOf } from '../../data/data.js';
 import type { NestedOperation } from '../../operations/operation.js';
 import type { Attempt } from '../owner-key.js';
-import { untilChanged } from '../queue-position.js';
+import { watchForLoss } from '../queue-position.js';
 import type { HeldLease } from '../recipe-client.js';
 import { Backlog, type Candidate, type View } from './backlog.js';
 import { Claim } from './claim.js';
@@ -519,13 +519,6 @@ export class Consumer {
       );
       return revision;
     };
-    const watch = async (afterRevision: number): Promise<never> => {
-      for (;;) {
-        await untilChanged(client, leaseKey, { afterRevision, only: 'delete', signal });
-        afterRevision = await patiently(check, signal, client.raw);
-      }
-    };
-    // If the key cannot be watched, the lease still reports a loss.
-    watch(revision).catch(() => undefined);
+    void watchForLoss(client, leaseKey, revision, signal, check);
   }
 }

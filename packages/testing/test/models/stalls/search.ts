@@ -158,12 +158,12 @@ class Run {
     await this.#startApplication(isCrowded);
     await this.#startApplication();
     const early = await this.#begin(names);
-    if (isCrowded) await this.#crowdWithoutFaults();
+    const backlogMs = isCrowded ? await this.#crowdWithoutFaults() : 0;
     await this.#pass(2_000);
     for (let count = this.world.pick([0, 1, 2]); count > 0; count--) await this.#faultThatHeals();
     await this.#breakMinority();
     const crowded = isCrowded ? this.#crowd() : Promise.resolve();
-    await this.#fulfil(early);
+    await this.#fulfil(early, backlogMs);
     await this.#drive<unknown>(crowded);
     if (violations.length > 0) return;
     if (random() < 0.5) await this.#startApplication();
@@ -287,12 +287,14 @@ class Run {
     return errors;
   }
 
-  /** The client must not take its own backlog for a fault of the members. */
-  async #crowdWithoutFaults(): Promise<void> {
+  /** The client must not take its own backlog for a fault of the members. Resolves with the time that the backlog takes to pass the link. */
+  async #crowdWithoutFaults(): Promise<number> {
     const { client, totals } = this.#crowded;
+    const { cluster } = this.world;
     await this.#drive(client.kv.get('unrelated'));
     await this.#advance(1_000);
     const before = { connections: totals.connections, requests: totals.requests };
+    const beganMs = cluster.nowMs;
     const errors = await this.#drive(this.#crowd());
     this.world.check(
       errors.length === 0,
@@ -304,6 +306,7 @@ class Run {
     const requestsMax = (CALL_COUNT + 2 * WATCH_COUNT) * (this.#password === undefined ? 1.05 : 2);
     const requests = totals.requests - before.requests;
     this.world.check(requests <= requestsMax, `the crowd has sent ${requests} requests`);
+    return cluster.nowMs - beganMs;
   }
 
   async #begin(names: readonly string[]): Promise<readonly Trial[]> {
@@ -390,14 +393,17 @@ class Run {
 
   // Checks.
 
-  async #fulfil(trials: readonly Trial[]): Promise<void> {
-    await this.#drive(Promise.all(trials.map((trial) => this.#time(trial))));
+  /** The callers of the crowded client wait behind its backlog, so `backlogMs` comes on top of their limit. */
+  async #fulfil(trials: readonly Trial[], backlogMs = 0): Promise<void> {
+    const limitOf = ({ client }: Trial): number =>
+      LIMIT_MS + (client === this.#crowded.client ? backlogMs : 0);
+    await this.#drive(Promise.all(trials.map((trial) => this.#time(trial, limitOf(trial)))));
     await this.#until(() => trials.every(({ isOver }) => isOver), LIMIT_MS);
     for (const trial of trials) this.#judge(trial, 'has not let go');
   }
 
   /** Makes true what the caller waits for, and measures how long it takes to learn that. */
-  async #time(trial: Trial): Promise<void> {
+  async #time(trial: Trial, limitMs: number): Promise<void> {
     const { admin, cluster } = this.world;
     await trial.wait.fulfil();
     let sinceMs = cluster.nowMs;
@@ -413,7 +419,7 @@ class Run {
     const waitedMs = Math.max(0, Math.round((trial.answeredAtMs ?? Infinity) - sinceMs));
     const outcome = waitedMs === Infinity ? 'is stalled' : `has waited for ${waitedMs} ms`;
     this.note('fulfilled', `${trial.name} ${outcome}`);
-    this.world.check(waitedMs <= LIMIT_MS, `${trial.name} ${outcome}`);
+    this.world.check(waitedMs <= limitMs, `${trial.name} ${outcome}`);
     this.longestWaitMs = Math.max(this.longestWaitMs, waitedMs);
   }
 

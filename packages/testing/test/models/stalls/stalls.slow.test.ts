@@ -10,8 +10,12 @@ import { defects } from './defects.ts';
 import { scenarios } from './scenarios.ts';
 import { searchSeed } from './search.ts';
 
-/** Two compactions in a row overtake a durable subscriber. */
-const FOUND = [96_069_161];
+const FOUND = [
+  // Two compactions in a row overtake a durable subscriber.
+  96_069_161,
+  // The password changes while a holder's watch moves to another member.
+  21_006,
+];
 
 test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
   'no caller stalls or leaks with seed %d',

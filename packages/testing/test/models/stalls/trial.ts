@@ -15,7 +15,7 @@ const REPORTS = ['authFailed', 'leaseLost', 'leaseNotFound'];
 export class Trial {
   readonly name: string;
   readonly wait: Call | Loop;
-  readonly #client: Client;
+  readonly client: Client;
   readonly #stop = new AbortController();
   #iterator: AsyncIterator<unknown> | undefined;
   #ending: Ending | undefined;
@@ -32,7 +32,7 @@ export class Trial {
   constructor(name: string, wait: Call | Loop, client: Client, throws: boolean) {
     this.name = name;
     this.wait = wait;
-    this.#client = client;
+    this.client = client;
     void ('start' in wait ? this.#call(wait) : this.#loop(wait, throws))
       .catch((error: unknown) => {
         this.#failed(error);
@@ -54,7 +54,7 @@ export class Trial {
   }
 
   #answered(): void {
-    this.answeredAtMs ??= this.#client.raw.clock.monotonicMs();
+    this.answeredAtMs ??= this.client.raw.clock.monotonicMs();
   }
 
   async #call(call: Call): Promise<void> {
@@ -79,7 +79,7 @@ export class Trial {
     if (error instanceof GivenUp) return;
     const code = error instanceof KvError ? error.code : '';
     // A call does not know that the one name of its client leads to voters too.
-    const hasOneName = this.#client.endpoints.length === 1;
+    const hasOneName = this.client.endpoints.length === 1;
     const fair = [
       ...REPORTS,
       ...(this.wait.reports ?? []),
