@@ -9,9 +9,9 @@ export const SEGMENT_BYTES = 64_000_000;
 export const UNSYNCED_BYTES_MAX: number = 256 * 1024 * 1024;
 
 export interface WalOptions {
-  /** Size at which a new segment begins. Default {@link SEGMENT_BYTES}. */
+  /** Size at which a new segment begins. Default 64,000,000. */
   readonly segmentBytes?: number;
-  /** Bound of what waits for a sync; beyond it `append` throws `backlog`. Default {@link UNSYNCED_BYTES_MAX}. */
+  /** Bound of what waits for a sync; beyond it `append` throws `backlog`. Default 256 MiB. */
   readonly unsyncedBytesMax?: number;
   /** False skips flushing to disk (etcd's `--unsafe-no-fsync`); bytes are still written. Tests only. Default true. */
   readonly fsync?: boolean;

@@ -40,11 +40,11 @@ export type VerifyDatabase = (database: unknown) => Generator<undefined, void>;
 
 export interface ImageForm {
   /**
-   * The URL of an ES module that exports `copyDatabase`, a {@link CopyDatabase}. The worker thread that writes the
+   * The URL of an ES module that exports `copyDatabase`, a `CopyDatabase`. The worker thread that writes the
    * snapshot loads it, so none of its code runs on the main thread.
    */
   readonly module: string;
-  /** Whether that module also exports `streamDatabase`, a {@link StreamDatabase}. */
+  /** Whether that module also exports `streamDatabase`, a `StreamDatabase`. */
   readonly canStream?: boolean;
   /**
    * From this size of the database on, a copy in a file may be read while it is still being written. Whatever would have failed the copy
