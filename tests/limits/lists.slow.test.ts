@@ -126,8 +126,9 @@ describe.each([0, 2])('with --io-threads=%d', { timeout: TIMEOUT_MS }, (threads)
     await using member = await Member.start({ args: [...args, '--scrub-interval=0'] });
     const history = new History();
     await history.fill(member);
-    // A defragmentation ends with a checkpoint.
-    await member.client.call('Maintenance/Defragment');
+    // After a restart, all values are in the database file, and none is in the cache of written records.
+    await member.stop();
+    await member.start();
     for (const list of [inOnePiece, streamed]) {
       const [main, all] = [bytesRead(member, 'main thread'), bytesRead(member, 'process')];
       history.check(await list(member));

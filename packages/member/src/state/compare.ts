@@ -22,6 +22,8 @@ import { wholeRange } from './kv.js';
  */
 const NO_MEMORY: ReaderMemory = { reserve: () => false, keep: () => false, drop: () => undefined };
 
+const NO_VALUE: Uint8Array = new Uint8Array(0);
+
 /** The branch (success or failure) that a Txn takes, together with the branches of the Txns nested in it. */
 export interface TxnPath {
   readonly succeeded: boolean;
@@ -79,15 +81,16 @@ function* holdsForRange(view: FixedView, compare: Compare, meter: WorkMeter): St
     return (yield* view.everyCounter(range, operand.target, test, meter)) ?? test(0);
   }
   const reader = new RangeReader(view, wholeRange(range), NO_MEMORY);
-  let isEmpty = true;
-  while (!reader.done) {
+  const found: { holds?: boolean } = {};
+  const visit = (value: Uint8Array, lease: bigint): void => {
+    if (found.holds === false) return;
+    found.holds = relationHolds(orderOfContent(value, lease, operand), result);
+  };
+  while (!reader.done && found.holds !== false) {
     if (meter.isSpent) yield;
-    for (const kv of reader.next(meter, Infinity)) {
-      isEmpty = false;
-      if (!holdsFor(kv, operand, result)) return false;
-    }
+    reader.visitNext(meter, visit);
   }
-  return !isEmpty || holdsFor(undefined, operand, result);
+  return found.holds ?? holdsFor(undefined, operand, result);
 }
 
 function holdsFor(
@@ -112,17 +115,24 @@ function order(kv: StoredKeyValue | undefined, operand: CompareOperand): number 
       return (kv?.createRevision ?? 0) - operand.counter;
     case 'mod':
       return (kv?.modRevision ?? 0) - operand.counter;
-    case 'lease': {
-      const stored: bigint = kv?.lease ?? 0n;
-      return stored < operand.lease ? -1 : stored > operand.lease ? 1 : 0;
-    }
+    case 'lease':
     case 'value':
-      return kv === undefined ? -1 : Buffer.compare(borrowValue(kv), operand.value);
+      return orderOfContent(kv ? borrowValue(kv) : NO_VALUE, kv?.lease ?? 0n, operand);
     case 'unknown':
       return 0;
     default:
       return assertNever(operand, 'a compare has a known target');
   }
+}
+
+/** Like `order`, for the fields that only a record has. */
+function orderOfContent(
+  value: Uint8Array,
+  lease: bigint,
+  operand: Extract<CompareOperand, { target: 'value' | 'lease' }>,
+): number {
+  if (operand.target === 'value') return Buffer.compare(value, operand.value);
+  return lease < operand.lease ? -1 : lease > operand.lease ? 1 : 0;
 }
 
 function relationHolds(order: number, result: CompareResult): boolean {

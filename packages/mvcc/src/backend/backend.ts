@@ -142,7 +142,7 @@ export interface Backend {
   /**
    * Returns the heads (the parts without the value) of the records with `seq >= from` in ascending order, concatenated;
    * a head encodes its own length. The result has at most `countMax` heads and `bytesMax` bytes, but at least one head
-   * if any is left. It is empty when no records are left.
+   * if any is left. It is empty when no records are left. `bytesMax` may be Infinity.
    */
   scanHeads(from: number, countMax: number, bytesMax: number): Uint8Array;
   /**

@@ -82,13 +82,7 @@ export class RecordEncoder {
     const bytes = this.slab;
     const start = this.#used;
     const keyValueStart = writeHeader(bytes, start, seq, main, sub, false, lease);
-    let at = writeKey(bytes, keyValueStart, key);
-    bytes[at++] = CREATE_REVISION_TAG;
-    at = writeVarint(bytes, at, created);
-    bytes[at++] = MOD_REVISION_TAG;
-    at = writeVarint(bytes, at, main);
-    bytes[at++] = VERSION_TAG;
-    at = writeVarint(bytes, at, version);
+    let at = writeCounters(bytes, writeKey(bytes, keyValueStart, key), created, main, version);
     const headEnd = at;
     if (value.length > 0) {
       bytes[at++] = VALUE_TAG;
@@ -163,6 +157,33 @@ function writeHeader(
     at += 8;
   }
   return at;
+}
+
+/** Writes the fields of a KeyValue that lie between its key and its value, and returns the offset after them. */
+export function writeCounters(
+  bytes: Uint8Array,
+  start: number,
+  created: number,
+  main: number,
+  version: number,
+): number {
+  bytes[start] = CREATE_REVISION_TAG;
+  let at = writeVarint(bytes, start + 1, created);
+  bytes[at] = MOD_REVISION_TAG;
+  at = writeVarint(bytes, at + 1, main);
+  bytes[at] = VERSION_TAG;
+  return writeVarint(bytes, at + 1, version);
+}
+
+/** Returns the size of a KeyValue without value and lease. Each of its four fields has a tag of one byte. */
+export function keyOnlyBytes(
+  keyBytes: number,
+  created: number,
+  main: number,
+  version: number,
+): number {
+  const counterBytes = varintSize(created) + varintSize(main) + varintSize(version);
+  return 4 + varintSize(keyBytes) + keyBytes + counterBytes;
 }
 
 function writeKey(bytes: Uint8Array, start: number, key: Key): number {
@@ -280,22 +301,9 @@ export function encodeKeyOnly(
   lease: LeaseId = 0n as LeaseId,
 ): Uint8Array {
   const bytes = new Uint8Array(
-    1 +
-      varintSize(key.length) +
-      key.length +
-      3 +
-      varintSize(created) +
-      varintSize(main) +
-      varintSize(version) +
-      (lease === 0n ? 0 : 11),
+    keyOnlyBytes(key.length, created, main, version) + (lease === 0n ? 0 : 11),
   );
-  let at = writeKey(bytes, 0, key);
-  bytes[at++] = CREATE_REVISION_TAG;
-  at = writeVarint(bytes, at, created);
-  bytes[at++] = MOD_REVISION_TAG;
-  at = writeVarint(bytes, at, main);
-  bytes[at++] = VERSION_TAG;
-  at = writeVarint(bytes, at, version);
+  let at = writeCounters(bytes, writeKey(bytes, 0, key), created, main, version);
   if (lease !== 0n) {
     bytes[at++] = LEASE_TAG;
     at = writeVarint64(bytes, at, lease);

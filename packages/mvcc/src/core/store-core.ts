@@ -196,6 +196,11 @@ export class StoreCore {
     return lowest;
   }
 
+  /** Returns the length of the encoded KeyValue of a put, or undefined if only reading the record would show it. */
+  knownBytesOf(entry: number, seq: number): number | undefined {
+    return this.index.bytesOf(entry, seq) || this.large.bytesOf(seq);
+  }
+
   /** Loads the pair of one put record. See {@link PairLoader.load}. */
   load(seq: number, key: Key): StoredKeyValue {
     return this.#pairs.load(seq, key);

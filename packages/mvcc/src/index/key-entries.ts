@@ -13,7 +13,7 @@
 import type { Key } from '../model.js';
 import { unitOf, wordOf } from './block-pool.js';
 import type { BlockPool } from './block-pool.js';
-import { equalsKey, readKey } from './key-text.js';
+import { copyKey, equalsKey, keyLength, readKey } from './key-text.js';
 import type { Probe } from './key-text.js';
 
 const HISTORY_WORD = 4;
@@ -55,6 +55,14 @@ export class KeyEntries {
 
   key(entry: number): Key {
     return readKey(this.#pool, entry, ENTRY_KEY_WORD);
+  }
+
+  keyLength(entry: number): number {
+    return keyLength(this.#pool, entry, ENTRY_KEY_WORD);
+  }
+
+  copyKey(entry: number, into: Uint8Array, at: number): number {
+    return copyKey(this.#pool, entry, ENTRY_KEY_WORD, into, at);
   }
 
   hasKey(entry: number, bytes: Uint8Array, start: number, end: number): boolean {

@@ -15,9 +15,13 @@
  * The newest revision (5t) is in the key's entry. The others are in a chain of blocks with this layout, in bytes:
  *
  * ```
- * create revision (8), version (8), number of pairs (4), address of the next older block or 0 (4),
- * pairs of main revision and signed sequence number (8 each), ascending
+ * create revision (8), version (8), number of revisions (4), address of the next older block or 0 (4),
+ * then for each revision, ascending:
+ *   main revision (8), signed sequence number (8), version and size (4), main revision minus create revision (4)
  * ```
+ *
+ * With the last two fields, a read at an old revision can filter, sort and measure its records without loading them. The version has 18
+ * bits and the size 14. A number that does not fit is stored as 0, which means unknown, and a reader then loads the record.
  *
  * Source: etcd v3.7.1 server/storage/mvcc/key_index.go, which has the same rules in a different representation.
  */
@@ -27,30 +31,42 @@ import type { BlockPool } from './block-pool.js';
 const COUNT_WORD = 4;
 const OLDER_WORD = 5;
 const HEAD_UNITS = 3;
+const REVISION_UNITS = 3;
+/** Offsets in a revision, in 32-bit words. */
+const VERSION_AND_SIZE_WORD = 4;
+const AGE_WORD = 5;
+const SIZE_BITS = 14;
+const SIZE_MAX = 2 ** SIZE_BITS - 1;
+const VERSION_MAX = 2 ** (32 - SIZE_BITS) - 1;
+const AGE_MAX = 2 ** 32 - 1;
 /**
  * Up to this many revisions, the block with a key's older revisions grows by one at a time, so that the many keys with
  * few revisions waste no space. Beyond it, a block grows by half.
  */
-const EXACT_PAIRS_MAX = 8;
+const EXACT_REVISIONS_MAX = 8;
 /**
  * The most revisions of a key in one block, which then has 64 KiB. More revisions are chained over several blocks, so
  * that growing never copies more than that.
  */
-const PAIRS_MAX = (8192 - HEAD_UNITS) >> 1;
+const REVISIONS_MAX = Math.floor((8192 - HEAD_UNITS) / REVISION_UNITS);
 
 export class KeyHistories {
-  /** The main revision and the sequence number (negated for a tombstone) that the last successful `find` found. */
+  /** The main revision and the sequence number (negated for a tombstone) that the last successful search found. */
   foundMain = 0;
   foundSignedSeq = 0;
+  /** The create revision, version and size of the put that `findBelow` found. Each is 0 if it is unknown. */
+  foundCreated = 0;
+  foundVersion = 0;
+  foundBytes = 0;
   readonly #pool: BlockPool;
 
   constructor(pool: BlockPool) {
     this.#pool = pool;
   }
 
-  /** Allocates an empty block for a key's older revisions, with room for `pairs` of them, and returns its address. */
-  make(created: number, version: number, pairs: number): number {
-    return this.#makeBlock(pairs, created, version, 0);
+  /** Allocates an empty block for a key's older revisions, with room for `capacity` of them, and returns its address. */
+  make(created: number, version: number, capacity: number): number {
+    return this.#makeBlock(capacity, created, version, 0);
   }
 
   /** Returns the key's current create revision. It is meaningless for a deleted key. */
@@ -72,30 +88,34 @@ export class KeyHistories {
 
   /**
    * Appends the revision that was the key's newest until now to the key's older revisions. Returns the address of their
-   * block, which changes if the block had to grow.
+   * block, which changes if the block had to grow. The block must still have that revision's create revision and version.
    */
-  append(history: number, main: number, signedSeq: number): number {
+  append(history: number, main: number, signedSeq: number, keyValueBytes: number): number {
     let block = history;
     let count = this.#count(block);
-    if (HEAD_UNITS + 2 * count + 2 > this.#pool.slab(block).blockUnits) {
-      const created = this.created(block);
-      const version = this.version(block);
-      if (count >= PAIRS_MAX) {
-        block = this.#makeBlock(EXACT_PAIRS_MAX, created, version, block);
+    const created = this.created(block);
+    const version = this.version(block);
+    if (HEAD_UNITS + REVISION_UNITS * (count + 1) > this.#pool.slab(block).blockUnits) {
+      if (count >= REVISIONS_MAX) {
+        block = this.#makeBlock(EXACT_REVISIONS_MAX, created, version, block);
         count = 0;
       } else {
-        const pairs =
-          count < EXACT_PAIRS_MAX ? count + 1 : Math.min(PAIRS_MAX, count + (count >> 1));
-        const grown = this.#makeBlock(pairs, created, version, this.#older(block));
-        this.#movePairs(block, 0, grown, count);
+        const capacity =
+          count < EXACT_REVISIONS_MAX ? count + 1 : Math.min(REVISIONS_MAX, count + (count >> 1));
+        const grown = this.#makeBlock(capacity, created, version, this.#older(block));
+        this.#moveRevisions(block, 0, grown, count);
         this.#pool.release(block);
         block = grown;
       }
     }
     const slab = this.#pool.slab(block);
-    const at = unitOf(block) + HEAD_UNITS + 2 * count;
+    const at = unitOf(block) + HEAD_UNITS + REVISION_UNITS * count;
     slab.numbers[at] = main;
     slab.numbers[at + 1] = signedSeq;
+    const storedVersion = version <= VERSION_MAX && main - created <= AGE_MAX ? version : 0;
+    const storedSize = keyValueBytes <= SIZE_MAX ? keyValueBytes : 0;
+    slab.words[2 * at + VERSION_AND_SIZE_WORD] = (storedVersion << SIZE_BITS) | storedSize;
+    slab.words[2 * at + AGE_WORD] = main - created;
     slab.words[wordOf(block) + COUNT_WORD] = count + 1;
     return block;
   }
@@ -106,10 +126,10 @@ export class KeyHistories {
    */
   find(history: number, at: number): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
-      const pair = this.#positionOf(block, at);
-      if (pair < 0) continue;
+      const position = this.#positionOf(block, at);
+      if (position < 0) continue;
       const { numbers } = this.#pool.slab(block);
-      const unit = unitOf(block) + HEAD_UNITS + 2 * pair;
+      const unit = unitOf(block) + HEAD_UNITS + REVISION_UNITS * position;
       this.foundMain = numbers[unit] ?? 0;
       this.foundSignedSeq = numbers[unit + 1] ?? 0;
       return true;
@@ -118,23 +138,32 @@ export class KeyHistories {
   }
 
   /**
-   * Among a key's older revisions, finds the newest record below `seq`. Returns its sequence number, negated for a
-   * tombstone, or 0 if there is none.
+   * Finds the newest of a key's older records whose sequence number is below `seq`, and stores it in all the `found` fields. Returns false
+   * if there is none.
    */
-  signedSeqBelow(history: number, seq: number): number {
+  findBelow(history: number, seq: number): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
-      const { numbers } = this.#pool.slab(block);
-      const first = unitOf(block) + HEAD_UNITS + 1;
+      const { numbers, words } = this.#pool.slab(block);
+      const first = unitOf(block) + HEAD_UNITS;
       let low = 0;
       let high = this.#count(block);
       while (low < high) {
         const middle = (low + high) >> 1;
-        if (Math.abs(numbers[first + 2 * middle] ?? 0) < seq) low = middle + 1;
+        if (Math.abs(numbers[first + REVISION_UNITS * middle + 1] ?? 0) < seq) low = middle + 1;
         else high = middle;
       }
-      if (low > 0) return numbers[first + 2 * (low - 1)] ?? 0;
+      if (low === 0) continue;
+      const unit = first + REVISION_UNITS * (low - 1);
+      const versionAndSize = words[2 * unit + VERSION_AND_SIZE_WORD] ?? 0;
+      this.foundMain = numbers[unit] ?? 0;
+      this.foundSignedSeq = numbers[unit + 1] ?? 0;
+      this.foundBytes = versionAndSize & SIZE_MAX;
+      this.foundVersion = versionAndSize >>> SIZE_BITS;
+      this.foundCreated =
+        this.foundVersion === 0 ? 0 : this.foundMain - (words[2 * unit + AGE_WORD] ?? 0);
+      return true;
     }
-    return 0;
+    return false;
   }
 
   /** Returns the sequence number of the oldest record among a key's older revisions, or 0 if there are none. */
@@ -160,16 +189,16 @@ export class KeyHistories {
    */
   compact(history: number, revision: number): number {
     for (let block = history; block !== 0; block = this.#older(block)) {
-      const pair = this.#positionOf(block, revision);
-      if (pair < 0) continue;
+      const position = this.#positionOf(block, revision);
+      if (position < 0) continue;
       const slab = this.#pool.slab(block);
-      const unit = unitOf(block) + HEAD_UNITS + 2 * pair;
+      const unit = unitOf(block) + HEAD_UNITS + REVISION_UNITS * position;
       const isTombstone = (slab.numbers[unit + 1] ?? 0) < 0;
       const dropIt = isTombstone && (slab.numbers[unit] ?? 0) < revision;
-      const dropped = dropIt ? pair + 1 : pair;
+      const dropped = dropIt ? position + 1 : position;
       const left = this.#count(block) - dropped;
       const older = this.#older(block);
-      this.#movePairs(block, dropped, block, left);
+      if (dropped > 0) this.#moveRevisions(block, dropped, block, left);
       slab.words[wordOf(block) + COUNT_WORD] = left;
       slab.words[wordOf(block) + OLDER_WORD] = 0;
       return dropped + this.release(older);
@@ -183,14 +212,15 @@ export class KeyHistories {
    */
   trim(history: number): number {
     const count = this.#count(history);
-    if (2 * (HEAD_UNITS + 2 * count) > this.#pool.slab(history).blockUnits) return history;
+    if (2 * (HEAD_UNITS + REVISION_UNITS * count) > this.#pool.slab(history).blockUnits)
+      return history;
     const trimmed = this.#makeBlock(
       count,
       this.created(history),
       this.version(history),
       this.#older(history),
     );
-    this.#movePairs(history, 0, trimmed, count);
+    this.#moveRevisions(history, 0, trimmed, count);
     this.#pool.slab(trimmed).words[wordOf(trimmed) + COUNT_WORD] = count;
     this.#pool.release(history);
     return trimmed;
@@ -222,8 +252,8 @@ export class KeyHistories {
   forEach(history: number, visit: (main: number, signedSeq: number) => void): void {
     for (let block = history; block !== 0; block = this.#older(block)) {
       const { numbers } = this.#pool.slab(block);
-      for (let pair = this.#count(block) - 1; pair >= 0; pair--) {
-        const unit = unitOf(block) + HEAD_UNITS + 2 * pair;
+      for (let position = this.#count(block) - 1; position >= 0; position--) {
+        const unit = unitOf(block) + HEAD_UNITS + REVISION_UNITS * position;
         visit(numbers[unit] ?? 0, numbers[unit + 1] ?? 0);
       }
     }
@@ -237,8 +267,8 @@ export class KeyHistories {
     return this.#pool.slab(block).words[wordOf(block) + OLDER_WORD] ?? 0;
   }
 
-  #makeBlock(pairs: number, created: number, version: number, older: number): number {
-    const block = this.#pool.take((HEAD_UNITS + 2 * pairs) * 8);
+  #makeBlock(capacity: number, created: number, version: number, older: number): number {
+    const block = this.#pool.take((HEAD_UNITS + REVISION_UNITS * capacity) * 8);
     this.setNewest(block, created, version);
     const { words } = this.#pool.slab(block);
     words[wordOf(block) + COUNT_WORD] = 0;
@@ -246,14 +276,15 @@ export class KeyHistories {
     return block;
   }
 
-  #movePairs(from: number, first: number, to: number, count: number): void {
-    const source = this.#pool.slab(from).numbers;
-    const target = this.#pool.slab(to).numbers;
-    const start = unitOf(from) + HEAD_UNITS + 2 * first;
-    const end = start + 2 * count;
-    let at = unitOf(to) + HEAD_UNITS;
+  #moveRevisions(from: number, first: number, to: number, count: number): void {
+    // Copy words and not doubles, because JavaScript may change the bits of a double that is not a number.
+    const source = this.#pool.slab(from).words;
+    const target = this.#pool.slab(to).words;
+    const start = 2 * (unitOf(from) + HEAD_UNITS + REVISION_UNITS * first);
+    const end = start + 2 * REVISION_UNITS * count;
+    let at = 2 * (unitOf(to) + HEAD_UNITS);
     // Copy in ascending order, so that revisions can also be shifted towards the start of the same block.
-    for (let unit = start; unit < end; unit++) target[at++] = source[unit] ?? 0;
+    for (let word = start; word < end; word++) target[at++] = source[word] ?? 0;
   }
 
   /** Returns the position in a block of the newest revision at or below `at`, or -1 if there is none. */
@@ -264,7 +295,7 @@ export class KeyHistories {
     let high = this.#count(block);
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((numbers[first + 2 * middle] ?? 0) <= at) low = middle + 1;
+      if ((numbers[first + REVISION_UNITS * middle] ?? 0) <= at) low = middle + 1;
       else high = middle;
     }
     return low - 1;

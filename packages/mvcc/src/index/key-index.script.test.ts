@@ -34,7 +34,9 @@ class Script {
       case 'compact': {
         // Call `compact` as the store's compaction does: for every record at or below the revision, in order.
         const kept = this.#mains.flatMap((main, i) =>
-          main <= revision && this.#index.compact(name, i + 1, revision) ? [String(main)] : [],
+          main <= revision && this.#index.compact(this.#index.find(name), i + 1, revision)
+            ? [String(main)]
+            : [],
         );
         this.#index.verify();
         return `keeps ${kept.length === 0 ? 'nothing' : kept.join(' ')}; ${this.#state()}`;

@@ -46,7 +46,7 @@ class Pair {
     }
     for (const [i, change] of this.#changes.entries()) {
       if (change === undefined || change.main > revision) continue;
-      const isKept = this.index.compact(change.key, i + 1, revision);
+      const isKept = this.index.compact(this.index.find(change.key), i + 1, revision);
       if (isKept !== stays.has(i + 1)) throw new Error(`record ${i + 1} is kept: ${isKept}`);
       if (!stays.has(i + 1)) this.#changes[i] = undefined;
     }
@@ -142,10 +142,10 @@ describe('KeyIndex', () => {
       expect(index.seqAt(entry, 2 * seq + 1)).toBe(seq);
     }
     expect(index.seqAt(entry, 1)).toBe(0);
-    expect(index.compact(name, 1, 10_000)).toBe(false);
-    expect(index.compact(name, 5000, 10_000)).toBe(true);
+    expect(index.compact(index.find(name), 1, 10_000)).toBe(false);
+    expect(index.compact(index.find(name), 5000, 10_000)).toBe(true);
     expect(index.revisions).toBe(5001);
-    expect(index.compact(name, 9999, 20_000)).toBe(false);
+    expect(index.compact(index.find(name), 9999, 20_000)).toBe(false);
     expect([index.created(entry), index.version(entry), index.revisions]).toEqual([2, 10_000, 1]);
     index.verify();
     // A second key with as many revisions reuses the memory that the first one has freed.
@@ -153,4 +153,30 @@ describe('KeyIndex', () => {
     for (let seq = 10_001; seq <= 20_000; seq++) index.put(key('next'), 2 * seq, seq);
     expect(index.byteLength).toBeLessThan(1.3 * byteLength);
   });
+});
+
+it('reports the counters of an older record as unknown if they do not fit, and never as other numbers', () => {
+  const index = new KeyIndex();
+  const name = Buffer.from('k');
+  const records = [
+    { main: 2 ** 32 + 4, created: 5, version: 2 ** 18 - 1, bytes: 2 ** 14 - 1 },
+    { main: 2 ** 32 + 5, created: 5, version: 7, bytes: 2 ** 14 },
+    { main: 2 ** 40, created: 2 ** 40 - 1, version: 2 ** 18, bytes: 9 },
+    { main: 2 ** 41, created: 5, version: 2 ** 30, bytes: 2 ** 20 },
+  ];
+  for (const [n, { main, created, version, bytes }] of records.entries())
+    index.load(name, 0, 1, main, n + 1, created, version, bytes);
+  const entry = index.find(key('k'));
+  const found = records.map((_, n) => ({
+    main: index.counterOf(entry, n + 1, 'mod'),
+    created: index.counterOf(entry, n + 1, 'create'),
+    version: index.counterOf(entry, n + 1, 'version'),
+    bytes: index.bytesOf(entry, n + 1),
+  }));
+  expect(found).toEqual([
+    records[0],
+    { main: 2 ** 32 + 5, created: 0, version: 0, bytes: 0 },
+    { main: 2 ** 40, created: 0, version: 0, bytes: 9 },
+    records[3],
+  ]);
 });

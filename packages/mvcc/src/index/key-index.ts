@@ -22,6 +22,9 @@ import { KeyTree } from './key-tree.js';
 const PACK_VISITS_MAX = 4096;
 const PACK_BYTES_MAX = 128 * 1024;
 
+/** The numeric fields of a key-value pair that the index holds: version, create revision and mod revision. */
+export type Counter = 'version' | 'create' | 'mod';
+
 /** Receives a key and its index entry, just before the entry changes. */
 export type Replacing = (key: Key, entry: number) => void;
 
@@ -79,6 +82,12 @@ export class KeyIndex {
     return this.#tree.locate(key);
   }
 
+  /** Like `find`, for the key `bytes[start, end)`. */
+  findBytes(bytes: Uint8Array, start: number, end: number): number {
+    this.#tree.probe.setBytes(bytes, start, end);
+    return this.#tree.locateProbe();
+  }
+
   /** Returns the sequence number of the key's newest record, or 0 if the key does not exist at the newest revision. */
   liveSeq(key: Key): number {
     const entry = this.#tree.locate(key);
@@ -115,7 +124,8 @@ export class KeyIndex {
   #signedSeqBelow(entry: number, below: number): number {
     const seq = this.#entries.signedSeq(entry);
     if (Math.abs(seq) < below) return seq;
-    return this.#histories.signedSeqBelow(this.#entries.history(entry), below);
+    const histories = this.#histories;
+    return histories.findBelow(this.#entries.history(entry), below) ? histories.foundSignedSeq : 0;
   }
 
   /** Whether the key has a tombstone in the revision `at`, even if the same transaction put it again. `at - 1` must not be compacted. */
@@ -139,12 +149,31 @@ export class KeyIndex {
     return Math.abs(this.#entries.signedSeq(entry)) === seq;
   }
 
-  /**
-   * Returns the length of a record's encoded KeyValue, or 0 if it is unknown. It is known only for the newest record of
-   * a key.
-   */
+  /** Returns the length of the encoded KeyValue of the key's put `seq`, or 0 if it is unknown. `key-history.ts` says when it is. */
   bytesOf(entry: number, seq: number): number {
-    return this.isNewest(entry, seq) ? this.#entries.newestBytes(entry) : 0;
+    return this.isNewest(entry, seq)
+      ? this.#entries.newestBytes(entry)
+      : this.#findOlder(entry, seq).foundBytes;
+  }
+
+  /** Returns a counter of the key's put `seq`, or 0 if it is unknown. The mod revision is always known. */
+  counterOf(entry: number, seq: number, counter: Counter): number {
+    if (this.isNewest(entry, seq)) {
+      if (counter === 'mod') return this.main(entry);
+      return counter === 'create' ? this.created(entry) : this.version(entry);
+    }
+    const older = this.#findOlder(entry, seq);
+    if (counter === 'mod') return older.foundMain;
+    return counter === 'create' ? older.foundCreated : older.foundVersion;
+  }
+
+  #findOlder(entry: number, seq: number): KeyHistories {
+    const histories = this.#histories;
+    const isFound = histories.findBelow(this.#entries.history(entry), seq + 1);
+    if (!isFound || histories.foundSignedSeq !== seq) {
+      invariant(false, 'I6 the index has the record that is being read', { seq });
+    }
+    return histories;
   }
 
   setNewestBytes(entry: number, bytes: number, hasLease: boolean = false): void {
@@ -165,6 +194,15 @@ export class KeyIndex {
   /** Returns the key of an index entry. Each call allocates a new string. */
   key(entry: number): Key {
     return this.#entries.key(entry);
+  }
+
+  keyLength(entry: number): number {
+    return this.#entries.keyLength(entry);
+  }
+
+  /** Copies the entry's key to `into[at]`, and returns the offset after it. */
+  copyKey(entry: number, into: Uint8Array, at: number): number {
+    return this.#entries.copyKey(entry, into, at);
   }
 
   /** Whether the entry's key is `bytes[start, end)`. Unlike `key`, it creates no string. */
@@ -192,7 +230,7 @@ export class KeyIndex {
   /**
    * Adds the next record while the index is rebuilt at start-up. The record's key is in `bytes`, from `start` to `end`.
    * Returns false if the record is a tombstone that follows another tombstone of its key, which means that the store is
-   * corrupt.
+   * corrupt. For a record that is not the newest of its key, `created`, `version` and `keyValueBytes` may be 0, which means unknown.
    */
   load(
     bytes: Uint8Array,
@@ -243,7 +281,7 @@ export class KeyIndex {
   ): void {
     const bytes = Buffer.from(key, 'latin1');
     for (let i = 0; i + 2 < history.length; i += 2) {
-      this.load(bytes, 0, bytes.length, history[i] ?? 0, history[i + 1] ?? 0, created, version);
+      this.load(bytes, 0, bytes.length, history[i] ?? 0, history[i + 1] ?? 0, 0, 0);
     }
     this.load(bytes, 0, bytes.length, main, signedSeq, created, version);
   }
@@ -292,12 +330,12 @@ export class KeyIndex {
   /**
    * Drops the key's revisions that a compaction at `revision` makes obsolete, and returns whether its record `seq`
    * survives. The first call for a key compacts all its revisions. Later calls for its other records change nothing,
-   * and only return that result.
+   * and only return that result. `entry` must be the result of the latest `find` or `findBytes`, because the tree removes a key at the
+   * position of that lookup.
    */
-  compact(key: Key, seq: number, revision: number): boolean {
+  compact(entry: number, seq: number, revision: number): boolean {
     const entries = this.#entries;
     const histories = this.#histories;
-    const entry = this.#tree.locate(key);
     if (entry === 0) return false;
     const history = entries.history(entry);
     if (entries.main(entry) > revision) {
@@ -439,9 +477,10 @@ export class KeyIndex {
     if (Math.abs(signedSeq) <= Math.abs(previousSeq)) {
       invariant(false, 'I1 sequence numbers rise', { signedSeq, previousSeq });
     }
+    const previousMain = entries.main(entry);
     const known = entries.history(entry);
-    const before = known === 0 ? histories.make(created, version, 1) : known;
-    const history = histories.append(before, entries.main(entry), previousSeq);
+    const before = known === 0 ? histories.make(previousMain, 1, 1) : known;
+    const history = histories.append(before, previousMain, previousSeq, entries.newestBytes(entry));
     histories.setNewest(history, created, version);
     entries.setHistory(entry, history);
     entries.setNewest(entry, main, signedSeq);

@@ -174,6 +174,26 @@ export function equalsKey(
   return true;
 }
 
+export function keyLength(pool: BlockPool, address: number, lengthWord: number): number {
+  return pool.slab(address).words[wordOf(address) + lengthWord] ?? 0;
+}
+
+/** Copies the key stored in a block to `into[at]`, and returns the offset after it. */
+export function copyKey(
+  pool: BlockPool,
+  address: number,
+  lengthWord: number,
+  into: Uint8Array,
+  at: number,
+): number {
+  const { bytes } = pool.slab(address);
+  const start = byteOf(address) + lengthWord * 4 + 4;
+  const length = keyLength(pool, address, lengthWord);
+  if (length > SHORT_BYTES) bytes.copy(into, at, start, start + length);
+  else for (let i = 0; i < length; i++) into[at + i] = bytes[start + i] ?? 0;
+  return at + length;
+}
+
 export function readKey(pool: BlockPool, address: number, lengthWord: number): Key {
   const slab = pool.slab(address);
   const start = byteOf(address) + lengthWord * 4 + 4;

@@ -10,8 +10,7 @@
 import { bumpOf, RecordHasher } from './hash.js';
 import type { Key, Revision } from '../model.js';
 import type { KeyValueHash } from '../api/options.js';
-import type { RecordRun } from '../records/record-run.js';
-import { keyOf } from '../core/store-core.js';
+import type { HeadReader } from '../codec/record.js';
 import type { StoreCore } from '../core/store-core.js';
 
 /** The most bytes of heads (records without their values) that one slice loads. A single larger head is still loaded. */
@@ -139,8 +138,9 @@ export class Compactor {
       if (past) break;
       nextSeq = run.seq + 1;
       examinedBytes += head.tailBytes;
-      const stays = core.index.compact(keyOf(head, bytes), run.seq, revision);
-      this.#feed(bytes, run, stays);
+      const entry = core.index.findBytes(bytes, head.keyStart, head.keyEnd);
+      const stays = core.index.compact(entry, run.seq, revision);
+      this.#feed(bytes, head, stays);
       if (stays) {
         drop();
         continue;
@@ -161,15 +161,14 @@ export class Compactor {
     return { nextSeq, finished: past };
   }
 
-  #feed(bytes: Uint8Array, run: RecordRun, stays: boolean): void {
+  #feed(bytes: Uint8Array, head: HeadReader, stays: boolean): void {
     const hash = this.#hash;
     if (hash === undefined) return;
-    const { head } = run;
     if (head.main <= hash.compactRevision) {
       if (hash.anyKept && !stays) return;
       if (head.isTombstone && head.main === hash.compactRevision) return;
     }
-    hash.hasher.record(run, bytes);
+    hash.hasher.record(head, bytes);
   }
 
   #startHash(revision: number): void {

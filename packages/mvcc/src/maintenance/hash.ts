@@ -16,13 +16,15 @@ import { joinChecksums } from '../records/join-checksums.js';
 import type { Key, Revision } from '../model.js';
 import type { KeyValueHash, SlicedTask } from '../api/options.js';
 import { LARGE_RECORD_BYTES } from '../records/large-records.js';
-import type { RecordRun } from '../records/record-run.js';
-import { keyOf } from '../core/store-core.js';
+import { JoinedRun } from '../records/joined-run.js';
+import type { HeadReader } from '../codec/record.js';
 import type { StoreCore } from '../core/store-core.js';
 
 /** The most records and bytes that one step hashes, which takes about two milliseconds. */
 const STEP_RECORDS_MAX = 2000;
 const STEP_BYTES_MAX = 1024 * 1024;
+/** This many records have at most 2 MiB, unless one of them is large. */
+const SMALL_RECORDS_MAX = 128;
 /** The most sequence numbers that one step sorts. */
 const SORTED_SEQS_MAX = 16_384;
 
@@ -113,8 +115,8 @@ export class RecordHasher {
     this.#crc = crc32c(bytes, 0, bytes.length, this.#crc);
   }
 
-  /** Adds the record that the cursor is on to the hash. `bytes` is the buffer that the cursor iterates over. */
-  record({ head }: RecordRun, bytes: Uint8Array): void {
+  /** Adds the record whose head was parsed from `bytes` to the hash. */
+  record(head: HeadReader, bytes: Uint8Array): void {
     if (this.#bumpedAt !== undefined && head.main > this.#bumpedAt) this.flushBump();
     writeUint53(this.#key, 0, head.main);
     writeUint53(this.#key, 9, head.sub);
@@ -223,13 +225,47 @@ function* feedKept(
       const run = core.records(bytes, 0);
       for (const seq of step) {
         if (!run.next() || run.seq !== seq) throw core.corruptRecord(seq, 'it is missing');
-        hasher.record(run, bytes);
+        hasher.record(run.head, bytes);
       }
       yield undefined;
       core.guard();
     }
   }
   return last;
+}
+
+/**
+ * Visits the records after the sequence number `after`, up to `revision`. Each scan is verified as a whole, so `visit` may see a damaged
+ * record before this throws.
+ */
+function* visitRecords(
+  core: StoreCore,
+  after: number,
+  revision: number,
+  visit: (head: HeadReader, bytes: Uint8Array) => void,
+): Generator<undefined, void> {
+  const head = core.headReader;
+  let stepRecords = 0;
+  let stepBytes = 0;
+  for (let last = after, isPast = false; !isPast;) {
+    if (stepRecords >= STEP_RECORDS_MAX || stepBytes >= STEP_BYTES_MAX) {
+      stepRecords = stepBytes = 0;
+      yield undefined;
+    }
+    core.guard();
+    // A limit in bytes makes the backend measure the records first, which takes nearly as long as reading them.
+    const bytes = core.large.isEmpty
+      ? core.backend.scanRecords(last + 1, SMALL_RECORDS_MAX, Infinity)
+      : core.backend.scanRecords(last + 1, STEP_RECORDS_MAX - stepRecords, STEP_BYTES_MAX);
+    const run = new JoinedRun(head, bytes, true, last, core.backend.name);
+    for (; run.next(); stepRecords++) {
+      isPast ||= head.main > revision;
+      if (!isPast) visit(head, bytes);
+    }
+    isPast ||= bytes.length === 0;
+    stepBytes += bytes.length;
+    last = run.seq;
+  }
 }
 
 function* hashKvSteps(
@@ -251,23 +287,10 @@ function* hashKvSteps(
     (keepsAny || (yield* hasKeepSet(core, revision)));
   const keepAt = isFiltered ? revision : compactRevision;
   const hasOlder = foreign !== undefined && compactRevision > 0;
-  for (let after = hasOlder ? yield* feedKept(core, hasher, compactRevision, keepAt) : 0; ;) {
-    const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
-    if (bytes.length === 0) break;
-    const run = core.records(bytes, after);
-    let past = false;
-    while (run.next()) {
-      const { head } = run;
-      past = head.main > revision;
-      if (past) break;
-      if (head.main <= compactRevision && !keeps(core, bytes, run, keepAt)) continue;
-      hasher.record(run, bytes);
-    }
-    if (past) break;
-    after = run.seq;
-    yield undefined;
-    core.guard();
-  }
+  const after = hasOlder ? yield* feedKept(core, hasher, compactRevision, keepAt) : 0;
+  yield* visitRecords(core, after, revision, (head, bytes) => {
+    if (head.main > compactRevision || keeps(core, head, bytes, keepAt)) hasher.record(head, bytes);
+  });
   hasher.flushBump();
   return {
     hash: hasher.value,
@@ -277,13 +300,13 @@ function* hashKvSteps(
 }
 
 /**
- * Whether the current record of the cursor `run` is the put that a read of its key at revision `at` would return. It is
+ * Whether the record whose head was parsed from `bytes` is the put that a read of its key at revision `at` would return. It is
  * never true of a tombstone. A tombstone at exactly the compact revision stays in the store, but etcd leaves it out of
  * the hash too.
  */
-function keeps(core: StoreCore, bytes: Uint8Array, run: RecordRun, at: number): boolean {
-  const entry = core.index.find(keyOf(run.head, bytes));
-  return entry > 0 && core.index.seqAt(entry, at) === run.seq;
+function keeps(core: StoreCore, head: HeadReader, bytes: Uint8Array, at: number): boolean {
+  const entry = core.index.findBytes(bytes, head.keyStart, head.keyEnd);
+  return entry > 0 && core.index.seqAt(entry, at) === head.seq;
 }
 
 /**
@@ -327,17 +350,9 @@ function* hashAllSteps(core: StoreCore): Generator<undefined, number> {
 }
 
 function* feedRecords(core: StoreCore, hasher: RecordHasher): Generator<undefined, void> {
-  for (let after = 0; ;) {
-    core.guard();
-    const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
-    if (bytes.length === 0) break;
-    const run = core.records(bytes, after);
-    while (run.next()) {
-      hasher.record(run, bytes);
-    }
-    after = run.seq;
-    yield undefined;
-  }
+  yield* visitRecords(core, 0, Infinity, (head, bytes) => {
+    hasher.record(head, bytes);
+  });
   hasher.flushBump();
 }
 

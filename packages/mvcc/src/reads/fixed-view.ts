@@ -6,18 +6,17 @@
  * iteration, pin it in the iteration in which it was created.
  */
 import type { Pin } from '../api/api.js';
-import type { IndexMatches } from '../index/key-index.js';
+import type { Counter, IndexMatches } from '../index/key-index.js';
 import { rangeEnd, rangeStart } from '../key-range.js';
 import type { Key, KeyRange, Revision, StoredKeyValue } from '../model.js';
 import type { RangeCount } from '../core/range-counts.js';
+import { KeyRun } from './key-run.js';
 import { PlannedRun } from './planned-run.js';
-import { keyOnly, RevisionPin } from './read-view.js';
+import { loadKeyOnly, RevisionPin } from './read-view.js';
 import { StoredRun } from './stored-run.js';
+import { visitValues, type ValueVisitor } from './values.js';
 import { keyOf, type StoreCore } from '../core/store-core.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
-
-/** The numeric fields of a key-value pair that the in-memory index holds: version, create revision and mod revision. */
-export type Counter = 'version' | 'create' | 'mod';
 
 /**
  * Reads a state of the store that later writes do not change. Its methods identify a record by its key's entry in the
@@ -135,6 +134,17 @@ export class FixedView {
     return resume;
   }
 
+  /** Like `walk` for a single key, which takes one descent of the index instead of two. */
+  visitKey(
+    key: Key,
+    meter: WorkMeter,
+    visit: (entry: number, seq: number) => boolean,
+  ): Key | undefined {
+    const entry = this.#find(key, meter);
+    const seq = entry === 0 ? 0 : this.#seqOf(entry);
+    return seq === 0 || visit(entry, seq) ? undefined : key;
+  }
+
   /**
    * Like `walk`, but appends up to `matchesMax` records to `into`, which takes half as long as visiting them. The key that it returns
    * may be one that does not exist in this view.
@@ -190,14 +200,9 @@ export class FixedView {
   }
 
   counterOf(entry: number, seq: number, counter: Counter, meter: WorkMeter): number {
-    const { index } = this.#core;
-    if (index.isNewest(entry, seq)) {
-      if (counter === 'mod') return index.main(entry);
-      return counter === 'create' ? index.created(entry) : index.version(entry);
-    }
-    // Load the record, because the index holds the revisions and the version only for the newest record of a key.
+    const known = this.#core.index.counterOf(entry, seq, counter);
+    if (known > 0) return known;
     const kv = this.load(entry, seq, meter);
-    if (counter === 'mod') return kv.modRevision;
     return counter === 'create' ? kv.createRevision : kv.version;
   }
 
@@ -209,17 +214,18 @@ export class FixedView {
     return this.#core.large.bytesOf(seq);
   }
 
-  /**
-   * Returns the length of the record's encoded KeyValue if that is known without reading it: if the record is large, or
-   * is the newest of its key.
-   */
+  /** Returns the length of the record's encoded KeyValue if that is known without reading it, as it nearly always is. */
   knownBytesOf(entry: number, seq: number): number | undefined {
-    return this.#core.index.bytesOf(entry, seq) || this.largeBytesOf(seq);
+    return this.#core.knownBytesOf(entry, seq);
   }
 
   load(entry: number, seq: number, meter: WorkMeter): StoredKeyValue {
     this.#assertUsable();
-    const kv = this.#core.load(seq, this.#core.index.key(entry));
+    const core = this.#core;
+    const key = core.index.key(entry);
+    // Copying a small recent record again costs less than the memory and the garbage of a second cached copy.
+    const isCheap = core.recent.has(seq) && core.large.bytesOf(seq) === undefined;
+    const kv = isCheap ? core.loadOnce(seq, key) : core.load(seq, key);
     meter.spend(COST_US.record + kv.encoded.length * COST_US.byte);
     return kv;
   }
@@ -262,17 +268,30 @@ export class FixedView {
     return run;
   }
 
-  /** Loads a pair without its value and lease. For the newest record of a key, this needs only the index. */
+  /** Returns the pairs of several records without their values and leases. The cost includes writing the run. */
+  keyRun(group: IndexMatches, meter: WorkMeter): KeyRun {
+    this.#assertUsable();
+    const run = new KeyRun(this.#core.index, group, (entry, seq, counter) =>
+      this.counterOf(entry, seq, counter, meter),
+    );
+    meter.spend(run.count * COST_US.lookup + run.fieldBytes * COST_US.byte);
+    return run;
+  }
+
+  /** Loads a pair without its value and lease. This nearly always needs only the index. */
   loadKey(entry: number, seq: number, meter: WorkMeter): StoredKeyValue {
     this.#assertUsable();
-    const { index } = this.#core;
-    if (!index.isNewest(entry, seq)) {
-      const kv = this.load(entry, seq, meter);
-      return keyOnly(kv.key, kv.createRevision, kv.modRevision, kv.version);
-    }
-    const key = index.key(entry);
-    meter.spend(COST_US.lookup + key.length * COST_US.byte);
-    return keyOnly(key, index.created(entry), index.main(entry), index.version(entry));
+    const kv = loadKeyOnly(this.#core.index, entry, seq, () => this.load(entry, seq, meter));
+    meter.spend(COST_US.lookup + kv.key.length * COST_US.byte);
+    return kv;
+  }
+
+  /** Visits the values of several records, in no particular order, and returns the total size of their pairs. */
+  visitValues(group: IndexMatches, meter: WorkMeter, visit: ValueVisitor): number {
+    this.#assertUsable();
+    const bytes = visitValues(this.#core, group, visit);
+    meter.spend(group.seqs.length * COST_US.record + bytes * COST_US.byte);
+    return bytes;
   }
 
   #find(key: Key, meter: WorkMeter): number {

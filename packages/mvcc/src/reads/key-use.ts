@@ -48,7 +48,7 @@ function knownUseOf(
 ): number {
   const { index } = core;
   // Each field of the message has a tag of one byte.
-  let rest = index.bytesOf(entry, seq);
+  let rest = index.isNewest(entry, seq) ? index.bytesOf(entry, seq) : 0;
   if (rest > 0 && index.hasLease(entry)) {
     const lease = index.main(entry) > revisionBefore ? 0n : (core.useTracker?.leaseOf(key) ?? 0n);
     rest = lease === 0n ? 0 : rest - 1 - varint64Size(lease);

@@ -12,13 +12,14 @@
  * the right one, even if it comes from an outdated page, or if a snapshot has replaced the store and the descriptor now means another file.
  */
 import { Buffer } from 'node:buffer';
-import { writeLengthPrefix } from '@kv/wire';
+import { invariant, writeLengthPrefix } from '@kv/wire';
 import type { RecordFileAddress } from '../backend/backend.js';
 import { copyBytes } from '../backend/sqlite/copy-bytes.js';
 import { storedTailBytes } from '../backend/sqlite/expand-records.js';
 import { RecordFile } from '../backend/sqlite/pages/record-file.js';
 import { HeadReader, OVERHEAD_BYTES_MAX } from '../codec/record.js';
-import type { Key } from '../model.js';
+import type { KeyIndex } from '../index/key-index.js';
+import type { RecentRecords } from '../records/recent-records.js';
 import {
   headProblem,
   OTHER_RECORD,
@@ -35,20 +36,28 @@ const REVISION_AT = 12;
 const KEY_BYTES_AT = 20;
 const KEY_AT = 24;
 
-/** A pair in a plan: either the record that has it, or its encoded KeyValue. */
+/** A pair in a plan: a record in the file, a record that only the cache of written records has, or an encoded KeyValue. */
 export type PlanEntry =
   | {
+      readonly source: 'file' | 'cache';
       readonly seq: number;
-      readonly revision: number;
-      readonly key: Key;
+      /** The entry of its key in the index. */
+      readonly slot: number;
       readonly pairBytes: number;
     }
   | Uint8Array;
 
-export function encodePlan(file: RecordFileAddress, entries: readonly PlanEntry[]): Uint8Array {
+export function encodePlan(
+  file: RecordFileAddress,
+  { index, recent }: { readonly index: KeyIndex; readonly recent: RecentRecords },
+  entries: readonly PlanEntry[],
+): Uint8Array {
   let bytes = HEADER_BYTES;
-  for (const entry of entries)
-    bytes += entry instanceof Uint8Array ? PAIR_AT + entry.length : KEY_AT + entry.key.length;
+  for (const entry of entries) {
+    if (entry instanceof Uint8Array) bytes += PAIR_AT + entry.length;
+    else if (entry.source === 'cache') bytes += PAIR_AT + entry.pairBytes;
+    else bytes += KEY_AT + index.keyLength(entry.slot);
+  }
   const plan = Buffer.allocUnsafeSlow(bytes);
   const view = viewOf(plan);
   view.setInt32(0, file.descriptor);
@@ -61,12 +70,18 @@ export function encodePlan(file: RecordFileAddress, entries: readonly PlanEntry[
       view.setFloat64(at + SEQ_AT, 0);
       plan.set(entry, at + PAIR_AT);
       at += PAIR_AT + entry.length;
+    } else if (entry.source === 'cache') {
+      view.setUint32(at, entry.pairBytes);
+      view.setFloat64(at + SEQ_AT, 0);
+      const isCopied = recent.copyPair(entry.seq, entry.pairBytes, plan, at + PAIR_AT);
+      invariant(isCopied, 'the cache keeps its records until the next write');
+      at += PAIR_AT + entry.pairBytes;
     } else {
       view.setUint32(at, entry.pairBytes);
       view.setFloat64(at + SEQ_AT, entry.seq);
-      view.setFloat64(at + REVISION_AT, entry.revision);
-      view.setUint32(at + KEY_BYTES_AT, entry.key.length);
-      at += KEY_AT + plan.write(entry.key, at + KEY_AT, 'latin1');
+      view.setFloat64(at + REVISION_AT, index.counterOf(entry.slot, entry.seq, 'mod'));
+      view.setUint32(at + KEY_BYTES_AT, index.keyLength(entry.slot));
+      at = index.copyKey(entry.slot, plan, at + KEY_AT);
     }
   }
   return plan;
@@ -75,6 +90,8 @@ export function encodePlan(file: RecordFileAddress, entries: readonly PlanEntry[
 /** The store itself, which only its own thread can ask. Unlike the file, it can tell damage from a page that has changed. */
 export interface PlanFallback {
   readonly name: string;
+  /** Copying a pair from this cache costs a third of reading it from the file. */
+  readonly recent: Pick<RecentRecords, 'copyPair'>;
   /** Returns the stored record, or no bytes if it is missing. */
   read(seq: number): Uint8Array;
   damage(seq: number, problem: string): Error;
@@ -107,8 +124,9 @@ export class PlanReader {
           entry += PAIR_AT + pairBytes;
         } else {
           const isWritten =
-            file.find(seq, pairBytes + OVERHEAD_BYTES_MAX) &&
-            this.#writeRecord(view, entry, file, into, at) === undefined;
+            this.#fallback?.recent.copyPair(seq, pairBytes, into, at) === true ||
+            (file.find(seq, pairBytes + OVERHEAD_BYTES_MAX) &&
+              this.#writeRecord(view, entry, file, into, at) === undefined);
           if (!isWritten && !this.#writeFromStore(view, entry, into, at)) return undefined;
           entry += KEY_AT + view.getUint32(entry + KEY_BYTES_AT);
         }

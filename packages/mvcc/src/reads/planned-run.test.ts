@@ -17,6 +17,8 @@ import { RangeReader } from './range-reader.js';
 import { planResponse, responsePlanReader } from './response-plan.js';
 
 const folder = scratch();
+/** A list would otherwise copy these records from the cache of recent writes, and not read the file. */
+const NO_CACHES = { limits: { recordCacheBytesMax: 64 } };
 const EVERYTHING = {
   range: { type: 'all' },
   limit: 0,
@@ -59,7 +61,7 @@ const pairsAt = (store: MvccStore, revision: number = store.revision): Buffer =>
 
 async function storeWith(path: string, ...puts: (readonly [string, Uint8Array])[]) {
   const backend = await SqliteBackend.open(path);
-  const store = await MvccStore.open(backend);
+  const store = await MvccStore.open(backend, NO_CACHES);
   const txn = store.begin();
   for (const [name, value] of puts) request(txn, () => txn.put(key(name), value, NO_LEASE));
   txn.end();
@@ -71,7 +73,7 @@ it.each([512, 4096, 8192, 65_536])(
   'reads every record from the file after a checkpoint (pages of %d bytes)',
   async (pageBytes) => {
     const backend = await SqliteBackend.open(folder.path(), { pageBytes });
-    await using store = await MvccStore.open(backend);
+    await using store = await MvccStore.open(backend, NO_CACHES);
     const read = responsePlanReader();
     const queries = vi.spyOn(backend, 'readStoredRecords');
     for (const compression of ['off', 'plain', 'dictionary'] as const) {
@@ -104,7 +106,7 @@ it.each(fixedThenNewSeeds(1, 4))(
   async (seed) => {
     const random = seededRandom(seed);
     const backend = await SqliteBackend.open(folder.path(), { threadBytesMin: 0 });
-    await using store = await MvccStore.open(backend);
+    await using store = await MvccStore.open(backend, NO_CACHES);
     await switchCompression(store, 'plain');
     const read = responsePlanReader();
     let sent = 0;
@@ -140,7 +142,10 @@ it.each(fixedThenNewSeeds(1, 4))(
   async (seed) => {
     const random = seededRandom(seed);
     const path = folder.path();
-    await using store = await MvccStore.open(await SqliteBackend.open(path, { pageBytes: 512 }));
+    await using store = await MvccStore.open(
+      await SqliteBackend.open(path, { pageBytes: 512 }),
+      NO_CACHES,
+    );
     await switchCompression(store, 'plain');
     applyMixed(store, seed, 25);
     await store.checkpoint();
@@ -176,7 +181,8 @@ it.each([
 ])('the store reports a record with %s, which another thread declines', async (damage, problem) => {
   const path = folder.path();
   const value = Buffer.from('a value that is long enough');
-  const { store, backend } = await storeWith(path, ['a', value], ['b', value]);
+  // Even the smallest cache has the newest record, so the damaged one must not be the last.
+  const { store, backend } = await storeWith(path, ['a', value], ['b', value], ['c', value]);
   await using _ = store;
   const database = new Database(path);
   database.exec(`UPDATE record SET ${damage} WHERE seq = 2; PRAGMA wal_checkpoint`);

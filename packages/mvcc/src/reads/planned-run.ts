@@ -31,14 +31,14 @@ export class PlannedRun implements PairRun {
       if (pairBytes < LARGE_RECORD_BYTES) this.smallBytes += pairBytes;
     }
     this.count = entries.length;
-    this.plan = encodePlan(file, entries);
+    this.plan = encodePlan(file, core, entries);
     this.memoryBytes = this.plan.length;
     this.#core = core;
     this.#file = file;
   }
 
   /**
-   * The index knows the size and the revision only of a key's newest record, and the file lacks the latest writes. `load` reads those
+   * The latest writes may be neither in the file nor in the cache, and the index lacks the size of a few old records. `load` reads those
    * other pairs now. Returns undefined if they are the majority, or if the backend has no such file.
    */
   static of(
@@ -48,13 +48,13 @@ export class PlannedRun implements PairRun {
   ): PlannedRun | undefined {
     const filed = core.backend.filedRecords?.();
     if (filed === undefined) return undefined;
-    const { index } = core;
     const others: IndexMatches = { seqs: [], slots: [] };
     const records = seqs.map((seq, i): PlanEntry | undefined => {
       const slot = slots[i] ?? 0;
-      const pairBytes = seq < filed.belowSeq ? index.bytesOf(slot, seq) : 0;
-      if (pairBytes > 0)
-        return { seq, revision: index.main(slot), key: index.key(slot), pairBytes };
+      const pairBytes = core.knownBytesOf(slot, seq);
+      const source = seq < filed.belowSeq ? 'file' : 'cache';
+      if (pairBytes !== undefined && (source === 'file' || core.recent.has(seq)))
+        return { source, seq, slot, pairBytes };
       others.seqs.push(seq);
       others.slots.push(slot);
       return undefined;
@@ -84,6 +84,7 @@ function readerOf(core: StoreCore, file: FiledRecords['file']): PlanReader {
   const { backend } = core;
   reader = new PlanReader({
     name: backend.name,
+    recent: core.recent,
     read: (seq) => backend.readStoredRecords?.([seq]) ?? backend.readRecords([seq]),
     damage: (seq, problem) => core.corruptRecord(seq, problem),
   });

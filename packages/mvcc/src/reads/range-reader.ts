@@ -12,6 +12,7 @@ import { hasFilter, readsKeysOnly, withoutValue, type RangeQuery } from '../api/
 import { PAIR_FIELD, PAIR_OVERHEAD_BYTES, runOfPairs, type PairRun } from './pair-run.js';
 import { RecordGroup } from './record-group.js';
 import { SortedReferences } from './sorted-references.js';
+import type { ValueVisitor } from './values.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
 
 /** Decides how much memory a range reader may hold between its steps. */
@@ -79,13 +80,16 @@ export class RangeReader {
    */
   #smallBytes = 2048;
 
-  constructor(view: FixedView, query: RangeQuery, memory: ReaderMemory) {
+  /** `count` is the number of keys in the range, if the caller knows it. */
+  constructor(view: FixedView, query: RangeQuery, memory: ReaderMemory, count?: number) {
     this.#view = view;
     this.#query = query;
     this.#memory = memory;
     this.#end = rangeEnd(query.range);
     this.#isFiltered = hasFilter(query);
-    this.#count = view.quickCount(query.range);
+    // Visiting a single key counts it too, so counting it here would only look it up twice.
+    const isVisited = query.range.type === 'single' && !query.countOnly;
+    this.#count = count ?? (isVisited ? undefined : view.quickCount(query.range));
     this.#rewind();
   }
 
@@ -127,7 +131,8 @@ export class RangeReader {
         kept = undefined;
       }
     }
-    if (this.#count === undefined) yield* this.finishCount(meter);
+    if (this.#position === undefined) this.#count ??= this.#walked;
+    else yield* this.finishCount(meter);
     this.#kept = kept;
     this.#isMeasured = true;
     this.#rewind();
@@ -161,14 +166,40 @@ export class RangeReader {
     return this.#nextRun('planRun', meter, bytesMax, pairsMax);
   }
 
+  /** Like `next`, for a caller that only examines the values and leases. They come in no particular order. */
+  visitNext(meter: WorkMeter, visit: ValueVisitor): void {
+    const group = this.#nextGroup(meter, Infinity, Infinity);
+    if (group.seqs.length === 0) return;
+    const bytes = this.#view.visitValues(group, meter, visit);
+    this.#smallBytes = Math.min(LARGE_RECORD_BYTES, bytes / group.seqs.length);
+    this.#memory.addGarbage?.(bytes);
+  }
+
+  /** Whether the next pair in key order has 16 KiB or more. If that takes more than one step to find out, the result is false. */
+  isNextLarge(meter: WorkMeter): boolean {
+    const view = this.#view;
+    const start = this.#position;
+    if (start === undefined || !view.hasLargeRecords || readsKeysOnly(this.#query)) return false;
+    const next = { isLarge: false };
+    view.walk(start, this.#end, meter, (_, seq) => {
+      next.isLarge = view.largeBytesOf(seq) !== undefined;
+      return false;
+    });
+    return next.isLarge;
+  }
+
   #nextRun(kind: RunKind, meter: WorkMeter, bytesMax: number, pairsMax: number): PairRun {
-    const { keysOnly, range } = this.#query;
-    if (this.#kept !== undefined || keysOnly || range.type === 'single') {
+    if (this.#kept !== undefined || this.#dropsValues || this.#query.range.type === 'single') {
       return runOfPairs(this.next(meter, bytesMax, pairsMax));
     }
     const run = this.#loadRun(kind, this.#nextGroup(meter, bytesMax, pairsMax), meter);
     this.#memory.addGarbage?.(run.memoryBytes);
     return run;
+  }
+
+  /** Whether the pairs have their leases but not their values, so that neither the index nor a record has their bytes. */
+  get #dropsValues(): boolean {
+    return this.#query.keysOnly && !readsKeysOnly(this.#query);
   }
 
   /**
@@ -221,7 +252,10 @@ export class RangeReader {
   #beginsList({ seqs, slots }: IndexMatches): boolean {
     const { listBytesMin } = this.#memory;
     const { limit, keysOnly } = this.#query;
-    if (listBytesMin === undefined || this.done || keysOnly || this.#isFiltered) return false;
+    if (listBytesMin === undefined || this.done || this.#dropsValues || this.#isFiltered)
+      return false;
+    const pairs = Math.min(limit > 0 ? limit : Infinity, this.#count ?? Infinity);
+    if (keysOnly) return pairs * PAIR_OVERHEAD_BYTES > listBytesMin;
     let known = 0;
     let knownBytes = 0;
     for (let i = 0; i < Math.min(seqs.length, SAMPLED_RECORDS); i++) {
@@ -229,7 +263,6 @@ export class RangeReader {
       if (bytes > 0) known++;
       knownBytes += bytes;
     }
-    const pairs = Math.min(limit > 0 ? limit : Infinity, this.#count ?? Infinity);
     return known > 0 && (pairs * knownBytes) / known > listBytesMin;
   }
 
@@ -267,7 +300,7 @@ export class RangeReader {
    */
   #walk(matchesMax: number, meter: WorkMeter, take: (entry: number, seq: number) => boolean): void {
     if (this.#position === undefined) return;
-    this.#position = this.#view.walk(this.#position, this.#end, meter, (entry, seq) => {
+    const visit = (entry: number, seq: number): boolean => {
       if (!this.#isFiltered || this.#passes(entry, seq, meter)) {
         if (this.#matched === matchesMax) {
           this.more = true;
@@ -279,7 +312,11 @@ export class RangeReader {
       }
       this.#walked++;
       return true;
-    });
+    };
+    this.#position =
+      this.#query.range.type === 'single'
+        ? this.#view.visitKey(this.#position, meter, visit)
+        : this.#view.walk(this.#position, this.#end, meter, visit);
     if (this.#position === undefined) this.#isWalkOver = true;
   }
 
@@ -310,8 +347,8 @@ export class RangeReader {
     const view = this.#view;
     const start = this.#position;
     const isPlain = this.#sorted === undefined && !this.#isFiltered && !view.hasLargeRecords;
-    if (!isPlain || start === undefined) return undefined;
-    const { limit } = this.#query;
+    const { limit, range } = this.#query;
+    if (!isPlain || start === undefined || range.type === 'single') return undefined;
     const group = new RecordGroup(view, Infinity, this.#smallBytes);
     if (limit > 0 && this.#matched + group.smallRecordsMax >= limit) return undefined;
     this.#position = view.collect(start, this.#end, meter, group.smallRecordsMax, group);
@@ -327,8 +364,9 @@ export class RangeReader {
    */
   #measureGroup(group: IndexMatches, kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
     this.pairCount += group.seqs.length;
-    if (kept === undefined && !this.#query.keysOnly) {
-      const run = this.#loadRun('readRun', this.#measureKnown(group, meter), meter);
+    if (kept === undefined && !this.#dropsValues) {
+      const unknown = this.#query.keysOnly ? group : this.#measureKnown(group, meter);
+      const run = this.#loadRun('readRun', unknown, meter);
       this.fieldBytes += run.fieldBytes;
       return run.memoryBytes;
     }
@@ -370,6 +408,7 @@ export class RangeReader {
 
   #loadRun(kind: RunKind, group: IndexMatches, meter: WorkMeter): PairRun {
     if (group.seqs.length === 0) return NO_PAIRS;
+    if (this.#query.keysOnly) return this.#view.keyRun(group, meter);
     const run =
       kind === 'planRun' ? this.#view.planRun(group, meter) : this.#view.readRun(group, meter);
     if (run.smallBytes > 0) this.#smallBytes = run.smallBytes / run.count;

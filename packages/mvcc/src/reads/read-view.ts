@@ -6,7 +6,7 @@ import { checkKey, checkKeyRange, checkNumber, checkObject } from '@kv/wire';
 import type { Pin, ReadView } from '../api/api.js';
 import { encodeKeyOnly } from '../codec/record.js';
 import { rangeEnd, rangeStart } from '../key-range.js';
-import type { IndexMatches } from '../index/key-index.js';
+import type { IndexMatches, KeyIndex } from '../index/key-index.js';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue } from '../model.js';
 import type { RangeCursor } from '../api/range-query.js';
 import type { StoreCore } from '../core/store-core.js';
@@ -196,15 +196,8 @@ class IndexCursor implements RangeCursor {
   #keysOf(matches: IndexMatches, into: StoredKeyValue[]): void {
     const { index } = this.#core;
     for (const [i, entry] of matches.slots.entries()) {
-      const key = index.key(entry);
       const seq = matches.seqs[i] ?? 0;
-      if (index.isNewest(entry, seq)) {
-        into.push(keyOnly(key, index.created(entry), index.main(entry), index.version(entry)));
-      } else {
-        // Load the record, because the index holds the create revision and version only for the newest record of a key.
-        const kv = this.#core.load(seq, key);
-        into.push(keyOnly(key, kv.createRevision, kv.modRevision, kv.version));
-      }
+      into.push(loadKeyOnly(index, entry, seq, () => this.#core.load(seq, index.key(entry))));
     }
   }
 
@@ -219,7 +212,22 @@ class IndexCursor implements RangeCursor {
   }
 }
 
-export function keyOnly(key: Key, created: number, main: number, version: number): StoredKeyValue {
+/** Returns the pair of a record without its value and lease. It calls `load` only if the index does not know the record's counters. */
+export function loadKeyOnly(
+  index: KeyIndex,
+  entry: number,
+  seq: number,
+  load: () => StoredKeyValue,
+): StoredKeyValue {
+  const key = index.key(entry);
+  const main = index.counterOf(entry, seq, 'mod');
+  const created = index.counterOf(entry, seq, 'create');
+  if (created > 0) return keyOnly(key, created, main, index.counterOf(entry, seq, 'version'));
+  const { createRevision, version } = load();
+  return keyOnly(key, createRevision, main, version);
+}
+
+function keyOnly(key: Key, created: number, main: number, version: number): StoredKeyValue {
   return {
     key,
     createRevision: created as Revision,

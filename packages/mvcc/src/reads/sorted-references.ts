@@ -1,21 +1,27 @@
 /**
- * Sorts the pairs of a range without holding them. Each pair is a reference of 29 bytes outside the JavaScript heap: its index entry, its
- * sequence number and a numeric rank. Pairs of equal rank stay in the order in which they were added, which is key order.
+ * Sorts the pairs of a range without holding them. Each pair is a reference of 37 bytes outside the JavaScript heap: its index entry, its
+ * sequence number and a rank of two numbers. Pairs of equal rank stay in the order in which they were added, which is key order.
  *
  * A value does not fit into a number, so a sort by value ranks each value relative to a pivot: by the side on which it lies, the length of the
- * prefix that it shares with the pivot, and the next two bytes. Values that still tie are ranked again with a pivot of their own. Each
+ * prefix that it shares with the pivot, and the next eight bytes. Values that still tie are ranked again with a pivot of their own. Each
  * round reads the values once, and a long common prefix costs no extra round.
  */
 import { borrowValue } from '../codec/record.js';
 import type { FixedView } from './fixed-view.js';
-import { LARGE_RECORD_BYTES } from '../records/large-records.js';
 import type { RangeQuery } from '../api/range-query.js';
 import { RecordGroup } from './record-group.js';
 import { sortInSteps } from '../api/sort-in-steps.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
 
-const REFERENCE_BYTES = 29;
+const REFERENCE_BYTES = 37;
 const FIRST_CAPACITY = 8;
+/** A byte of a value is a digit of a rank. The end of the value is a further digit, the lowest, because a prefix sorts first. */
+const RADIX = 257;
+/** The digits that fit into a rank beside the side and the length of the shared prefix, and into its second number. */
+const RANK_DIGITS = 2;
+const FINE_RANK_DIGITS = 6;
+/** The size to assume for a record below 16 KiB while values are ranked. */
+const RANKED_RECORD_BYTES = 2048;
 /**
  * If the query has a limit, the collected references to records are sorted and those beyond the limit are dropped
  * whenever their number exceeds twice the limit by this many.
@@ -42,6 +48,8 @@ export class SortedReferences {
   #entries = new Uint32Array(0);
   #seqs = new Float64Array(0);
   #ranks = new Float64Array(0);
+  /** Used during a sort by value, to order references of equal rank. */
+  #fineRanks = new Float64Array(0);
   /**
    * Used during a sort by value: `#ties[i]` is 1 while the order of the references at positions i and i + 1 is still
    * unknown.
@@ -97,6 +105,7 @@ export class SortedReferences {
     this.#entries = grown(this.#entries, new Uint32Array(capacity));
     this.#seqs = grown(this.#seqs, new Float64Array(capacity));
     this.#ranks = grown(this.#ranks, new Float64Array(capacity));
+    this.#fineRanks = new Float64Array(capacity);
     this.#scratch = new Uint32Array(capacity);
     this.#ties = new Uint8Array(capacity);
     meter.spend(capacity * REFERENCE_BYTES * COST_US.byte);
@@ -132,14 +141,13 @@ export class SortedReferences {
   }
 
   #sortByRank(from: number, to: number, meter: WorkMeter): Steps<void> {
-    const ranks = this.#ranks;
-    return sortInSteps(
-      this.#order.subarray(from, to),
-      this.#scratch.subarray(from, to),
-      (a, b) => (ranks[a] ?? 0) - (ranks[b] ?? 0),
-      meter,
-    );
+    const order = this.#order.subarray(from, to);
+    return sortInSteps(order, this.#scratch.subarray(from, to), this.#compare, meter);
   }
+
+  readonly #compare = (a: number, b: number): number =>
+    (this.#ranks[a] ?? 0) - (this.#ranks[b] ?? 0) ||
+    (this.#fineRanks[a] ?? 0) - (this.#fineRanks[b] ?? 0);
 
   *#sortByValue(meter: WorkMeter): Steps<void> {
     const { length } = this;
@@ -152,10 +160,12 @@ export class SortedReferences {
       yield* this.#rankByValue(from, to, meter);
       yield* this.#sortByRank(from, to, meter);
       for (let at = from; at < to - 1; at++) {
-        const rank = this.#ranks[this.#order[at] ?? 0];
+        const slot = this.#order[at] ?? 0;
         // Rank 0 means that a value equals the pivot. That includes the pivot itself, so every round of the sort makes
         // progress.
-        ties[at] = Number(rank !== 0 && rank === this.#ranks[this.#order[at + 1] ?? 0]);
+        ties[at] = Number(
+          this.#ranks[slot] !== 0 && this.#compare(slot, this.#order[at + 1] ?? 0) === 0,
+        );
         meter.spend(COST_US.comparison);
         if (meter.isSpent) yield;
       }
@@ -178,14 +188,24 @@ export class SortedReferences {
     const view = this.#view;
     const pivot = view.load(this.#entryAt(pivotSlot), this.#seqs[pivotSlot] ?? 0, meter);
     const pivotValue = borrowValue(pivot);
-    const group = new RecordGroup(view, Infinity, LARGE_RECORD_BYTES / 4);
-    this.fill(group, from, to);
-    let at = from;
-    for (const kv of view.loadGroup(group, false, meter)) {
-      this.#ranks[this.#order[at++] ?? 0] =
-        this.#sign * rankAgainstPivot(borrowValue(kv), pivotValue);
-    }
-    return at;
+    const group = new RecordGroup(view, Infinity, RANKED_RECORD_BYTES);
+    const end = this.fill(group, from, to);
+    view.visitValues(group, meter, (value, _, position) => {
+      this.#rank(this.#order[from + position] ?? 0, value, pivotValue);
+    });
+    return end;
+  }
+
+  /** Ranks a value relative to the pivot. The rank never falls as `value` rises in byte order, and it is 0 if and only if the two are equal. */
+  #rank(slot: number, value: Uint8Array, pivot: Uint8Array): void {
+    const shorter = Math.min(value.length, pivot.length);
+    let shared = 0;
+    while (shared < shorter && value[shared] === pivot[shared]) shared++;
+    const side = Math.sign(digitsOf(value, shared, 1) - digitsOf(pivot, shared, 1));
+    // Equal values end where their shared prefix ends, so all their digits are 0.
+    const rank = side * (2 ** 32 - shared) * 2 ** 17 + digitsOf(value, shared, RANK_DIGITS);
+    this.#ranks[slot] = this.#sign * rank;
+    this.#fineRanks[slot] = this.#sign * digitsOf(value, shared + RANK_DIGITS, FINE_RANK_DIGITS);
   }
 }
 
@@ -194,18 +214,10 @@ function grown<T extends Uint32Array | Float64Array>(old: T, larger: T): T {
   return larger;
 }
 
-/**
- * Ranks a value relative to the pivot. The rank never falls as `value` rises in byte order, and it is 0 if and only if
- * `value` equals `pivot`.
- */
-function rankAgainstPivot(value: Uint8Array, pivot: Uint8Array): number {
-  const shorter = Math.min(value.length, pivot.length);
-  let shared = 0;
-  while (shared < shorter && value[shared] === pivot[shared]) shared++;
-  // Use -1 for the end of a value, because a value sorts before all longer values that start with it.
-  const first = value[shared] ?? -1;
-  const side = Math.sign(first - (pivot[shared] ?? -1));
-  if (side === 0) return 0;
-  const nextBytes = (first + 1) * 257 + (value[shared + 1] ?? -1) + 1;
-  return side * (2 ** 32 - shared) * 2 ** 17 + nextBytes;
+/** Returns `count` bytes of a value from offset `from` on, as a number that sorts as they do. */
+function digitsOf(value: Uint8Array, from: number, count: number): number {
+  let digits = 0;
+  for (let at = from; at < from + count; at++)
+    digits = digits * RADIX + (at < value.length ? (value[at] ?? 0) + 1 : 0);
+  return digits;
 }

@@ -1,7 +1,7 @@
 /**
  * The sizes of large records, by sequence number.
  *
- * The index knows only the size of each key's newest record. Without this table, a reader that loads a hundred older records at once could not
+ * Of a key's older records, the index knows only sizes below 16 KiB. Without this table, a reader that loads a hundred older records at once could not
  * know that they are 150 MB. It takes about 40 bytes per record of 16 KiB or more.
  */
 

@@ -133,7 +133,7 @@ export class RecentRecords {
    * Returns undefined if the record is not in the cache.
    */
   read<T>(seq: number, use: (bytes: Buffer, start: number, end: number) => T): T | undefined {
-    if (seq < (this.#blocks[0]?.firstSeq ?? Infinity)) return undefined;
+    if (!this.has(seq)) return undefined;
     let low = 0;
     let high = this.#blocks.length;
     while (low < high) {
@@ -157,6 +157,20 @@ export class RecentRecords {
     copyBytes(value.logBlock, value.start, value.end, bytes, offset);
     copyBytes(block.bytes, start + offset, end, bytes, offset + valueBytes);
     return use(bytes, 0, size);
+  }
+
+  /** Whether the cache has the record `seq`, which must have been added. */
+  has(seq: number): boolean {
+    return seq >= (this.#blocks[0]?.firstSeq ?? Infinity);
+  }
+
+  /** Copies the encoded KeyValue of a record, which is its last `pairBytes` bytes, to `into[at]`. Returns false if the record is not in the cache. */
+  copyPair(seq: number, pairBytes: number, into: Uint8Array, at: number): boolean {
+    const isCopied = this.read(seq, (bytes, _, end) => {
+      copyBytes(bytes, end - pairBytes, end, into, at);
+      return true;
+    });
+    return isCopied ?? false;
   }
 
   get count(): number {

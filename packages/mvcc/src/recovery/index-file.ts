@@ -242,7 +242,8 @@ function loadKey(
     const main = numbers.read();
     const code = numbers.read();
     const signedSeq = code % 2 === 0 ? code / 2 : -(code - 1) / 2;
-    index.load(block, start, end, main, signedSeq, created, version, bytes, leaseBytes > 0);
+    if (left > 1) index.load(block, start, end, main, signedSeq, 0, 0);
+    else index.load(block, start, end, main, signedSeq, created, version, bytes, leaseBytes > 0);
   }
   invariant(!numbers.failed, 'a block of the index file ends after a whole key');
 }

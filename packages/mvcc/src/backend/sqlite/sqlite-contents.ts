@@ -370,11 +370,13 @@ export class SqliteContents {
       `${part === 'heads' ? 'scanHeads' : 'scanRecords'}${isPartial ? 'In' : ''}` as const;
     const storedMax =
       part === 'records' && this.#mayBeCompressed ? STORED_PART * bytesMax : bytesMax;
+    const isLimited = bytesMax < Infinity;
     for (const wanted of isPartial ? unwritten.keptFrom(from, countMax) : [from]) {
       const where = typeof wanted === 'number' ? wanted : JSON.stringify(wanted);
       // Halve the number of records, starting at `countMax`, until they fit into `bytesMax`.
       let count = countMax;
-      while (count > 1 && Number(connection.query(size, where, count)) > storedMax) count >>= 1;
+      while (isLimited && count > 1 && Number(connection.query(size, where, count)) > storedMax)
+        count >>= 1;
       const found = connection.query(read, where, count) as Uint8Array | undefined;
       if (found !== undefined) return part === 'heads' ? found : this.#expand(found, bytesMax);
     }
