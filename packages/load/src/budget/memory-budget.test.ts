@@ -42,6 +42,22 @@ describe('bytes in transit', () => {
     expect(budget.usedBytes).toBe(60 * MIB);
   });
 
+  it("slow down responses before an I/O thread's limit, until the stalled client is shed", async () => {
+    const { budget, shed, open } = setUp();
+    open('h:1').hold(LIMIT / 3 + 1);
+    expect(budget.isTightForResponses).toBe(false);
+    budget.setThreadLimit(LIMIT / 2);
+    expect([budget.isTight, budget.isTightForResponses]).toEqual([false, true]);
+    const woken: string[] = [];
+    budget.whenRoomForResponses(() => woken.push('a list'));
+    for (let second = 0; second < 30; second++) budget.tick();
+    await reviewed();
+    expect([shed, woken]).toEqual([[], []]);
+    budget.tick();
+    await reviewed();
+    expect([shed, woken]).toEqual([['h:1'], ['a list']]);
+  });
+
   it('of a client that holds little get no backpressure and are shed last', async () => {
     const { shed, open } = setUp();
     const [polite, rude, rudeAgain] = [open('h:1'), open('h:2'), open('h:2')];

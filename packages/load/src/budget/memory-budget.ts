@@ -45,6 +45,8 @@ export interface BudgetAccount {
 const STANDING_PART = 1 / 2;
 /** Backpressure starts at this part of the budget. */
 const TIGHT_PART = 3 / 4;
+/** Long responses slow down at this part of an I/O thread's limit, which is before that thread considers its budget tight. */
+const THREAD_RESPONSES_PART = 2 / 3;
 /** A client with no more than this in transit gets no backpressure. Small budgets use {@link LITTLE_PART} instead. */
 const LITTLE_BYTES = 256 * 1024;
 const LITTLE_PART = 1 / 256;
@@ -52,6 +54,8 @@ const LITTLE_PART = 1 / 256;
 const SPARED_PART = 1 / 16;
 /** While the budget is tight, an account without progress for this many ticks is shed. */
 const STALLED_TICKS = 5;
+/** The same while it is tight only for responses. Stalled clients could otherwise slow down the lists of all others for as long as they like. */
+const STALLED_RESPONSES_TICKS = 30;
 /** Every new connection is idle until its first request. It is safe for this many ticks, unless idle state exceeds {@link IDLE_PART}. */
 const IDLE_TICKS = 2;
 const IDLE_PART = 1 / 8;
@@ -64,6 +68,7 @@ const EVICTED_PART = 1 / 128;
 class Books {
   heldBytes = 0;
   reservedBytes = 0;
+  threadLimitBytes = Infinity;
   readonly littleBytes: number;
   readonly #options: MemoryBudgetOptions;
   readonly #shareBytes: number;
@@ -80,6 +85,7 @@ class Books {
   /** Closed accounts whose holders have not been told yet. */
   readonly #evicted: (readonly [BudgetHolder, number])[] = [];
   readonly #waiting = new Set<() => void>();
+  readonly #waitingResponses = new Set<() => void>();
   #ticks = 0;
   /** Changes whenever a refused client may have a new chance. */
   #generation = 0;
@@ -97,6 +103,13 @@ class Books {
     return this.heldBytes + this.reservedBytes > TIGHT_PART * this.#options.limitBytes;
   }
 
+  /** Assumes that all bytes in transit end up in one thread, because the reports of the threads lag. */
+  get isTightForResponses(): boolean {
+    const limitBytes = this.threadLimitBytes;
+    const standingBytes = Math.min(this.reservedBytes, STANDING_PART * limitBytes);
+    return this.isTight || this.heldBytes + standingBytes > THREAD_RESPONSES_PART * limitBytes;
+  }
+
   /**
    * Pinned bytes cause backpressure but no shedding. A message between threads is counted on both sides for a moment, and that must not
    * end a client that reads.
@@ -109,11 +122,12 @@ class Books {
     return new Account(this, holder, this.#clients.of(holder.client));
   }
 
-  whenRoom(callback: () => void): () => void {
-    this.#waiting.add(callback);
+  whenRoom(callback: () => void, isForResponses: boolean): () => void {
+    const waiting = isForResponses ? this.#waitingResponses : this.#waiting;
+    waiting.add(callback);
     this.#reviewIfNeeded();
     return () => {
-      this.#waiting.delete(callback);
+      waiting.delete(callback);
     };
   }
 
@@ -126,7 +140,8 @@ class Books {
     this.#ticks += 1;
     this.#generation += 1;
     for (const ledger of this.#holding) {
-      if (!this.isTight || this.#ticks - ledger.progressTick <= STALLED_TICKS) break;
+      const ticksMax = this.isTight ? STALLED_TICKS : STALLED_RESPONSES_TICKS;
+      if (!this.isTightForResponses || this.#ticks - ledger.progressTick <= ticksMax) break;
       if (!this.#isSpared(ledger)) this.#evict(ledger);
     }
   }
@@ -264,7 +279,10 @@ class Books {
   #reviewIfNeeded(): void {
     if (this.#isReviewDue) return;
     const mustShed = this.#evicted.length > 0 || (this.#isExceeded && this.#holding.size > 0);
-    if (!mustShed && (this.#waiting.size === 0 || this.isTight)) return;
+    const mustWake =
+      (this.#waiting.size > 0 && !this.isTight) ||
+      (this.#waitingResponses.size > 0 && !this.isTightForResponses);
+    if (!mustShed && !mustWake) return;
     this.#isReviewDue = true;
     queueMicrotask(() => {
       this.#review();
@@ -279,6 +297,10 @@ class Books {
     for (const callback of [...this.#waiting]) {
       if (this.isTight) break;
       if (this.#waiting.delete(callback)) callback();
+    }
+    for (const callback of [...this.#waitingResponses]) {
+      if (this.isTightForResponses) break;
+      if (this.#waitingResponses.delete(callback)) callback();
     }
     if (this.#evicted.length > 0) this.#reviewIfNeeded();
   }
@@ -378,7 +400,25 @@ export class MemoryBudget {
 
   /** Calls back once, when the budget is no longer tight. Returns a function that cancels the wait. */
   whenRoom(callback: () => void): () => void {
-    return this.#books.whenRoom(callback);
+    return this.#books.whenRoom(callback, false);
+  }
+
+  /**
+   * Like {@link isTight}, for a handler that produces a long response. Unread responses wait in the thread that owns the socket. An I/O
+   * thread has a lower limit, at which it would shed them before the whole budget is tight.
+   */
+  get isTightForResponses(): boolean {
+    return this.#books.isTightForResponses;
+  }
+
+  /** Like {@link whenRoom}, for {@link isTightForResponses}. */
+  whenRoomForResponses(callback: () => void): () => void {
+    return this.#books.whenRoom(callback, true);
+  }
+
+  /** Declares that I/O threads hold the responses, each within this limit. */
+  setThreadLimit(limitBytes: number): void {
+    this.#books.threadLimitBytes = limitBytes;
   }
 
   open(holder: BudgetHolder): BudgetAccount {

@@ -275,7 +275,9 @@ class IoThread {
 function shareBudget(budget: MemoryBudget): ThreadSetup['budget'] {
   const { port1, port2 } = new MessageChannel();
   mirrorBudget(budget, port1);
-  return { limitBytes: Math.floor(budget.limitBytes / 2), port: port2 };
+  const limitBytes = Math.floor(budget.limitBytes / 2);
+  budget.setThreadLimit(limitBytes);
+  return { limitBytes, port: port2 };
 }
 
 /** Responds with status 101, which tells the I/O thread that it may open the WebSocket. */

@@ -114,7 +114,8 @@ export class DeferredResponse {
       const { view, query } = outcome.read;
       this.#read.pin(view);
       this.#read.hold(READER_BYTES);
-      this.#readers.set(outcome.read, new RangeReader(view, query, this.#read));
+      const count = outcome.type === 'deleteRange' ? outcome.deleted : undefined;
+      this.#readers.set(outcome.read, new RangeReader(view, query, this.#read, count));
     }
   }
 
@@ -170,8 +171,7 @@ export class DeferredResponse {
         }
         if (needsRoom && read.isBudgetTight) {
           if (!parts.flush()) yield;
-          read.waitForRoom();
-          yield;
+          yield* read.whenRoom();
         }
         this.#addPairs(parts, field, reader);
       }

@@ -296,3 +296,55 @@ it('a stream sends small chunks and no plans while other clients use much of the
   expect(beside.plans).toBe(0);
   expect(beside.bytesMax).toBeLessThan(150_000);
 });
+
+it("the streams of a client that starts to read late stay within an I/O thread's part of the budget", async () => {
+  const bench = await ReaderBench.open(BUDGET_BYTES / 8);
+  const threadBytes = bench.budget.limitBytes / 2;
+  bench.budget.setThreadLimit(threadBytes);
+  bench.fill(4, () => Buffer.alloc(100_000));
+  const query = wholeRange({ type: 'all' });
+  const command = {
+    type: 'range',
+    query,
+    revision: 0,
+    serializable: true,
+    sortKnown: true,
+  } as const;
+  // This account stands for the connection in the other thread.
+  const connection = bench.budget.open({ client: 't', what: 'responses', shed: () => undefined });
+  const calls: ListCall[] = [];
+  const unreadBytes = (): number =>
+    calls.flatMap(({ parts }) => parts).reduce((bytes, { length }) => bytes + length, 0);
+  const runSteps = (): void => {
+    connection.hold(unreadBytes());
+    for (let step = bench.steps.shift(); step !== undefined; step = bench.steps.shift()) {
+      step();
+      connection.hold(unreadBytes());
+    }
+    expect(unreadBytes()).toBeLessThan(threadBytes);
+  };
+  for (let n = 0; n < 50; n++) {
+    const call = new ListCall(undefined);
+    calls.push(call);
+    streamRange(call.asStream, command, bench.streamPorts);
+    runSteps();
+  }
+  const waitingBytes = unreadBytes();
+  for (let second = 0; second < 3; second++) {
+    await bench.clock.advance(1000);
+    runSteps();
+  }
+  // One stream has continued in each second, so that a full budget starves no client.
+  expect(Math.round((unreadBytes() - waitingBytes) / 100_000)).toBe(3);
+
+  while (calls.some(({ end }) => end === undefined)) {
+    for (const call of calls) {
+      call.parts.length = 0;
+      call.read();
+    }
+    connection.hold(0);
+    await bench.clock.advance(0);
+    runSteps();
+  }
+  expect(calls.filter(({ end }) => end?.type === 'failed')).toEqual([]);
+});

@@ -18,7 +18,7 @@ import {
   STEP_US,
 } from '../../ports/request-limits.js';
 import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';
-import type { LongReadPorts, SharedReadLimits } from './shared-read-limits.js';
+import { ROOM_WAIT_MS, type LongReadPorts, type SharedReadLimits } from './shared-read-limits.js';
 
 type Call = Pick<UnaryCall, 'metadata' | 'peer' | 'cancelled' | 'onCancel' | 'fail'>;
 
@@ -29,11 +29,8 @@ type Call = Pick<UnaryCall, 'metadata' | 'peer' | 'cancelled' | 'onCancel' | 'fa
 const SMALL_BYTES = 16 * 1024;
 /** The estimated memory of a read's own objects, without any key-value pairs. */
 const READ_OVERHEAD_BYTES = 2048;
-/**
- * The longest that a read waits for room in the memory budget. The limit prevents starvation by clients that keep the
- * budget nearly full.
- */
-const ROOM_WAIT_MS_MAX = 1000;
+/** How often a read that waits for room checks whether it may continue without. */
+const ROOM_CHECK_MS = ROOM_WAIT_MS / 4;
 /** The memory budget is ample while less than this part of it is used. */
 const AMPLE_PART = 1 / 4;
 /** How often a read that is blocked on a slow client checks whether it must be aborted. */
@@ -81,12 +78,12 @@ export class LongRead implements ReaderMemory {
   }
 
   get isBudgetTight(): boolean {
-    return this.#limits.ports.budget.isTight;
+    return this.#limits.ports.budget.isTightForResponses;
   }
 
   get isBudgetAmple(): boolean {
     const { budget } = this.#limits.ports;
-    return budget.usedBytes < AMPLE_PART * budget.limitBytes && !budget.isTight;
+    return budget.usedBytes < AMPLE_PART * budget.limitBytes && !this.isBudgetTight;
   }
 
   /**
@@ -162,9 +159,19 @@ export class LongRead implements ReaderMemory {
     this.#waitsFor = 'client';
   }
 
-  /** Makes the read pause at its next `yield` until the memory budget has room. */
-  waitForRoom(): void {
-    this.#waitsFor = 'room';
+  /**
+   * Waits until the memory budget has room. All waiting reads wake up together, and the first ones may use the room up, so each checks again.
+   * After `ROOM_WAIT_MS` the read may continue without room, so that clients that keep the budget nearly full cannot starve it.
+   */
+  *whenRoom(): Steps<void> {
+    const { clock } = this.#limits.ports;
+    const sinceMs = clock.monotonicMs();
+    while (this.isBudgetTight) {
+      const isOverdue = clock.monotonicMs() - sinceMs >= ROOM_WAIT_MS;
+      if (isOverdue && this.#limits.takeTurnWithoutRoom(this.#call.peer.address)) return;
+      this.#waitsFor = 'room';
+      yield;
+    }
   }
 
   /** Resumes a read that waits for its client. Call it when the client has received the data written so far. */
@@ -236,8 +243,8 @@ export class LongRead implements ReaderMemory {
       const proceed = (): void => {
         this.#continue();
       };
-      this.#timer = clock.after(ROOM_WAIT_MS_MAX, proceed);
-      this.#stopWaitingForRoom = budget.whenRoom(proceed);
+      this.#timer = clock.after(ROOM_CHECK_MS, proceed);
+      this.#stopWaitingForRoom = budget.whenRoomForResponses(proceed);
     } else scheduler.step(this.#call, this.#step);
   }
 

@@ -85,10 +85,6 @@ function* sendChunks(
     if (bytes < chunkBytes / 2) chunkKeys = Math.min(2 * chunkKeys, CHUNK_KEYS_MAX);
     else if (bytes > chunkBytes * 2) chunkKeys = Math.max(1, chunkKeys >>> 1);
     yield;
-    if (bytes > TIGHT_PART_BYTES_MAX && read.isBudgetTight) {
-      read.waitForRoom();
-      yield;
-    }
   }
   yield* reader.finishCount(read.meter);
   const { more, count } = reader;
@@ -111,9 +107,14 @@ function* collect(
   let keys = 0;
   let bytes = 0;
   while (!reader.done && keys < keysMax) {
+    if (read.meter.isSpent) yield;
+    // A smaller chunk cannot save the memory of a large pair, so the stream sends what it has, and waits before it takes that pair.
+    if (read.isBudgetTight && reader.isNextLarge(read.meter)) {
+      if (keys > 0) break;
+      yield* read.whenRoom();
+    }
     const bytesMax = affordableBytes(read, chunkBytesMax);
     if (bytes >= bytesMax) break;
-    if (read.meter.isSpent) yield;
     const kvs = isSorted ? reader.next(read.meter, bytesMax - bytes, keysMax - keys) : undefined;
     const run = kvs
       ? runOfPairs(kvs)

@@ -26,6 +26,9 @@ const IMMEDIATE_US_MAX = 2000;
 /** A minor garbage collection is triggered each time reads have loaded and discarded this many bytes. */
 const GARBAGE_BYTES_MAX = 8 * 1024 * 1024;
 
+/** How long a read waits for room in the memory budget before it may continue without. */
+export const ROOM_WAIT_MS = 1000;
+
 export class SharedReadLimits {
   readonly ports: LongReadPorts;
   /**
@@ -35,6 +38,8 @@ export class SharedReadLimits {
   keptBytes = 0;
   #immediateUs = 0;
   #garbageBytes = 0;
+  /** The clients of which a read has continued without room in the last `ROOM_WAIT_MS`. */
+  readonly #hadTurn = new Set<string>();
   /**
    * The time since which reads have delayed the pending compaction. `finished` is the revision of the last completed
    * compaction, and distinguishes one pending compaction from the next.
@@ -59,6 +64,19 @@ export class SharedReadLimits {
     this.ports.clock.soon(() => {
       this.#immediateUs = 0;
     });
+  }
+
+  /**
+   * Returns whether a read of this client may continue although the budget has no room. Only one may per `ROOM_WAIT_MS`: all reads of a
+   * client that is slow to read become overdue together, and would exceed the budget and be shed.
+   */
+  takeTurnWithoutRoom(client: string): boolean {
+    if (this.#hadTurn.has(client)) return false;
+    this.#hadTurn.add(client);
+    this.ports.clock.after(ROOM_WAIT_MS, () => {
+      this.#hadTurn.delete(client);
+    });
+    return true;
   }
 
   addGarbage(bytes: number): void {
