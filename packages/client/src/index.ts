@@ -107,6 +107,7 @@ export type {
   FailedJobsOptions,
   FoundJob,
   JobCounts,
+  StoredJob,
   QueueInspector,
   StoredSchedule,
 } from './recipes/queue/inspector.js';

@@ -42,12 +42,14 @@ export interface Addition {
   readonly byteCount: number;
 }
 
-/** `bind` is applied to each form of the operation. */
+/** Is applied to each form of an operation. */
+export type Bind = (form: NestedOperation) => NestedOperation;
+
 export function additionOf(
   context: QueueContext,
   value: Uint8Array,
   options: Timing & { readonly id?: string; readonly priority?: number; readonly trace: boolean },
-  bind: (operation: NestedOperation) => NestedOperation = (operation) => operation,
+  bind: Bind = (form) => form,
 ): Addition {
   const { client, keys } = context;
   const nowMs = wallMs(context);

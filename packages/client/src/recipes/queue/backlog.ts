@@ -235,7 +235,7 @@ export class Backlog {
   async #choose(state: State): Promise<Choice | undefined> {
     const { client, keys } = this.#context;
     const { revision } = state.claims;
-    const single = state.claims.unclaimed.find((kv) => this.#usable(new Set())(kv));
+    const single = state.claims.unclaimed.find(this.#usable(new Set()));
     if (single !== undefined) return this.#chooseSingleKey(keys.restOf('held', single));
     const busy = await this.#busyItems(state);
     const waitingOf = (results: readonly GetResult[]): Waiting[] => {
@@ -325,8 +325,7 @@ export class Backlog {
     );
     const [[kv, note, counter] = []] = await findAll(this.#context, [reads], {});
     if (kv?.version !== 1) return undefined;
-    // The key is newer than the item that it has replaced, and so than that item's note.
-    const progress = parseNotes({ createRevision: 0 }, note, counter);
+    const progress = parseNotes(undefined, note, counter);
     const ticket = { ...progress, order: 0, size: kv.bytes.length, isAnonymous: false };
     const candidate: Candidate = { ...ticket, job, rank: '', kv, isSingleKey: true, state: 'free' };
     return { candidates: [candidate], isFresh: true, isScarce: true };
@@ -335,14 +334,7 @@ export class Backlog {
   /** Sorts the jobs. If the next ones include items of the inbox, it adopts those instead. */
   async #arrange(waiting: readonly Waiting[], claims: Claims): Promise<Choice | undefined> {
     const all = waiting
-      .map(({ part, job, rank, kv }) => ({
-        ...parseTicket(kv),
-        part,
-        job,
-        rank,
-        kv,
-        state: 'free' as const,
-      }))
+      .map((each) => ({ ...parseTicket(each.kv), ...each, state: 'free' as const }))
       .sort((a, b) => byAge(a, b) || a.order - b.order);
     const itemAt = all.findIndex(({ part }) => part === 'items');
     if (itemAt >= 0 && all[0]?.rank.endsWith(Lane.back) === true) {
@@ -380,8 +372,8 @@ export class Backlog {
       const { kvs } = await client.kv.get(keys.range('notes'), filter);
       const notes = new Map(kvs.map((kv) => [keys.restOf('notes', kv), kv]));
       const orderOf = ({ job, kv }: Waiting): string => {
-        const { order } = parseNotes(kv, notes.get(job));
-        return typeof order === 'string' ? `${priorityText(job)}/${order}` : job;
+        const { sortKey } = parseNotes(kv, notes.get(job));
+        return typeof sortKey === 'string' ? `${priorityText(job)}/${sortKey}` : job;
       };
       const byNote = (a: Waiting, b: Waiting): number => (orderOf(a) < orderOf(b) ? -1 : 1);
       oldest.sort((a, b) => byAge(a, b) || (a.part === 'items' ? byNote(a, b) : 0));

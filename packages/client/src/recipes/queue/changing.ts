@@ -1,9 +1,9 @@
 /** Finds a job by its name, and removes or replaces one that no consumer holds. */
 import type { CallSettings } from '../../calls/raw.js';
 import type { KeyValue } from '../../data/key-value.js';
-import { del, put, when, type Condition, type Operations } from '../../operations/operation.js';
+import { del, put, type Condition, type Operations } from '../../operations/operation.js';
 import { ballast } from './adding.js';
-import { findAll, wallMs, type QueueContext } from './context.js';
+import { findAll, unchanged, wallMs, type Found, type QueueContext } from './context.js';
 import { readAbandoned, readClaims, recover } from './holders.js';
 import { Lane } from './keys.js';
 import {
@@ -13,8 +13,8 @@ import {
   parseNotes,
   parseRetry,
   parseTicket,
+  type Progress,
 } from './records.js';
-import type { Progress } from './records.js';
 
 export interface Located {
   readonly state: 'waiting' | 'active' | 'retrying' | 'delayed';
@@ -27,97 +27,71 @@ export interface Located {
   readonly place?: Lane | 'inbox';
   /** The other keys that belong to it. */
   readonly others: readonly (KeyValue | undefined)[];
-  readonly unchanged: readonly Condition[];
 }
 
-const PARTS = [
-  'values',
-  'held',
-  'items',
-  'due-times',
-  'claims',
-  'delays',
-  'attempts',
-  'notes',
-] as const;
+/** What the keys with a job's name say of a job in the queue. A job that waits for a retry looks active here. */
+function placeOf([value, held, item, claim, delay, counter, front, back, note]: Found):
+  Located | undefined {
+  const ticket = front ?? back;
+  if (value !== undefined && ticket !== undefined) {
+    const place = front === undefined ? Lane.back : Lane.front;
+    const others = [ticket, item, note];
+    return { state: 'waiting', stored: value, progress: parseTicket(ticket), place, others };
+  }
+  const stored = value ?? held ?? item;
+  if (stored === undefined) return undefined;
+  if (stored === value || (stored === held && held.version > 1))
+    return { state: 'active', stored, progress: NO_PROGRESS, others: [item, note] };
+  const state = claim ? 'active' : delay ? 'retrying' : 'waiting';
+  const progress = parseNotes(held ? undefined : item, note, counter);
+  const others = [item, delay, counter, note];
+  return { state, stored, progress, others, ...(!held && { place: 'inbox' }) };
+}
 
-/** An id can be both in the queue and delayed. The job in the queue comes first, unless `isDelayed` is set. */
+/**
+ * An id can be both in the queue and delayed. The job in the queue comes first, unless `isDelayed` is set. The conditions hold while the job has not
+ * changed.
+ */
 export async function locate(
   context: QueueContext,
   job: string,
   settings: CallSettings,
   isDelayed = false,
-): Promise<Located | undefined> {
+): Promise<(Located & { readonly conditions: readonly Condition[] }) | undefined> {
   const { client, keys } = context;
   const names = [
-    ...PARTS.map((part) => keys.key(part, job)),
+    ...(['values', 'held', 'items', 'claims', 'delays', 'attempts'] as const).map((part) =>
+      keys.key(part, job),
+    ),
     keys.ticket(job, Lane.front),
     keys.ticket(job, Lane.back),
+    keys.key('notes', job),
+    keys.key('due-times', job),
   ];
   for (;;) {
     const [found = []] = await findAll(context, [names], settings);
-    const [value, held, item, index, claim, delay, counter, note, front, back] = isDelayed
-      ? found.map((kv, at) => (PARTS[at] === 'due-times' || PARTS[at] === 'notes' ? kv : undefined))
-      : found;
-    const unchanged = names.map((key, at) =>
-      when.modRevision(key, '=', found[at]?.modRevision ?? 0),
-    );
-    const ticket = front ?? back;
-    if (value !== undefined && ticket !== undefined) {
-      const [place, progress] = [front ? Lane.front : Lane.back, parseTicket(ticket)];
-      return {
-        state: 'waiting',
-        stored: value,
-        progress,
-        place,
-        others: [ticket, item, note],
-        unchanged,
-      };
-    }
-    const single =
-      value === undefined ? (held?.version === 1 ? held : held ? undefined : item) : undefined;
-    if (single !== undefined) {
-      const state = claim ? 'active' : delay ? 'retrying' : 'waiting';
-      const { order: _order, ...progress } = parseNotes(
-        held ? { createRevision: 0 } : single,
-        note,
-        counter,
-      );
-      const others = [item, delay, counter, note];
-      return {
-        state,
-        stored: single,
-        progress,
-        ...(!held && { place: 'inbox' }),
-        others,
-        unchanged,
-      };
-    }
-    const origin = value ?? held ?? index;
-    if (origin === undefined) return undefined;
-    const retry = parseRetry(value);
-    const dueMs = origin === index ? Number(index.text()) : retry.dueMs;
-    const stored = await client.kv.find(
-      keys.timed(origin === index ? 'scheduled' : 'retry', job, dueMs),
-      settings,
-    );
-    if (stored?.modRevision === origin.modRevision) {
-      if (origin !== index)
-        return {
-          state: 'retrying',
-          stored,
-          dueMs,
-          progress: retry,
-          others: [value, item, note],
-          unchanged,
-        };
-      const progress = { ...NO_PROGRESS, trace: parseNotes(stored, note).trace };
-      return { state: 'delayed', stored, dueMs, progress, others: [index, note], unchanged };
-    }
-    // Otherwise the job has moved between the two reads, or it is active.
-    if (!(await client.kv.transact({ if: unchanged }, settings)).succeeded) continue;
-    if (origin === index) return undefined;
-    return { state: 'active', stored: origin, progress: NO_PROGRESS, others: [], unchanged };
+    const conditions = names.map((key, at) => unchanged(key, found[at]));
+    const [note, index] = found.slice(-2);
+    const queued = isDelayed ? undefined : placeOf(found);
+    if (queued === undefined) {
+      if (index === undefined) return undefined;
+      const dueMs = Number(index.text());
+      const stored = await client.kv.find(keys.timed('scheduled', job, dueMs), settings);
+      if (stored?.modRevision === index.modRevision) {
+        const progress = parseNotes(stored, note);
+        return { state: 'delayed', stored, dueMs, progress, others: [index, note], conditions };
+      }
+    } else if (queued.state === 'active' && queued.stored === found[0]) {
+      // A value without a ticket may also be the record of a retry.
+      const { dueMs, ...progress } = parseRetry(queued.stored);
+      const stored = await client.kv.find(keys.timed('retry', job, dueMs), settings);
+      const others = [queued.stored, ...queued.others];
+      if (stored?.modRevision === queued.stored.modRevision)
+        return { state: 'retrying', stored, dueMs, progress, others, conditions };
+    } else return { ...queued, conditions };
+    // The job may have moved between the two reads.
+    if ((await client.kv.transact({ if: conditions }, settings)).succeeded)
+      return queued && { ...queued, conditions };
   }
 }
 
@@ -148,10 +122,8 @@ async function rewrite(
     const obsolete = [found.stored, ...found.others].flatMap((kv) =>
       kv === undefined || written.has(kv.keyText()) ? [] : [del(kv.key)],
     );
-    const transaction = {
-      if: [...found.unchanged, ...(change.if ?? [])],
-      then: [...obsolete, ...puts],
-    };
+    const conditions = [...found.conditions, ...(change.if ?? [])];
+    const transaction = { if: conditions, then: [...obsolete, ...puts] };
     if ((await context.client.kv.transact(transaction, settings)).succeeded) return true;
   }
 }
@@ -177,14 +149,8 @@ export function replaceJob(
   const { keys } = context;
   const puts = ({ state, dueMs, place, others, progress }: Located): Operations => {
     const { trace } = progress;
-    const laterMs =
-      newDueMs === undefined
-        ? state === 'delayed'
-          ? dueMs
-          : undefined
-        : newDueMs > wallMs(context)
-          ? newDueMs
-          : undefined;
+    const isLater = newDueMs === undefined ? state === 'delayed' : newDueMs > wallMs(context);
+    const laterMs = isLater ? (newDueMs ?? dueMs) : undefined;
     const noteKey = keys.key('notes', job);
     if (laterMs !== undefined) {
       const noting = trace === undefined ? [] : [put(noteKey, JSON.stringify({ trace }))];
@@ -200,12 +166,8 @@ export function replaceJob(
         ...(note ? [put(noteKey, note.bytes)] : []),
       ];
     }
-    return enqueuing(keys, job, value, place ?? (state === 'delayed' ? Lane.back : Lane.front), {
-      ...progress,
-      attempts: 0,
-      crashes: 0,
-      isAnonymous: false,
-    });
+    const lane = place ?? (state === 'delayed' ? Lane.back : Lane.front);
+    return enqueuing(keys, job, value, lane, { ...progress, ...NO_PROGRESS, isAnonymous: false });
   };
   return rewrite(context, job, settings, { puts, if: ballast(context, job, value) });
 }

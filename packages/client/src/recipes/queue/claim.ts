@@ -1,4 +1,5 @@
 /** The transaction that claims jobs. It replaces their tickets by a key that lists them, and reads their values. All of them are claimed, or none. */
+import { concat } from '../../data/data.js';
 import type { KeyValue } from '../../data/key-value.js';
 import {
   del,
@@ -43,7 +44,7 @@ export class Claim {
   readonly #context: QueueContext;
   readonly #plan: ClaimPlan;
   readonly #name: string;
-  readonly #entries: readonly (readonly Entry[])[];
+  readonly #entries: readonly (readonly (Entry & Pick<Claimed, 'isAnonymous'>)[])[];
 
   constructor(context: QueueContext, plan: ClaimPlan) {
     const { client, keys } = context;
@@ -52,8 +53,8 @@ export class Claim {
     this.candidates = plan.groups.flat();
     this.#entries = plan.groups.map((group) =>
       group.map((each) => {
-        const { job, attempts, crashes, trace } = each;
-        return { job, attempts, crashes, trace, isSpared: plan.isSpared(each) };
+        const { job, attempts, crashes, trace, isAnonymous } = each;
+        return { job, attempts, crashes, trace, isAnonymous, isSpared: plan.isSpared(each) };
       }),
     );
     const lease = leaseText(plan.lease);
@@ -89,13 +90,10 @@ export class Claim {
     const writes: Operation[] = [...also];
     if (single) {
       const head = new TextEncoder().encode(`${this.#name}\n${records.join()}`);
-      const value = new Uint8Array(head.length + single.size);
-      value.set(head);
-      value.set(single.kv.bytes, head.length);
       const obsolete = (['notes', 'attempts'] as const).map((part) =>
         del(keys.key(part, single.job)),
       );
-      writes.push(put(single.kv.key, value), ...obsolete);
+      writes.push(put(single.kv.key, concat(head, single.kv.bytes)), ...obsolete);
     } else {
       conditions.push(...this.keys.map((key) => when.missing(key)));
       writes.push(...this.candidates.map(({ kv }) => del(kv.key)));
@@ -151,16 +149,13 @@ export class Claim {
         open: new Set<Claimed>(),
       };
       for (const entry of entries) {
-        const [stored, isAnonymous] = [
-          single?.kv ?? found[at],
-          this.candidates[at++]?.isAnonymous === true,
-        ];
+        const stored = single?.kv ?? found[at++];
         // An operator may have deleted the value. After a repeat, another consumer may also have taken the job back.
         if (stored === undefined || stored.modRevision > revision) continue;
         const key = single ? batch.key : this.#context.keys.key('values', entry.job);
         const { createRevision, bytes: value } = stored;
         const modRevision = single ? revision : stored.modRevision;
-        batch.open.add({ ...entry, batch, key, value, modRevision, createRevision, isAnonymous });
+        batch.open.add({ ...entry, batch, key, value, modRevision, createRevision });
       }
       return batch;
     });

@@ -6,10 +6,10 @@
  */
 import { offAbort, onAbort } from '../../calls/abort-listeners.js';
 import { systemClock } from '../../calls/clock.js';
+import { KvError } from '../../calls/errors.js';
 import { mayPass } from '../../calls/troubles.js';
 import { backoff, patiently, unlessAborted } from '../../calls/wait.js';
 import { bytesOf } from '../../data/data.js';
-import type { NestedOperation } from '../../operations/operation.js';
 import type { Attempt } from '../owner-key.js';
 import { watchForLoss } from '../queue-position.js';
 import type { HeldLease } from '../recipe-client.js';
@@ -56,8 +56,6 @@ export interface Host {
   start(claimed: Claimed, lease: HeldLease): void;
   /** The job has lost its lease or its claim. */
   lose(claimed: Claimed, cause: unknown): void;
-  /** Reports a failure that the consumer goes on to retry, or undefined after a success. */
-  trouble(error: unknown): void;
 }
 
 interface Pending extends Ending {
@@ -97,7 +95,7 @@ export class Consumer {
   #claimingCount = 0;
   /** The jobs that take a slot until their ends are stored, and those whose ends wait for room in a quota. */
   #busyCount = 0;
-  #parkedCount = 0;
+  readonly #parked = new Set<Claimed>();
   /** Whether the last claim was for a job that must run alone. */
   #isExclusive = false;
   #isPumpDue = false;
@@ -225,7 +223,7 @@ export class Consumer {
 
   /** How many jobs can be claimed by a request that ends `endingCount` others. */
   #room(endingCount: number): number {
-    const othersCount = this.#busyCount - this.#parkedCount - endingCount + this.#claimingCount;
+    const othersCount = this.#busyCount - this.#parked.size - endingCount + this.#claimingCount;
     if (this.#isExclusive && othersCount > 0) return 0;
     return Math.min(this.#host.room() - this.#claimingCount, this.#host.concurrency - othersCount);
   }
@@ -259,7 +257,7 @@ export class Consumer {
       const shares = (each: Candidate | undefined): boolean =>
         each?.attempts === 0 && each.crashes === 0;
       const last = groups.at(-1);
-      if (this.#parkedCount === 0 && shares(candidate) && shares(last?.[0])) last?.push(candidate);
+      if (this.#parked.size === 0 && shares(candidate) && shares(last?.[0])) last?.push(candidate);
       else groups.push([candidate]);
     }
     const { view, lease, idle, isAnnounced } = term;
@@ -311,12 +309,7 @@ export class Consumer {
     const parts = [...groups].map(([batch, group]) => {
       const forms = group.map((each) => formOf(this.context, each));
       const jobs = group.map(({ claimed }) => claimed);
-      const step = endingStep(
-        batch,
-        jobs,
-        forms.flatMap(({ then }) => then),
-        forms.flatMap((form) => form.if),
-      );
+      const step = endingStep(batch, jobs, forms);
       return { batch, group, step, isClosing: group.length === batch.open.size };
     });
     const then = [...parts.map(({ step }) => step), ...(claim ? [claim.step(false)] : [])];
@@ -325,7 +318,7 @@ export class Consumer {
     this.#inFlightCount += 1;
     try {
       answer = await this.context.client.kv.transact({ then });
-      this.#host.trouble(undefined);
+      this.context.client.raw.onTrouble?.(undefined);
     } catch (error) {
       isUnsure = mayApply(error);
       if (isRefusal(error, 'tooManyOps'))
@@ -337,8 +330,11 @@ export class Consumer {
     const repeats: Promise<unknown>[] = [];
     for (const [at, { batch, group, step, isClosing }] of parts.entries()) {
       const result = answer?.results[at];
-      if (group.length === 0)
-        repeats.push(this.#deleteBatch(batch, result === undefined ? step : undefined));
+      if (group.length === 0) {
+        const forget = (): unknown => this.#batches.delete(batch.key);
+        if (result !== undefined) forget();
+        else repeats.push(this.#persist(() => this.context.client.kv.transact(step)).then(forget));
+      }
       for (const each of group) {
         if (result?.succeeded !== true) repeats.push(this.#endAlone(each, isUnsure));
         else {
@@ -365,53 +361,43 @@ export class Consumer {
   async #mayRetry(error: unknown, failures: number, signal = this.#host.signal): Promise<boolean> {
     const { raw } = this.context.client;
     if (signal.aborted || raw.isClosed) return false;
-    this.#host.trouble(error);
+    if (error instanceof KvError) raw.onTrouble?.(error);
     return backoff(failures, signal, raw).then(
       () => true,
       () => false,
     );
   }
 
-  async #deleteBatch(batch: Batch, step: NestedOperation | undefined): Promise<void> {
-    for (let failures = 1; step !== undefined; failures++) {
+  /** Repeats `send` until it succeeds. Resolves with undefined if the host gives up first. */
+  async #persist<Result>(send: () => Promise<Result>): Promise<Result | undefined> {
+    for (let failures = 1; ; failures++) {
       try {
-        await this.context.client.kv.transact(step);
-        break;
+        return await send();
       } catch (error) {
-        if (!(await this.#mayRetry(error, failures))) break;
+        if (!(await this.#mayRetry(error, failures))) return undefined;
       }
     }
-    this.#batches.delete(batch.key);
   }
 
   /** Resolves when the attempt has ended, or is parked: a retry for which a quota has no room stays with the consumer until it fits or is due. */
   #endAlone(ending: Pending, isUnsure: boolean): Promise<void> {
     const { claimed, outcome, onEnded } = ending;
     const dueMs = (outcome.type === 'returned' ? outcome.dueMs : undefined) ?? 0;
-    let isParked = false;
-    const send = async (onParked: () => void): Promise<boolean> => {
-      for (let failures = 1; ; failures++) {
-        try {
-          // After an unknown outcome, it is most likely the earlier request that has ended the attempt.
-          return (await endOne(this.context, ending, dueMs <= wallMs(this.context))) || isUnsure;
-        } catch (error) {
-          isUnsure ||= mayApply(error);
-          if (doesNotFit(error) && !isParked) onParked();
-          if (!(await this.#mayRetry(error, failures))) return true;
-        }
-      }
-    };
     return new Promise((resolve) => {
-      const park = (): void => {
-        isParked = true;
-        this.#parkedCount += 1;
-        onEnded(true);
-        resolve();
-      };
-      void send(park).then((wasHeld) => {
-        if (isParked) this.#parkedCount -= 1;
+      const send = (): Promise<boolean> =>
+        endOne(this.context, ending, dueMs <= wallMs(this.context)).catch((error: unknown) => {
+          isUnsure ||= mayApply(error);
+          if (doesNotFit(error) && !this.#parked.has(claimed)) {
+            this.#parked.add(claimed);
+            onEnded(true);
+            resolve();
+          }
+          throw error;
+        });
+      void this.#persist(send).then((wasHeld = true) => {
         this.ended(claimed, false);
-        if (!isParked) onEnded(wasHeld);
+        // After an unknown outcome, it is most likely the earlier request that has ended the attempt.
+        if (!this.#parked.delete(claimed)) onEnded(wasHeld || isUnsure);
         resolve();
       });
     });
@@ -436,7 +422,7 @@ export class Consumer {
             this.#lowerJobsMax(claim.candidates.length);
             break;
           }
-          this.#host.trouble(error);
+          client.raw.onTrouble?.(error);
           return 'refused';
         } else if (
           (!isUnsure && !mayPass(error, client.raw)) ||

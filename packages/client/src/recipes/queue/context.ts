@@ -6,6 +6,8 @@ import type { KeyValue } from '../../data/key-value.js';
 import { KvClient } from '../../kv/kv.js';
 import {
   find,
+  when,
+  type Condition,
   type NestedOperation,
   type ReadOptions,
   type ResultOf,
@@ -58,6 +60,14 @@ export function doesNotFit(error: unknown): error is KvError {
 }
 
 export type StepResult = ResultOf<NestedOperation, Uint8Array>;
+
+/** Holds while the key is as it was read, or still missing. */
+export function unchanged(
+  key: string,
+  kv: { readonly modRevision: number } | undefined,
+): Condition<never> {
+  return when.modRevision(key, '=', kv?.modRevision ?? 0);
+}
 
 /**
  * Sends transactions in their order, with as few requests as the server accepts. If it rejects, `results` has the results of those that were applied.

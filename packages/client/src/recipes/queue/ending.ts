@@ -67,26 +67,29 @@ export function leaving(keys: QueueKeys, { key, job, isAnonymous }: Claimed): Op
   return [del(key), del(keys.key('items', job)), del(keys.key('notes', job))];
 }
 
-/** Applies `then` if all these jobs of the batch are still held. If they are its last ones, it deletes the batch too. */
+/** One way to store an outcome. */
+interface Form {
+  readonly if?: readonly Condition[];
+  readonly then: Operations;
+}
+
+/** Applies the forms if all these jobs of the batch are still held. If they are its last ones, it deletes the batch too. */
 export function endingStep(
   batch: Batch,
   jobs: readonly Claimed[],
-  then: Operations,
-  conditions: readonly Condition[] = [],
+  forms: readonly Form[],
 ): NestedOperation {
   const closing = jobs.length < batch.open.size ? [] : [batch.key, batch.leaseKey];
+  // This condition fails if the store was restored to a time before the claim.
+  const isClaimed = when.modRevision(batch.key, '=', batch.revision);
   return {
     type: 'txn',
-    // The first condition fails if the store was restored to a time before the claim.
-    if: [when.modRevision(batch.key, '=', batch.revision), ...jobs.map(stillHeld), ...conditions],
-    then: [...then, ...closing.flatMap((key) => (key === undefined ? [] : [del(key)]))],
+    if: [isClaimed, ...jobs.map(stillHeld), ...forms.flatMap((form) => form.if ?? [])],
+    then: [
+      ...forms.flatMap(({ then }) => then),
+      ...closing.flatMap((key) => (key === undefined ? [] : [del(key)])),
+    ],
   };
-}
-
-/** One way to store an outcome. */
-interface Form {
-  readonly if: readonly Condition[];
-  readonly then: Operations;
 }
 
 /** With `isSuffixed`, a failed job is stored beside an earlier one with its id. */
@@ -97,11 +100,11 @@ export function formOf(
 ): Form {
   const { keys } = context;
   const { job, value, batch, trace } = claimed;
-  if (outcome.type === 'done') return { if: [], then: leaving(keys, claimed) };
+  if (outcome.type === 'done') return { then: leaving(keys, claimed) };
   if (outcome.type === 'returned') {
     const [progress, { dueMs }] = [{ ...outcome, trace }, outcome];
-    if (dueMs !== undefined) return { if: [], then: retrying(keys, job, value, dueMs, progress) };
-    return { if: [], then: enqueuing(keys, job, value, Lane.front, progress) };
+    if (dueMs !== undefined) return { then: retrying(keys, job, value, dueMs, progress) };
+    return { then: enqueuing(keys, job, value, Lane.front, progress) };
   }
   const suffix = isSuffixed ? `/~${digits(batch.revision)}` : undefined;
   const name = job + (suffix ?? '');
@@ -125,7 +128,7 @@ export async function endOne(
 ): Promise<boolean> {
   const { claimed, outcome } = ending;
   const send = async (form: Form): Promise<boolean> => {
-    const step = endingStep(claimed.batch, [claimed], form.then, form.if);
+    const step = endingStep(claimed.batch, [claimed], [form]);
     return (await context.client.kv.transact(step, settings)).succeeded;
   };
   const store = async (hasReason: boolean): Promise<boolean> =>
@@ -139,6 +142,6 @@ export async function endOne(
   } catch (error) {
     if (!isUrgent || outcome.type === 'done' || !doesNotFit(error)) throw error;
     const item = put(context.keys.key('items', claimed.job), claimed.value);
-    return send({ if: [], then: [del(claimed.key), item] });
+    return send({ then: [del(claimed.key), item] });
   }
 }

@@ -48,13 +48,18 @@ export async function readClaims(context: QueueContext, settings: CallSettings):
   return claimsOf(context, results);
 }
 
+/** A claim as the store has it. */
+export interface StoredBatch extends Batch {
+  readonly holder: string | undefined;
+}
+
 /** Reads a claim and the jobs that it still holds. Without `hasValues`, their values are empty. Undefined if the key is gone, or is no claim. */
 export async function readBatch(
   context: QueueContext,
   key: string,
   { revision, hasValues }: { readonly revision: number; readonly hasValues: boolean },
   settings: CallSettings,
-): Promise<(Batch & { readonly holder: string | undefined }) | undefined> {
+): Promise<StoredBatch | undefined> {
   const { client, keys } = context;
   const kv = await client.kv.find(key, { ...settings, revision });
   if (kv === undefined) return undefined;
@@ -75,37 +80,42 @@ export async function readBatch(
     const stored = found[at]?.[0];
     if (stored === undefined || stored.modRevision > batch.revision) continue;
     const { modRevision, createRevision } = stored;
-    const [key, value] = [stored.keyText(), stored.bytes.subarray(skipped)];
-    batch.open.add({
-      ...entry,
-      batch,
-      key,
-      value,
-      modRevision,
-      createRevision,
-      isAnonymous: false,
-    });
+    const place = { key: stored.keyText(), modRevision, createRevision };
+    const value = stored.bytes.subarray(skipped);
+    batch.open.add({ ...entry, ...place, batch, value, isAnonymous: false });
   }
   return batch;
 }
 
-/** Reads those of the doubtful claims whose lease has ended. */
+/** Reads these claims, and tells those of living consumers from those whose lease has ended. */
+export async function readBatches(
+  context: QueueContext,
+  { announced, doubtful, revision }: Pick<Claims, 'announced' | 'doubtful' | 'revision'>,
+  settings: CallSettings,
+): Promise<{ readonly alive: StoredBatch[]; readonly abandoned: StoredBatch[] }> {
+  const read = async (keys: readonly string[]): Promise<StoredBatch[]> => {
+    const all = keys.map((key) =>
+      readBatch(context, key, { revision, hasValues: false }, settings),
+    );
+    return (await Promise.all(all)).filter((batch) => batch !== undefined);
+  };
+  const result = { alive: await read(announced), abandoned: [] as StoredBatch[] };
+  const isAlive = new Map<bigint, boolean>();
+  for (const batch of await read(doubtful)) {
+    const { lease } = batch;
+    if (!isAlive.has(lease))
+      isAlive.set(lease, (await context.client.lease.find(lease, settings)) !== undefined);
+    result[isAlive.get(lease) === true ? 'alive' : 'abandoned'].push(batch);
+  }
+  return result;
+}
+
 export async function readAbandoned(
   context: QueueContext,
-  { doubtful, revision }: Pick<Claims, 'doubtful' | 'revision'>,
+  claims: Claims,
   settings: CallSettings,
-): Promise<Batch[]> {
-  const hasEnded = new Map<bigint, boolean>();
-  const batches: Batch[] = [];
-  for (const key of doubtful) {
-    const batch = await readBatch(context, key, { revision, hasValues: false }, settings);
-    if (batch === undefined) continue;
-    const { lease } = batch;
-    if (!hasEnded.has(lease))
-      hasEnded.set(lease, (await context.client.lease.find(lease, settings)) === undefined);
-    if (hasEnded.get(lease) === true) batches.push(batch);
-  }
-  return batches;
+): Promise<StoredBatch[]> {
+  return (await readBatches(context, { ...claims, announced: [] }, settings)).abandoned;
 }
 
 /** Returns the jobs of a claim to the queue, in their order, and deletes it. It stops if another consumer is doing the same. */

@@ -9,10 +9,10 @@ import type { RecipeClient } from '../recipe-client.js';
 import { parseState } from '../schedule/state.js';
 import { locate, removeJob } from './changing.js';
 import { isRefusal, type QueueContext } from './context.js';
-import type { Batch } from './ending.js';
 import { findFailed, listFailed, settleAllFailed, settleFailed } from './failed.js';
 import type { StoredFailure } from './failed.js';
-import { claimsOf, readAbandoned, readBatch, readClaims, readingClaims } from './holders.js';
+import { claimsOf, readAbandoned, readBatches, readClaims, readingClaims } from './holders.js';
+import type { StoredBatch } from './holders.js';
 import { jobName, parseJobName, QueueKeys, type Part } from './keys.js';
 
 /** The number of jobs in each state, at one revision. */
@@ -41,37 +41,33 @@ export interface ActiveJob {
   readonly lease: bigint;
 }
 
-/** An item that was set aside, by its handler or after too many attempts. */
-export interface FailedJob<Value = Uint8Array> {
+/** What every listed job has. */
+export interface StoredJob<Value = Uint8Array> {
   readonly id: string;
   readonly priority: number;
+  /** If the codec refuses the item, reading this throws `KvError` of code `codec`. */
+  readonly value: Value;
+  /** The item as text. */
+  text(): string;
+}
+
+/** An item that was set aside, by its handler or after too many attempts. */
+export interface FailedJob<Value = Uint8Array> extends StoredJob<Value> {
   /** The revision at which the item was set aside. It tells failed jobs with the same id apart. */
   readonly revision?: number;
   /** What the last attempt passed to `Job.fail`, or else how that attempt ended. Absent if a full quota had no room for it. */
   readonly reason?: string;
   /** When the item was set aside, by the clock of the consumer that did it. Absent in the same case. */
   readonly failedAt?: Date;
-  /** If the codec refuses the item, reading this throws `KvError` of code `codec`. */
-  readonly value: Value;
-  /** The item as text. */
-  text(): string;
 }
 
 /** An item that was added with `delaySeconds` or `runAt`, and has not entered the queue yet. */
-export interface DelayedJob<Value = Uint8Array> {
-  readonly id: string;
-  readonly priority: number;
+export interface DelayedJob<Value = Uint8Array> extends StoredJob<Value> {
   readonly runAt: Date;
-  /** If the codec refuses the item, reading this throws `KvError` of code `codec`. */
-  readonly value: Value;
-  /** The item as text. */
-  text(): string;
 }
 
 /** A job as `Queue.find` shows it. */
-export interface FoundJob<Value = Uint8Array> {
-  readonly id: string;
-  readonly priority: number;
+export interface FoundJob<Value = Uint8Array> extends StoredJob<Value> {
   readonly state: keyof JobCounts;
   /** The attempts that have been counted, including one that is running. Absent for a failed job. */
   readonly attempts?: number;
@@ -83,10 +79,6 @@ export interface FoundJob<Value = Uint8Array> {
   readonly reason?: string;
   /** When it was set aside. */
   readonly failedAt?: Date;
-  /** If the codec refuses the item, reading this throws `KvError` of code `codec`. */
-  readonly value: Value;
-  /** The item as text. */
-  text(): string;
 }
 
 /** Options of `Queue.retryAll` and `discardAll`. `timeoutMs` applies to each request. */
@@ -146,16 +138,20 @@ export class QueueInspector<Value = Uint8Array> {
       const timing = dueMs === undefined ? {} : { runAt: new Date(dueMs) };
       if (state !== 'active' || place === 'inbox')
         return this.#listed(name, stored.bytes, { state, attempts: progress.attempts, ...timing });
-      for (const { open, holder, isAbandoned } of await this.#batches(settings)) {
-        const claimed = [...open].find((each) => each.job === name);
+      const claims = await readClaims(context, settings);
+      const { alive, abandoned } = await readBatches(context, claims, settings);
+      for (const batch of [...alive, ...abandoned]) {
+        const claimed = [...batch.open].find((each) => each.job === name);
         if (claimed === undefined) continue;
-        const value = claimed.key === claimed.batch.key ? claimed.value : stored.bytes;
-        const attempts = claimed.attempts + (isAbandoned && claimed.isSpared ? 0 : 1);
-        if (isAbandoned) return this.#listed(name, value, { state: 'waiting' as const, attempts });
-        return this.#listed(name, value, { state, attempts, holder });
+        const value = claimed.key === batch.key ? claimed.value : stored.bytes;
+        const attempts = claimed.attempts + 1;
+        if (alive.includes(batch))
+          return this.#listed(name, value, { state, attempts, holder: holderOf(batch) });
+        const counted = claimed.isSpared ? claimed.attempts : attempts;
+        return this.#listed(name, value, { state: 'waiting' as const, attempts: counted });
       }
       // A value that has neither a ticket nor a claim is not a job.
-      if ((await context.client.kv.transact({ if: found.unchanged }, settings)).succeeded)
+      if ((await context.client.kv.transact({ if: found.conditions }, settings)).succeeded)
         return undefined;
     }
   }
@@ -237,12 +233,12 @@ export class QueueInspector<Value = Uint8Array> {
   /** The jobs that consumers hold, by priority and id, and who holds them. */
   async active(settings: CallSettings = {}): Promise<readonly ActiveJob[]> {
     const { client, keys } = this.#context;
-    const all = (await this.#batches(checked(settings, 'call'))).flatMap(
-      ({ open, holder, lease, isAbandoned }) =>
-        isAbandoned
-          ? []
-          : [...open].map(({ job, attempts }) => ({ job, attempt: attempts + 1, holder, lease })),
-    );
+    const claims = await readClaims(this.#context, checked(settings, 'call'));
+    const { alive } = await readBatches(this.#context, claims, settings);
+    const all = alive.flatMap((batch) => {
+      const held = { holder: holderOf(batch), lease: batch.lease };
+      return [...batch.open].map(({ job, attempts }) => ({ job, attempt: attempts + 1, ...held }));
+    });
     // Consumers of version 0.7 hold their jobs in the inbox.
     for (const claim of (await client.kv.get(keys.range('claims'), settings)).kvs) {
       const job = keys.restOf('claims', claim);
@@ -314,33 +310,6 @@ export class QueueInspector<Value = Uint8Array> {
     return parts.map((part) => get(this.#context.keys.range(part), { keysOnly: true, limit: 1 }));
   }
 
-  async #batches(
-    settings: CallSettings,
-  ): Promise<(Batch & { holder: string; isAbandoned: boolean })[]> {
-    const context = this.#context;
-    const claims = await readClaims(context, settings);
-    const abandoned = new Set(
-      (await readAbandoned(context, claims, settings)).map(({ key }) => key),
-    );
-    const options = { revision: claims.revision, hasValues: false };
-    const batches = await Promise.all(
-      [...claims.announced, ...claims.doubtful].map((key) =>
-        readBatch(context, key, options, settings),
-      ),
-    );
-    return batches.flatMap((batch) =>
-      batch
-        ? [
-            {
-              ...batch,
-              holder: batch.holder ?? batch.lease.toString(16),
-              isAbandoned: abandoned.has(batch.key),
-            },
-          ]
-        : [],
-    );
-  }
-
   async #settle(
     failed: Pick<FailedJob, 'id' | 'priority' | 'revision'>,
     action: 'retry' | 'discard',
@@ -373,10 +342,14 @@ export class QueueInspector<Value = Uint8Array> {
     job: string,
     stored: Uint8Array,
     more: More,
-  ): FailedJob<Value> & More {
+  ): StoredJob<Value> & More {
     const listed = { ...parseJobName(job), ...more, text: () => new TextDecoder().decode(stored) };
     return withPayload(listed, this.#codec, stored, `job "${listed.id}"`);
   }
+}
+
+function holderOf({ holder, lease }: StoredBatch): string {
+  return holder ?? lease.toString(16);
 }
 
 function detailsOf({

@@ -8,9 +8,10 @@ import type { Codec } from '../../data/codec.js';
 import { KvClient } from '../../kv/kv.js';
 import { withSubject } from '../../operations/amended.js';
 import { bound } from '../../operations/binding.js';
-import type { Condition, NestedOperation, Operations } from '../../operations/operation.js';
+import type { Condition, Operations } from '../../operations/operation.js';
 import { Held } from '../held.js';
 import { withPayload } from '../payload.js';
+import { lost } from '../queue-position.js';
 import type { HeldLease } from '../recipe-client.js';
 import type { Consumer } from './consumer.js';
 import { fullName, wallMs } from './context.js';
@@ -122,24 +123,20 @@ export class Job<Value = Uint8Array> extends Held {
     await this.release();
   }
 
-  /** @internal The transaction of `done`. */
-  completion(writes: Operations = []): NestedOperation {
-    const [{ context }, claimed] = [this.#consumer, this.#claimed];
-    const subject = `${fullName(context)}/${claimed.job}`;
-    const removal = leaving(context.keys, claimed).map((each) => withSubject(each, subject));
-    return endingStep(claimed.batch, [claimed], [...removal, ...writes]);
-  }
-
   async #finish(writes: Operations, settings: CallSettings): Promise<void> {
     const [consumer, claimed] = [this.#consumer, this.#claimed];
-    const { client } = consumer.context;
+    const { context } = consumer;
     if (this.#kind !== 'worker') consumer.stopWatching();
     const isClosing = claimed.batch.open.size === 1;
-    const step = this.completion(writes);
-    const { succeeded } = await client.kv.transact(step, settings).catch((error: unknown) => {
-      this.#mayBeDone ||= isUnknown(error) || settings.signal?.aborted === true;
-      throw error;
-    });
+    const subject = `${fullName(context)}/${claimed.job}`;
+    const removal = leaving(context.keys, claimed).map((each) => withSubject(each, subject));
+    const step = endingStep(claimed.batch, [claimed], [{ then: [...removal, ...writes] }]);
+    const { succeeded } = await context.client.kv
+      .transact(step, settings)
+      .catch((error: unknown) => {
+        this.#mayBeDone ||= isUnknown(error) || settings.signal?.aborted === true;
+        throw error;
+      });
     consumer.ended(claimed, isClosing && succeeded);
     if (!succeeded)
       throw this.#mayBeDone && !this.#isDone ? this.#undecidedError() : this.notHeldError();
@@ -184,16 +181,18 @@ export class Job<Value = Uint8Array> extends Held {
    * no other consumer has the job. But a handler that could see the loss may have returned early, so its job runs again. So does a job whose `done` with
    * writes has failed, because this completion would remove the job without them.
    */
-  complete(onLost: () => void, onFailed: (error: unknown) => void): void {
+  complete(onError: (error: unknown) => void): void {
     const finishing = this.#finishing;
     this.#finishing = undefined;
-    if (finishing !== undefined)
-      return void finishing.then(this.complete.bind(this, onLost, onFailed));
+    if (finishing !== undefined) return void finishing.then(this.complete.bind(this, onError));
     if (this.isReleased) return;
+    const onLost = (): void => {
+      onError(lost(`job "${this.id}"`));
+    };
     if (this.#wasInterrupted()) onLost();
     else if (this.#unwritten !== undefined) {
       this.#outcome = this.#failure(this.#unwritten.error);
-      onFailed(this.#unwritten.error);
+      onError(this.#unwritten.error);
     } else {
       this.#outcome = { type: 'done' };
       if (!this.#mayBeDone) this.#onLost = onLost;
@@ -219,12 +218,8 @@ export class Job<Value = Uint8Array> extends Held {
     const nowMs = wallMs(context);
     const dueMs =
       chosenMs ?? nowMs + retryDelayMs(options, attempts, reason, context.client.raw.random());
-    return {
-      type: 'returned',
-      attempts,
-      crashes: 0,
-      ...(dueMs > nowMs && { dueMs: Math.ceil(dueMs) }),
-    };
+    const timing = dueMs > nowMs && { dueMs: Math.ceil(dueMs) };
+    return { type: 'returned', attempts, crashes: 0, ...timing };
   }
 
   /** An attempt that has no other outcome has failed. */

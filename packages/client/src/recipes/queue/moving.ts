@@ -8,6 +8,7 @@ import {
   doesNotFit,
   findAll,
   sendAll,
+  unchanged,
   type Found,
   type QueueContext,
   type StepResult,
@@ -68,29 +69,20 @@ async function moveAll(context: QueueContext, moves: readonly Move[]): Promise<M
   return { hasLeft };
 }
 
-function unchanged(key: string, kv: KeyValue | undefined): ReturnType<typeof when.modRevision> {
-  return when.modRevision(key, '=', kv?.modRevision ?? 0);
-}
-
 /** A delayed job whose id is in use stays until that job has left the queue. */
 export function promote(context: QueueContext, due: readonly TimedJob[]): Promise<Moved> {
   const { keys } = context;
   const moves = due.map(({ part, job, kv }): Move => {
     const [key, isRetry] = [kv.keyText(), part === 'retry'];
     const recordKey = keys.key(isRetry ? 'values' : 'notes', job);
+    const obsolete = isRetry ? [key] : [key, recordKey, keys.key('due-times', job)];
     const step: Move['step'] = (stored, [record]) => {
-      const { attempts, crashes, trace } = isRetry
-        ? parseRetry(record)
-        : parseNotes(stored, record);
+      const progress = isRetry ? parseRetry(record) : parseNotes(stored, record);
+      const waiting = enqueuing(keys, job, stored.bytes, Lane.back, progress);
       return {
         type: 'txn',
         if: [unchanged(key, stored), ...(isRetry ? [] : notQueued(keys, job))],
-        then: [
-          ...(isRetry ? [key] : [key, recordKey, keys.key('due-times', job)]).map((each) =>
-            del(each),
-          ),
-          ...enqueuing(keys, job, stored.bytes, Lane.back, { attempts, crashes, trace }),
-        ],
+        then: [...obsolete.map((each) => del(each)), ...waiting],
       };
     };
     return { reads: [key, recordKey], step };
@@ -120,19 +112,17 @@ export function adopt(context: QueueContext, oldest: readonly Waiting[]): Promis
     const [noteKey, counterKey] = [keys.key('notes', job), keys.key('attempts', job)];
     const blockers = [keys.key('claims', job), keys.key('delays', job)];
     const step: Move['step'] = (stored, [note, counter, claim, delay, ...twins]) => {
-      const { attempts, crashes, trace } = parseNotes(stored, note, counter);
+      // The job stays, because this step fails.
+      if ((claim ?? delay) !== undefined) return { type: 'txn', if: [when.missing(key)] };
       const isDuplicate = twins.some((twin) => twin !== undefined);
-      const progress = { attempts, crashes, trace };
-      const isBlocked = (claim ?? delay) !== undefined;
+      const progress = parseNotes(stored, note, counter);
       return {
         type: 'txn',
-        if: [unchanged(key, isBlocked ? undefined : stored), unchanged(counterKey, counter)],
-        then: isBlocked
-          ? []
-          : [
-              ...[kv, note, counter].flatMap((each) => (each === undefined ? [] : [del(each.key)])),
-              ...(isDuplicate ? [] : enqueuing(keys, job, stored.bytes, Lane.front, progress)),
-            ],
+        if: [unchanged(key, stored), unchanged(counterKey, counter)],
+        then: [
+          ...[kv, note, counter].flatMap((each) => (each === undefined ? [] : [del(each.key)])),
+          ...(isDuplicate ? [] : enqueuing(keys, job, stored.bytes, Lane.front, progress)),
+        ],
       };
     };
     const twins = [keys.key('values', job), keys.key('held', job)];

@@ -19,7 +19,7 @@ import {
   type ScheduleOptions,
   type ScheduleTarget,
 } from '../schedule/schedule.js';
-import { addAll, additionOf, queuedKeys, type Addition } from './adding.js';
+import { addAll, additionOf, queuedKeys, type Addition, type Bind } from './adding.js';
 import { replaceJob } from './changing.js';
 import { wallMs, type QueueContext } from './context.js';
 import { nextId } from './ids.js';
@@ -55,7 +55,6 @@ export interface AddOptions extends CallSettings, Timing {
  * ```
  */
 export class Queue<Value = Uint8Array, Input = Bytes> extends QueueInspector<Value> {
-  readonly #client: RecipeClient;
   readonly #codec: Codec<Value, Input>;
   readonly #context: QueueContext;
 
@@ -65,7 +64,6 @@ export class Queue<Value = Uint8Array, Input = Bytes> extends QueueInspector<Val
     codec: Codec<Value, Input> = bytes as Codec<Value, Input>,
   ) {
     super(client, name, codec);
-    this.#client = client;
     this.#codec = codec;
     this.#context = { client, keys: new QueueKeys(this.name) };
   }
@@ -74,7 +72,7 @@ export class Queue<Value = Uint8Array, Input = Bytes> extends QueueInspector<Val
   withCodec<NewValue, NewInput = NewValue>(
     codec: Codec<NewValue, NewInput>,
   ): Queue<NewValue, NewInput> {
-    return new Queue(this.#client, this.name, checkCodec(codec));
+    return new Queue(this.#context.client, this.name, checkCodec(codec));
   }
 
   /**
@@ -120,14 +118,9 @@ export class Queue<Value = Uint8Array, Input = Bytes> extends QueueInspector<Val
     options: Omit<AddOptions, keyof CallSettings> = {},
   ): NestedOperation<never> {
     const trace = checked(options, 'queue.add').trace ?? false;
-    const binding = { prefix: KvClient.prefixOf(this.#client.kv), isEncoded: true };
-    const bind = (form: NestedOperation): NestedOperation => boundTransaction(form, binding);
-    const { operation } = additionOf(
-      this.#context,
-      this.#encode(value),
-      { ...options, trace },
-      bind,
-    );
+    const binding = { prefix: KvClient.prefixOf(this.#context.client.kv), isEncoded: true };
+    const bind: Bind = (form) => boundTransaction(form, binding);
+    const { operation } = this.#addition(value, { ...options, trace }, bind);
     // The values do not pass through the codec of the transaction, so the operation fits every `Input`.
     return operation as NestedOperation<never>;
   }
@@ -154,7 +147,7 @@ export class Queue<Value = Uint8Array, Input = Bytes> extends QueueInspector<Val
    */
   consume(options: TakeOptions = {}): AsyncGenerator<Job<Value>, void, undefined> {
     checked(options, 'queue.take');
-    return untilClosed(this.#client.raw, options.signal, (signal) =>
+    return untilClosed(this.#context.client.raw, options.signal, (signal) =>
       this.#consume({ ...options, signal }),
     );
   }
@@ -204,15 +197,15 @@ export class Queue<Value = Uint8Array, Input = Bytes> extends QueueInspector<Val
       // The jobs do not belong to the trace in which the schedule was started.
       addOperation: (value, job) => this.addOperation(value, { ...job, trace: false }),
     };
-    return startSchedule(this.#client, target, name, options);
+    return startSchedule(this.#context.client, target, name, options);
   }
 
   #encode(value: Input): Uint8Array {
     return encodePayload(this.#codec, value, `an item of queue "${this.name}"`);
   }
 
-  #addition(value: Input, options: Omit<AddOptions, keyof CallSettings>): Addition {
+  #addition(value: Input, options: Omit<AddOptions, keyof CallSettings>, bind?: Bind): Addition {
     const trace = checked(options, 'queue.add').trace ?? true;
-    return additionOf(this.#context, this.#encode(value), { ...options, trace });
+    return additionOf(this.#context, this.#encode(value), { ...options, trace }, bind);
   }
 }

@@ -165,14 +165,22 @@ export function parseClaim(text: string): {
   return { entries, holder: parts.find((part) => typeof part === 'string'), length };
 }
 
-/** What `notes/<job>` and `attempts/<job>` say of a delayed job or an item of the inbox. Keys that are older belong to an earlier job with that id. */
+/**
+ * What `notes/<job>` and `attempts/<job>` say of a delayed job or an item of the inbox. Keys that are older than `job` belong to an earlier job with
+ * that id. A key below `held/` is newer than its notes, so it is not passed.
+ */
 export function parseNotes(
-  job: { readonly createRevision: number },
+  job: KeyValue | undefined,
   note: KeyValue | undefined,
   counter?: KeyValue,
-): Progress & { readonly order: unknown } {
+): Progress & { readonly sortKey: unknown } {
   const textOf = (kv: KeyValue | undefined): string =>
-    kv !== undefined && kv.modRevision >= job.createRevision ? kv.text() : '';
-  const { order, trace } = fieldsOf(textOf(note));
-  return { attempts: countOf(Number(textOf(counter))), crashes: 0, trace: objectOf(trace), order };
+    kv !== undefined && kv.modRevision >= (job?.createRevision ?? 0) ? kv.text() : '';
+  const { order: sortKey, trace } = fieldsOf(textOf(note));
+  return {
+    attempts: countOf(Number(textOf(counter))),
+    crashes: 0,
+    trace: objectOf(trace),
+    sortKey,
+  };
 }

@@ -1,5 +1,5 @@
 /** Takes the oldest job of the most urgent priority, for `Queue.take` and `consume`. It is a consumer that stops after one job. */
-import { KvError, withOutcome } from '../../calls/errors.js';
+import { withOutcome } from '../../calls/errors.js';
 import { atMost, GIVE_UP_MS_MAX, type WaitLimits } from '../../calls/wait.js';
 import type { Codec } from '../../data/codec.js';
 import { underLease, type LeaseOptions } from '../lease-scope.js';
@@ -52,7 +52,7 @@ export function take<Value>(
   const run = async (attempt: Attempt): Promise<Job<Value>> => {
     const { lease, ownsLease, client } = attempt;
     const taken: Job<Value>[] = [];
-    const consumer: Consumer = new Consumer(context, options, {
+    const consumer: Consumer = new Consumer({ ...context, client }, options, {
       concurrency: 1,
       shared: sharedBacklog(context),
       signal: lease.signal,
@@ -63,7 +63,6 @@ export function take<Value>(
         );
       },
       lose: (_claimed, cause) => taken[0]?.lose(cause),
-      trouble: (error) => client.raw.onTrouble?.(error instanceof KvError ? error : undefined),
     });
     const { timeoutMs = Infinity } = options;
     const timer =

@@ -15,8 +15,7 @@ import {
 } from '../../calls/wait.js';
 import type { Codec } from '../../data/codec.js';
 import { openLease } from '../lease-scope.js';
-import { lost } from '../queue-position.js';
-import type { HeldLease, RecipeClient } from '../recipe-client.js';
+import type { HeldLease } from '../recipe-client.js';
 import { Consumer } from './consumer.js';
 import type { QueueContext } from './context.js';
 import type { Claimed } from './ending.js';
@@ -94,13 +93,15 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     this.#codec = codec;
     this.#handler = handler;
     const concurrency = this.#options.concurrency ?? 1;
-    this.#consumer = new Consumer({ ...context, client: this.#reportingClient() }, this.#options, {
+    const { kv, lease, raw } = context.client;
+    // The errors that are retried go to `onError`.
+    const client = { kv, lease, raw: reportingTo(raw, this.#trouble.bind(this)) };
+    this.#consumer = new Consumer({ ...context, client }, this.#options, {
       concurrency,
       signal: this.#over.signal,
       room: () => concurrency - this.#running.size,
       start: this.#start.bind(this),
       lose: (claimed, cause) => this.#running.get(claimed)?.job.lose(cause),
-      trouble: this.#trouble.bind(this),
     });
     this.#drained = this.#run();
     this.closed = this.#drained.then(() => undefined);
@@ -201,19 +202,16 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
   #start(claimed: Claimed, lease: HeldLease): void {
     const { client, keys } = this.#context;
     const job = new Job(this.#consumer, claimed, lease, 'worker', this.#codec);
+    const report = (error: unknown): void => {
+      this.#report(error, job);
+    };
     const fail = (error: unknown): void => {
       if (!this.#stop(claimed)) return;
       void job.fail(error);
-      this.#report(error, job);
+      report(error);
     };
     const complete = (): void => {
-      if (!this.#stop(claimed)) return;
-      const report = (error: unknown): void => {
-        this.#report(error, job);
-      };
-      job.complete(() => {
-        report(lost(`job "${job.id}"`));
-      }, report);
+      if (this.#stop(claimed)) job.complete(report);
     };
     const timeoutMs = this.#options.timeoutMs ?? Infinity;
     const timeOut = (): void => {
@@ -235,15 +233,6 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     this.#running.get(claimed)?.limit?.cancel();
     this.#consumer.wake();
     return this.#running.delete(claimed);
-  }
-
-  /** The client, with the errors that are retried going to `onError`. */
-  #reportingClient(): RecipeClient {
-    const { kv, lease, raw } = this.#context.client;
-    const ambient = reportingTo(raw, (error) => {
-      this.#trouble(error);
-    });
-    return { kv, lease, raw: ambient };
   }
 
   /** Reports an error once for as long as it repeats. */
