@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Client } from '@kv/client';
 import { need, needs, releaseFolder } from '@kv/harness';
-import { scaled } from '@kv/harness/campaign';
+import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { afterAll, describe, expect, test } from 'vitest';
 import { createTestCluster } from '../../dist/index.js';
 import { searchJobs } from './jobs.ts';
@@ -26,7 +26,7 @@ async function search(seed: number, released?: typeof Client): Promise<void> {
   acceptedCount += result.acceptedCount;
 }
 
-const seeds = Array.from({ length: scaled(20) }, (_, n) => n + 1);
+const seeds = fixedThenNewSeeds(20, 20);
 
 test.each(seeds)('no job vanishes in seed %d', (seed) => search(seed));
 
