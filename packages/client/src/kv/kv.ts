@@ -5,7 +5,7 @@ import { checked } from '../calls/call-options.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
 import { checkCodec, type Codec } from '../data/codec.js';
 import { KvError } from '../calls/errors.js';
-import { lessened, withoutRepeats } from '../operations/amended.js';
+import { lessened, probesOf, withoutRepeats } from '../operations/amended.js';
 import {
   bytesOf,
   counterFromWire,
@@ -310,6 +310,11 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     const request = txnRequest(this.#scope, transaction);
     const distinct = withoutRepeats(transaction);
     if (distinct !== transaction) return this.transact(distinct, settings);
+    const probes = probesOf(transaction);
+    for (const key of probes) {
+      const value = { key, rangeEnd: new Uint8Array(0), prevKv: false };
+      request.failure.push({ request: { $case: 'requestDeleteRange', value } });
+    }
     let answer;
     try {
       answer = await this.#raw.call(kvService.txn, request, checked(settings, 'call'));
@@ -325,6 +330,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     const revision = revisionOf(answer);
     if (this.#leases.isInUse)
       await this.#leases.applied(writesOf(request, answer), revision, settings);
+    if (!answer.succeeded) answer.responses.splice(answer.responses.length - probes.length);
     const results = txnResults(this.#scope, transaction, answer, revision);
     // The cast is safe, because `txnResults` has checked that each result matches its operation.
     const { succeeded } = answer;

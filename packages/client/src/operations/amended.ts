@@ -5,10 +5,12 @@
 import type { NestedOperation, Operation, Operations, Transaction } from './operation.js';
 
 const LESSER = Symbol.for('@kv/client/lesser');
+const PROBES = Symbol.for('@kv/client/probes');
 const SUBJECT = Symbol.for('@kv/client/subject');
 
 type Marked = Operation<unknown> & {
   readonly [LESSER]?: () => NestedOperation;
+  readonly [PROBES]?: readonly string[];
   readonly [SUBJECT]?: string;
 };
 
@@ -19,6 +21,29 @@ export function withLesser(
 ): NestedOperation {
   const mark = { [LESSER]: lesser };
   return { ...mark, ...operation };
+}
+
+/**
+ * Names keys that never exist, and need the same permissions as the operation's writes. etcd 3.5.17 checks no permission inside a nested transaction,
+ * so the outermost one deletes these keys in its `else` branch. They are whole keys, with one character for each byte.
+ */
+export function withProbes(operation: NestedOperation, keys: readonly string[]): NestedOperation {
+  const mark = { [PROBES]: keys };
+  return { ...mark, ...operation };
+}
+
+/** The probes of the operations in a transaction, at any depth. */
+export function probesOf(transaction: Transaction<unknown>): Uint8Array[] {
+  const keys = new Set<string>();
+  const visit = (each: Marked): void => {
+    if (each.type !== 'txn') return;
+    for (const key of each[PROBES] ?? []) keys.add(key);
+    each.then?.forEach(visit);
+    each.else?.forEach(visit);
+  };
+  transaction.then?.forEach(visit);
+  transaction.else?.forEach(visit);
+  return [...keys].map((key) => Uint8Array.from(key, (character) => character.charCodeAt(0)));
 }
 
 /** Says what an operation writes. Of several with one subject, the server would refuse all, so the later ones are sent with a condition that fails. */

@@ -1,7 +1,7 @@
 /** Goal: a queue's worker works on etcd as on our server. Method: real servers. */
-import { needs } from '@kv/harness';
+import { etcdPath, need, needs } from '@kv/harness';
 import { describe, expect, test } from 'vitest';
-import { Client, prefix, put, type ClientHooks } from '../../src/index.js';
+import { Client, prefix, put, when, type ClientHooks } from '../../src/index.js';
 import { SERVERS, serverForTest, withServer } from '../with-server.js';
 
 function numbers(length: number): string[] {
@@ -48,27 +48,47 @@ for (const binary of SERVERS)
       await expect.poll(() => queue.size(), PATIENTLY).toBe(0);
       expect([seen.length, errors]).toEqual([100, []]);
     });
+  });
 
-    test('a transaction adds jobs with ids although its role may not write their notes', async () => {
-      const guarded = await serverForTest({
-        program: binary.program,
-        args: ['--bcrypt-cost', '4'],
-      });
-      const endpoints = [guarded.endpoint];
+// It checks no permission inside a nested transaction.
+const OLD_ETCD = {
+  name: 'etcd 3.5.17',
+  program: etcdPath('etcd', '3.5.17'),
+  skipReason: need.etcd('3.5.17'),
+};
+
+for (const binary of [...SERVERS, OLD_ETCD])
+  describe(`a producer with few permissions on ${binary.name}`, needs(binary.skipReason), () => {
+    /** `keys` lists those of the whole store, without the ids of jobs. */
+    async function producerWith(
+      permissions: Record<string, 'read' | 'write' | 'readwrite'>,
+      hooks: ClientHooks = {},
+    ): Promise<{ producer: Client; keys: () => Promise<string[]> }> {
+      const args = ['--bcrypt-cost', '4'];
+      const endpoints = [(await serverForTest({ program: binary.program, args })).endpoint];
       await using admin = await Client.open({ endpoints });
       const { auth } = admin;
       await auth.roles.add('producer');
-      await auth.roles.grantPermission('producer', { keys: prefix('q/'), access: 'read' });
-      await auth.roles.grantPermission('producer', { keys: prefix('q/items/'), access: 'write' });
+      for (const [keys, access] of Object.entries(permissions))
+        await auth.roles.grantPermission('producer', { keys: prefix(keys), access });
       for (const name of ['root', 'producer']) {
         await auth.users.add(name, 'secret');
         await auth.users.grantRole(name, name);
       }
       await auth.enable();
-      await using producer = await Client.open({
-        endpoints,
-        auth: { user: 'producer', password: 'secret' },
-      });
+      const open = (user: string): Promise<Client> =>
+        Client.open({ endpoints, hooks, auth: { user, password: 'secret' } });
+      const keys = async (): Promise<string[]> => {
+        await using root = await open('root');
+        const { kvs } = await root.kv.get({ all: true });
+        return kvs.map((kv) => kv.keyText().replace(/\d{5,}\/.*/, ''));
+      };
+      return { producer: await open('producer'), keys };
+    }
+
+    test('adds jobs with ids in a transaction although it may not write their notes', async () => {
+      const { producer, keys } = await producerWith({ 'q/': 'read', 'q/items/': 'write' });
+      await using _closing = producer;
       const queue = producer.queue('q');
       const adding = ['b', 'a'].map((id) => queue.addOperation('', { id }));
       const denied = producer.kv.transact({ then: [...adding, put('orders/1', 'paid')] });
@@ -76,38 +96,28 @@ for (const binary of SERVERS)
       expect(await queue.size()).toBe(0);
       const { results } = await producer.kv.transact({ then: adding });
       expect(results.map(({ succeeded }) => succeeded)).toEqual([true, true]);
-      expect(await queue.size()).toBe(2);
+      expect(await keys()).toEqual(['q/items/', 'q/items/']);
     });
 
-    test('a producer with permission for the items alone can add jobs in a trace, and a worker without permission says so', async () => {
-      const guarded = await serverForTest({
-        program: binary.program,
-        args: ['--bcrypt-cost', '4'],
-      });
-      const endpoints = [guarded.endpoint];
-      await using admin = await Client.open({ endpoints });
-      const { auth } = admin;
-      await auth.roles.add('producer');
-      await auth.roles.grantPermission('producer', {
-        keys: prefix('q/items/'),
-        access: 'readwrite',
-      });
-      for (const name of ['root', 'producer']) {
-        await auth.users.add(name, 'secret');
-        await auth.users.grantRole(name, name);
-      }
-      await auth.enable();
-      const hooks: ClientHooks = { onJobAdd: () => ({ traceparent: 'parent' }) };
-      await using producer = await Client.open({
-        endpoints,
-        hooks,
-        auth: { user: 'producer', password: 'secret' },
-      });
-      const queue = producer.queue('q');
+    test('writes to the inbox alone, also in a trace and a namespace, and its worker says that it has no permission', async () => {
+      const { producer, keys } = await producerWith(
+        { 'ü/q/items/': 'readwrite' },
+        { onJobAdd: () => ({ traceparent: 'parent' }) },
+      );
+      await using _closing = producer;
+      const queue = producer.namespace('ü/').queue('q');
       await queue.add('');
       await queue.addMany([{ value: '' }, { value: '', id: 'a' }]);
-      await producer.kv.transact({ then: [queue.addOperation(''), queue.addOperation('')] });
+      await producer.kv.transact({ then: [{ type: 'txn', then: [queue.addOperation('')] }] });
+      const { results } = await producer.kv.transact({
+        if: [when.exists('ü/q/items/none')],
+        else: [queue.addOperation('', { id: 'b' })],
+      });
+      expect(results).toMatchObject([{ succeeded: true }]);
+      const delayed = queue.addMany([{ value: '' }, { value: '', delaySeconds: 60 }]);
+      await expect(delayed).rejects.toMatchObject({ code: 'permissionDenied' });
       expect(await queue.size()).toBe(5);
+      expect(await keys()).toEqual(Array.from({ length: 5 }, () => 'ü/q/items/'));
       const errors: unknown[] = [];
       await using _worker = queue.work(() => undefined, { onError: (error) => errors.push(error) });
       await expect.poll(() => errors, PATIENTLY).toMatchObject([{ code: 'permissionDenied' }]);

@@ -1,17 +1,18 @@
 /** The transactions that add jobs. */
 import { changed } from '../../calls/errors.js';
 import type { CallSettings } from '../../calls/raw.js';
-import { withLesser, withSubject } from '../../operations/amended.js';
+import { withLesser, withProbes, withSubject } from '../../operations/amended.js';
 import {
   put,
   when,
   type Condition,
   type NestedOperation,
+  type Operation,
   type Operations,
 } from '../../operations/operation.js';
 import { BATCH_BYTES, fullName, isFull, sendAll, wallMs, type QueueContext } from './context.js';
 import { nextId } from './ids.js';
-import { jobName, Lane, type QueueKeys } from './keys.js';
+import { jobName, Lane, type Part, type QueueKeys } from './keys.js';
 import { delaying, enqueuing } from './records.js';
 import { dueTimeOf, type Timing } from './timing.js';
 
@@ -58,36 +59,45 @@ export function additionOf(
   const isAnonymous = (options.id ?? generated) === generated;
   const dueMs = dueTimeOf(options, nowMs) ?? nowMs;
   const trace = options.trace ? client.raw.hookRunner.jobAdded(keys.name) : undefined;
-  const subject = `${fullName(context)}/${job}`;
-  const form = (conditions: readonly Condition[], then: Operations): NestedOperation => {
-    const all = [...conditions, ...ballast(context, job, value)];
-    return withSubject(bind({ type: 'txn', if: all, then }), subject);
-  };
+  const name = fullName(context);
   const item = keys.key('items', job);
+  /** `parts` are those outside the inbox that it writes to. */
+  const form = (
+    conditions: readonly Condition[],
+    then: Operations,
+    parts: readonly Part[] = [],
+  ): NestedOperation => {
+    const all = [...conditions, ...ballast(context, job, value)];
+    const operation = withSubject(bind({ type: 'txn', if: all, then }), `${name}/${job}`);
+    const probes = parts.map((part) => `${name}/${part}/`);
+    return withProbes(operation, probes);
+  };
   const byteCount = value.length + 8 * item.length;
   const isNew = (): Condition[] => [
     ...notQueued(keys, job),
     when.missing(keys.key('due-times', job)),
   ];
+  const noting = (note: object): Operation => put(keys.key('notes', job), JSON.stringify(note));
   // Where permissions are missing, a job goes without its note, then to the inbox, and at last without the check of its id.
-  const noted = (note: object, then: Operations, lesser: () => NestedOperation): NestedOperation =>
-    withLesser(form(isNew(), [...then, put(keys.key('notes', job), JSON.stringify(note))]), lesser);
   if (dueMs > nowMs) {
     const then = delaying(keys, job, value, dueMs);
-    const plain = (): NestedOperation => form(isNew(), then);
-    return { byteCount, operation: trace === undefined ? plain() : noted({ trace }, then, plain) };
+    const plain = (): NestedOperation => form(isNew(), then, ['scheduled']);
+    if (trace === undefined) return { byteCount, operation: plain() };
+    const noted = form(isNew(), [...then, noting({ trace })], ['scheduled', 'notes']);
+    return { byteCount, operation: withLesser(noted, plain) };
   }
   const toInbox = (): NestedOperation => {
     const then = [put(item, value)];
     const itemOnly = (): NestedOperation => form([when.missing(item)], then);
     const plain = isAnonymous ? itemOnly : () => withLesser(form(isNew(), then), itemOnly);
     if (isAnonymous && trace === undefined) return plain();
-    return noted({ ...(!isAnonymous && { order: generated }), trace }, then, plain);
+    const note = noting({ ...(!isAnonymous && { order: generated }), trace });
+    return withLesser(form(isNew(), [...then, note], ['notes']), plain);
   };
   const ticket = { attempts: 0, crashes: 0, trace, isAnonymous };
   // A caller can send an operation twice, so even a generated id needs a condition.
   const conditions = isAnonymous ? [when.missing(keys.key('values', job))] : isNew();
-  const operation = form(conditions, enqueuing(keys, job, value, Lane.back, ticket));
+  const operation = form(conditions, enqueuing(keys, job, value, Lane.back, ticket), ['values']);
   return { byteCount, operation: withLesser(operation, toInbox) };
 }
 
