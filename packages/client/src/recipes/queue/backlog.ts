@@ -19,6 +19,7 @@ import { Shares } from './shares.js';
 const WINDOW_JOBS = { min: 64, max: 16_384 };
 /** For this long after another consumer has taken a job first, workers keep to their shares, and callers of `take` keep no window. */
 const RIVALRY_MS = 10_000;
+const LOSSES_MAX = 3;
 /** A consumer reads the times of the jobs that are due this soon. So it also reads its wall clock this often, which can jump. */
 const HORIZON_MS = 60_000;
 
@@ -68,6 +69,8 @@ interface Window {
   candidates: readonly Candidate[];
   readonly revision: number;
   readonly endsMs: number;
+  /** Whether it lists the shares of other workers too. */
+  readonly isShared: boolean;
 }
 
 type Choice = Pick<View, 'candidates' | 'isFresh' | 'isScarce'>;
@@ -85,6 +88,8 @@ export class Backlog {
   /** The keys that could not be moved or claimed, and until when they are left alone. */
   readonly #stuck = new Map<string, number>();
   #claimedCount = 0;
+  /** How many claims in a row another consumer has won. */
+  #lossCount = 0;
   #isRankLong = false;
   #rivalryEndsMs = -Infinity;
   #reading: Promise<unknown> | undefined;
@@ -106,18 +111,35 @@ export class Backlog {
     this.#taken.add(candidate);
   }
 
-  /** `lost` means that another consumer came first, and `refused` that the server will not accept the claim. */
+  /**
+   * `lost` means that another consumer came first, and `refused` that the server will not accept the claim. Returns whether the other candidates of
+   * that view are still worth a try.
+   */
   claimEnded(
     candidates: readonly Candidate[],
     result: 'claimed' | 'untried' | 'lost' | 'refused',
-  ): void {
+  ): boolean {
+    if (result === 'claimed') {
+      this.#claimedCount += candidates.length;
+      this.#lossCount = 0;
+    } else if (result === 'lost') {
+      this.#rivalryEndsMs = this.#nowMs() + RIVALRY_MS;
+      this.#lossCount += 1;
+    }
+    // A window for many workers costs far more than a claim, so it is kept until several losses in a row show that it is out of date.
+    const isKept = ({ isShared, candidates: all }: Window): boolean =>
+      isShared && this.#lossCount < LOSSES_MAX && candidates.some((each) => all.includes(each));
+    const goesOn =
+      result === 'claimed' || (result === 'lost' && [...this.#windows.values()].some(isKept));
     for (const candidate of candidates) {
-      candidate.state = result === 'claimed' ? 'claimed' : 'free';
+      candidate.state = goesOn ? 'claimed' : 'free';
       if (result === 'refused') this.#skip(candidate.kv, POLL_MS);
     }
-    if (result === 'claimed') this.#claimedCount += candidates.length;
-    else if (result !== 'untried') this.#windows.clear();
-    if (result === 'lost') this.#rivalryEndsMs = this.#nowMs() + RIVALRY_MS;
+    if (!goesOn && result !== 'untried') {
+      this.#windows.clear();
+      this.#lossCount = 0;
+    }
+    return goesOn;
   }
 
   /** The read begins after this call, so it shows every job that the caller has added. Callers that wait together share it. */
@@ -255,8 +277,11 @@ export class Backlog {
       }).sort();
       const whole = waitingOf(heads).filter(({ rank }) => cutRank === undefined || rank < cutRank);
       if (cutRank === undefined) this.#isRankLong = false;
-      if (whole.length > 0 || cutRank === undefined) return this.#arrange(whole, state.claims);
-      const kept = this.#keptWindow(cutRank, revision);
+      if (whole.length > 0 || cutRank === undefined) {
+        const all = await this.#arrange(whole);
+        return all && this.#freshChoice(all, state.claims);
+      }
+      const kept = this.#keptWindow(cutRank, state.claims);
       if (kept.length > 0) return { candidates: kept, isFresh: false, isScarce: false };
 
       const startMs = this.#nowMs();
@@ -270,14 +295,14 @@ export class Backlog {
       const cut = Math.min(...results.map((each) => lastIfCut(each)?.createRevision ?? Infinity));
       const oldest = waitingOf(results).filter(({ kv }) => kv.createRevision < cut);
       if (oldest.length > 0) {
-        const choice = await this.#arrange(oldest, state.claims);
+        const candidates = await this.#arrange(oldest);
+        if (candidates === undefined) return undefined;
+        const isShared = this.#isSharing(state.claims);
         // Workers that share the jobs must soon see those that another one has left behind, as far as the cost of the read allows.
-        const keptMs = this.hasRivals
-          ? Math.max(POLL_MS, 100 * (this.#nowMs() - startMs))
-          : HORIZON_MS;
-        const window = { candidates: choice?.candidates ?? [], revision };
-        this.#windows.set(cutRank, { ...window, endsMs: this.#nowMs() + keptMs });
-        return choice;
+        const keptMs = isShared ? Math.max(POLL_MS, 100 * (this.#nowMs() - startMs)) : HORIZON_MS;
+        const endsMs = this.#nowMs() + keptMs;
+        this.#windows.set(cutRank, { candidates, revision, endsMs, isShared });
+        return this.#freshChoice(candidates, state.claims);
       }
       if (cut === Infinity)
         heads = (await client.kv.transact({ then: this.#readingHeads(limit, revision) })).results;
@@ -308,15 +333,16 @@ export class Backlog {
     };
   }
 
-  #keptWindow(rank: string, revision: number): readonly Candidate[] {
+  #keptWindow(rank: string, claims: Claims): readonly Candidate[] {
     for (const [each, window] of this.#windows) {
       // A revision that has gone back means that the store was restored.
-      const isOver = window.endsMs <= this.#nowMs() || window.revision > revision;
+      const isOver = window.endsMs <= this.#nowMs() || window.revision > claims.revision;
       if (isOver || (this.hasRivals && this.#owner === undefined)) this.#windows.delete(each);
     }
     const window = this.#windows.get(rank);
     if (window === undefined) return [];
-    return (window.candidates = window.candidates.filter(({ state }) => state === 'free'));
+    window.candidates = window.candidates.filter(({ state }) => state === 'free');
+    return window.isShared ? this.#share(window.candidates, false, claims) : window.candidates;
   }
 
   async #chooseSingleKey(job: string): Promise<Choice | undefined> {
@@ -332,9 +358,9 @@ export class Backlog {
   }
 
   /** Sorts the jobs. If the next ones include items of the inbox, it adopts those instead. */
-  async #arrange(waiting: readonly Waiting[], claims: Claims): Promise<Choice | undefined> {
+  async #arrange(waiting: readonly Waiting[]): Promise<readonly Candidate[] | undefined> {
     const all = waiting
-      .map((each) => ({ ...parseTicket(each.kv), ...each, state: 'free' as const }))
+      .map((each) => Object.assign(parseTicket(each.kv), each, { state: 'free' as const }))
       .sort((a, b) => byAge(a, b) || a.order - b.order);
     const itemAt = all.findIndex(({ part }) => part === 'items');
     if (itemAt >= 0 && all[0]?.rank.endsWith(Lane.back) === true) {
@@ -342,22 +368,31 @@ export class Backlog {
       await this.#adopt(all.slice(0, count).filter(({ rank }) => rank.endsWith(Lane.back)));
       return undefined;
     }
-    let candidates: readonly Candidate[] = itemAt < 0 ? all : all.slice(0, itemAt);
-    if (candidates.length > 0) this.#claimedCount = 0;
-    const workers = this.#workers(claims);
-    const isScarce = this.#owner === undefined || candidates.length < 2 * workers.length;
-    if (this.#owner !== undefined && this.hasRivals) {
-      const first = candidates.filter(({ rank }) => rank === candidates[0]?.rank);
-      candidates = this.#shares.choose(
-        first,
-        workers.indexOf(this.#owner.leaseKey()),
-        workers.length,
-      );
-    }
+    const count = itemAt < 0 ? all.length : itemAt;
+    if (count > 0) this.#claimedCount = 0;
     // A smaller last claim would split the worker's slots into groups that each send their own requests from then on.
     const slotCount = this.#owner?.concurrency ?? 1;
-    const count = candidates.length - (candidates.length % slotCount) || candidates.length;
-    return { candidates: candidates.slice(0, count), isFresh: true, isScarce };
+    return all.slice(0, count - (count % slotCount) || count);
+  }
+
+  #freshChoice(all: readonly Candidate[], claims: Claims): Choice {
+    const isScarce = this.#owner === undefined || all.length < 2 * this.#workers(claims).length;
+    const candidates = this.#isSharing(claims) ? this.#share(all, true, claims) : all;
+    return { candidates, isFresh: true, isScarce };
+  }
+
+  #isSharing(claims: Claims): boolean {
+    return this.hasRivals && this.#workers(claims).length > 1;
+  }
+
+  #share(all: readonly Candidate[], isFresh: boolean, claims: Claims): readonly Candidate[] {
+    const first = all.filter(({ rank }) => rank === all[0]?.rank);
+    return this.#shares.choose(
+      first,
+      isFresh,
+      this.#owner?.leaseKey() ?? '',
+      this.#workers(claims),
+    );
   }
 
   async #adopt(oldest: Waiting[]): Promise<void> {

@@ -440,9 +440,11 @@ export class Consumer {
   #claimEnded(term: Term, claim: Claim, result: ReturnType<Claim['batches']> | 'refused'): void {
     const { lease, signal } = term;
     this.#claimingCount -= claim.candidates.length;
-    this.#backlog.claimEnded(claim.candidates, typeof result === 'string' ? result : 'claimed');
+    const ending = typeof result === 'string' ? result : 'claimed';
+    const goesOn = this.#backlog.claimEnded(claim.candidates, ending);
     if (typeof result === 'string') {
       for (const key of claim.keys) this.#batches.delete(key);
+      if (goesOn) return;
       term.hasLost ||= result === 'lost';
       term.next = Infinity;
       return;
