@@ -1,8 +1,10 @@
 /** Goal: what a worker sends and reads for a healthy job does not depend on the other jobs. Method: count requests and bytes in virtual time. */
-import type { Client, ClientHooks } from '@kv/client';
+import { Client, type ClientHooks } from '@kv/client';
 import { scaled } from '@kv/harness/campaign';
 import { expect, test } from 'vitest';
 import { createTestCluster } from '../src/index.js';
+import { intercepted } from './client-faults.js';
+import { seeded } from './outages.js';
 
 const OTHER_JOBS = scaled(1_000);
 const values = (length: number): { value: string }[] =>
@@ -81,3 +83,26 @@ test.for([
     expect(Math.max(...costs.map((cost, at) => cost / (alone[at] ?? 0)))).toBeLessThan(2);
   },
 );
+
+test('workers that start together each read a ticket less than twice', async () => {
+  const [workerCount, jobCount, ticketBytes] = [32, 1_500, 110];
+  await using cluster = await createTestCluster();
+  await (await cluster.client()).queue('q').addMany(values(jobCount));
+  const random = seeded(1);
+  let [bytes, finished] = [0, 0];
+  const hooks: ClientHooks = { onResponse: ({ responseBytes }) => (bytes += responseBytes) };
+  await using clients = new AsyncDisposableStack();
+  for (let at = 0; at < workerCount; at++) {
+    const connection = cluster.connection();
+    // Uneven delays let each worker see another number of rivals.
+    const transport = intercepted(connection.transport, async (_method, send) => {
+      await new Promise<void>((resolve) => connection.clock.after(5 + 15 * random(), resolve));
+      return send();
+    });
+    const client = await cluster.waitFor(Client.open({ ...connection, transport, hooks, random }));
+    clients.defer(() => cluster.waitFor(client.close()));
+    client.queue('q').work(() => finished++);
+  }
+  while (finished < jobCount) await cluster.advance(10);
+  expect(bytes / jobCount).toBeLessThan(2 * workerCount * ticketBytes);
+});

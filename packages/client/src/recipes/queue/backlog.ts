@@ -19,6 +19,7 @@ import { Shares } from './shares.js';
 const WINDOW_JOBS = { min: 64, max: 16_384 };
 /** For this long after another consumer has taken a job first, workers keep to their shares, and callers of `take` keep no window. */
 const RIVALRY_MS = 10_000;
+/** A share costs a read of all workers' jobs, so it is kept until this many claims in a row are lost. */
 const LOSSES_MAX = 3;
 /** A consumer reads the times of the jobs that are due this soon. So it also reads its wall clock this often, which can jump. */
 const HORIZON_MS = 60_000;
@@ -37,9 +38,7 @@ export interface View {
   readonly claims: Claims;
   /** The next jobs, in order. */
   readonly candidates: readonly Candidate[];
-  /** Whether the candidates are certain to have existed at that revision. */
-  readonly isFresh: boolean;
-  /** Whether there are too few jobs for all consumers that compete for them. */
+  /** Whether the candidates have just been read, and are too few for all consumers that compete for them. */
   readonly isScarce: boolean;
   /** The number of workers that have announced themselves. */
   readonly workerCount: number;
@@ -69,11 +68,11 @@ interface Window {
   candidates: readonly Candidate[];
   readonly revision: number;
   readonly endsMs: number;
-  /** Whether it lists the shares of other workers too. */
+  /** Whether it is this worker's share of a larger read. */
   readonly isShared: boolean;
 }
 
-type Choice = Pick<View, 'candidates' | 'isFresh' | 'isScarce'>;
+type Choice = Pick<View, 'candidates' | 'isScarce'>;
 
 const WAITING = ['ready', 'items'] as const;
 const TIMED = ['scheduled', 'retry'] as const;
@@ -126,7 +125,6 @@ export class Backlog {
       this.#rivalryEndsMs = this.#nowMs() + RIVALRY_MS;
       this.#lossCount += 1;
     }
-    // A window for many workers costs far more than a claim, so it is kept until several losses in a row show that it is out of date.
     const isKept = ({ isShared, candidates: all }: Window): boolean =>
       isShared && this.#lossCount < LOSSES_MAX && candidates.some((each) => all.includes(each));
     const goesOn =
@@ -277,12 +275,9 @@ export class Backlog {
       }).sort();
       const whole = waitingOf(heads).filter(({ rank }) => cutRank === undefined || rank < cutRank);
       if (cutRank === undefined) this.#isRankLong = false;
-      if (whole.length > 0 || cutRank === undefined) {
-        const all = await this.#arrange(whole);
-        return all && this.#freshChoice(all, state.claims);
-      }
-      const kept = this.#keptWindow(cutRank, state.claims);
-      if (kept.length > 0) return { candidates: kept, isFresh: false, isScarce: false };
+      if (whole.length > 0 || cutRank === undefined) return this.#arrange(whole, state.claims);
+      const kept = this.#keptWindow(cutRank, revision);
+      if (kept.length > 0) return { candidates: kept, isScarce: false };
 
       const startMs = this.#nowMs();
       const options = { revision, limit, sortBy: 'createRevision' } as const;
@@ -295,14 +290,13 @@ export class Backlog {
       const cut = Math.min(...results.map((each) => lastIfCut(each)?.createRevision ?? Infinity));
       const oldest = waitingOf(results).filter(({ kv }) => kv.createRevision < cut);
       if (oldest.length > 0) {
-        const candidates = await this.#arrange(oldest);
-        if (candidates === undefined) return undefined;
+        const choice = await this.#arrange(oldest, state.claims);
         const isShared = this.#isSharing(state.claims);
         // Workers that share the jobs must soon see those that another one has left behind, as far as the cost of the read allows.
         const keptMs = isShared ? Math.max(POLL_MS, 100 * (this.#nowMs() - startMs)) : HORIZON_MS;
-        const endsMs = this.#nowMs() + keptMs;
-        this.#windows.set(cutRank, { candidates, revision, endsMs, isShared });
-        return this.#freshChoice(candidates, state.claims);
+        const window = { candidates: choice?.candidates ?? [], revision, isShared };
+        this.#windows.set(cutRank, { ...window, endsMs: this.#nowMs() + keptMs });
+        return choice;
       }
       if (cut === Infinity)
         heads = (await client.kv.transact({ then: this.#readingHeads(limit, revision) })).results;
@@ -333,16 +327,15 @@ export class Backlog {
     };
   }
 
-  #keptWindow(rank: string, claims: Claims): readonly Candidate[] {
+  #keptWindow(rank: string, revision: number): readonly Candidate[] {
     for (const [each, window] of this.#windows) {
       // A revision that has gone back means that the store was restored.
-      const isOver = window.endsMs <= this.#nowMs() || window.revision > claims.revision;
+      const isOver = window.endsMs <= this.#nowMs() || window.revision > revision;
       if (isOver || (this.hasRivals && this.#owner === undefined)) this.#windows.delete(each);
     }
     const window = this.#windows.get(rank);
     if (window === undefined) return [];
-    window.candidates = window.candidates.filter(({ state }) => state === 'free');
-    return window.isShared ? this.#share(window.candidates, false, claims) : window.candidates;
+    return (window.candidates = window.candidates.filter(({ state }) => state === 'free'));
   }
 
   async #chooseSingleKey(job: string): Promise<Choice | undefined> {
@@ -354,11 +347,11 @@ export class Backlog {
     const progress = parseNotes(undefined, note, counter);
     const ticket = { ...progress, order: 0, size: kv.bytes.length, isAnonymous: false };
     const candidate: Candidate = { ...ticket, job, rank: '', kv, isSingleKey: true, state: 'free' };
-    return { candidates: [candidate], isFresh: true, isScarce: true };
+    return { candidates: [candidate], isScarce: true };
   }
 
   /** Sorts the jobs. If the next ones include items of the inbox, it adopts those instead. */
-  async #arrange(waiting: readonly Waiting[]): Promise<readonly Candidate[] | undefined> {
+  async #arrange(waiting: readonly Waiting[], claims: Claims): Promise<Choice | undefined> {
     const all = waiting
       .map((each) => Object.assign(parseTicket(each.kv), each, { state: 'free' as const }))
       .sort((a, b) => byAge(a, b) || a.order - b.order);
@@ -368,31 +361,22 @@ export class Backlog {
       await this.#adopt(all.slice(0, count).filter(({ rank }) => rank.endsWith(Lane.back)));
       return undefined;
     }
-    const count = itemAt < 0 ? all.length : itemAt;
-    if (count > 0) this.#claimedCount = 0;
+    let candidates: readonly Candidate[] = itemAt < 0 ? all : all.slice(0, itemAt);
+    if (candidates.length > 0) this.#claimedCount = 0;
+    const workers = this.#workers(claims);
+    const isScarce = this.#owner === undefined || candidates.length < 2 * workers.length;
+    if (this.#owner !== undefined && this.#isSharing(claims)) {
+      const first = candidates.filter(({ rank }) => rank === candidates[0]?.rank);
+      candidates = this.#shares.choose(first, this.#owner.leaseKey(), workers);
+    }
     // A smaller last claim would split the worker's slots into groups that each send their own requests from then on.
     const slotCount = this.#owner?.concurrency ?? 1;
-    return all.slice(0, count - (count % slotCount) || count);
-  }
-
-  #freshChoice(all: readonly Candidate[], claims: Claims): Choice {
-    const isScarce = this.#owner === undefined || all.length < 2 * this.#workers(claims).length;
-    const candidates = this.#isSharing(claims) ? this.#share(all, true, claims) : all;
-    return { candidates, isFresh: true, isScarce };
+    const count = candidates.length - (candidates.length % slotCount) || candidates.length;
+    return { candidates: candidates.slice(0, count), isScarce };
   }
 
   #isSharing(claims: Claims): boolean {
     return this.hasRivals && this.#workers(claims).length > 1;
-  }
-
-  #share(all: readonly Candidate[], isFresh: boolean, claims: Claims): readonly Candidate[] {
-    const first = all.filter(({ rank }) => rank === all[0]?.rank);
-    return this.#shares.choose(
-      first,
-      isFresh,
-      this.#owner?.leaseKey() ?? '',
-      this.#workers(claims),
-    );
   }
 
   async #adopt(oldest: Waiting[]): Promise<void> {

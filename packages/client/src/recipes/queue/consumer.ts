@@ -206,7 +206,7 @@ export class Consumer {
     term.next = Infinity;
     term.hasLost = false;
     // Consumers that compete for a few jobs take turns, instead of sending claims of which only one can succeed.
-    if (hasLost && last?.isFresh === true && last.isScarce) await idle.wait(last, true);
+    if (hasLost && last?.isScarce === true) await idle.wait(last, true);
     this.#ownKeys = new Set(this.#batches.keys());
     const view = (term.view = await unlessAborted(this.#backlog.read(), signal));
     client.raw.onTrouble?.(undefined);

@@ -16,26 +16,27 @@ export class Shares {
     this.#ambient = ambient;
   }
 
-  /** Returns the jobs that the worker `own` is to try. If they have just been read and none is for it, those are all jobs from a random one on. */
+  /** Returns the jobs that the worker `own` is to try. If none is for it, those are all jobs from a random one on. */
   choose<Job extends { readonly job: string }>(
     jobs: readonly Job[],
-    isFresh: boolean,
     own: string,
     workers: readonly string[],
   ): readonly Job[] {
-    if (isFresh)
-      this.#ages = new Map(jobs.map(({ job }) => [job, (this.#ages.get(job) ?? -1) + 1]));
+    const ages = new Map<string, number>();
     const [ownSeed, seeds] = [hashOf(own), workers.map(hashOf)];
     const [owned, overdue]: [Job[], Job[]] = [[], []];
     for (const each of jobs) {
       const hash = hashOf(each.job);
       const score = mix(hash ^ ownSeed);
-      const helperCount = (this.#ages.get(each.job) ?? 0) >> 1;
+      const age = this.#ages.get(each.job) ?? 0;
+      ages.set(each.job, age + 1);
+      const helperCount = age >> 1;
       let aheadCount = 0;
       for (const seed of seeds) if (mix(hash ^ seed) > score && ++aheadCount > helperCount) break;
       if (aheadCount <= helperCount) (aheadCount === 0 ? owned : overdue).push(each);
     }
-    if (owned.length + overdue.length > 0 || !isFresh) return [...owned, ...overdue.reverse()];
+    this.#ages = ages;
+    if (owned.length + overdue.length > 0) return [...owned, ...overdue.reverse()];
     return jobs.slice(Math.floor(this.#ambient.random() * jobs.length));
   }
 }
