@@ -50,7 +50,8 @@ export async function readWaiters(
   client: RecipeClient,
   name: string,
   count: number,
-  options: CallSettings & Pick<ReadOptions, 'order' | 'maxCreateRevision' | 'revision'>,
+  options: CallSettings &
+    Pick<ReadOptions, 'order' | 'maxCreateRevision' | 'revision' | 'serializable'>,
   isWaiter: (kv: KeyValue) => boolean = waiterTest({ name, folders: [''] }),
 ): Promise<{ readonly waiters: readonly KeyValue[]; readonly revision: number }> {
   const prefix = `${name}/`;
