@@ -1,5 +1,6 @@
 /** `lock`: holds a named lock until a signal arrives, or for as long as a command runs. */
-import { toText, type ByteString } from '@kv/cli';
+import { hostname } from 'node:os';
+import { fromText, toText, type ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
@@ -43,7 +44,9 @@ async function hold(
     explicitTimeoutMs(flags, session.config),
   );
   const signal = interruption(io);
-  const place = await takePlace(client, name, lease.leaseId, '', signal);
+  // The console and the timeouts of other callers show this. The command is left out, because its arguments may be secret.
+  const holder = fromText(`kvctl lock on ${hostname()}, pid ${process.pid}`);
+  const place = await takePlace(client, name, lease.leaseId, holder, signal);
   const revision = await acquire(client, name, place, signal);
   // The key can outlast an outage during the wait, but nothing renews its lease any more.
   if (lease.hasEnded()) {
@@ -64,7 +67,8 @@ async function hold(
     return await runHolding(io, { client, place, revision, lost }, command, signal);
   const { answer, kv } = await readPlace(client, place, signal);
   if (kv === undefined) throw new ExitError(ExitCode.error, 'lock lost on init');
-  session.printer.get(answer, false);
+  // Scripts expect the output of etcdctl, which stores no value.
+  session.printer.get({ ...answer, kvs: [{ ...kv, value: new Uint8Array() }] }, false);
   const why = await Promise.race([
     aborted(signal).then(() => 'stopped' as const),
     lost.then(() => 'expired' as const),
