@@ -10,6 +10,7 @@ import { explained, getPage } from '../doctor/gather/pages.js';
 import { httpTargetOf, targetOf } from '../doctor/gather/target.js';
 import { badArgs, ExitCode, ExitError } from '../exit.js';
 import { logLine, OutputClosed, type Io } from '../io.js';
+import { endpointsOf } from './endpoint.js';
 import { noArguments, orFail } from './shared/calls.js';
 import { userOf } from './shared/own-user.js';
 import { aborted, interruption } from './shared/processes.js';
@@ -24,9 +25,13 @@ export async function webConsole(context: CommandContext): Promise<ExitCode> {
   if (serveConsole === undefined) {
     throw new ExitError(ExitCode.badFeature, 'this program does not include the web console');
   }
-  const { config, connect } = await context.configure({ logsFailedAttempts: false });
-  const client = await connect(config.endpoints);
-  const isTls = isSecure(config.endpoints[0] ?? '', config.tls);
+  const configuration = await context.configure({ logsFailedAttempts: false });
+  const { config, connect } = configuration;
+  const endpoints = flags.bool('cluster')
+    ? await endpointsOf(context, configuration)
+    : config.endpoints;
+  const client = await connect(endpoints);
+  const isTls = isSecure(endpoints[0] ?? '', config.tls);
   const material = isTls ? await readTls(config.tls) : {};
   const served = await orFail(
     serveConsole({

@@ -2,14 +2,16 @@
 import type { CallSettings, RawClient } from '@kv/client/raw';
 import type { MethodDescriptor, MethodKind } from '@kv/proto';
 import { maintenanceService } from '@kv/proto/maintenance';
+import { topService } from '@kv/proto/top';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { CallerStream, InProcessOptions, ResponseParts } from '@kv/rpc';
 import { GATEWAY_METHODS, type GatewayOptions } from '@kv/server/gateway';
 import { callerMetadata, rawMethod, statusOf } from '../upstream.js';
 import { readStatus, type ChosenMember } from './chosen-member.js';
 
-/** With this metadata, a request for the status goes to another of kvctl's endpoints. The page fills its table of etcd's members that way. */
+/** With this metadata, a request for the status or the traffic goes to another of kvctl's endpoints. The page fills Top and its table of etcd's members that way. */
 const ENDPOINT_METADATA = 'kvctl-endpoint';
+const ADDRESSABLE: readonly string[] = [maintenanceService.status.path, topService.traffic.path];
 
 /** The page's credentials are only for kvctl, which has its own for the members. */
 const CREDENTIALS: readonly string[] = ['token', 'authorization'];
@@ -43,15 +45,19 @@ export class RelayedCalls implements Calls {
     const { status } = maintenanceService;
     const { settings, release } = this.#begin(options);
     try {
-      if (path !== status.path) {
-        return partsOf(await this.#client.call(methodOf<'unary'>(path), request, settings));
-      }
-      const endpoint = options.metadata.get(ENDPOINT_METADATA) ?? this.#member.endpoint;
+      const named = ADDRESSABLE.includes(path)
+        ? options.metadata.get(ENDPOINT_METADATA)
+        : undefined;
+      const endpoint = named ?? this.#member.endpoint;
       // kvctl's credentials go only to the endpoints that its user has named.
       if (!this.#client.endpoints.includes(endpoint)) {
         throw new RpcError(RpcCode.invalidArgument, 'that is not one of the endpoints of kvctl');
       }
-      const response = await readStatus(this.#client, { ...settings, endpoint });
+      const addressed = { ...settings, endpoint };
+      if (path !== status.path) {
+        return partsOf(await this.#client.call(methodOf<'unary'>(path), request, addressed));
+      }
+      const response = await readStatus(this.#client, addressed);
       return partsOf(status.response.encode(response));
     } catch (error) {
       throw statusOf(error);

@@ -153,6 +153,8 @@ it("passes none of the page's credentials on, and asks only its own endpoints", 
     });
   expect(await statusAt('m1:2379')).toMatchObject({ status: 200 });
   expect(await statusAt('elsewhere:2379')).toMatchObject({ status: 400 });
+  const elsewhere = { authorization, 'grpc-metadata-kvctl-endpoint': 'elsewhere:2379' };
+  expect(await send('POST', '/v3/_kv/top/traffic', elsewhere)).toMatchObject({ status: 400 });
   expect((await send('GET', '/_kv/backup', { authorization })).body).toBe('m1:2379/backup');
   expect((await send('GET', '/debug/vars', { authorization })).status).toBe(404);
 });
