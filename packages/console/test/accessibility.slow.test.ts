@@ -16,11 +16,13 @@ const VIEWS: readonly (readonly [string, readonly string[], string])[] = [
   ['keys?key=/app/config', ['Edit'], 'textarea'],
   ['keys', ['New key'], 'dialog textarea'],
   ['changes?prefix=/app/', ['Undo revision'], '.plan .diff'],
+  ['changes?until=3', [], '.feed li'],
   ['top', [], 'main:has(.ranked):not(:has(.loading))'],
   ['leases', [], '.leases'],
   ['locks', [], '.queue'],
   ['queues', [], '[aria-label=Schedules]'],
   ['queues?name=mails', [], '.reason'],
+  ['queues?name=mails&id=other', [], '.empty'],
   ['users', [], '.permissions'],
 ];
 
@@ -52,13 +54,16 @@ describe('axe-core', needs(needChromium()), () => {
       await tab.page.waitForSelector(complete, { timeout: 60_000 });
       for (const [scheme, width] of [
         ['dark', 390],
-        ['light', 1400],
+        ['light', 1280],
       ] as const) {
         await tab.page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
         await tab.page.setViewport({ width, height: 900 });
         await tab.page.waitForSelector(`[data-theme=${scheme}]`);
         const where = `#/${fragment}, ${scheme}`;
         expect.soft(await tab.violations(), where).toEqual([]);
+        expect
+          .soft(await tab.cutOff('main :is(a, button, input), dialog button'), where)
+          .toEqual([]);
         const pageWidth = (): Promise<number> =>
           tab.page.evaluate(() => document.documentElement.scrollWidth);
         await expect.poll(pageWidth, { message: where }).toBeLessThanOrEqual(width);

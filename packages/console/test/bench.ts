@@ -82,6 +82,40 @@ export class Tab {
     await this.page.evaluate((hash) => (location.hash = hash), `#/${fragment}`);
   }
 
+  async back(): Promise<void> {
+    await this.page.evaluate(() => {
+      history.back();
+    });
+  }
+
+  /** The text in a field, or undefined while there is no such field. */
+  value(selector: string): Promise<string | undefined> {
+    return this.page.evaluate(
+      (one) => document.querySelector<HTMLInputElement>(one)?.value,
+      selector,
+    );
+  }
+
+  /** The matching elements that stick out sideways from the window or from a box around them. Optionally also those above or below the window. */
+  cutOff(selector: string, height?: 'in the window'): Promise<string[]> {
+    const find = (all: Element[], checksHeight: boolean): string[] =>
+      all
+        .filter((each) => {
+          const { left, right, top, bottom, width } = each.getBoundingClientRect();
+          if (width === 0) return false;
+          for (let box = each.parentElement; box !== null; box = box.parentElement) {
+            const frame = box.getBoundingClientRect();
+            if (getComputedStyle(box).overflowX === 'visible') continue;
+            if (right > frame.right + 1 || (checksHeight && bottom > frame.bottom + 1)) return true;
+          }
+          return (
+            left < 0 || right > innerWidth || (checksHeight && (top < 0 || bottom > innerHeight))
+          );
+        })
+        .map((each) => each.outerHTML.slice(0, 200));
+    return this.page.$$eval(selector, find, height !== undefined);
+  }
+
   /** The texts of the matching elements, with each run of white space as one blank. */
   texts(selector: string): Promise<string[]> {
     return this.page.$$eval(selector, (all) =>

@@ -95,7 +95,7 @@ describe('the editor of the console', needs(needChromium()), () => {
     await tab.sees('Give the time to live in seconds');
     await tab.fill('.draft ~ .field input', '1h30m');
     await tab.press('Create key');
-    await tab.sees('Created the key.');
+    await tab.sees('Created files/large.');
     const pair = await bench.client.kv.find('files/large');
     expect(edited.equals(pair?.value ?? Buffer.of())).toBe(true);
     expect((await bench.client.lease.find(pair?.lease ?? 0n))?.grantedSeconds).toBe(5400);
@@ -148,7 +148,7 @@ describe('the editor of the console', needs(needChromium()), () => {
     await tab.press('Plan again');
     await tab.press('Take those later');
     await tab.press('Write 1 key');
-    await tab.sees('Wrote 1 key.');
+    await tab.sees('Wrote 1 key: tick/a.');
     expect(await Promise.all(['tick/a', 'tick/a ', 'tick/lock'].map(read))).toEqual([
       undefined,
       '2',

@@ -109,7 +109,7 @@ describe('the console', needs(needChromium()), () => {
     await tab.fill('textarea', '{"replicas":5');
     await tab.sees('13 B', '.draft');
     await tab.pressControlEnter();
-    await tab.sees(/Saved\.|Not saved\./);
+    await tab.sees(/Saved[. ]|Not saved\./);
     expect(await read('broken')).toBe('{"replicas":3}');
   });
 

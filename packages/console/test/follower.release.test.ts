@@ -34,6 +34,7 @@ describe('the console of a follower', needs(needChromium()), () => {
     await tab.sees(`read-only follower of http://${server.endpoint}`);
     expect(await tab.text()).not.toMatch(/unknown whether|may have been/i);
     await tab.press('Cancel');
+    await tab.press('Discard text');
 
     await server.kill();
     const later = await source.visit(`http://${follower.endpoint}/console/#/`);

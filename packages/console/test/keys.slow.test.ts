@@ -71,7 +71,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.sees('third', '.diff');
     expect(await read('shared')).toBe('third');
     await tab.press('Overwrite');
-    await tab.sees('Saved.');
+    await tab.sees('Saved shared.');
     expect(await read('shared')).toBe('mine');
     expect((await bench.client.kv.find('shared'))?.lease).toBe(lease.id);
   });
@@ -87,7 +87,9 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.page.$eval('.editor .danger', (button) =>
       button.dispatchEvent(new MouseEvent('click', { detail: 2, bubbles: true })),
     );
+    await tab.sees('That was the end of a double click.');
     await tab.press('Discard mine');
+    await tab.press('Discard text');
     await tab.sees('theirs', '.code');
     expect(await read('twice')).toBe('theirs');
   });
@@ -115,7 +117,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.fill('textarea', 'typed');
     await tab.sees('5 B', 'dialog');
     await tab.page.keyboard.press('Escape');
-    await tab.sees('To discard your text, choose Cancel.');
+    await tab.sees('Discard what you have typed?');
   });
 
   it('keep an unsaved edit while another view is open', async () => {
@@ -135,7 +137,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.press('New key');
     await tab.fill('dialog .field input', 'taken');
     await tab.press('Create key');
-    await tab.sees('This key exists already');
+    await tab.sees('The key taken exists already');
     await tab.fill('dialog .field input', String.raw`bin\xff\x00`);
     await tab.press('Hex');
     await tab.fill('textarea', '00 fe');
@@ -205,7 +207,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.press('Take those later');
     await tab.press('Write such keys');
     await tab.press('Write 2 keys');
-    await tab.sees('Wrote 2 keys.');
+    await tab.sees('Wrote 2 keys:');
     expect([await read('undo/plain'), await read('undo/leased')]).toEqual(['old', 'held']);
   });
 
@@ -217,7 +219,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.press('Delete');
     await tab.sees('3 keys', 'dialog');
     await tab.press('Delete keys');
-    await tab.sees('Deleted 3 keys.');
+    await tab.sees('Deleted 3 keys below /registry/widgets/.');
     const held = await kv.put('/registry/widgets/lock', '', { lease: await lease.grant(600) });
     expect(held.revision).toBe(good + 4);
 
@@ -230,7 +232,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.sees('Kubernetes needs a revision for each object');
     await tab.press('Download plan');
     await tab.press('Write 3 keys');
-    await tab.sees('Wrote 3 keys.');
+    await tab.sees('Wrote 3 keys:');
     expect(await count('/registry/widgets/')).toBe(4);
     expect((await kv.delete(prefix('/registry/widgets/'))).revision).toBe(held.revision + 4);
   });
@@ -255,7 +257,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await tab.sees('Nothing was deleted.');
     await tab.sees('301 keys', 'dialog');
     await tab.press('Delete keys');
-    await tab.sees('Deleted 301 keys.');
+    await tab.sees('Deleted 301 keys below many/.');
     expect(await count('many/')).toBe(0);
 
     await tab.press('Roll back');

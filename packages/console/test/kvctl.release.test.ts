@@ -276,6 +276,19 @@ describe.each([
       await tab.sees('Versions from before a deletion are absent');
       await tab.go('top');
       await tab.sees('This view is absent, because etcd does not count its traffic');
+      await tab.go('changes?prefix=/nothing/');
+      await tab.lists('.empty-title', ['No changes']);
+      await tab.go('changes?until=3');
+      await tab.lists('.feed ul', ['changed /app/key second', 'created /app/key first']);
+      await tab.sees('Earlier revisions have a time only if');
+      const queue = client.queue('/app/mails');
+      await queue.add('welcome', { id: 'anna' });
+      await (await queue.take({ attemptsMax: 1 })).fail('refused');
+      await tab.go('queues');
+      await tab.press('/app/mails');
+      await tab.press('Retry all');
+      await tab.press('Retry jobs');
+      await tab.sees(/Retried 1 failed job of \/app\/mails.*Waiting jobs.*anna welcome/);
       await tab.go('changes');
       await tab.press('Roll back');
       await tab.fill('dialog input', '10m-ago');
@@ -295,6 +308,8 @@ describe.each([
       await tab.sees('Keys you may read');
       await editAndFollow(tab, client, '/app/own');
       expect(await tab.text()).not.toContain('/secret');
+      await tab.go('changes?prefix=/secret');
+      await tab.sees(/Not live.*Your roles do not allow you to read these keys/);
       await tab.go('users');
       await tab.sees(/app \(you\).*the prefix \/app\//);
     });

@@ -71,7 +71,7 @@ describe('a user of the console', needs(needChromium()), () => {
     await tab.lists('.matches a', ['/app/a', '/app/b', '/docs/a', '/mixed/open']);
     // The search in values stays on when the text changes.
     await tab.fill('[type=search]', 'no such text');
-    await tab.sees('No key matches');
+    await tab.sees('No key or value matches among those that you may read');
     await tab.fill('[type=search]', 'old');
     await tab.sees('4 keys', '.browser');
     await tab.go('top');
@@ -99,7 +99,7 @@ describe('a user of the console', needs(needChromium()), () => {
     const tab = await openAs('alice', 'changes');
     await tab.press(`Undo revision ${await change('/secret/a')}`);
     await tab.press('Write 1 key');
-    await tab.sees('Wrote 1 key.');
+    await tab.sees('Wrote 1 key: /app/a.');
     expect([await read('/app/a'), await read('/secret/a')]).toEqual(['old', 'new']);
     await tab.press(`Undo revision ${await change('/docs/a')}`);
     await tab.sees('you may not write /docs/a');

@@ -1,5 +1,5 @@
 /** Goal: the view of queues shows and changes what the client library has stored. Method: the library fills a queue, and checks the console's writes. */
-import type { Queue } from '@kv/client';
+import { put, type Queue } from '@kv/client';
 import { needs } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { needChromium } from '../../client/test/browser/chromium.js';
@@ -11,7 +11,7 @@ async function fail(queue: Queue, id: string, value: string, reason: unknown): P
 }
 
 describe('the view of queues', needs(needChromium()), () => {
-  const bench = useBench();
+  const bench = useBench(['--max-txn-ops=5000']);
 
   it('shows counts, holders, reasons and the next run', async () => {
     const mails = bench.client.queue('shop/mails');
@@ -50,7 +50,7 @@ describe('the view of queues', needs(needChromium()), () => {
 
     await tab.press('Discard x');
     await tab.press('Discard job');
-    await expect.poll(() => tab.text('[aria-label="Failed jobs"]')).not.toContain('first');
+    await tab.sees(/first one \S+ Discarded x\./, '[aria-label="Failed jobs"]');
     await tab.press('Retry x');
     const job = await queue.take();
     expect([job.id, job.text(), job.attempt]).toEqual(['x', 'second', 1]);
@@ -63,24 +63,90 @@ describe('the view of queues', needs(needChromium()), () => {
     for (const id of ['a', 'b']) await fail(queue, id, id, 'declined');
     await bench.client.kv.put('payments/failed/20417/receipt', 'mine');
     const tab = await bench.open('queues?name=payments');
-    await tab.sees('receipt mine Not recorded', '[aria-label="Failed jobs"]');
+    await tab.sees(/Failed 2 .*This leaves out 1 key without the record of a failure/);
+    expect(await tab.text()).not.toContain('receipt');
     expect((await tab.text('[aria-label="Failed jobs"]')).match(/Retry/g)).toHaveLength(2);
     await tab.press('Retry all');
     await tab.press('Retry jobs');
-    await expect.poll(() => queue.size()).toBe(2);
+    await tab.sees('Retried 2 failed jobs of payments.');
+    expect(await queue.size()).toBe(2);
     expect(await queue.failed()).toMatchObject([{ id: 'receipt' }]);
+  });
+
+  it('finds a queue behind many other keys, and takes no other keys for one', async () => {
+    const { client } = bench;
+    await client.txn
+      .then(...Array.from({ length: 3000 }, (_, at) => put(`far/a/${at}`, '')))
+      .commit();
+    await client.kv.put('far/a/z/schedules/monday', 'gym');
+    await client.kv.put('far/shop/items/10001/name', 'chair');
+    await client.kv.put('far/shop/failed/20417/receipt', 'mine');
+    await client.queue('far/a/z/jobs').add('x');
+    const tab = await bench.open('queues?start=far/');
+    await tab.lists('[aria-label="Jobs by queue"] a', ['far/a/z/jobs']);
+    expect(await tab.texts('.gap')).toEqual([]);
+    for (const name of ['far/shop', 'misspelled']) {
+      await tab.go(`queues?name=${name}`);
+      await tab.sees(new RegExp(`Queue ${name} .*No queue has keys under this name`));
+    }
+  });
+
+  it('lists the jobs of every state, and finds each by its ID', async () => {
+    const queue = bench.client.queue('states');
+    await fail(queue, 'f', 'broken', 'why');
+    await queue.add('again', { id: 'r', priority: 7 });
+    await (await queue.take()).retry({ delaySeconds: 3_600 });
+    await queue.add('busy', { id: 'a' });
+    await using _ = await queue.take({ value: 'web-1', ttlSeconds: 600 });
+    await queue.add('next', { id: 'w', priority: 90_000 });
+    await queue.add('later', { id: 'd', delaySeconds: 3_600, priority: 3 });
+    const tab = await bench.open('queues?name=states');
+    await tab.lists('td.job', ['f broken', 'a', 'r again', 'w next', 'd later']);
+    await tab.press('Delayed');
+    await tab.lists('td.job', ['d later']);
+    for (const found of [
+      'f Failed broken',
+      'a Running busy',
+      'r Retrying again',
+      'w Waiting next',
+      'd Delayed later',
+    ]) {
+      await tab.fill('[type=search]', found.charAt(0));
+      await tab.lists('td.job', [found]);
+    }
+    await tab.fill('[type=search]', 'other');
+    await tab.sees('No jobs with this ID');
+  });
+
+  it('takes quick clicks on many rows, and shows each result in its row', async () => {
+    const queue = bench.client.queue('quick');
+    const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
+    for (const id of ids) await fail(queue, id, '', 'why');
+    const tab = await bench.open('queues?name=quick&state=failed');
+    await tab.lists('td.job', ids);
+    await queue.add('', { id: 'e' });
+    await tab.page.$$eval('.job-actions :first-child', (buttons) => {
+      for (const button of buttons.slice(0, 5)) (button as HTMLElement).click();
+    });
+    await tab.lists('.result', [
+      ...['a', 'b', 'c', 'd'].map((id) => `Retried ${id}.`),
+      'A job with this ID is in the queue. Retry e when that has finished.',
+      '',
+    ]);
+    await tab.lists('.job-actions :first-child:is(button)', ['Retry', 'Retry']);
+    expect(await queue.counts()).toMatchObject({ waiting: 5, failed: 2 });
   });
 
   it('marks a schedule that nothing runs, and deletes it', async () => {
     const key = 'old/schedules/hourly';
     await (
-      await bench.client.queue('old').schedule('hourly', { everySeconds: 3_600, value: '' })
+      await bench.client.queue('old').schedule('hourly', { everySeconds: 88_200, value: '' })
     ).close();
     await bench.client.kv.update(key, (_old, kv) =>
       JSON.stringify({ ...(kv?.json() as object), nextMs: 0 }),
     );
     const tab = await bench.open('queues?name=old');
-    await tab.sees('Overdue', '.badge');
+    await tab.sees(/Last job added.*Every 1 d 30 min .*Overdue/, '[aria-label=Schedules]');
     await tab.press('Delete schedule hourly');
     await tab.press('Delete schedule');
     await expect.poll(() => bench.client.kv.find(key)).toBeUndefined();

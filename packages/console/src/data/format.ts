@@ -36,6 +36,17 @@ export function secondsText(seconds: number): string {
   return `${countText(Math.floor(whole / 86_400))} d ${Math.floor((whole % 86_400) / 3600)} h`;
 }
 
+/** Unlike `secondsText`, this rounds nothing away, as in `1 d 30 min`. */
+export function durationText(seconds: number): string {
+  const parts = [
+    [Math.floor(seconds / 86_400), 'd'],
+    [Math.floor((seconds % 86_400) / 3600), 'h'],
+    [Math.floor((seconds % 3600) / 60), 'min'],
+    [seconds % 60, 's'],
+  ] as const;
+  return parts.flatMap(([count, unit]) => (count > 0 ? `${countText(count)} ${unit}` : [])).join(' ') || '0 s';
+}
+
 const timeOfDay = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
 
 /** Writes the local time with its offset, as in `2030-01-31T17:30:00+05:30`. The console and kvctl accept that form as input. */
@@ -46,6 +57,10 @@ export function timeText(ms: number): string {
   const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
   return `${local}${offset < 0 ? '-' : '+'}${hoursAndMinutes}`;
 }
+
+/** Like `timeText`, to the second. Any program can store a time, so it may be no date. */
+export const secondText = (ms: number): string =>
+  Math.abs(ms) < 8e15 ? timeText(ms - (ms % 1000)) : 'an invalid time';
 
 /** For the ticks of a chart, which have no room for a zone. */
 export const clockText = (ms: number): string => timeOfDay.format(ms);

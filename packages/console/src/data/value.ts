@@ -29,6 +29,11 @@ export interface Value {
 
 export type Decoder = Pick<typeof kubernetes, 'decode' | 'forDisplay' | 'jsonText'>;
 
+export async function loadDecoder(): Promise<Decoder> {
+  const { decode, forDisplay, jsonText } = await import('@kv/ctl/kubernetes');
+  return { decode, forDisplay, jsonText };
+}
+
 export const needsDecoder = (bytes: Bytes): boolean =>
   encodingOf(bytes) === 'protobuf' || isSecret(bytes);
 

@@ -1,17 +1,16 @@
 /** Reads users and roles. A user without the role `root` may read only itself and its own roles. */
 import { adminOf } from '@kv/client/browser-admin';
 import { permissionsOf, type Permission } from '@kv/ctl/browser';
+import { countText } from '../data/format.js';
 import { isAuthEnabled } from './grants.js';
 import { inTurns } from './in-turns.js';
+import { forbiddenInPart, gapIf, type Gap, type Listed } from './listed.js';
 import type { Session } from './session.js';
 
 export interface Accounts {
   readonly isEnabled: boolean;
-  readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
-  readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
-  /** The numbers of users and roles whose names match, which may exceed those that were read. */
-  readonly userCount: number;
-  readonly roleCount: number;
+  readonly users: Listed<{ readonly name: string; readonly roles: readonly string[] }>;
+  readonly roles: Listed<{ readonly name: string; readonly permissions: readonly Permission[] }>;
 }
 
 /** Each of these requests goes through the Raft log, so only the first `wanted` matching users and roles are read. */
@@ -29,17 +28,31 @@ export async function readAccounts(
     : [[user], await auth.users.get(user, { signal })];
   const matches = (name: string): boolean => name.toLowerCase().includes(filter.toLowerCase());
   const [users, roles] = [allUsers.filter(matches), allRoles.filter(matches)];
+  const gapsOf = ({ length }: readonly string[], own: string): Gap[] => [
+    ...(session.grants.value.isRoot
+      ? []
+      : [forbiddenInPart(`You see ${own}. Only the role root sees the others.`)]),
+    ...gapIf(
+      length > wanted,
+      'cutOff',
+      `These are the first ${countText(wanted)} of ${countText(length)}.`,
+    ),
+  ];
   return {
     isEnabled,
-    users: await inTurns(users.slice(0, wanted), async (name) => ({
-      name,
-      roles: await auth.users.get(name, { signal }),
-    })),
-    roles: await inTurns(roles.slice(0, wanted), async (name) => ({
-      name,
-      permissions: await permissionsOf(client.raw, name),
-    })),
-    userCount: users.length,
-    roleCount: roles.length,
+    users: {
+      items: await inTurns(users.slice(0, wanted), async (name) => ({
+        name,
+        roles: await auth.users.get(name, { signal }),
+      })),
+      gaps: gapsOf(users, 'yourself'),
+    },
+    roles: {
+      items: await inTurns(roles.slice(0, wanted), async (name) => ({
+        name,
+        permissions: await permissionsOf(client.raw, name),
+      })),
+      gaps: gapsOf(roles, 'your own roles'),
+    },
   };
 }

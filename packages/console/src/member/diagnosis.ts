@@ -1,12 +1,14 @@
 /** Runs the checks of `kvctl doctor` on what one member reports. */
 import {
   diagnose,
+  printable,
   shellWord,
   type CheckResult,
   type Diagnosis,
   type ReportedFinding,
 } from '@kv/ctl/browser';
 import type { Observation } from './observe.js';
+import type { RosterMember } from './roster.js';
 
 /** The defaults of `kvctl doctor`. */
 const LIMITS = { backupAgeMs: 600_000, verificationAgeMs: 172_800_000 };
@@ -39,6 +41,43 @@ export function diagnosisOf(origin: string, before: Observation, now: Observatio
     return { ...check, status: 'incomplete', notChecked: [NO_CERTIFICATES] };
   };
   return { ...diagnosis, checks: diagnosis.checks.map(corrected) };
+}
+
+/** The checks learn of a stopped member only from the leader's metrics. On any other member, the table of members has to supply that. */
+export function withSilentMembers(
+  diagnosis: Diagnosis,
+  members: readonly RosterMember[],
+): Diagnosis {
+  const silent = members.filter(({ state }) =>
+    ['Unreachable', 'No response', 'Not connected'].includes(state),
+  );
+  if (silent.length === 0 || diagnosis.findings.some(({ id }) => id === 'member-down'))
+    return diagnosis;
+  const added = silent.map(({ id, name, state }): ReportedFinding => ({
+    id: 'member-unreachable',
+    check: 'members',
+    severity: 'warning',
+    summary: `Member ${printable(name)} (${id}) ${state === 'Not connected' ? 'has no Raft connection' : 'does not respond'}.`,
+    evidence: [`its state in the table of members is "${state}"`],
+    advice:
+      'Check that it runs, and check the network between the peer URLs. Until it is back, do not restart any other member.',
+    steps: [],
+    restarts: [],
+  }));
+  const isCritical = ({ severity }: ReportedFinding): boolean => severity === 'critical';
+  const { findings, checks, status } = diagnosis;
+  return {
+    ...diagnosis,
+    status: status === 'ok' ? 'warning' : status,
+    findings: [
+      ...findings.filter(isCritical),
+      ...added,
+      ...findings.filter((each) => !isCritical(each)),
+    ],
+    checks: checks.map((check) =>
+      check.name === 'members' ? { ...check, status: 'failed' } : check,
+    ),
+  };
 }
 
 /** Returns the remedy of a finding as a shell command, or an empty string if it has none. */

@@ -1,18 +1,15 @@
 /** Follows the changes of a prefix with bounded memory and CPU time, however fast the store is written. */
-import { spanOfKey, spanOfPrefix, type Bytes, type Span } from '@kv/ctl/browser';
+import { spanOfPrefix, type Bytes, type Span } from '@kv/ctl/browser';
 import { goErrorMessage } from '@kv/proto/errors';
-import { Event_EventType, type Event } from '@kv/proto/watch';
-import { fromBytes } from '../data/bytes.js';
-import { pause } from '../data/clock.js';
-import { previewOf } from '../data/value.js';
-import { rangeOf, readPage } from './reads.js';
+import { nowMs, pause } from '../data/clock.js';
+import { hiddenIn, type Gap, type Listed } from './listed.js';
+import { readHead } from './reads.js';
+import { NO_STREAM, Revisions, SILENCE_MS, UNCONFIRMED, type Revision } from './revisions.js';
 import type { Session } from './session.js';
-import { overHttp, overWebSocket, type Stream } from './streams.js';
+import { isProgress, overHttp, overWebSocket, watchOf, type Stream } from './streams.js';
 
-const REVISIONS_KEPT = 100;
-const CHANGES_KEPT = 4;
 /** A new feed starts this many revisions in the past. */
-export const FIRST_REVISIONS = 500;
+const FIRST_REVISIONS = 500;
 /**
  * How many revisions the feed may be behind the store. It starts with the first figure, and takes the next each time that it cannot keep up, so
  * that it shows the present within seconds however large the revisions are.
@@ -27,12 +24,6 @@ const CALM_MS = 10_000;
 /** A proxy can stop forwarding a stream without closing it. So each stream is replaced after this time, and must be confirmed within it. */
 const STREAM_MS = 15_000;
 const CHECK_MS = 250;
-/** The recent changes follow the confirmation of the watch, so an empty feed is believed only after a moment. */
-const EMPTY_AFTER_MS = 1000;
-const PREVIEW_BYTES = 256;
-
-const NO_STREAM =
-  'The console cannot follow changes, because neither a WebSocket nor a streamed response reaches it. If there is a proxy, let it forward WebSockets.';
 
 interface Cursor {
   readonly span: Span;
@@ -43,43 +34,38 @@ interface Cursor {
 /** Why a stream has ended. It is `unconfirmed` if it ended before the member had created its watches. */
 type Ending = 'flooded' | 'compacted' | 'expired' | 'broken' | 'unconfirmed';
 
-export interface KeyChange {
-  readonly type: 'created' | 'changed' | 'deleted';
-  readonly key: Bytes;
-  readonly preview: string;
-}
-
-export interface Revision {
-  readonly revision: number;
-  readonly count: number;
-  /** The first few of its changes. */
-  readonly changes: KeyChange[];
-  /** The number of earlier revisions that changed only the same key, and that this one stands for. */
-  repeats: number;
-}
-
 export class Feed {
-  /** Whether the store was written faster than the feed reads, so that it has left out revisions. */
-  hasSkipped = false;
   /** Whether the member has confirmed the watches, and they have not broken since. */
   isLive = false;
-  /** Rises with every change of the feed. */
+  /** Rises with every change of the list. */
   version = 0;
-  readonly #revisions = new Map<number, Revision>();
-  #knownAtMs = Infinity;
+  #revisions = new Revisions(1);
+  #hidden: readonly Gap[] = [];
+  /** The last revision that was left out, because the store was written faster than the feed reads. */
+  #skipped = 0;
+  /** Whether the member has shown that the feed has all earlier changes. */
+  #isConfirmed = false;
+  /** Set for a stream that cannot ask for that: when to show the list all the same. */
+  #shownAtMs = Infinity;
 
-  /** Whether the feed has the recent changes, if there are any. */
-  get isKnown(): boolean {
-    return this.version > 0 || performance.now() >= this.#knownAtMs;
-  }
-
-  /** Newest first. */
-  get revisions(): Revision[] {
-    return this.#sorted().slice(0, REVISIONS_KEPT);
+  /** Newest first. Undefined until it is known whether there are recent changes. */
+  get listed(): Listed<Revision> | undefined {
+    const { rows: items, gaps: older, from } = this.#revisions;
+    const isInDoubt = !this.#isConfirmed && this.#shownAtMs < Infinity;
+    if (items.length === 0 && !this.#isConfirmed && performance.now() < this.#shownAtMs)
+      return undefined;
+    const text = `Some revisions up to ${this.#skipped} are left out, because there were too many.`;
+    const skipped: Gap[] =
+      this.#skipped >= from ? [{ type: 'cutOff', text, next: this.#skipped }] : [];
+    return {
+      items,
+      gaps: [...this.#hidden, ...skipped, ...older, ...(isInDoubt ? [UNCONFIRMED] : [])],
+    };
   }
 
   /** Rejects when the signal aborts or a request fails. Resolves at once if the user may read no key of the prefix. */
   async follow(session: Session, prefix: Bytes, signal: AbortSignal): Promise<void> {
+    this.#hidden = hiddenIn(session, spanOfPrefix(prefix));
     const spans = session.readable(spanOfPrefix(prefix));
     const [first] = spans;
     if (first === undefined) {
@@ -87,11 +73,10 @@ export class Feed {
       return;
     }
     const cursors = spans.map((span): Cursor => ({ span, next: 0 }));
-    const anyKey = spanOfKey(first.start || '\0');
     let [stream, level, behind] = [overWebSocket, 0, FIRST_REVISIONS];
     for (;;) {
       while (isUnwanted(session, stream) && !signal.aborted) await pause(CHECK_MS, signal);
-      const head = Number((await readPage(session, anyKey, { countOnly: true }, signal)).revision);
+      const head = await readHead(session, first, signal);
       this.#advance(cursors, head, behind);
       const startMs = performance.now();
       const ending = await this.#watch(session, stream, cursors, head, signal);
@@ -113,25 +98,23 @@ export class Feed {
   }
 
   #confirm(): void {
-    this.isLive = true;
-    this.#knownAtMs = Math.min(this.#knownAtMs, performance.now() + EMPTY_AFTER_MS);
+    this.#isConfirmed = true;
+    this.version++;
   }
 
   /** Moves the cursors to at most `behind` revisions before the store's present revision. */
   #advance(cursors: readonly Cursor[], head: number, behind: number): void {
     // A store that was restored from a backup is behind the feed, whose revisions then no longer exist.
-    const isRestored = cursors.some(({ next }) => next > head + 1);
-    if (isRestored) {
-      this.#revisions.clear();
-      this.version++;
+    if (cursors.some(({ next }) => next === 0 || next > head + 1)) {
+      this.#revisions = new Revisions(Math.max(1, head - FIRST_REVISIONS));
+      [this.#skipped, this.#isConfirmed] = [0, false];
+      for (const cursor of cursors) cursor.next = this.#revisions.from;
     }
-    for (const cursor of cursors) {
-      const isNew = isRestored || cursor.next === 0;
-      if (!isNew && cursor.next < head - behind) this.hasSkipped = true;
-      cursor.next = isNew
-        ? Math.max(1, head - FIRST_REVISIONS)
-        : Math.max(cursor.next, head - behind);
+    for (const cursor of cursors.filter(({ next }) => next < head - behind)) {
+      cursor.next = head - behind;
+      this.#skipped = cursor.next - 1;
     }
+    this.version++;
   }
 
   /** Reads one stream, and moves the cursors along. Rejects if the member refuses a watch. */
@@ -142,11 +125,9 @@ export class Feed {
     head: number,
     signal: AbortSignal,
   ): Promise<Ending> {
-    const watches = cursors.map(({ span, next }, at) => ({
-      ...rangeOf(span),
-      startRevision: BigInt(next),
-      watchId: BigInt(at + 1),
-    }));
+    const watches = cursors.map(({ span, next }, at) => watchOf(span, next, at));
+    const seenAt = (revision: number): number | undefined =>
+      revision > head ? nowMs() : undefined;
     const stop = new AbortController();
     const running = AbortSignal.any([signal, stop.signal]);
     void supervise(session, stream, stop, running);
@@ -155,21 +136,28 @@ export class Feed {
     let refusal: string | undefined;
     let window = { startMs: performance.now(), events: 0, bytes: 0 };
     try {
-      for await (const response of stream(session, watches, running)) {
+      for await (const response of stream(session, watches, running, () => !this.#isConfirmed)) {
         const { created, canceled, compactRevision, events } = response;
         if (created && canceled) refusal = goErrorMessage(response.cancelReason);
         const cursor = cursors[Number(response.watchId) - 1];
         if (cursor !== undefined && compactRevision > 0n) {
           cursor.next = Number(compactRevision);
+          this.#revisions.compactedAt(cursor.next);
           return 'compacted';
         }
         if (canceled) break;
-        if (created && --unconfirmed === 0) this.#confirm();
+        if (created && --unconfirmed === 0) {
+          this.isLive = true;
+          if (stream === overHttp)
+            this.#shownAtMs = Math.min(this.#shownAtMs, performance.now() + SILENCE_MS);
+        }
+        if (isProgress(response)) this.#confirm();
         const last = events.at(-1)?.kv;
         if (cursor === undefined || last === undefined) continue;
         silent.delete(cursor);
         cursor.next = Number(last.modRevision) + 1;
-        this.#add(events);
+        this.#revisions.add(events, seenAt);
+        this.version++;
         if (performance.now() - window.startMs > WINDOW_MS)
           window = { startMs: performance.now(), events: 0, bytes: 0 };
         window.events += events.length;
@@ -187,50 +175,8 @@ export class Feed {
     if (stop.signal.reason !== EXPIRED) return 'broken';
     // A span that stayed silent had no changes up to the start of this stream. The next one need not search those revisions again.
     for (const cursor of silent) cursor.next = Math.max(cursor.next, head + 1);
+    this.#confirm();
     return 'expired';
-  }
-
-  #add(events: readonly Event[]): void {
-    for (const { type, kv } of events) {
-      if (kv === undefined) continue;
-      const revision = Number(kv.modRevision);
-      const isCreate = kv.createRevision === kv.modRevision;
-      const { count = 0, changes = [] } = this.#revisions.get(revision) ?? {};
-      if (changes.length < CHANGES_KEPT) {
-        changes.push({
-          type: type === Event_EventType.DELETE ? 'deleted' : isCreate ? 'created' : 'changed',
-          key: fromBytes(kv.key),
-          preview: previewOf(fromBytes(kv.value.subarray(0, PREVIEW_BYTES)), fromBytes(kv.key)),
-        });
-      }
-      this.#revisions.set(revision, { revision, count: count + 1, changes, repeats: 0 });
-    }
-    this.#collapse();
-    if (this.#revisions.size > 2 * REVISIONS_KEPT) {
-      const kept = this.revisions;
-      this.#revisions.clear();
-      for (const each of kept) this.#revisions.set(each.revision, each);
-    }
-    this.version++;
-  }
-
-  /** Keeps only the newest of the revisions that change one key, so that a heartbeat does not push everything else out of the feed. */
-  #collapse(): void {
-    const newest = new Map<Bytes, Revision>();
-    for (const each of this.#sorted()) {
-      const [change] = each.changes;
-      if (each.count > 1 || change?.type !== 'changed') continue;
-      const kept = newest.get(change.key);
-      if (kept === undefined) newest.set(change.key, each);
-      else {
-        kept.repeats += each.repeats + 1;
-        this.#revisions.delete(each.revision);
-      }
-    }
-  }
-
-  #sorted(): Revision[] {
-    return [...this.#revisions.values()].sort((a, b) => b.revision - a.revision);
   }
 }
 

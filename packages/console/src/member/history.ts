@@ -2,6 +2,7 @@
 import { hasCode, spanOfKey, type Bytes, type Pair } from '@kv/ctl/browser';
 import { historyService } from '@kv/proto/history';
 import { toBytes } from '../data/bytes.js';
+import { gapIf, type Listed } from './listed.js';
 import { isAbsent } from './problems.js';
 import { readPage } from './reads.js';
 import type { Session } from './session.js';
@@ -15,7 +16,13 @@ export interface Change {
   readonly readableAt: bigint;
 }
 
-export interface History {
+export interface History extends Listed<Change> {
+  /** The change before the last item, with which that is compared. */
+  readonly older: Change | undefined;
+  readonly compactRevision: bigint;
+}
+
+interface Versions {
   readonly changes: readonly Change[];
   readonly more: boolean;
   readonly compactRevision: bigint;
@@ -32,16 +39,37 @@ interface HistoryRequest {
 
 /** Lists the changes without reading their values. */
 export async function historyOf(session: Session, request: HistoryRequest): Promise<History> {
-  try {
-    return await listed(session, request);
-  } catch (error) {
+  const versions = await listed(session, request).catch((error: unknown) => {
     if (!isAbsent(error)) throw error;
     return walked(session, request);
-  }
+  });
+  const { changes, compactRevision, mayHaveEarlier = false } = versions;
+  const more = versions.more || changes.length > request.wanted;
+  return {
+    items: changes.slice(0, request.wanted),
+    older: changes[request.wanted],
+    compactRevision,
+    gaps: [
+      ...gapIf(more, 'cutOff', 'There are older versions.'),
+      ...gapIf(
+        mayHaveEarlier,
+        'unavailable',
+        'Versions from before a deletion are absent, because etcd cannot list them.',
+      ),
+      ...gapIf(
+        !more && compactRevision > 0n,
+        'unavailable',
+        `History before revision ${compactRevision} was compacted.`,
+      ),
+    ],
+  };
 }
 
 /** For etcd. A read just before a version finds the version before it, but that does not lead across a deletion. */
-async function walked(session: Session, { key, wanted, signal }: HistoryRequest): Promise<History> {
+async function walked(
+  session: Session,
+  { key, wanted, signal }: HistoryRequest,
+): Promise<Versions> {
   const changes: Change[] = [];
   const read = (revision: bigint): ReturnType<typeof readPage> =>
     readPage(session, spanOfKey(key), { revision, keysOnly: true }, signal);
@@ -66,7 +94,10 @@ async function walked(session: Session, { key, wanted, signal }: HistoryRequest)
   return { changes, more: true, compactRevision: 0n };
 }
 
-async function listed(session: Session, { key, wanted, signal }: HistoryRequest): Promise<History> {
+async function listed(
+  session: Session,
+  { key, wanted, signal }: HistoryRequest,
+): Promise<Versions> {
   const changes: Change[] = [];
   for (let revision = 0n; ;) {
     const page = await session.client.raw.call(

@@ -1,6 +1,8 @@
 /** The state of the key tree: which folders are open, and what they hold. */
-import type { Bytes } from '@kv/ctl/browser';
+import { ALL_KEYS, type Bytes } from '@kv/ctl/browser';
 import { Cell } from '../data/cell.js';
+import { nowMs } from '../data/clock.js';
+import { hiddenIn, staleSince, type Listed } from './listed.js';
 import { listChildren, type Child, type CountingSource, type Listing } from './listing.js';
 import { countKeys, readPage } from './reads.js';
 import type { Session } from './session.js';
@@ -21,12 +23,14 @@ interface Folder {
   /** The key at which the listing starts. It is after the prefix if a link has led to a key beyond the first page. */
   from: Bytes;
   listing?: Listing;
+  readAtMs?: number;
   error?: unknown;
   loading?: AbortController;
 }
 
 export class KeyTree {
-  readonly rows = new Cell<readonly Row[]>([]);
+  /** A folder that is cut off says so in a row of its own. */
+  readonly rows = new Cell<Listed<Row>>({ items: [], gaps: [] });
   readonly #session: Session;
   /** The open folders. The root has the empty prefix. */
   readonly #folders = new Map<Bytes, Folder>();
@@ -107,7 +111,7 @@ export class KeyTree {
       folder.wanted,
       folder.from,
     ).then(
-      (listing) => ({ listing, error: undefined }),
+      (listing) => ({ listing, readAtMs: nowMs(), error: undefined }),
       (error: unknown) => ({ error }),
     );
     if (signal.aborted) return;
@@ -157,6 +161,10 @@ export class KeyTree {
       if (listing.more) rows.push(row('more'));
     };
     add('', 1);
-    this.rows.set(rows);
+    const failed = [...this.#folders.values()].flatMap(({ error, readAtMs }) =>
+      error === undefined ? [] : (readAtMs ?? []),
+    );
+    const stale = staleSince(failed.length === 0 ? undefined : Math.min(...failed));
+    this.rows.set({ items: rows, gaps: [...stale, ...hiddenIn(this.#session, ALL_KEYS)] });
   }
 }

@@ -1,20 +1,18 @@
 /** Reads leases and their keys. */
 import { ALL_KEYS, scan, type Bytes, type Grants } from '@kv/ctl/browser';
 import { fromBytes } from '../data/bytes.js';
+import { countText } from '../data/format.js';
 import { inTurns } from './in-turns.js';
+import { forbiddenInPart, gapIf, type Listed } from './listed.js';
 import { isDenied } from './problems.js';
 import { pagerOf } from './reads.js';
 import type { Session } from './session.js';
 
-export const SCANNED_KEYS_MAX = 10_000;
+const PAGE_KEYS = 10_000;
 
-export interface LeaseList {
-  readonly ids: readonly bigint[];
-  /** Set if the leases were found through the user's keys: the keys of each lease, and whether all keys were read. */
-  readonly scanned?: {
-    readonly keys: ReadonlyMap<bigint, readonly Bytes[]>;
-    readonly isWhole: boolean;
-  };
+export interface LeaseList extends Listed<bigint> {
+  /** The keys of each lease, if the leases were found through the user's keys. */
+  readonly scanned?: ReadonlyMap<bigint, readonly Bytes[]>;
 }
 
 export interface Lease {
@@ -33,25 +31,39 @@ export const leaseIntervalMs = ({ isRoot }: Grants): number => (isRoot ? 2000 : 
 const ascending = (a: bigint, b: bigint): number => Number(a > b) - Number(a < b);
 
 /** The member refuses the list if any lease has a key that the user may not read. The user's own keys then name the leases. */
-export async function listLeases(session: Session, signal: AbortSignal): Promise<LeaseList> {
+export async function listLeases(
+  session: Session,
+  pages: number,
+  signal: AbortSignal,
+): Promise<LeaseList> {
   const grants = session.grants.value;
   try {
     if (!refused.has(grants))
-      return { ids: (await session.client.lease.list({ signal })).toSorted(ascending) };
+      return { items: (await session.client.lease.list({ signal })).toSorted(ascending), gaps: [] };
   } catch (error) {
     if (!isDenied(error)) throw error;
     refused.add(grants);
   }
   const keys = new Map<bigint, Bytes[]>();
   const result = (isWhole: boolean): LeaseList => ({
-    ids: [...keys.keys()].sort(ascending),
-    scanned: { keys, isWhole },
+    items: [...keys.keys()].sort(ascending),
+    scanned: keys,
+    gaps: [
+      forbiddenInPart(
+        'This covers only the leases of keys that you may read. They may have other keys too.',
+      ),
+      ...gapIf(
+        !isWhole,
+        'cutOff',
+        `Only the first ${countText(pages * PAGE_KEYS)} keys were searched.`,
+      ),
+    ],
   });
   let count = 0;
   for (const span of session.readable(ALL_KEYS)) {
     // A read without values does not report leases.
     for await (const { key, lease } of scan(pagerOf(session, signal), span, 0n)) {
-      if (++count > SCANNED_KEYS_MAX) return result(false);
+      if (++count > pages * PAGE_KEYS) return result(false);
       if (lease === 0n) continue;
       if (!keys.has(lease)) keys.set(lease, []);
       keys.get(lease)?.push(key);
@@ -70,7 +82,7 @@ export async function readLeases(
   const leases = await inTurns(ids, async (id): Promise<Lease[]> => {
     const state = await session.client.lease.find(id, { keys: scanned === undefined, signal });
     if (state === undefined) return [];
-    return [{ ...state, keys: scanned?.keys.get(id) ?? state.keys.map(fromBytes).sort() }];
+    return [{ ...state, keys: scanned?.get(id) ?? state.keys.map(fromBytes).sort() }];
   });
   return leases.flat();
 }

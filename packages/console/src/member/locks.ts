@@ -1,88 +1,89 @@
-/**
- * Finds locks and elections. The store has no list of them: each caller creates the key `<name>/<ID of its lease in hex>`, and callers are
- * served in the order in which their keys were created.
- */
+/** Finds locks, semaphores and elections through the keys of leases, because the store has no list of them. `@kv/client` interprets their keys. */
+import { inspectLock, lockNameOf, type InspectedLock } from '@kv/client/browser-admin';
 import { covers, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
-import { RangeRequest_SortOrder, RangeRequest_SortTarget } from '@kv/proto/kv';
+import { textOf } from '../data/bytes.js';
+import { counted, countText } from '../data/format.js';
 import { inTurns } from './in-turns.js';
 import { listLeases, readLeases } from './leases.js';
-import { readPage, type Stored } from './reads.js';
+import { forbiddenInPart, gapIf, type Listed } from './listed.js';
+import { isDenied } from './problems.js';
 import type { Session } from './session.js';
 
-const EXAMINED_LEASES_MAX = 300;
-const LOCKS_MAX = 50;
-const CALLERS_MAX = 50;
+const PAGE_LEASES = 300;
+const PAGE_LOCKS = 50;
+const PAGE_CALLERS = 50;
 
-export interface Caller extends Stored {
-  readonly holds: boolean;
-  /** Set in a read-write lock. */
-  readonly mode: 'read' | 'write' | undefined;
-}
-
-export interface Lock {
-  readonly name: Bytes;
-  /** In the order in which they are served. */
-  readonly callers: readonly Caller[];
-  readonly count: number;
-}
-
-/** Returns the name of the lock that a key waits for, or undefined if the key is not named after its lease. */
-export function lockNameOf(key: Bytes, lease: bigint): Bytes | undefined {
-  const [, name, id] = /^([^]*?)(?:\/read|\/write)?\/(-?[0-9a-f]+)(?:-\d+)?$/.exec(key) ?? [];
-  const spellings = [lease, BigInt.asUintN(64, lease)].map((each) => each.toString(16));
-  return id !== undefined && spellings.includes(id) ? name : undefined;
-}
-
-/** The first caller holds the lock. If it is a reader, so do all readers before the first caller that is not one. */
-export function callersOf(name: Bytes, queue: readonly Stored[]): Caller[] {
-  let isShared = true;
-  return queue.map((pair, at) => {
-    const mode = (['read', 'write'] as const).find((each) =>
-      pair.key.startsWith(`${name}/${each}/`),
-    );
-    isShared &&= mode === 'read';
-    return { ...pair, mode, holds: at === 0 || isShared };
-  });
-}
-
-/** Returns undefined if the user may not read the whole queue, because a part of it does not show who holds the lock. */
-export async function readLock(
-  session: Session,
-  name: Bytes,
-  signal: AbortSignal,
-): Promise<Lock | undefined> {
-  const span = spanOfPrefix(`${name}/`);
-  if (!covers(session.grants.value.readable, span)) return undefined;
-  const order = {
-    sortTarget: RangeRequest_SortTarget.CREATE,
-    sortOrder: RangeRequest_SortOrder.ASCEND,
-  };
-  const { pairs, count } = await readPage(
-    session,
-    span,
-    { ...order, limit: BigInt(CALLERS_MAX) },
-    signal,
-  );
-  return { name, callers: callersOf(name, pairs), count };
-}
-
+/** Finds the locks whose names contain `filter`. One with exactly that name is found however many leases there are. */
 export async function findLocks(
   session: Session,
+  filter: Bytes,
+  pages: number,
   signal: AbortSignal,
-): Promise<{ readonly locks: readonly Lock[]; readonly isWhole: boolean }> {
-  const list = await listLeases(session, signal);
-  const leases = await readLeases(session, list, list.ids.slice(-EXAMINED_LEASES_MAX), signal);
-  const names = new Set(
-    leases.flatMap(({ id, keys }) => keys.flatMap((key) => lockNameOf(key, id) ?? [])),
+): Promise<Listed<InspectedLock>> {
+  const list = await listLeases(session, pages, signal);
+  const examined = list.items.slice(-pages * PAGE_LEASES);
+  const leases = await readLeases(session, list, examined, signal);
+  const found = leases.flatMap(({ id, keys }) => keys.flatMap((key) => lockNameOf(key, id) ?? []));
+  const names = [...new Set(found)].filter((name) => name.includes(filter)).sort();
+  const isWhole =
+    examined.length === list.items.length &&
+    list.gaps.length === 0 &&
+    names.length <= pages * PAGE_LOCKS;
+  const typed = filter === '' || isWhole ? [] : [filter, `${filter}/read`, `${filter}/write`];
+  const hidden = new Set<Bytes>();
+  const read = async (name: Bytes): Promise<InspectedLock | undefined> => {
+    const text = textOf(name);
+    try {
+      // A part of a wait queue does not show who holds the lock.
+      if (!covers(session.grants.value.readable, spanOfPrefix(`${name}/`))) hidden.add(name);
+      else if (text !== undefined)
+        return await inspectLock(session.client, text, {
+          limit: pages * PAGE_CALLERS,
+          serializable: true,
+          signal,
+        });
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+      hidden.add(name);
+    }
+    return undefined;
+  };
+  const locks = await inTurns(
+    [...new Set([...typed, ...names.slice(0, pages * PAGE_LOCKS)])],
+    read,
   );
-  const locks = await inTurns([...names].sort().slice(0, LOCKS_MAX), (name) =>
-    readLock(session, name, signal),
+  // The readers and the writers of one lock lead to it twice.
+  const items = new Map(
+    locks.flatMap((lock) => (lock ? [[`${lock.kind} ${lock.name}`, lock] as const] : [])),
   );
+  const hiddenCount = names.filter((name) => hidden.has(name)).length;
+  const binaryCount = names.filter((name) => textOf(name) === undefined).length;
   return {
-    locks: locks.filter((lock) => lock !== undefined).filter(({ count }) => count > 0),
-    isWhole:
-      list.ids.length <= EXAMINED_LEASES_MAX &&
-      names.size <= LOCKS_MAX &&
-      list.scanned?.isWhole !== false,
+    items: [...items.values()],
+    gaps: [
+      ...list.gaps,
+      ...(hiddenCount > 0
+        ? [
+            forbiddenInPart(
+              `This leaves out ${counted(hiddenCount, 'lock')} of which you may read only a part.`,
+            ),
+          ]
+        : []),
+      ...gapIf(
+        binaryCount > 0,
+        'unavailable',
+        `This leaves out ${counted(binaryCount, 'lock')} whose name is not text. Leases has the keys.`,
+      ),
+      ...gapIf(
+        examined.length < list.items.length,
+        'cutOff',
+        `Only ${countText(examined.length)} of ${counted(list.items.length, 'lease')} were examined. The whole name finds any lock.`,
+      ),
+      ...gapIf(
+        names.length > pages * PAGE_LOCKS,
+        'cutOff',
+        `These are the first of ${counted(names.length, 'lock')}.`,
+      ),
+    ],
   };
 }

@@ -16,6 +16,8 @@ export interface Report {
   readonly observation: Observation;
   readonly diagnosis: Diagnosis;
   readonly points: readonly Point[];
+  /** Rises with each change of users or roles. Undefined without metrics. */
+  readonly authRevision: number | undefined;
 }
 
 export class Monitor {
@@ -30,10 +32,29 @@ export class Monitor {
 
   constructor(session: Session) {
     this.#session = session;
-    void repeat(() => this.#tick(), INTERVAL_MS, session.closed);
+    let run = this.#start();
+    let { id, hasLeader } = session.status.value;
+    // An observation of a member that has gone or lost its leader ends only by a timeout, so it is not waited for.
+    session.status.subscribe(() => {
+      const status = session.status.value;
+      const hasMoved = status.id !== id && session.kvctl.value !== undefined;
+      if (!hasMoved && status.hasLeader === hasLeader) return;
+      ({ id, hasLeader } = status);
+      this.#previous = undefined;
+      if (hasMoved) this.report.set(undefined);
+      run.abort();
+      run = this.#start();
+    });
   }
 
-  async #tick(): Promise<void> {
+  #start(): AbortController {
+    const run = new AbortController();
+    const signal = AbortSignal.any([run.signal, this.#session.closed]);
+    void repeat(() => this.#tick(signal), INTERVAL_MS, signal);
+    return run;
+  }
+
+  async #tick(signal: AbortSignal): Promise<void> {
     if (this.#session.link.value !== 'connected') {
       if (this.#previous !== undefined) this.#addPoint(gapAt(nowMs()));
       // The member may come back with other flags.
@@ -43,6 +64,11 @@ export class Monitor {
     if (!this.isShown && nowMs() - (this.#previous?.timeMs ?? 0) < BACKGROUND_INTERVAL_MS) return;
     const observation = await observe(this.#session, this.#previous);
     const { families, timeMs, sample } = observation;
+    // kvctl has moved to another member during the observation. The checks would take the two for a load balancer.
+    const isMixed =
+      this.#session.kvctl.value !== undefined &&
+      (sample.metrics.value?.id ?? sample.status.value?.id) !== sample.status.value?.id;
+    if (signal.aborted || isMixed) return;
     const reading = sample.metrics.value && readingOf(families, timeMs);
     // A member that has just gone would otherwise be reported as a cluster without a quorum.
     if (sample.metrics.failure?.kind === 'unreachable' && observation.members.failure) return;
@@ -55,8 +81,9 @@ export class Monitor {
     );
     this.#reading = reading;
     this.#previous = hasRestarted ? undefined : observation;
-    this.report.set({ observation, diagnosis, points: this.#points });
-    await this.#followGrants(families.get('etcd_debugging_auth_revision')?.[0]?.value);
+    const authRevision = families.get('etcd_debugging_auth_revision')?.[0]?.value;
+    this.report.set({ observation, diagnosis, points: this.#points, authRevision });
+    await this.#followGrants(authRevision);
   }
 
   #addPoint(point: Point): void {

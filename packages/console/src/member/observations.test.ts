@@ -1,4 +1,4 @@
-/** Tests what the console concludes from a member's responses: rates, the state of other members, and the holders of locks. */
+/** Tests what the console concludes from a member's responses: rates, and the state of other members. */
 import { failed, metricsOf, parseMetrics, type Status } from '@kv/ctl/browser';
 import { Member, ResponseHeader } from '@kv/proto';
 import { StatusResponse } from '@kv/proto/maintenance';
@@ -6,7 +6,6 @@ import { MemberStatus_Kind as Kind, type MemberStatus } from '@kv/proto/members'
 import { expect, it } from 'vitest';
 import { diagnosisOf } from './diagnosis.js';
 import { combined } from './etcd-roster.js';
-import { callersOf, lockNameOf } from './locks.js';
 import type { Observation } from './observe.js';
 import { rosterOf } from './roster.js';
 import { pointOf, readingOf } from './traffic.js';
@@ -113,32 +112,6 @@ it('blames a member that the leader misses, but none that was merely not asked',
   expect(of('b').findings.filter(({ check }) => check === 'members')).toEqual([]);
   const statuses = of('b').checks.filter(({ name }) => ['members', 'certificates'].includes(name));
   expect(statuses.map(({ status }) => status)).toEqual(['incomplete', 'incomplete']);
-});
-
-it('recognises the keys of locks, and lets the leading readers share one', () => {
-  expect(
-    ['a/b/ff', 'a/b/ff-2', 'a/b/read/ff', 'a/b/fe', 'ff'].map((key) => lockNameOf(key, 255n)),
-  ).toEqual(['a/b', 'a/b', 'a/b', undefined, undefined]);
-  const holders = (...keys: string[]): boolean[] =>
-    callersOf(
-      'l',
-      keys.map((key) => ({
-        key,
-        value: '',
-        lease: 1n,
-        version: 1n,
-        modRevision: 1n,
-        createRevision: 1n,
-      })),
-    ).map(({ holds }) => holds);
-  expect(holders('l/read/1', 'l/read/2', 'l/write/3', 'l/read/4')).toEqual([
-    true,
-    true,
-    false,
-    false,
-  ]);
-  expect(holders('l/write/1', 'l/read/2')).toEqual([true, false]);
-  expect(holders('l/1', 'l/2')).toEqual([true, false]);
 });
 
 it('counts the requests of an etcd that does not measure their duration', () => {

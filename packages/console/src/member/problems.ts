@@ -13,6 +13,19 @@ const codeOf = (error: unknown): string =>
 
 export const isDenied = (error: unknown): boolean => codeOf(error) === 'permissionDenied';
 
+/** A write that may or may not have been applied. Its message says so. */
+export class InDoubt extends Error {}
+
+export const isInDoubt = (error: unknown): boolean =>
+  error instanceof InDoubt || (error instanceof KvError && error.outcome === 'unknown');
+
+const UNAVAILABLE = 14;
+
+/** Whether the request may succeed once the member or its leader is back. */
+export const isOutage = (error: unknown): boolean =>
+  ['deadline', 'connectionLost'].includes(codeOf(error)) ||
+  (error instanceof KvError && error.grpcCode === UNAVAILABLE);
+
 /** Returns the HTTP status of a response that is not the gateway's. The transport's error has it. */
 function httpStatusOf(error: unknown): unknown {
   if (!(error instanceof Error)) return undefined;

@@ -1,19 +1,21 @@
 import { ALL_KEYS } from '@kv/ctl/browser';
 import { expect, test } from 'vitest';
-import { findQueueNames, type KeyPager } from './queue-search.js';
+import { findQueueNames, type QueueSource } from './queue-search.js';
 
-async function search(keys: string[]): Promise<object> {
+async function search(keys: string[], effort = 1): Promise<object> {
   keys.sort();
   let pages = 0;
-  const page: KeyPager = ({ start }, limit) => {
+  const page: QueueSource['page'] = ({ start, end }, limit) => {
     pages++;
-    const rest = keys.filter((key) => key >= start);
+    const rest = keys.filter((key) => key >= start && (end === undefined || key < end));
     return Promise.resolve({
       pairs: rest.slice(0, limit).map((key) => ({ key })),
       more: rest.length > limit,
     });
   };
-  return { ...(await findQueueNames(page, [ALL_KEYS])), pages };
+  const isQueue = (name: string): Promise<boolean> => Promise.resolve(name !== 'payments');
+  const { items, gaps } = await findQueueNames({ page, isQueue }, [ALL_KEYS], effort);
+  return { names: items, isWhole: gaps.length === 0, pages };
 }
 
 const many = (prefix: string): string[] =>
@@ -36,7 +38,8 @@ test('a long queue costs one page', async () => {
   expect(await search(keys)).toEqual({ names: ['a', 'b'], isWhole: true, pages: 2 });
 });
 
-test('a large folder without queues is left out, and the result says so', async () => {
-  const keys = [...many('/registry/pods/'), 'b/items/50000/x'];
-  expect(await search(keys)).toEqual({ names: ['b'], isWhole: false, pages: 5 });
+test('a large folder without queues comes last, and the result says if it was not searched to its end', async () => {
+  const keys = [...many('/registry/pods/'), '/registry/pods/z/items/50000/x', 'b/items/50000/x'];
+  expect(await search(keys)).toMatchObject({ names: ['b'], isWhole: false });
+  expect(await search(keys, 4)).toMatchObject({ names: ['/registry/pods/z', 'b'], isWhole: true });
 });

@@ -1,19 +1,32 @@
-/** Reads and changes work queues and their schedules through `@kv/client`, which alone knows their keys. */
-import { QueueInspector } from '@kv/client/browser-admin';
+/** Reads work queues and their schedules through `@kv/client`, which alone knows their keys. */
+import { QueueInspector, QueueSurvey, type SurveyedJob } from '@kv/client/browser-admin';
 import { covers, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
-import { fromBytes, fromText, textOf, toBytes } from '../data/bytes.js';
-import { findQueueNames, type QueueNames } from './queue-search.js';
+import { fromText, textOf, toBytes } from '../data/bytes.js';
+import { counted } from '../data/format.js';
+import { FORBIDDEN, gapIf, hiddenIn, type Listed } from './listed.js';
+import { findQueueNames, type QueueSource } from './queue-search.js';
 import { readPage } from './reads.js';
 import type { Session } from './session.js';
 
-const SCHEDULES_MAX = 100;
+const PAGE_SCHEDULES = 100;
+const PAGE_PRIORITIES = 20;
+
+export type JobState = SurveyedJob['state'];
+
+export const JOB_STATES: readonly JobState[] = [
+  'waiting',
+  'active',
+  'retrying',
+  'delayed',
+  'failed',
+];
 
 export interface Queue {
   readonly name: Bytes;
-  readonly counts: Readonly<
-    Record<'waiting' | 'running' | 'retrying' | 'delayed' | 'failed', number>
-  >;
-  readonly schedules: readonly Schedule[];
+  readonly counts: Readonly<Record<JobState, number>>;
+  /** The keys that lie among the failed jobs, but that no queue is known to have written. */
+  readonly unrecorded: number;
+  readonly schedules: Listed<Schedule>;
 }
 
 export interface Schedule {
@@ -27,151 +40,120 @@ export interface Schedule {
   readonly nextMs: number | undefined;
 }
 
-export interface RunningJob {
-  readonly id: Bytes;
-  readonly priority: number;
-  /** Undefined for a consumer without the option `value`. */
-  readonly holder: Bytes | undefined;
-  readonly lease: bigint;
-  readonly attempt: number;
-}
-
-type Listed = Awaited<ReturnType<QueueInspector['failed']>>[number];
-
-export interface FailedJob {
-  readonly id: Bytes;
-  readonly value: Bytes;
-  readonly listed: Listed;
-  /** Only a queue records a reason together with the job. Without one, the key may be an application's own, and is offered no action. */
-  readonly reason: Bytes | undefined;
-  readonly failedMs: number | undefined;
-}
-
-function inspect({ client }: Session, name: Bytes): QueueInspector {
+function nameText(name: Bytes): string {
   const text = textOf(name);
-  if (text === undefined) throw new Error('The name of a queue is text, and this one is not.');
-  return new QueueInspector(client, text);
+  if (text === undefined)
+    throw new Error('The name of a queue or a job is text, and this one is not.');
+  return text;
 }
 
-/** Leaves out the queues that the user may read only in part, because their counts would be wrong. */
+export const inspectorOf = ({ client }: Session, name: Bytes): QueueInspector =>
+  new QueueInspector(client, nameText(name));
+
+const surveyOf = ({ client }: Session, name: Bytes): QueueSurvey =>
+  new QueueSurvey(client, nameText(name));
+
+/** The counts of a queue that the user may read only in part would be wrong. */
+const mayRead = ({ grants }: Session, name: Bytes): boolean =>
+  covers(grants.value.readable, spanOfPrefix(`${name}/`));
+
 export async function findQueues(
   session: Session,
   prefix: Bytes,
+  effort: number,
   signal: AbortSignal,
-): Promise<QueueNames> {
-  const { names, isWhole } = await findQueueNames(
-    (span, limit) => readPage(session, span, { limit: BigInt(limit), keysOnly: true }, signal),
-    session.readable(spanOfPrefix(prefix)),
+): Promise<Listed<Bytes>> {
+  const source: QueueSource = {
+    page: (span, limit) =>
+      readPage(session, span, { limit: BigInt(limit), keysOnly: true }, signal),
+    isQueue: async (name) =>
+      textOf(name) !== undefined &&
+      mayRead(session, name) &&
+      surveyOf(session, name).exists({ signal }),
+  };
+  const span = spanOfPrefix(prefix);
+  const { items, gaps } = await findQueueNames(source, session.readable(span), effort);
+  const hidden = hiddenIn(
+    session,
+    span,
+    'This covers only the queues whose keys you may all read.',
   );
-  const { readable } = session.grants.value;
-  const isShown = (name: Bytes): boolean =>
-    textOf(name) !== undefined && covers(readable, spanOfPrefix(`${name}/`));
-  return { names: names.filter(isShown), isWhole };
+  return { items, gaps: [...hidden, ...gaps] };
+}
+
+/** The list has the queue, or nothing if no queue has written a key below that name. */
+export async function findQueue(
+  session: Session,
+  name: Bytes,
+  pages: number,
+  signal: AbortSignal,
+): Promise<Listed<Queue>> {
+  if (!mayRead(session, name)) return { items: [], gaps: [FORBIDDEN] };
+  const exists = await surveyOf(session, name).exists({ signal });
+  return { items: exists ? [await readQueue(session, name, pages, signal)] : [], gaps: [] };
 }
 
 export async function readQueue(
   session: Session,
   name: Bytes,
+  pages: number,
   signal: AbortSignal,
 ): Promise<Queue> {
-  const queue = inspect(session, name);
-  const { waiting, active, retrying, delayed, failed } = await queue.counts({ signal });
-  const schedules = await queue.schedules({ limit: SCHEDULES_MAX, signal });
+  const { jobs, unrecorded, schedules: count } = await surveyOf(session, name).counts({ signal });
+  const limit = pages * PAGE_SCHEDULES;
+  const stored = count === 0 ? [] : await inspectorOf(session, name).schedules({ limit, signal });
+  const items = stored.map(({ timetable, ...schedule }) => ({
+    queue: name,
+    name: fromText(schedule.name),
+    key: fromText(schedule.key),
+    revision: schedule.revision,
+    timetable:
+      'everySeconds' in timetable
+        ? timetable.everySeconds
+        : { cron: fromText(timetable.cron), timeZone: fromText(timetable.timeZone) },
+    lastMs: schedule.lastRun?.getTime(),
+    nextMs: schedule.nextRun?.getTime(),
+  }));
+  const gaps = gapIf(
+    count > limit,
+    'cutOff',
+    `These are the first ${counted(limit, 'schedule')} of a queue.`,
+  );
+  return { name, counts: jobs, unrecorded, schedules: { items, gaps } };
+}
+
+export async function listJobs(
+  session: Session,
+  name: Bytes,
+  state: JobState,
+  limit: number,
+  signal: AbortSignal,
+): Promise<Listed<SurveyedJob>> {
+  const { jobs, more } = await surveyOf(session, name).list(state, { limit, signal });
+  const order = state === 'delayed' || state === 'retrying' ? 'time' : 'priority and ID';
+  return { items: jobs, gaps: gapIf(more, 'cutOff', `These are the first jobs by ${order}.`) };
+}
+
+export async function findJobs(
+  session: Session,
+  name: Bytes,
+  id: Bytes,
+  pages: number,
+  signal: AbortSignal,
+): Promise<Listed<SurveyedJob>> {
+  const limit = pages * PAGE_PRIORITIES;
+  const { jobs, more } = await surveyOf(session, name).find(nameText(id), { limit, signal });
   return {
-    name,
-    counts: { waiting, running: active, retrying, delayed, failed },
-    schedules: schedules.map(({ timetable, ...schedule }) => ({
-      queue: name,
-      name: fromText(schedule.name),
-      key: fromText(schedule.key),
-      revision: schedule.revision,
-      timetable:
-        'everySeconds' in timetable
-          ? timetable.everySeconds
-          : { cron: fromText(timetable.cron), timeZone: fromText(timetable.timeZone) },
-      lastMs: schedule.lastRun?.getTime(),
-      nextMs: schedule.nextRun?.getTime(),
-    })),
+    items: jobs,
+    gaps: gapIf(more, 'cutOff', `Only the first ${limit} priorities were searched.`),
   };
 }
 
-export async function readRunning(
-  session: Session,
-  name: Bytes,
-  wanted: number,
-  signal: AbortSignal,
-): Promise<RunningJob[]> {
-  const jobs = await inspect(session, name).active({ signal });
-  return jobs.slice(0, wanted).map(({ id, priority, holder, lease, attempt }) => ({
-    id: fromText(id),
-    priority,
-    holder: holder === lease.toString(16) ? undefined : fromText(holder),
-    lease,
-    attempt,
-  }));
-}
-
-export async function readFailed(
-  session: Session,
-  name: Bytes,
-  wanted: number,
-  signal: AbortSignal,
-): Promise<FailedJob[]> {
-  const jobs = await inspect(session, name).failed({ limit: wanted, signal });
-  return jobs.map((listed) => ({
-    id: fromText(listed.id),
-    value: fromBytes(listed.value),
-    listed,
-    reason: listed.reason === undefined ? undefined : fromText(listed.reason),
-    failedMs: listed.failedAt?.getTime(),
-  }));
-}
-
-const CHANGED = 'It has changed since it was shown, so nothing was written.';
-
-async function refreshing<Result>(session: Session, write: Promise<Result>): Promise<Result> {
+export async function deleteSchedule(session: Session, { key, revision }: Schedule): Promise<void> {
   try {
-    return await write;
+    const { succeeded } = await session.client.kv.remove(toBytes(key), revision);
+    if (!succeeded) throw new Error('It has changed since it was shown, so nothing was deleted.');
   } finally {
     session.refresh();
   }
-}
-
-export async function retryJob(
-  session: Session,
-  name: Bytes,
-  { listed }: FailedJob,
-): Promise<void> {
-  const queue = inspect(session, name);
-  if (await refreshing(session, queue.retry(listed))) return;
-  const state = (await queue.find(listed))?.state ?? 'failed';
-  throw new Error(
-    state === 'failed'
-      ? CHANGED
-      : 'A job with this ID is in the queue. Retry this one when that job has finished.',
-  );
-}
-
-export async function discardJob(
-  session: Session,
-  name: Bytes,
-  { listed }: FailedJob,
-): Promise<void> {
-  if (!(await refreshing(session, inspect(session, name).discard(listed))))
-    throw new Error(CHANGED);
-}
-
-/** Resolves with the number of jobs that it has retried or discarded. */
-export function settleAll(
-  session: Session,
-  name: Bytes,
-  action: 'retryAll' | 'discardAll',
-): Promise<number> {
-  const filter = ({ reason }: Listed): boolean => reason !== undefined;
-  return refreshing(session, inspect(session, name)[action]({ filter }));
-}
-
-export async function deleteSchedule(session: Session, { key, revision }: Schedule): Promise<void> {
-  const { succeeded } = await refreshing(session, session.client.kv.remove(toBytes(key), revision));
-  if (!succeeded) throw new Error(CHANGED);
 }

@@ -3,7 +3,7 @@
  * because every write is guarded by the revision that was read.
  */
 import type { KeySelector } from '@kv/client/browser';
-import { keyAfter, type Pair, type Span } from '@kv/ctl/browser';
+import { keyAfter, spanOfKey, type Pair, type Span } from '@kv/ctl/browser';
 import { kvService, RangeRequest, type KeyValue } from '@kv/proto/kv';
 import { fromBytes, toBytes } from '../data/bytes.js';
 import type { Session } from './session.js';
@@ -51,6 +51,17 @@ export async function readPage(
   const request = RangeRequest.create({ ...rangeOf(span), serializable: true, ...options });
   const { kvs, more, count, header } = await client.raw.call(kvService.range, request, { signal });
   return { pairs: kvs.map(storedOf), more, count: Number(count), revision: header?.revision ?? 0n };
+}
+
+/** The store's revision, by a read that needs permission only for the first key of the span. */
+export async function readHead(
+  session: Session,
+  { start }: Span,
+  signal: AbortSignal,
+): Promise<number> {
+  return Number(
+    (await readPage(session, spanOfKey(start || '\0'), { countOnly: true }, signal)).revision,
+  );
 }
 
 /** Counts the keys of a span that the user may read. */

@@ -6,6 +6,7 @@ import {
   type MemberStatus,
 } from '@kv/proto/members';
 import { surveyOf } from './etcd-roster.js';
+import { gapIf, type Listed } from './listed.js';
 import { isAbsent } from './problems.js';
 import type { Session } from './session.js';
 
@@ -78,9 +79,8 @@ export function rosterOf(response: MembersStatusResponse): RosterMember[] {
     .sort((a, b) => a.name.localeCompare(b.name, undefined, { numeric: true }));
 }
 
-export interface Roster {
+export interface Roster extends Listed<RosterMember> {
   readonly term: bigint;
-  readonly members: readonly RosterMember[];
 }
 
 export async function readRoster(session: Session, signal: AbortSignal): Promise<Roster> {
@@ -103,7 +103,9 @@ export async function readRoster(session: Session, signal: AbortSignal): Promise
     ...(unasked?.has(member.id) === true &&
       member.state !== 'This member' && { state: 'Not asked' }),
   }));
-  return { term: response.header?.raftTerm ?? 0n, members };
+  const isPartial = members.some(({ state }) => state === 'Not asked');
+  const gaps = gapIf(isPartial, 'someMembers', 'kvctl asks only the members among its endpoints.');
+  return { term: response.header?.raftTerm ?? 0n, items: members, gaps };
 }
 
 export const isWell = ({ state }: RosterMember): boolean =>

@@ -1,16 +1,21 @@
 /** Searches the keys that the user may read. The store has an index only for prefixes, so any other match needs a scan. */
 import { ALL_KEYS, scan, spanOfPrefix, type Bytes, type Pair } from '@kv/ctl/browser';
+import { encodingOf } from '@kv/ctl/kubernetes-recognize';
+import { fromText, textOf } from '../data/bytes.js';
+import { pause } from '../data/clock.js';
+import { counted } from '../data/format.js';
+import { inspect, linesOf, loadDecoder, needsDecoder } from '../data/value.js';
+import { gapIf, hiddenIn, type Listed } from './listed.js';
 import { countKeys, pagerOf } from './reads.js';
 import type { Session } from './session.js';
 
 const REPORT_EVERY_KEYS = 4096;
+/** Laying out values takes long, so the page gets a turn after this time. */
+const SLICE_MS = 50;
 
-export interface Found {
-  readonly keys: readonly Bytes[];
-  readonly scanned: number;
-  readonly total: number;
-  /** `full` means that the search has stopped at the wanted number of keys, and that there are more. */
-  readonly state: 'searching' | 'full' | 'complete';
+export interface Found extends Listed<Bytes> {
+  /** Set while the search runs. Its items then say nothing about the rest. */
+  readonly progress?: { readonly scanned: number; readonly total: number };
 }
 
 export interface Search {
@@ -19,7 +24,7 @@ export interface Search {
   readonly wanted: number;
 }
 
-/** Reports the keys that start with the text, and then those that contain it in any case of its ASCII letters. */
+/** Reports the keys that start with the text, and then those that contain it in upper or lower case. */
 export async function search(
   session: Session,
   { text, inValues, wanted }: Search,
@@ -27,35 +32,91 @@ export async function search(
   signal: AbortSignal,
 ): Promise<void> {
   const pattern = patternOf(text);
-  const matches = ({ key, value }: Pair): boolean =>
-    !key.startsWith(text) && (pattern.test(key) || pattern.test(value));
+  const hidden = hiddenIn(session, ALL_KEYS);
   const total = await countKeys(session, ALL_KEYS, signal);
   const keys: Bytes[] = [];
-  let scanned = 0;
-  const reportAs = (state: Found['state']): void => {
-    report({ keys: keys.slice(0, wanted), scanned, total, state });
+  let [scanned, sliceEndMs] = [0, 0];
+  const reportProgress = (): void => {
+    report({ items: [...keys], gaps: hidden, progress: { scanned, total } });
+  };
+  const isInLayout = async (pair: Pair): Promise<boolean> => {
+    if (performance.now() > sliceEndMs) {
+      await pause(0, signal);
+      signal.throwIfAborted();
+      sliceEndMs = performance.now() + SLICE_MS;
+    }
+    return (await layoutsOf(pair)).some((layout) => pattern.test(layout));
   };
   for (const isScan of [false, true]) {
     for (const span of session.readable(isScan ? ALL_KEYS : spanOfPrefix(text))) {
       for await (const pair of scan(pagerOf(session, signal), span, 0n, !(isScan && inValues))) {
-        if (isScan && ++scanned % REPORT_EVERY_KEYS === 0) reportAs('searching');
-        if ((!isScan || matches(pair)) && keys.push(pair.key) > wanted) {
-          reportAs('full');
+        const { key, value } = pair;
+        if (isScan && ++scanned % REPORT_EVERY_KEYS === 0) reportProgress();
+        if (isScan && key.startsWith(text)) continue;
+        const matches =
+          !isScan ||
+          pattern.test(key) ||
+          pattern.test(value) ||
+          (mayDiffer(value, text) && (await isInLayout(pair)));
+        if (!matches) continue;
+        if (keys.length === wanted) {
+          const cutOff = gapIf(true, 'cutOff', `These are the first ${counted(wanted, 'key')}.`);
+          report({ items: keys, gaps: [...hidden, ...cutOff] });
           return;
         }
+        keys.push(key);
       }
     }
-    reportAs(isScan ? 'complete' : 'searching');
+    if (!isScan) reportProgress();
   }
+  report({ items: keys, gaps: hidden });
 }
 
-/** The flag `i` would also fold bytes above 127, as if they were Latin-1. */
-export function patternOf(text: Bytes): RegExp {
-  return new RegExp(
-    text.replace(/[^]/g, (byte) =>
-      /[a-z]/i.test(byte)
-        ? `[${byte.toLowerCase()}${byte.toUpperCase()}]`
-        : `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`,
+/** Whether a view of the value may show the text although its bytes lack it. JSON differs only in its escapes and around its punctuation. */
+function mayDiffer(value: Bytes, text: Bytes): boolean {
+  if (/^\s*[[{]/.test(value)) return value.includes('\\') || /[ \n:,[\]{}]/.test(text);
+  return encodingOf(value) === 'protobuf';
+}
+
+/** The value as the views JSON and YAML show it, each in one line. */
+async function layoutsOf({ key, value }: Pair): Promise<Bytes[]> {
+  const decoder = needsDecoder(value) ? await loadDecoder() : undefined;
+  const shown = inspect(value, { decoder, storedAt: key });
+  if (shown.tree === undefined) return [];
+  return (['JSON', 'YAML'] as const).map((format) =>
+    fromText(
+      linesOf(shown, format)
+        .map((line) => line.trimStart())
+        .join(' '),
     ),
   );
+}
+
+const literal = (bytes: Bytes): string =>
+  bytes.replace(/[^]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+
+/**
+ * Matches bytes, so that nothing has to be decoded. Each character stands for its UTF-8 in either case, composed or decomposed. The flag `i` would
+ * fold bytes above 127 as if they were Latin-1.
+ */
+export function patternOf(text: Bytes): RegExp {
+  const composed = textOf(text)?.normalize();
+  const spellings = (sequence: Bytes): string => {
+    // JSON doubles a backslash, and the field takes two for one.
+    if (sequence === '\\') return '\\\\{1,2}';
+    const character = textOf(sequence);
+    if (character === undefined) return literal(sequence);
+    const upper = character.toUpperCase();
+    const cases = [
+      character,
+      upper,
+      character.toLowerCase(),
+      upper.toLowerCase(),
+      ...(upper === 'Σ' ? ['ς'] : []),
+    ];
+    const forms = new Set(cases.flatMap((each) => [each, each.normalize('NFD')]));
+    return `(?:${[...forms].map((each) => literal(fromText(each))).join('|')})`;
+  };
+  const source = composed === undefined ? text : fromText(composed);
+  return new RegExp(source.replace(/[\xc2-\xf4][\x80-\xbf]+|[^]/g, spellings));
 }

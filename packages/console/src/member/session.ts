@@ -13,7 +13,7 @@ import {
 } from '@kv/ctl/browser';
 import { fromBytes, toBytes } from '../data/bytes.js';
 import { Cell } from '../data/cell.js';
-import { pause, repeat } from '../data/clock.js';
+import { nowMs, pause, repeat } from '../data/clock.js';
 import { grantsOf } from './grants.js';
 import { describeKvctl, isServedByKvctl, keyOfPage, urlOf, type Kvctl } from './kvctl.js';
 import { baseUrl, request } from './origin.js';
@@ -52,10 +52,13 @@ export class Session {
   readonly grants: Cell<Grants>;
   readonly status: Cell<Status>;
   readonly link = new Cell<Link>('connected');
+  /** Set while the member does not respond or knows no leader: the last time at which it did both, or else when the page was opened. */
+  readonly staleSinceMs = new Cell<number | undefined>(undefined);
   /** Rises whenever everything on the screen must be read again: after a lost connection, and after a write of the console. */
   readonly epoch = new Cell(0);
   readonly #closing = new AbortController();
   readonly #credentials: Credentials;
+  #currentAtMs = nowMs();
 
   /** Rejects with an error for which `needsLogin` holds if credentials are missing or wrong. */
   static async open(auth?: AuthOptions): Promise<Session> {
@@ -97,6 +100,7 @@ export class Session {
     this.kvctl = new Cell(credentials.kvctl);
     this.grants = new Cell(grants);
     this.status = new Cell(status);
+    this.#setCurrent(status.hasLeader);
     const { signal } = this.#closing;
     this.store = this.storeUntil(signal);
     void pause(HEARTBEAT_MS, signal).then(() => repeat(() => this.#beat(), HEARTBEAT_MS, signal));
@@ -183,8 +187,9 @@ export class Session {
         status.id !== before.id ||
         (status.hasLeader && !before.hasLeader);
       if (hasRecovered && key !== undefined) this.kvctl.set(await describeKvctl(key));
-      this.status.set(status);
       this.link.set('connected');
+      this.status.set(status);
+      this.#setCurrent(status.hasLeader);
       if (!hasRecovered) return;
       this.refresh();
       // If this fails, the member still checks every request, and the next change of roles causes another attempt.
@@ -192,7 +197,13 @@ export class Session {
     } catch (error) {
       const isRefused = needsLogin(error) || (this.kvctl.value !== undefined && isShutOut(error));
       if (!this.closed.aborted) this.link.set(isRefused ? 'loggedOut' : 'lost');
+      this.#setCurrent(false);
     }
+  }
+
+  #setCurrent(isCurrent: boolean): void {
+    if (isCurrent) this.#currentAtMs = nowMs();
+    this.staleSinceMs.set(isCurrent ? undefined : this.#currentAtMs);
   }
 }
 

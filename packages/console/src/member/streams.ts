@@ -2,6 +2,7 @@
  * The two ways in which the page can watch keys. Each opens one stream for all watches, and ends when that breaks. `client.watch` is not used,
  * because it reconnects silently and forever, and the page must know whether what it shows is live.
  */
+import type { Span } from '@kv/ctl/browser';
 import { KeyValue } from '@kv/proto/kv';
 import {
   Event,
@@ -13,25 +14,51 @@ import {
 } from '@kv/proto/watch';
 import { fromBytes, toBytes } from '../data/bytes.js';
 import { request } from './origin.js';
+import { rangeOf } from './reads.js';
 import type { Session } from './session.js';
 
-export type Watch = Pick<WatchCreateRequest, 'key' | 'rangeEnd' | 'startRevision' | 'watchId'>;
+const PROGRESS_MS = 100;
 
+type Watch = Pick<WatchCreateRequest, 'key' | 'rangeEnd' | 'startRevision' | 'watchId'>;
+
+/** The watch for the span at position `at` of a list. Its ID is `at + 1`. */
+export const watchOf = (span: Span, from: number, at: number): Watch => ({
+  ...rangeOf(span),
+  startRevision: BigInt(from),
+  watchId: BigInt(at + 1),
+});
+
+/** With such a response, the member confirms that every watch of the stream has had all events so far. */
+export const isProgress = ({ created, canceled, events }: WatchResponse): boolean =>
+  !created && !canceled && events.length === 0;
+
+/** While `wantsProgress` holds, a stream that can send asks for that confirmation. */
 export type Stream = (
   session: Session,
   watches: readonly Watch[],
   signal: AbortSignal,
+  wantsProgress: () => boolean,
 ) => AsyncIterable<WatchResponse>;
 
-export const overWebSocket: Stream = async function* ({ client }, watches, signal) {
+export const overWebSocket: Stream = async function* ({ client }, watches, signal, wantsProgress) {
   const stream = await client.raw.stream(watchService.watch, { signal });
+  let unconfirmed = watches.length;
+  // A member ignores this request while a watch is catching up, so it is repeated.
+  const asking = setInterval(() => {
+    if (unconfirmed > 0 || signal.aborted || !wantsProgress()) return;
+    stream.send(WatchRequest.create({ requestUnion: { $case: 'progressRequest', value: {} } }));
+  }, PROGRESS_MS);
   try {
     for (const watch of watches) {
       const value = WatchCreateRequest.create(watch);
       stream.send(WatchRequest.create({ requestUnion: { $case: 'createRequest', value } }));
     }
-    yield* stream;
+    for await (const response of stream) {
+      if (response.created) unconfirmed--;
+      yield response;
+    }
   } finally {
+    clearInterval(asking);
     stream.cancel();
   }
 };

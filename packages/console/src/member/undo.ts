@@ -1,5 +1,6 @@
 /** Plans an undo with the planner of `kvctl undo`, for the keys that the user may read. */
 import {
+  ALL_KEYS,
   chooseSteps,
   goneLeases,
   needsSeveralRevisions,
@@ -11,7 +12,9 @@ import {
   type Span,
 } from '@kv/ctl/browser';
 import { kubernetesPrefix } from './kubernetes-prefix.js';
+import { hiddenIn, type Gap } from './listed.js';
 import { reasonText } from './problems.js';
+import { spanOfRevision } from './revisions.js';
 import type { Session } from './session.js';
 
 /** A page holds the plan in memory. The figure for each step is the memory of its objects. */
@@ -22,48 +25,78 @@ const ATOMIC_STEPS_MAX = 1000;
 const ATOMIC_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface Undo {
-  /** `revert` takes back what one revision did. `rollBack` returns the span to its state at a revision. */
+  /** `revert` takes back all that one revision did, also outside of the span that the user was looking at. `rollBack` returns the span to its state at a revision. */
   readonly type: 'revert' | 'rollBack';
   readonly span: Span;
   readonly revision: bigint;
 }
 
-export interface Plan {
-  readonly clusterId: bigint;
-  /** The revision at which the present keys were read. */
-  readonly revision: bigint;
-  readonly steps: readonly PlannedStep[];
-  readonly goneLeases: ReadonlySet<bigint>;
-  /** A key of the plan that the user may not write. */
+/** What the member says about some steps without writing them. */
+export interface Verdict {
+  /** A key of the steps that the user may not write. */
   readonly forbidden: Bytes | undefined;
   /** Whether one request can carry all steps. */
   readonly fits: boolean;
 }
 
+export interface Plan extends Verdict {
+  readonly clusterId: bigint;
+  /** The revision at which the present keys were read. */
+  readonly revision: bigint;
+  readonly steps: readonly PlannedStep[];
+  readonly goneLeases: ReadonlySet<bigint>;
+  readonly gaps: readonly Gap[];
+}
+
+const bytesOf = ({ key, before, after }: PlannedStep): number =>
+  STEP_BYTES + key.length + (before?.value.length ?? 0) + (after?.value.length ?? 0);
+
 export async function planUndo(session: Session, undo: Undo, signal: AbortSignal): Promise<Plan> {
   const store = session.storeUntil(signal);
-  const spans = session.readable(undo.span);
+  const isRevert = undo.type === 'revert';
+  const spans = session.readable(
+    isRevert ? await spanOfRevision(session, Number(undo.revision), signal) : undo.span,
+  );
   if (spans[0] === undefined) throw new Error('Your roles do not allow you to read these keys.');
   const head = await store.head(spans[0]);
-  const planner = undo.type === 'revert' ? stepsToRevert : stepsBetween;
+  const planner = isRevert ? stepsToRevert : stepsBetween;
   const steps: PlannedStep[] = [];
   let bytes = 0;
   for (const span of spans) {
     for await (const step of planner(store, span, head.revision, undo.revision)) {
-      const { key, before, after } = step;
-      bytes += STEP_BYTES + key.length + (before?.value.length ?? 0) + (after?.value.length ?? 0);
+      bytes += bytesOf(step);
       if (bytes > PLAN_BYTES_MAX)
         throw new Error('The plan is too large for a browser. Use kvctl undo.');
       steps.push(step);
     }
   }
-  const gone = await goneLeases(store, steps);
+  const gaps = hiddenIn(
+    session,
+    isRevert ? ALL_KEYS : undo.span,
+    'Changes to keys that you may not read are not in the plan, and stay.',
+  );
+  return {
+    ...head,
+    ...(await judgeSteps(session, steps, signal)),
+    steps,
+    goneLeases: await goneLeases(store, steps),
+    gaps,
+  };
+}
+
+export async function judgeSteps(
+  session: Session,
+  steps: readonly PlannedStep[],
+  signal: AbortSignal,
+): Promise<Verdict> {
+  const store = session.storeUntil(signal);
+  const bytes = steps.reduce((sum, step) => sum + bytesOf(step), 0);
   try {
     const forbidden = await store.findForbidden(steps);
     const isSmall = steps.length <= ATOMIC_STEPS_MAX && bytes <= ATOMIC_BYTES_MAX;
     const fits =
       steps.length === 0 || forbidden !== undefined || (isSmall && (await store.fits(steps)));
-    return { ...head, steps, goneLeases: gone, forbidden, fits };
+    return { forbidden, fits };
   } catch (cause) {
     // These requests are transactions whose guard cannot hold, so their outcome is never in doubt.
     throw new Error(`${reasonText(cause)} Nothing was written.`, { cause });
@@ -78,5 +111,5 @@ export const stepsOf = (plan: Plan, choices: Choices): PlannedStep[] =>
   chooseSteps(plan.steps, plan.goneLeases, choices);
 
 /** Whether `steps`, a result of `stepsOf`, are written in one transaction. */
-export const isAtomicPlan = (plan: Plan, steps: readonly PlannedStep[]): boolean =>
-  plan.fits && !needsSeveralRevisions(steps, kubernetesPrefix());
+export const isAtomicPlan = ({ fits }: Verdict, steps: readonly PlannedStep[]): boolean =>
+  fits && !needsSeveralRevisions(steps, kubernetesPrefix());

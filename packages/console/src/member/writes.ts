@@ -13,7 +13,7 @@ import {
 } from '@kv/ctl/browser';
 import { counted, countText } from '../data/format.js';
 import { kubernetesPrefix } from './kubernetes-prefix.js';
-import { problemText, reasonText } from './problems.js';
+import { InDoubt, problemText, reasonText } from './problems.js';
 import { selectorOf } from './reads.js';
 import type { Session } from './session.js';
 
@@ -36,9 +36,9 @@ function isWritten(result: AtomicResult): boolean {
       throw new Error(`${reasonText(result.error)} Nothing was written.`);
     case 'unknown':
       // The member may have responded: a full store reports an error even for a write that it has applied.
-      throw new Error(`${problemText(result.error)} Check before you try again.`);
+      throw new InDoubt(`${problemText(result.error)} Check before you try again.`);
     case 'undecided':
-      throw new Error(
+      throw new InDoubt(
         'The response was lost, so the change may or may not have been written. Check before you try again.',
       );
   }
@@ -61,17 +61,21 @@ export function requireComplete({ written, left, uncertain, remaining, failure }
 
 /**
  * Deletes a span, unless one of its keys was written after `revision`. That takes one revision, or one for each object if the span holds
- * objects of Kubernetes.
+ * objects of Kubernetes. Resolves with the number of deleted keys, or with undefined if it has deleted none for that reason.
  */
-export async function deleteSpan(session: Session, span: Span, revision: bigint): Promise<boolean> {
+export async function deleteSpan(
+  session: Session,
+  span: Span,
+  revision: bigint,
+): Promise<number | undefined> {
   const keys = selectorOf(span);
   try {
     if (await holdsKubernetes(session, span)) return await deleteEach(session, span, revision);
-    const { succeeded } = await session.client.txn
+    const result = await session.client.txn
       .if(when.modRevision(keys, '<', Number(revision) + 1))
       .then(del(keys))
       .commit();
-    return succeeded;
+    return result.succeeded ? result.results[0].deleted : undefined;
   } finally {
     session.refresh();
   }
@@ -83,13 +87,17 @@ async function holdsKubernetes({ store }: Session, span: Span): Promise<boolean>
   return shared !== undefined && (await store.page(shared, 0n, 1, true)).pairs.length > 0;
 }
 
-async function deleteEach({ store }: Session, span: Span, revision: bigint): Promise<boolean> {
+async function deleteEach(
+  { store }: Session,
+  span: Span,
+  revision: bigint,
+): Promise<number | undefined> {
   const steps: Step[] = [];
   for await (const pair of scan(store, span, (await store.head(span)).revision, true)) {
-    if (pair.modRevision > revision) return false;
+    if (pair.modRevision > revision) return undefined;
     steps.push({ key: pair.key, guard: pair.modRevision, before: pair, after: undefined });
   }
   const options = { policy: 'fail', kubernetesPrefix: kubernetesPrefix() } as const;
   requireComplete(await applyPlan(store, steps, options));
-  return true;
+  return steps.length;
 }

@@ -1,6 +1,6 @@
 /** Buttons, fields and the frames of views. */
 import type { ComponentChildren, JSX } from 'preact';
-import { useId } from 'preact/hooks';
+import { useId, useState } from 'preact/hooks';
 import { Icon, type IconName } from './icons.js';
 
 interface ButtonProps {
@@ -15,6 +15,9 @@ interface ButtonProps {
   readonly onClick?: () => void;
 }
 
+/** The button that has taken the last click. */
+let lastPressed: EventTarget | undefined;
+
 export function Button({
   children,
   icon,
@@ -23,22 +26,36 @@ export function Button({
   isDisabled = false,
   onClick,
 }: ButtonProps): JSX.Element {
+  const [wasRefused, setRefused] = useState(false);
   return (
-    <button
-      type={onClick ? 'button' : 'submit'}
-      class={`button ${kind ?? ''}`}
-      aria-label={label}
-      title={label}
-      aria-disabled={isDisabled}
-      onClick={(event) => {
-        // The first click of a double click can put another button in the same place, such as Overwrite for Save.
-        if (isDisabled || event.detail > 1) event.preventDefault();
-        else onClick?.();
-      }}
-    >
-      {icon && <Icon name={icon} />}
-      {children}
-    </button>
+    <>
+      <button
+        type={onClick ? 'button' : 'submit'}
+        class={`button ${kind ?? ''}`}
+        aria-label={label}
+        title={label}
+        aria-disabled={isDisabled}
+        onClick={(event) => {
+          // The first click of a double click can put another button in the same place, such as Overwrite for Save.
+          const isStray = event.detail > 1 && event.currentTarget !== lastPressed;
+          setRefused(isStray && !isDisabled);
+          if (isDisabled || isStray) {
+            event.preventDefault();
+            return;
+          }
+          lastPressed = event.currentTarget;
+          onClick?.();
+        }}
+      >
+        {icon && <Icon name={icon} />}
+        {children}
+      </button>
+      {wasRefused && (
+        <span class="hint" role="status">
+          That was the end of a double click. Click again.
+        </span>
+      )}
+    </>
   );
 }
 
@@ -93,25 +110,6 @@ interface FieldProps {
   readonly label: string;
   readonly value: string;
   readonly onInput: (value: string) => void;
-}
-
-export function Filter({ label, value, onInput }: FieldProps): JSX.Element {
-  return (
-    <div class="filter">
-      <Icon name="search" />
-      <input
-        type="search"
-        aria-label={label}
-        placeholder={label}
-        spellcheck={false}
-        autocapitalize="off"
-        value={value}
-        onInput={(event) => {
-          onInput(event.currentTarget.value);
-        }}
-      />
-    </div>
-  );
 }
 
 export function Field({
@@ -192,14 +190,25 @@ export function Card({ title, about, children }: HeadingProps): JSX.Element {
   );
 }
 
-/** A table that scrolls sideways in a narrow window, also by keyboard. A heading that starts with `#` is that of a column of numbers. */
+/** A table that scrolls sideways if it has to, also by keyboard. A heading that starts with `#` is that of a column of numbers. */
 export function Table(props: {
   readonly label: string;
   readonly headings: readonly string[];
+  /** Set if each row becomes a block in a narrow window, in which every cell has its heading. */
+  readonly isStacked?: boolean;
   readonly children: ComponentChildren;
 }): JSX.Element {
+  const labels = props.headings.map(
+    (heading, at) => [`--heading-${at}`, JSON.stringify(heading.replace(/^#/, ''))] as const,
+  );
   return (
-    <div class="table" role="group" aria-label={props.label} tabIndex={0}>
+    <div
+      class={props.isStacked === true ? 'table stacked' : 'table'}
+      style={Object.fromEntries(labels)}
+      role="group"
+      aria-label={props.label}
+      tabIndex={0}
+    >
       <table>
         <thead>
           <tr>

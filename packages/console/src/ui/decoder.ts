@@ -2,7 +2,7 @@
 import type { Bytes } from '@kv/ctl/browser';
 import { useEffect } from 'preact/hooks';
 import { Cell } from '../data/cell.js';
-import { needsDecoder, type Decoder } from '../data/value.js';
+import { loadDecoder, needsDecoder, type Decoder } from '../data/value.js';
 import { useCell, type Query } from './hooks.js';
 
 const loaded = new Cell<Query<Decoder | undefined>>({ result: undefined, error: undefined });
@@ -13,9 +13,9 @@ export function useDecoder(...values: readonly (Bytes | undefined)[]): Query<Dec
   const isNeeded = values.some((value) => value !== undefined && needsDecoder(value));
   useEffect(() => {
     if (!isNeeded || loaded.value.result !== undefined) return;
-    import('@kv/ctl/kubernetes').then(
-      ({ decode, forDisplay, jsonText }) => {
-        loaded.set({ result: { value: { decode, forDisplay, jsonText } }, error: undefined });
+    loadDecoder().then(
+      (value) => {
+        loaded.set({ result: { value }, error: undefined });
       },
       (cause: unknown) => {
         // An upgrade of the member renames the file, and a browser does not repeat an import that has failed.

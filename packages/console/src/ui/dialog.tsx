@@ -47,7 +47,7 @@ export function Dialog({ title, onClose, children }: DialogProps): JSX.Element {
 
 /** Asks before a destructive action, and stays open to show its error. */
 export function Confirm(
-  props: DialogProps & { readonly verb: string; readonly action: () => Promise<void> },
+  props: DialogProps & { readonly verb: string; readonly action: () => Promise<void> | void },
 ): JSX.Element {
   const { isBusy, error, run } = useAction();
   // A request that was sent cannot be taken back, so closing would only hide its outcome.
@@ -55,7 +55,7 @@ export function Confirm(
   return (
     <Dialog title={props.title} onClose={close}>
       {props.children}
-      <Problem error={error} />
+      <Problem error={error} isResult />
       <div class="actions end">
         <Button isDisabled={isBusy} onClick={close}>
           Cancel
@@ -64,7 +64,10 @@ export function Confirm(
           kind="danger"
           isDisabled={isBusy}
           onClick={() => {
-            run(() => props.action().then(props.onClose));
+            run(async () => {
+              await props.action();
+              props.onClose();
+            });
           }}
         >
           {props.verb}

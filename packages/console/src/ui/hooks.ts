@@ -11,7 +11,8 @@ import {
   type Inputs,
 } from 'preact/hooks';
 import type { Cell } from '../data/cell.js';
-import { repeat } from '../data/clock.js';
+import { nowMs, repeat } from '../data/clock.js';
+import type { Monitor, Report } from '../member/monitor.js';
 import type { Session } from '../member/session.js';
 
 export const SessionContext = createContext<Session | undefined>(undefined);
@@ -37,6 +38,17 @@ export function useCell<T>(cell: Cell<T>): T {
 
 export const useGrants = (): Grants => useCell(useSession().grants);
 
+/** The member is observed more often while a view uses this. */
+export function useReport(monitor: Monitor): Report | undefined {
+  useEffect(() => {
+    monitor.isShown = true;
+    return () => {
+      monitor.isShown = false;
+    };
+  }, [monitor]);
+  return useCell(monitor.report);
+}
+
 /** Runs work whose signal aborts when the inputs or the session change, or the component leaves. `work` must not reject. */
 export function useTask(work: (signal: AbortSignal) => Promise<unknown>, inputs: Inputs): void {
   useEffect(() => {
@@ -52,7 +64,16 @@ export interface Query<T> {
   /** Undefined until the first read has succeeded. A later failure keeps it. */
   readonly result: { readonly value: T } | undefined;
   readonly error: unknown;
+  /** Set while a result is kept although a later read has failed: when it was read. */
+  readonly staleSinceMs?: number | undefined;
 }
+
+export const queryOf = <T>(value: T): Query<T> => ({ result: { value }, error: undefined });
+
+export const mapQuery = <T, R>(query: Query<T>, map: (value: T) => R): Query<R> => ({
+  ...query,
+  result: query.result && { value: map(query.result.value) },
+});
 
 export interface QueryOptions {
   readonly everyMs?: number;
@@ -70,20 +91,22 @@ export function useQuery<T>(
 ): Query<T> {
   const epoch = useCell(useSession().epoch);
   const identity = useMemo(() => ({}), [useSession(), useGrants(), ...inputs]);
-  const [state, setState] = useState<Query<T> & { readonly identity: object }>();
+  const [state, setState] = useState<
+    Query<T> & { readonly identity: object; readonly readAtMs?: number }
+  >();
   useTask(
     async (signal) => {
       const once = async (): Promise<void> => {
         try {
           const value = await read(signal);
-          if (!signal.aborted) setState({ identity, result: { value }, error: undefined });
+          if (!signal.aborted) setState({ ...queryOf(value), identity, readAtMs: nowMs() });
         } catch (error) {
           if (signal.aborted) return;
-          setState((old) => ({
-            identity,
-            result: old?.identity === identity ? old.result : undefined,
-            error,
-          }));
+          setState((old) =>
+            old?.identity === identity
+              ? { ...old, error, staleSinceMs: old.readAtMs }
+              : { identity, result: undefined, error },
+          );
         }
       };
       await (everyMs === undefined ? once() : repeat(once, everyMs, signal));
@@ -116,6 +139,22 @@ export function useAction(): Action {
     }, end);
   };
   return { ...state, run };
+}
+
+/** A limit that starts at `first`, and the control of a list that raises it. */
+export function useLimit(
+  first: number,
+  factor = 2,
+): readonly [number, { readonly onClick: () => void }] {
+  const [limit, setLimit] = useState(first);
+  return [
+    limit,
+    {
+      onClick: () => {
+        setLimit(factor * limit);
+      },
+    },
+  ];
 }
 
 /** Returns the value once it has stayed the same for a moment. */

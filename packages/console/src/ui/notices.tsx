@@ -1,12 +1,14 @@
 /** Messages: errors, warnings, empty views, and the confirmation of a write. */
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { Cell } from '../data/cell.js';
 import { isAbsent, problemText } from '../member/problems.js';
 import { useCell, type Query } from './hooks.js';
 import { Icon, type IconName } from './icons.js';
 
 const TOAST_MS = 6000;
+/** The least distance of a toast from the edge of the window, in pixels. */
+const MARGIN = 12;
 
 export type Tone = 'ok' | 'info' | 'warning' | 'critical' | 'unknown';
 
@@ -14,9 +16,22 @@ interface WithChildren {
   readonly children?: ComponentChildren;
 }
 
-export function Notice({ tone, children }: WithChildren & { readonly tone: Tone }): JSX.Element {
+interface NoticeProps extends WithChildren {
+  /** Set for the result of an action, which is scrolled into view when it appears. */
+  readonly isResult?: boolean;
+}
+
+export function Notice({
+  tone,
+  isResult = false,
+  children,
+}: NoticeProps & { readonly tone: Tone }): JSX.Element {
+  const element = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    if (isResult) element.current?.scrollIntoView({ block: 'nearest' });
+  }, [isResult]);
   return (
-    <div class={`notice ${tone}`} role={tone === 'critical' ? 'alert' : 'status'}>
+    <div ref={element} class={`notice ${tone}`} role={tone === 'critical' ? 'alert' : 'status'}>
       <Icon name={tone} />
       <div>{children}</div>
     </div>
@@ -26,10 +41,11 @@ export function Notice({ tone, children }: WithChildren & { readonly tone: Tone 
 export function Problem({
   error,
   children,
-}: WithChildren & { readonly error: unknown }): JSX.Element | null {
+  ...notice
+}: NoticeProps & { readonly error: unknown }): JSX.Element | null {
   if (error === undefined) return null;
   return (
-    <Notice tone={isAbsent(error) ? 'info' : 'critical'}>
+    <Notice {...notice} tone={isAbsent(error) ? 'info' : 'critical'}>
       {problemText(error)} {children}
     </Notice>
   );
@@ -76,15 +92,44 @@ export function Loaded<T>(props: {
   );
 }
 
-const toasts = new Cell<{ readonly text: string } | undefined>(undefined);
+interface Toast {
+  readonly text: string;
+  readonly tone: Tone;
+  /** The control that the user has used last. */
+  readonly place: DOMRect | undefined;
+}
 
-export function toast(text: string): void {
-  toasts.set({ text });
+const toasts = new Cell<Toast | undefined>(undefined);
+let place: DOMRect | undefined;
+
+// The control is often gone when its result arrives, so its place is noted beforehand.
+const notePlace = ({ target }: Event): void => {
+  const button =
+    target instanceof Element
+      ? (target.closest('button') ?? target.closest('form')?.querySelector('[type=submit]'))
+      : undefined;
+  place = button?.getBoundingClientRect() ?? place;
+};
+for (const type of ['click', 'submit']) addEventListener(type, notePlace, { capture: true });
+
+/** Shows the result of an action whose control goes away, at the place of that control. The text must name the object. */
+export function toast(text: string, tone: Tone = 'ok'): void {
+  toasts.set({ text, tone, place });
 }
 
 /** The region is always present, because screen readers announce only changes within one. */
 export function Toasts(): JSX.Element {
   const current = useCell(toasts);
+  const region = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const element = region.current;
+    if (element === null || current === undefined) return;
+    const within = (wanted: number, room: number): string =>
+      `${Math.max(MARGIN, Math.min(wanted, room - MARGIN))}px`;
+    const { left = Infinity, top = Infinity } = current.place ?? {};
+    element.style.left = within(left, document.documentElement.clientWidth - element.offsetWidth);
+    element.style.top = within(top, innerHeight - element.offsetHeight);
+  }, [current]);
   useEffect(() => {
     const timer = setTimeout(() => {
       toasts.set(undefined);
@@ -101,11 +146,11 @@ export function Toasts(): JSX.Element {
     [],
   );
   return (
-    <div class="toasts" role="status">
+    <div ref={region} class="toasts" role="status">
       {current && (
         <p class="toast">
-          <Icon name="ok" />
-          {current.text}
+          <Icon name={current.tone} />
+          <bdi>{current.text}</bdi>
         </p>
       )}
     </div>

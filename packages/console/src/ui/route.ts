@@ -6,6 +6,8 @@ import { Cell } from '../data/cell.js';
 export interface Route {
   readonly view: string;
   readonly parameters: ReadonlyMap<string, Bytes>;
+  /** Set if a control of the view has changed the address, and not a link or the history. */
+  readonly isEdited?: boolean;
 }
 
 function parse(): Route {
@@ -31,9 +33,40 @@ export function hrefOf(view: string, parameters: Readonly<Record<string, Bytes>>
   return `#/${view}${query.length > 0 ? '?' : ''}${query.join('&')}`;
 }
 
-export const keyHref = (key: Bytes): string => hrefOf('keys', { key });
-export const historyHref = (key: Bytes): string => hrefOf('keys', { key, tab: 'history' });
-export const prefixHref = (prefix: Bytes): string => hrefOf('keys', { prefix });
+/** The address of the present view with some parameters changed. An empty one is left out. */
+export function hrefWith(changes: Readonly<Record<string, Bytes>>): string {
+  const { view, parameters } = route.value;
+  const all = Object.entries({ ...Object.fromEntries(parameters), ...changes });
+  return hrefOf(
+    view,
+    Object.fromEntries(all.filter(([name, value]) => value !== '' || !(name in changes))),
+  );
+}
+
+/** Changes the address without a new entry in the history, so that Back does not undo single keystrokes. */
+export function setParameter(name: string, value: Bytes): void {
+  const href = hrefWith({ [name]: value });
+  try {
+    history.replaceState(null, '', href);
+    route.set({ ...parse(), isEdited: true });
+  } catch {
+    // Safari limits how often a page may do that.
+    location.replace(href);
+  }
+}
+
+/** A link within the view of keys keeps its search. */
+export function keysHref(parameters: Readonly<Record<string, Bytes>> = {}): string {
+  const { view, parameters: present } = route.value;
+  const kept = [...present].filter(
+    ([name]) => view === 'keys' && (name === 'search' || name === 'values'),
+  );
+  return hrefOf('keys', { ...parameters, ...Object.fromEntries(kept) });
+}
+
+export const keyHref = (key: Bytes): string => keysHref({ key });
+export const historyHref = (key: Bytes): string => keysHref({ key, tab: 'history' });
+export const prefixHref = (prefix: Bytes): string => keysHref({ prefix });
 
 export function navigate(href: string): void {
   location.hash = href;

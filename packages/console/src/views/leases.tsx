@@ -1,99 +1,69 @@
 /** The view of leases and their keys. */
 import { contains } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { counted, countText, leaseText, secondsText } from '../data/format.js';
-import {
-  leaseIntervalMs,
-  listLeases,
-  readLeases,
-  SCANNED_KEYS_MAX,
-  type Lease,
-} from '../member/leases.js';
+import { useState } from 'preact/hooks';
+import { counted, countText, durationText, leaseText, secondsText } from '../data/format.js';
+import { leaseIntervalMs, listLeases, readLeases, type Lease } from '../member/leases.js';
+import { firstOf } from '../member/listed.js';
+import { AddressFilter, useFilter } from '../ui/address-filter.js';
 import { Key } from '../ui/code.js';
-import { Button, Filter, Meter, PageHeading } from '../ui/controls.js';
+import { Button, Meter, PageHeading } from '../ui/controls.js';
 import { Confirm } from '../ui/dialog.js';
-import { useGrants, useQuery, useSession, useSettled } from '../ui/hooks.js';
-import { Empty, Loaded, Notice, toast } from '../ui/notices.js';
-import { keyHref, type Route } from '../ui/route.js';
+import { useGrants, useLimit, useQuery, useSession } from '../ui/hooks.js';
+import { List } from '../ui/list.js';
+import { toast } from '../ui/notices.js';
+import { hrefOf, keyHref } from '../ui/route.js';
 
 const PAGE_LEASES = 25;
 const FIRST_KEYS = 3;
 const PAGE_KEYS = 100;
 
-export function Leases({ parameters }: { readonly parameters: Route['parameters'] }): JSX.Element {
+export function Leases(): JSX.Element {
   const session = useSession();
-  const [text, setText] = useState(parameters.get('id') ?? '');
-  useEffect(() => {
-    setText(parameters.get('id') ?? '');
-  }, [parameters]);
-  const [wanted, setWanted] = useState(PAGE_LEASES);
+  const [pages, more] = useLimit(1);
   const [doomed, setDoomed] = useState<Lease>();
-  const filter = useSettled(text).trim().toLowerCase();
+  const filter = useFilter('id').trim().toLowerCase();
   const query = useQuery(
     async (signal) => {
-      const list = await listLeases(session, signal);
-      const ids = list.ids.filter((id) => leaseText(id).includes(filter));
-      return {
-        scanned: list.scanned,
-        count: ids.length,
-        leases: await readLeases(session, list, ids.slice(0, wanted), signal),
-      };
+      const list = await listLeases(session, pages, signal);
+      const ids = list.items.filter((id) => leaseText(id).includes(filter));
+      const { items, gaps } = firstOf({ ...list, items: ids }, pages * PAGE_LEASES);
+      return { count: ids.length, items: await readLeases(session, list, items, signal), gaps };
     },
     [filter],
-    { everyMs: leaseIntervalMs(useGrants()), refreshOn: [wanted] },
+    { everyMs: leaseIntervalMs(useGrants()), refreshOn: [pages] },
   );
   return (
     <>
       <PageHeading title="Leases" about="A lease deletes its keys when it is not renewed in time.">
-        <Filter label="Filter by ID" value={text} onInput={setText} />
+        <AddressFilter name="id" label="Filter by ID" />
       </PageHeading>
-      <Loaded query={query}>
-        {({ scanned, count, leases }) => (
-          <>
-            {scanned && (
-              <Notice tone="info">
-                These are the leases of the{' '}
-                {scanned.isWhole ? '' : `first ${countText(SCANNED_KEYS_MAX)} `}keys that you may
-                read. They may have other keys too.
-              </Notice>
-            )}
-            <div class="card">
-              {count === 0 ? (
-                <Empty icon="lease" title={filter === '' ? 'No leases' : 'No lease has this ID'} />
-              ) : (
-                <>
-                  <div class="card-heading">
-                    <h2>{counted(count, 'lease')}</h2>
-                  </div>
-                  <ul class="leases">
-                    {leases.map((lease) => (
-                      <LeaseRow
-                        key={String(lease.id)}
-                        lease={lease}
-                        onRevoke={() => {
-                          setDoomed(lease);
-                        }}
-                      />
-                    ))}
-                  </ul>
-                </>
-              )}
-              {count > wanted && (
-                <div class="more">
-                  <Button
-                    onClick={() => {
-                      setWanted(wanted + PAGE_LEASES);
+      <div class="card">
+        <List
+          query={query}
+          more={more}
+          empty={{ icon: 'lease', title: filter === '' ? 'No leases' : 'No lease has this ID' }}
+        >
+          {({ count, items }) => (
+            <>
+              <div class="card-heading">
+                <h2>{counted(count, 'lease')}</h2>
+              </div>
+              <ul class="leases">
+                {items.map((lease) => (
+                  <LeaseRow
+                    key={String(lease.id)}
+                    lease={lease}
+                    onRevoke={() => {
+                      setDoomed(lease);
                     }}
-                  >
-                    Show more
-                  </Button>
-                </div>
-              )}
-            </div>
-          </>
-        )}
-      </Loaded>
+                  />
+                ))}
+              </ul>
+            </>
+          )}
+        </List>
+      </div>
       {doomed && (
         <Revoke
           lease={doomed}
@@ -118,11 +88,13 @@ function LeaseRow({
   const [wanted, setWanted] = useState(FIRST_KEYS);
   return (
     <li>
-      <strong class="mono">{leaseText(id)}</strong>
+      <strong class="mono">
+        <a href={hrefOf('leases', { id: leaseText(id) })}>{leaseText(id)}</a>
+      </strong>
       <div class="remaining">
         <span>
           {secondsText(remainingSeconds)}{' '}
-          <span class="muted">left of {secondsText(grantedSeconds)}</span>
+          <span class="muted">left of {durationText(grantedSeconds)}</span>
         </span>
         <Meter share={remainingSeconds / grantedSeconds} />
       </div>
@@ -167,7 +139,7 @@ function Revoke({
   const revoke = async (): Promise<void> => {
     await session.client.lease.revoke(id);
     session.refresh();
-    toast('Revoked the lease.');
+    toast(`Revoked the lease ${leaseText(id)}.`);
   };
   return (
     <Confirm title="Revoke this lease?" verb="Revoke lease" action={revoke} onClose={onClose}>

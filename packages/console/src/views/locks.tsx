@@ -1,115 +1,125 @@
-/** The view of locks and elections: who holds each, and who waits. */
+/** The view of locks, semaphores and elections: who holds each, and who waits. */
+import type { InspectedLock, LockCaller } from '@kv/client/browser-admin';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { unescaped } from '../data/bytes.js';
+import { fromBytes, fromText } from '../data/bytes.js';
 import { counted, leaseText } from '../data/format.js';
 import { previewOf } from '../data/value.js';
 import { leaseIntervalMs } from '../member/leases.js';
-import { findLocks, readLock, type Lock } from '../member/locks.js';
+import { gapIf } from '../member/listed.js';
+import { findLocks } from '../member/locks.js';
+import { AddressFilter, useFilter } from '../ui/address-filter.js';
 import { Key } from '../ui/code.js';
-import { Filter, PageHeading, Table } from '../ui/controls.js';
-import { useGrants, useQuery, useSession, useSettled } from '../ui/hooks.js';
-import { Badge, Empty, Loaded, Notice } from '../ui/notices.js';
+import { PageHeading, Table } from '../ui/controls.js';
+import { useGrants, useLimit, useQuery, useSession } from '../ui/hooks.js';
+import { Gaps, List } from '../ui/list.js';
+import { Badge } from '../ui/notices.js';
 import { hrefOf, keyHref } from '../ui/route.js';
+
+/** The keys of these recipes look like those of a lock, but their first caller holds nothing. */
+const OTHER_RECIPES: Readonly<Partial<Record<InspectedLock['kind'], string>>> = {
+  consumers: 'The idle consumers of a work queue wait under such a name.',
+  barrier: 'The participants of a double barrier wait under such a name.',
+};
 
 export function Locks(): JSX.Element {
   const session = useSession();
-  const [text, setText] = useState('');
-  const name = unescaped(useSettled(text));
-  const query = useQuery(
-    async (signal) => {
-      const found = await findLocks(session, signal);
-      const locks = found.locks.filter((lock) => lock.name.includes(name));
-      if (found.isWhole || name === '' || locks.some((lock) => lock.name === name))
-        return { ...found, locks };
-      const named = await readLock(session, name, signal);
-      return {
-        ...found,
-        locks: named !== undefined && named.count > 0 ? [named, ...locks] : locks,
-      };
-    },
-    [name],
-    { everyMs: leaseIntervalMs(useGrants()) },
+  const name = useFilter('name');
+  const [pages, more] = useLimit(1);
+  const query = useQuery((signal) => findLocks(session, name, pages, signal), [name], {
+    everyMs: leaseIntervalMs(useGrants()),
+    refreshOn: [pages],
+  });
+  const hint = (
+    <>
+      Locks and elections of <code>kvctl lock</code>, <code>kvctl elect</code> and the client
+      libraries appear here.
+    </>
   );
   return (
     <>
       <PageHeading
         title="Locks"
-        about="Holders and waiters of locks and elections, in the order in which they are served."
+        about="Holders and waiters of locks, semaphores and elections, in the order in which they are served."
       >
-        <Filter label="Filter by name" value={text} onInput={setText} />
+        <AddressFilter name="name" label="Filter by name" />
       </PageHeading>
-      <Loaded query={query}>
-        {({ locks, isWhole }) => (
-          <>
-            {!isWhole && (
-              <Notice tone="info">
-                There are too many leases or locks to list them all. Type the whole name of a lock
-                to find it.
-              </Notice>
-            )}
-            {locks.length === 0 && (
-              <div class="card">
-                <Empty
-                  icon="lock"
-                  title={name === '' ? 'No lock is held' : 'No lock of this name is held'}
-                >
-                  Locks and elections of <code>kvctl lock</code>, <code>kvctl elect</code> and the
-                  client libraries appear here.
-                </Empty>
-              </div>
-            )}
-            <div class="queues">
-              {locks.map((lock) => (
-                <Queue key={lock.name} lock={lock} />
-              ))}
-            </div>
-          </>
+      <List
+        query={query}
+        more={more}
+        empty={{
+          icon: 'lock',
+          title: name === '' ? 'No held locks' : 'No held locks of this name',
+          hint,
+        }}
+      >
+        {({ items }) => (
+          <div class="queues">
+            {items.map((lock) => (
+              <WaitQueue key={`${lock.kind} ${lock.name}`} lock={lock} more={more} />
+            ))}
+          </div>
         )}
-      </Loaded>
+      </List>
     </>
   );
 }
 
-function Queue({ lock: { name, callers, count } }: { readonly lock: Lock }): JSX.Element {
+function WaitQueue(props: {
+  readonly lock: InspectedLock;
+  readonly more: { readonly onClick: () => void };
+}): JSX.Element {
+  const { name, kind, permits, callers, more } = props.lock;
+  const other = OTHER_RECIPES[kind];
   const holders = callers.filter(({ holds }) => holds).length;
+  const stateOf = ({ holds }: LockCaller, at: number): JSX.Element => {
+    if (other !== undefined) return <Badge>Position {at + 1}</Badge>;
+    return holds ? <Badge tone="ok">Holder</Badge> : <Badge>Waiter {at - holders + 1}</Badge>;
+  };
   return (
     <section class="card queue">
       <div class="card-heading">
         <h2>
-          <Key bytes={name} />
+          <Key bytes={fromText(name)} />
         </h2>
         <div class="card-about">
-          {counted(holders, 'holder')}, {counted(count - holders, 'waiter')}
+          {kind === 'semaphore' && `${counted(permits, 'permit')}: `}
+          {more && 'at least '}
+          {other === undefined
+            ? `${counted(holders, 'holder')}, ${counted(callers.length - holders, 'waiter')}`
+            : counted(callers.length, 'caller')}
         </div>
       </div>
-      <Table label="Queue" headings={['State', 'Lease and value', '#Since revision']}>
-        {callers.map(({ key, holds, mode, lease, createRevision, value }, at) => (
-          <tr key={key}>
-            <td class="nowrap">
-              {holds ? <Badge tone="ok">Holder</Badge> : <Badge>Waiter {at - holders + 1}</Badge>}{' '}
-              {mode && <span class="muted">to {mode}</span>}
-            </td>
-            <td>
-              {lease === 0n ? (
-                'None'
-              ) : (
-                <a class="mono" href={hrefOf('leases', { id: leaseText(lease) })}>
-                  {leaseText(lease)}
+      <Table label="Queue" headings={['State', 'Lease and value', '#Since revision']} isStacked>
+        {callers.map((caller, at) => {
+          const { kv, mode } = caller;
+          const [key, id] = [fromBytes(kv.key), leaseText(kv.lease)];
+          return (
+            <tr key={key}>
+              <td class="nowrap">
+                {stateOf(caller, at)} {mode && <span class="muted">to {mode}</span>}
+              </td>
+              <td>
+                <a class="mono" href={hrefOf('leases', { id })}>
+                  {id}
                 </a>
-              )}
-              {value !== '' && <bdi class="detail key">{previewOf(value)}</bdi>}
-            </td>
-            <td class="number">
-              <a href={keyHref(key)}>{String(createRevision)}</a>
-            </td>
-          </tr>
-        ))}
+                {kind !== 'semaphore' && kv.bytes.length > 0 && (
+                  <bdi class="detail key">{previewOf(fromBytes(kv.bytes))}</bdi>
+                )}
+              </td>
+              <td class="number">
+                <a href={keyHref(key)}>{kv.createRevision}</a>
+              </td>
+            </tr>
+          );
+        })}
       </Table>
-      {name.endsWith('/idle') && (
-        <p class="footnote">The consumers of a work queue wait for jobs under such a name.</p>
+      {other !== undefined && (
+        <p class="footnote">{other} If it is a lock, the first caller holds it.</p>
       )}
-      {count > callers.length && <p class="footnote">The first {callers.length} are shown.</p>}
+      <Gaps
+        gaps={gapIf(more, 'cutOff', `These are the first ${counted(callers.length, 'caller')}.`)}
+        more={props.more}
+      />
     </section>
   );
 }

@@ -29,11 +29,10 @@ export function Readmission(props: {
   useTask((signal) => {
     const attempt = async (): Promise<void> => {
       const next = await Session.open();
-      const hasText = hasEdits() || document.querySelector('dialog textarea') !== null;
       // An edit must not pass to another cluster or user, and a tab must not move to one unless the user has asked for it.
       if (
         !signal.aborted &&
-        (next.identity === session.identity || (wasOpenedHere() && !hasText))
+        (next.identity === session.identity || (wasOpenedHere() && !hasEdits()))
       ) {
         onOpen(next);
         return;

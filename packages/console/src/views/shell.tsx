@@ -1,16 +1,18 @@
 /** The frame around every view: navigation, the state of the connection, and the user. */
 import { printable } from '@kv/ctl/browser';
 import type { ComponentProps, JSX } from 'preact';
-import { useEffect, useErrorBoundary, useMemo, useRef } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useMemo, useRef, useState } from 'preact/hooks';
 import { Monitor } from '../member/monitor.js';
 import type { Session } from '../member/session.js';
 import { Button, PageHeading } from '../ui/controls.js';
+import { Confirm } from '../ui/dialog.js';
 import { SessionContext, useCell } from '../ui/hooks.js';
 import { Icon, type IconName } from '../ui/icons.js';
 import { Notice, Problem, Toasts } from '../ui/notices.js';
 import { hrefOf, route, type Route } from '../ui/route.js';
 import { isDark, toggleTheme } from '../ui/theme.js';
 import { Changes } from './changes/changes.js';
+import { hasEdits } from './keys/edits.js';
 import { Keys } from './keys/keys.js';
 import { Leases } from './leases.js';
 import { Locks } from './locks.js';
@@ -122,6 +124,7 @@ function Account({
   readonly onLogOut: () => void;
 }): JSX.Element {
   const isConnected = useCell(session.link) === 'connected';
+  const [asksToLogOut, setAsksToLogOut] = useState(false);
   const dark = useCell(isDark);
   const kvctl = useCell(session.kvctl);
   const host = kvctl?.endpoint.replace(/^https?:\/\//, '') ?? location.host;
@@ -147,9 +150,29 @@ function Account({
           onClick={toggleTheme}
         />
         {session.canLogOut && (
-          <Button kind="quiet" icon="exit" label="Log out" onClick={onLogOut} />
+          <Button
+            kind="quiet"
+            icon="exit"
+            label="Log out"
+            onClick={() => {
+              if (hasEdits()) setAsksToLogOut(true);
+              else onLogOut();
+            }}
+          />
         )}
       </div>
+      {asksToLogOut && (
+        <Confirm
+          title="Log out?"
+          verb="Discard text and log out"
+          action={onLogOut}
+          onClose={() => {
+            setAsksToLogOut(false);
+          }}
+        >
+          <p>You have unsaved text in the view of keys.</p>
+        </Confirm>
+      )}
     </div>
   );
 }

@@ -1,26 +1,32 @@
 /** The view of users and roles. */
 import { keyAfter, printable, spanOfPrefix, type Span } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { countText } from '../data/format.js';
+import { textOf } from '../data/bytes.js';
 import { readAccounts, type Accounts } from '../member/accounts.js';
+import type { Monitor } from '../member/monitor.js';
+import { AddressFilter, useFilter } from '../ui/address-filter.js';
 import { Key } from '../ui/code.js';
-import { Button, Card, Filter, PageHeading } from '../ui/controls.js';
-import { useGrants, useQuery, useSession, useSettled } from '../ui/hooks.js';
-import { Badge, Empty, Loaded, Notice } from '../ui/notices.js';
+import { Card, PageHeading } from '../ui/controls.js';
+import { mapQuery, useLimit, useQuery, useReport, useSession } from '../ui/hooks.js';
+import { List } from '../ui/list.js';
+import { Badge, Notice } from '../ui/notices.js';
 import { keyHref, prefixHref } from '../ui/route.js';
 
 const PAGE_NAMES = 50;
+/** These reads go through the Raft log, so they follow a metric. The slow poll is for what that misses, such as turning authentication on. */
+const EVERY_MS = 30_000;
+const WITHOUT_METRICS_MS = 5000;
 
-export function Users(): JSX.Element {
+export function Users({ monitor }: { readonly monitor: Monitor }): JSX.Element {
   const session = useSession();
-  const { isRoot } = useGrants();
-  const [text, setText] = useState('');
-  const [wanted, setWanted] = useState(PAGE_NAMES);
-  const filter = useSettled(text);
-  const query = useQuery((signal) => readAccounts(session, filter, wanted, signal), [], {
-    refreshOn: [filter, wanted],
+  const [wanted, more] = useLimit(PAGE_NAMES);
+  const filter = textOf(useFilter('name')) ?? '\ufffd';
+  const authRevision = useReport(monitor)?.authRevision;
+  const query = useQuery((signal) => readAccounts(session, filter, wanted, signal), [filter], {
+    everyMs: authRevision === undefined ? WITHOUT_METRICS_MS : EVERY_MS,
+    refreshOn: [wanted, authRevision],
   });
+  const matching = filter === '' ? '' : ' of this name';
   return (
     <>
       <PageHeading
@@ -31,110 +37,94 @@ export function Users(): JSX.Element {
           </>
         }
       >
-        <Filter label="Filter by name" value={text} onInput={setText} />
+        <AddressFilter name="name" label="Filter by name" />
       </PageHeading>
-      <Loaded query={query}>
-        {(accounts) => (
-          <>
-            {!accounts.isEnabled && (
-              <Notice tone="warning">
-                <strong>Authentication is off,</strong> so every client may read and write all keys.{' '}
-                <code>kvctl auth enable</code> turns it on.
-              </Notice>
-            )}
-            {!isRoot && (
-              <Notice tone="info">
-                You see yourself and your own roles. Only the role root sees the others.
-              </Notice>
-            )}
-            <div class="columns accounts">
-              <UserList accounts={accounts} self={session.user} />
-              <RoleList accounts={accounts} />
-            </div>
-            {Math.max(accounts.userCount, accounts.roleCount) > wanted && (
-              <div class="more">
-                <Button
-                  onClick={() => {
-                    setWanted(wanted + PAGE_NAMES);
-                  }}
-                >
-                  Show more
-                </Button>
-              </div>
-            )}
-          </>
-        )}
-      </Loaded>
+      {query.result?.value.isEnabled === false && (
+        <Notice tone="warning">
+          <strong>Authentication is off,</strong> so every client may read and write all keys.{' '}
+          <code>kvctl auth enable</code> turns it on.
+        </Notice>
+      )}
+      <div class="columns accounts">
+        <Card title="Users">
+          <List
+            query={mapQuery(query, ({ users }) => users)}
+            more={more}
+            empty={{ icon: 'user', title: `No users${matching}` }}
+          >
+            {({ items }) => <UserList users={items} self={session.user} />}
+          </List>
+        </Card>
+        <Card title="Roles">
+          <List
+            query={mapQuery(query, ({ roles }) => roles)}
+            more={more}
+            empty={{ icon: 'lock', title: `No roles${matching}` }}
+          >
+            {({ items }) => <RoleList roles={items} />}
+          </List>
+        </Card>
+      </div>
     </>
   );
 }
 
 function UserList({
-  accounts: { users, userCount },
+  users,
   self,
 }: {
-  readonly accounts: Accounts;
+  readonly users: Accounts['users']['items'];
   readonly self: string | undefined;
 }): JSX.Element {
   return (
-    <Card title="Users" about={countText(userCount)}>
-      {users.length === 0 && <Empty icon="user" title="No users" />}
-      <ul class="named">
-        {users.map(({ name, roles }) => (
-          <li key={name}>
-            <span>
-              <strong>
-                <bdi>{printable(name)}</bdi>
-              </strong>
-              {name === self && <span class="muted"> (you)</span>}
-            </span>
-            <div class="actions">
-              {roles.length === 0 && <span class="muted">No roles</span>}
-              {roles.map((role) => (
-                <Badge key={role} tone={role === 'root' ? 'warning' : 'unknown'}>
-                  <bdi>{printable(role)}</bdi>
-                </Badge>
-              ))}
-            </div>
-          </li>
-        ))}
-      </ul>
-    </Card>
-  );
-}
-
-function RoleList({
-  accounts: { roles, roleCount },
-}: {
-  readonly accounts: Accounts;
-}): JSX.Element {
-  return (
-    <Card title="Roles" about={countText(roleCount)}>
-      {roles.length === 0 && <Empty icon="lock" title="No roles" />}
-      <ul class="named">
-        {roles.map(({ name, permissions }) => (
-          <li key={name}>
+    <ul class="named">
+      {users.map(({ name, roles }) => (
+        <li key={name}>
+          <span>
             <strong>
               <bdi>{printable(name)}</bdi>
             </strong>
-            <ul class="permissions">
-              {permissions.length === 0 && <li class="muted">No permissions</li>}
-              {permissions.map(({ span, reads, writes }) => (
-                <li>
-                  <Badge tone={writes ? 'info' : 'unknown'}>
-                    {reads && writes ? 'read, write' : reads ? 'read' : 'write'}
-                  </Badge>
-                  <span>
-                    <Keys span={span} />
-                    {name === 'root' && ', and administration'}
-                  </span>
-                </li>
-              ))}
-            </ul>
-          </li>
-        ))}
-      </ul>
-    </Card>
+            {name === self && <span class="muted"> (you)</span>}
+          </span>
+          <div class="actions">
+            {roles.length === 0 && <span class="muted">No roles</span>}
+            {roles.map((role) => (
+              <Badge key={role} tone={role === 'root' ? 'warning' : 'unknown'}>
+                <bdi>{printable(role)}</bdi>
+              </Badge>
+            ))}
+          </div>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function RoleList({ roles }: { readonly roles: Accounts['roles']['items'] }): JSX.Element {
+  return (
+    <ul class="named">
+      {roles.map(({ name, permissions }) => (
+        <li key={name}>
+          <strong>
+            <bdi>{printable(name)}</bdi>
+          </strong>
+          <ul class="permissions">
+            {permissions.length === 0 && <li class="muted">No permissions</li>}
+            {permissions.map(({ span, reads, writes }) => (
+              <li>
+                <Badge tone={writes ? 'info' : 'unknown'}>
+                  {reads && writes ? 'read, write' : reads ? 'read' : 'write'}
+                </Badge>
+                <span>
+                  <Keys span={span} />
+                  {name === 'root' && ', and administration'}
+                </span>
+              </li>
+            ))}
+          </ul>
+        </li>
+      ))}
+    </ul>
   );
 }
 

@@ -1,25 +1,28 @@
-/** The view of live changes, for all keys or for a prefix. */
+/** The view of changes, live or up to a point in the past, for all keys or for a prefix. */
+import type { Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { escaped, unescaped } from '../../data/bytes.js';
-import { Button, Filter, PageHeading } from '../../ui/controls.js';
-import { useGrants, useSettled } from '../../ui/hooks.js';
-import type { Route } from '../../ui/route.js';
+import { useState } from 'preact/hooks';
+import { escaped } from '../../data/bytes.js';
+import { readChanges } from '../../member/revisions.js';
+import { lastRevisionAt } from '../../member/times.js';
+import { AddressFilter, useFilter } from '../../ui/address-filter.js';
+import { Button, PageHeading } from '../../ui/controls.js';
+import { useGrants, useQuery, useSession } from '../../ui/hooks.js';
+import { hrefWith, type Route } from '../../ui/route.js';
 import { LiveFeed } from './live-feed.js';
+import { RevisionList } from './revision-list.js';
 import { RollBack } from './roll-back.js';
 
 export function Changes({ parameters }: { readonly parameters: Route['parameters'] }): JSX.Element {
-  const [text, setText] = useState(escaped(parameters.get('prefix') ?? ''));
-  useEffect(() => {
-    setText(escaped(parameters.get('prefix') ?? ''));
-  }, [parameters]);
   const [isRollingBack, setRollingBack] = useState(false);
-  const prefix = unescaped(useSettled(text));
+  const prefix = useFilter('prefix');
+  const until = escaped(useFilter('until')).trim();
   const { writable } = useGrants();
   return (
     <>
       <PageHeading title="Changes" about="Every write as it happens, and a way to take it back.">
-        <Filter label="Only this prefix" value={text} onInput={setText} />
+        <AddressFilter name="prefix" label="Only this prefix" />
+        <AddressFilter name="until" label="Up to a time or revision" />
         {writable.length > 0 && (
           <Button
             icon="undo"
@@ -32,16 +35,43 @@ export function Changes({ parameters }: { readonly parameters: Route['parameters
         )}
       </PageHeading>
       <div class="card">
-        <LiveFeed key={prefix} prefix={prefix} />
+        {until === '' ? (
+          <LiveFeed key={prefix} prefix={prefix} />
+        ) : (
+          <Past prefix={prefix} until={until} />
+        )}
       </div>
       {isRollingBack && (
         <RollBack
-          prefix={unescaped(text)}
+          prefix={parameters.get('prefix') ?? ''}
           onClose={() => {
             setRollingBack(false);
           }}
         />
       )}
+    </>
+  );
+}
+
+function Past({ prefix, until }: { readonly prefix: Bytes; readonly until: string }): JSX.Element {
+  const session = useSession();
+  const query = useQuery(
+    async (signal) =>
+      readChanges(session, prefix, await lastRevisionAt(session, until, signal), signal),
+    [prefix, until],
+  );
+  return (
+    <>
+      <div class="toolbar">
+        <p class="live">
+          <span class="dot unknown" />
+          <strong>Changes up to {/^\d+$/.test(until) ? `revision ${until}` : until}</strong>
+        </p>
+        <a class="button" href={hrefWith({ until: '' })}>
+          Show live changes
+        </a>
+      </div>
+      <RevisionList query={query} prefix={prefix} />
     </>
   );
 }

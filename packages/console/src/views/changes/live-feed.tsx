@@ -1,56 +1,52 @@
 /** The newest revisions of a prefix, as they are written. */
-import { contains, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
+import type { Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
-import { useMemo, useRef, useState } from 'preact/hooks';
-import { pause, repeat } from '../../data/clock.js';
-import { counted, countText } from '../../data/format.js';
-import { Feed, FIRST_REVISIONS, type KeyChange, type Revision } from '../../member/feed.js';
-import type { Undo } from '../../member/undo.js';
-import { Key } from '../../ui/code.js';
+import { useRef, useState } from 'preact/hooks';
+import { nowMs, pause, repeat } from '../../data/clock.js';
+import { Feed } from '../../member/feed.js';
+import type { Listed } from '../../member/listed.js';
+import type { Revision } from '../../member/revisions.js';
 import { Button } from '../../ui/controls.js';
-import { useCell, useGrants, useSession, useTask } from '../../ui/hooks.js';
-import { Badge, Empty, Loading, Problem, type Tone } from '../../ui/notices.js';
-import { historyHref } from '../../ui/route.js';
-import { UndoDialog } from './undo-dialog.js';
+import { useCell, useGrants, useSession, useTask, type Query } from '../../ui/hooks.js';
+import { RevisionList } from './revision-list.js';
 
 const RENDER_MS = 250;
 const RETRY_MS = 2000;
-
-const CHANGE_TONES: Readonly<Record<KeyChange['type'], Tone>> = {
-  created: 'ok',
-  changed: 'info',
-  deleted: 'critical',
-};
-
-interface Shown {
-  readonly revisions: readonly Revision[];
-  readonly hasSkipped: boolean;
-}
 
 /** While `isHeld` is set, the feed goes on but the screen keeps what it shows. */
 function useFeed(
   prefix: Bytes,
   isHeld: { readonly current: boolean },
-): { shown: Shown | undefined; error: unknown; isLive: boolean } {
+): Query<Listed<Revision>> & { readonly isLive: boolean } {
   const session = useSession();
-  const [shown, setShown] = useState<Shown>();
+  const [result, setResult] = useState<{ readonly value: Listed<Revision> }>();
   const [error, setError] = useState<unknown>();
   const [isLive, setLive] = useState(false);
+  const [staleSinceMs, setStaleSinceMs] = useState<number>();
   useTask(
     async (signal) => {
-      setShown(undefined);
+      setResult(undefined);
+      let liveAtMs: number | undefined;
       while (!signal.aborted) {
         const feed = new Feed();
         const failed = new AbortController();
         const running = AbortSignal.any([signal, failed.signal]);
         let version = -1;
         const render = (): Promise<void> => {
-          setLive(feed.isLive);
-          if (feed.isLive) setError(undefined);
-          if (feed.isKnown && feed.version !== version && (version < 0 || !isHeld.current)) {
+          const isWanted = feed.version !== version && (version < 0 || !isHeld.current);
+          const value = isWanted ? feed.listed : undefined;
+          if (value !== undefined) {
             version = feed.version;
-            setShown({ revisions: feed.revisions, hasSkipped: feed.hasSkipped });
+            setResult({ value });
           }
+          // After a failure, the screen has the list of the feed before this one until this one is known.
+          const isCurrent = feed.isLive && version >= 0;
+          if (isCurrent) {
+            liveAtMs = nowMs();
+            setError(undefined);
+          }
+          setLive(isCurrent);
+          setStaleSinceMs(isCurrent ? undefined : liveAtMs);
           return Promise.resolve();
         };
         void repeat(render, RENDER_MS, running);
@@ -58,8 +54,10 @@ function useFeed(
           await feed.follow(session, prefix, running);
           return;
         } catch (failure) {
-          if (!running.aborted) setError(failure);
+          if (running.aborted) return;
           failed.abort();
+          setError(failure);
+          setStaleSinceMs(liveAtMs);
           await pause(RETRY_MS, signal);
         }
       }
@@ -67,93 +65,47 @@ function useFeed(
     [prefix, useGrants()],
   );
   // A member without a leader accepts watches, but may not learn of the changes.
-  const { hasLeader } = useCell(session.status);
-  return { shown, error, isLive: isLive && hasLeader && error === undefined };
+  const isCurrent = useCell(session.staleSinceMs) === undefined;
+  return { result, error, staleSinceMs, isLive: isLive && isCurrent && error === undefined };
 }
 
 export function LiveFeed({ prefix }: { readonly prefix: Bytes }): JSX.Element {
-  const { writable } = useGrants();
-  const [isPaused, setPaused] = useState(false);
-  const [undo, setUndo] = useState<Undo>();
+  const [pausedAtMs, setPausedAtMs] = useState<number>();
+  const [isUndoing, setUndoing] = useState(false);
+  const isPaused = pausedAtMs !== undefined;
   const isHeld = useRef(false);
-  isHeld.current = isPaused || undo !== undefined;
-  const { shown, error, isLive } = useFeed(prefix, isHeld);
-  const rows = useMemo(
-    () =>
-      shown?.revisions.map(({ revision, count, changes, repeats }) => (
-        <li key={revision}>
-          <span class="revision mono">
-            <span class="unseen">Revision </span>
-            {revision}
-          </span>
-          <ul>
-            {changes.map(({ type, key, preview }) => (
-              <li>
-                <Badge tone={CHANGE_TONES[type]}>{type}</Badge>
-                <Key bytes={key} href={historyHref(key)} />
-                {repeats > 0 && <Badge>{countText(repeats + 1)} times</Badge>}
-                <bdi class="preview">{preview}</bdi>
-              </li>
-            ))}
-            {count > changes.length && (
-              <li class="muted">and {counted(count - changes.length, 'more key')}</li>
-            )}
-          </ul>
-          {changes.some(({ key }) => contains(writable, key)) && (
-            <Button
-              kind="quiet"
-              icon="undo"
-              label={`Undo revision ${revision}`}
-              onClick={() => {
-                setUndo({ type: 'revert', span: spanOfPrefix(prefix), revision: BigInt(revision) });
-              }}
-            />
-          )}
-        </li>
-      )),
-    [shown, writable],
-  );
+  isHeld.current = isPaused || isUndoing;
+  const { isLive, ...query } = useFeed(prefix, isHeld);
+  const isPartial = query.result?.value.gaps.some(({ type }) => type === 'forbidden') === true;
   return (
     <>
       <div class="toolbar">
         <p class="live">
-          <span class={`dot ${isPaused || !isLive ? 'unknown' : 'ok'}`} />
-          <strong>{isPaused ? 'Paused' : isLive ? 'Live changes' : 'Not live'}</strong>
-          {shown?.hasSkipped === true && (
-            <span class="muted">Some revisions are left out, because there are too many.</span>
-          )}
+          <span class={`dot ${isPaused || !isLive ? 'unknown' : isPartial ? 'warning' : 'ok'}`} />
+          <strong>
+            {isPaused
+              ? 'Paused'
+              : !isLive
+                ? 'Not live'
+                : isPartial
+                  ? 'Live changes, in part'
+                  : 'Live changes'}
+          </strong>
         </p>
         <Button
           icon={isPaused ? 'play' : 'pause'}
           onClick={() => {
-            setPaused(!isPaused);
+            setPausedAtMs(isPaused ? undefined : nowMs());
           }}
         >
           {isPaused ? 'Resume' : 'Pause'}
         </Button>
       </div>
-      <Problem error={error} />
-      <div class="scroll">
-        {rows === undefined && error === undefined && <Loading />}
-        {rows?.length === 0 && isLive && (
-          <Empty icon="changes" title="No recent changes">
-            This list starts {FIRST_REVISIONS} revisions back, and adds writes as they happen. Older
-            changes are in the history of each key.
-          </Empty>
-        )}
-        <ol class="feed" aria-label="Changes, newest first">
-          {rows}
-        </ol>
-      </div>
-      {undo && (
-        <UndoDialog
-          undo={undo}
-          title={`Undo revision ${undo.revision}`}
-          onClose={() => {
-            setUndo(undefined);
-          }}
-        />
-      )}
+      <RevisionList
+        query={{ ...query, staleSinceMs: query.staleSinceMs ?? pausedAtMs }}
+        prefix={prefix}
+        onUndoing={setUndoing}
+      />
     </>
   );
 }

@@ -1,11 +1,13 @@
 /** Shows the plan of an undo, asks what the user has to decide, and writes it. */
 import {
   applyPlan,
+  contains,
   findChanged,
   planLines,
   touchesLiveLease,
   type Bytes,
   type LeftStep,
+  type Span,
 } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
@@ -14,6 +16,7 @@ import { kubernetesPrefix } from '../../member/kubernetes-prefix.js';
 import {
   hasGoneLease,
   isAtomicPlan,
+  judgeSteps,
   planUndo,
   stepsOf,
   type Plan,
@@ -24,7 +27,8 @@ import { Key, keyText } from '../../ui/code.js';
 import { Button, Checkbox, Meter } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
 import { download } from '../../ui/download.js';
-import { useAction, useLeaveWarning, useQuery, useSession } from '../../ui/hooks.js';
+import { useAction, useGrants, useLeaveWarning, useQuery, useSession } from '../../ui/hooks.js';
+import { Gaps } from '../../ui/list.js';
 import { Loading, Notice, Problem, toast } from '../../ui/notices.js';
 import { PlanSteps, summaryOf } from './plan-steps.js';
 
@@ -65,12 +69,14 @@ export function UndoDialog(props: {
       {props.note !== undefined && <Notice tone="info">{props.note}</Notice>}
       <Problem error={error} />
       {result === undefined && error === undefined && <Loading>Making the plan…</Loading>}
+      <Gaps gaps={result?.value.gaps ?? []} />
       {result?.value.steps.length === 0 && (
         <p>Nothing to change: the keys are in that state already.</p>
       )}
       {result && result.value.steps.length > 0 && (
         <Review
           plan={result.value}
+          span={props.undo.span}
           leftOut={leftOut}
           onLeftOut={setLeftOut}
           onWriting={setWriting}
@@ -84,6 +90,8 @@ export function UndoDialog(props: {
 
 function Review(props: {
   readonly plan: Plan;
+  /** The keys that the user was looking at. */
+  readonly span: Span;
   readonly leftOut: ReadonlySet<Bytes>;
   readonly onLeftOut: (keys: ReadonlySet<Bytes>) => void;
   readonly onWriting: (isWriting: boolean) => void;
@@ -100,17 +108,30 @@ function Review(props: {
   const [left, setLeft] = useState<readonly LeftStep[]>([]);
   const { isBusy, error, run } = useAction();
   const policy = detaches ? 'detach' : 'skip';
-  const { steps, summary, isAtomic, leased, orphans, later } = useMemo(() => {
+  const { steps, summary, outside, leased, orphans, later } = useMemo(() => {
     const made = stepsOf(plan, { policy, writesLiveLeases, leftOut });
     return {
       steps: made,
       summary: summaryOf(made),
-      isAtomic: isAtomicPlan(plan, made),
+      outside: made.filter(({ key }) => !contains([props.span], key)),
       leased: plan.steps.filter((step) => touchesLiveLease(step, plan.goneLeases)).length,
       orphans: plan.steps.filter((step) => hasGoneLease(plan, step)).length,
       later: made.filter((step) => step.losesLaterChange === true).length,
     };
   }, [plan, policy, writesLiveLeases, leftOut]);
+  // A forbidden key blocks the plan only while it is among the steps, so the member is then asked about each choice.
+  const judged = useQuery(
+    async (signal) => (plan.forbidden === undefined ? plan : judgeSteps(session, steps, signal)),
+    [steps],
+    { isFixed: true },
+  );
+  const verdict = plan.forbidden === undefined ? plan : judged.result?.value;
+  const isAtomic = useMemo(() => isAtomicPlan(verdict ?? plan, steps), [verdict, steps]);
+  const { writable } = useGrants();
+  const leaveOut = (some: readonly { readonly key: Bytes }[]): void => {
+    props.onLeftOut(new Set([...leftOut, ...some.map(({ key }) => key)]));
+    setSaved(false);
+  };
   const fileName = `kvctl-${plan.revision}.plan`;
 
   const writeInBatches = async (): Promise<void> => {
@@ -139,13 +160,15 @@ function Review(props: {
     } finally {
       props.onWriting(false);
     }
-    toast(`Wrote ${counted(steps.length, 'key')}.`);
+    const rest = steps.length > 1 ? ` and ${countText(steps.length - 1)} more` : '';
+    toast(`Wrote ${counted(steps.length, 'key')}: ${keyText(steps[0]?.key ?? '')}${rest}.`);
     onClose();
   };
 
   const isReady =
     steps.length > 0 &&
-    plan.forbidden === undefined &&
+    verdict !== undefined &&
+    verdict.forbidden === undefined &&
     (later === 0 || overwrites) &&
     (isAtomic || isSaved);
   return (
@@ -154,6 +177,22 @@ function Review(props: {
         <strong>{summary}</strong> {isAtomic && 'It is written in one transaction. '}
         Keys that change after revision {String(plan.revision)} are never overwritten.
       </p>
+      {outside.length > 0 && (
+        <Notice tone="info">
+          <div class="actions">
+            The plan takes back the whole revision, with {counted(outside.length, 'key')} outside of
+            your filter.
+            <Button
+              isDisabled={isBusy}
+              onClick={() => {
+                leaveOut(outside);
+              }}
+            >
+              Leave out the keys outside
+            </Button>
+          </div>
+        </Notice>
+      )}
       {/* A tick that changed while the plan is written would not change what is written. */}
       <fieldset disabled={isBusy} aria-label="Keys of the plan">
         <PlanSteps
@@ -165,9 +204,23 @@ function Review(props: {
           }}
         />
       </fieldset>
-      {plan.forbidden !== undefined && (
+      <Problem error={judged.error} />
+      {verdict?.forbidden !== undefined && (
         <Notice tone="critical">
-          Permission denied: you may not write <Key bytes={plan.forbidden} />.
+          <div class="actions">
+            <span>
+              Permission denied: you may not write <Key bytes={verdict.forbidden} />.
+            </span>
+            <Button
+              onClick={() => {
+                leaveOut(
+                  steps.filter(({ key }) => key === verdict.forbidden || !contains(writable, key)),
+                );
+              }}
+            >
+              Leave out forbidden keys
+            </Button>
+          </div>
         </Notice>
       )}
       {leased > 0 && (
@@ -210,7 +263,7 @@ function Review(props: {
       {!isAtomic && (
         <Notice tone="warning">
           <strong>This plan is not atomic.</strong>{' '}
-          {plan.fits
+          {(verdict ?? plan).fits
             ? 'Kubernetes needs a revision for each object'
             : 'It is too large for one request'}
           , so clients will see it partly written. Download it first: it holds the old values, and{' '}
@@ -223,7 +276,7 @@ function Review(props: {
           <Meter share={settled / steps.length} />
         </p>
       )}
-      <Problem error={error}>
+      <Problem error={error} isResult>
         {left.length > 0 && (
           <ul>
             {left.map(({ step, reason, mayBeWritten }) => (

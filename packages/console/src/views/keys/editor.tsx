@@ -7,8 +7,9 @@ import { bytesOf, jsonProblemOf, type Draft } from '../../data/draft.js';
 import { leaseText } from '../../data/format.js';
 import { kubernetesPrefix } from '../../member/kubernetes-prefix.js';
 import { writeSteps } from '../../member/writes.js';
-import { Diff } from '../../ui/code.js';
+import { Diff, Key, keyText } from '../../ui/code.js';
 import { Button, Form } from '../../ui/controls.js';
+import { Confirm } from '../../ui/dialog.js';
 import { useAction, useQuery, useSession, useSettled } from '../../ui/hooks.js';
 import { Notice, Problem, toast } from '../../ui/notices.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
@@ -33,9 +34,10 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
   const { isBusy, error, run } = useAction();
   /** The version that a save has run into. It stays as it was shown, even if the key changes again. */
   const [conflict, setConflict] = useState<{ readonly theirs: Pair | undefined }>();
+  const [asksToDiscard, setAsksToDiscard] = useState(false);
   const isSlow = useSettled(isBusy, SLOW_SAVE_MS) && isBusy;
   const isMoved = present?.modRevision !== base?.modRevision;
-  /** An earlier save whose response was lost has this effect too. */
+  /** By the last poll, which may be out of date. An earlier save whose response was lost has this effect too. */
   const isStored = isMoved && present !== undefined && present.value === bytesOf(draft);
   const wasJson = useMemo(
     () => /^\s*[[{]/.test(base?.value ?? '') && jsonProblemOf(base?.value ?? '') === undefined,
@@ -62,15 +64,22 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
       if (value === undefined) throw new Error(INVALID_HEX);
       const seen = conflict ? conflict.theirs : base;
       const after = { value, lease: conflict ? lease : baseLease };
-      if (
-        isStored ||
-        (await writeSteps(session, [
-          { key: name, guard: seen?.modRevision ?? 0n, before: seen, after },
-        ]))
-      ) {
-        toast('Saved.');
+      const step = { key: name, guard: seen?.modRevision ?? 0n, before: seen, after };
+      if (await writeSteps(session, [step])) {
+        toast(`Saved ${keyText(name)}.`);
         onEnd(edit);
-      } else setConflict({ theirs: await session.store.get(name, 0n) });
+        return;
+      }
+      const theirs = await session.store.get(name, 0n);
+      if (theirs?.value !== value) {
+        setConflict({ theirs });
+        return;
+      }
+      toast(
+        `${keyText(name)} has had this value since revision ${theirs.modRevision}, so nothing was written.`,
+        'info',
+      );
+      onEnd(edit);
     });
   };
 
@@ -87,9 +96,13 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
             Kubernetes does not validate what is written here. Prefer <code>kubectl edit</code>.
           </Notice>
         )}
-        {isStored && !isBusy && <Notice tone="ok">The key now has exactly this value.</Notice>}
+        {isStored && !isBusy && (
+          <Notice tone="info">
+            Revision {String(present.modRevision)} gave the key exactly this value.
+          </Notice>
+        )}
         {hasLeaseEnded && (
-          <Notice tone={conflict ? 'critical' : 'warning'}>
+          <Notice tone={conflict ? 'critical' : 'warning'} isResult={conflict !== undefined}>
             {conflict && <strong>Not saved. </strong>}
             The lease has ended, which deleted this key. You can create the key again without a
             lease, but then it will never expire.
@@ -103,7 +116,7 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
         )}
         {conflict && isLeaseKnown && !hasLeaseEnded && (
           <>
-            <Notice tone="critical">
+            <Notice key={String(conflict.theirs?.modRevision)} tone="critical" isResult>
               <strong>Not saved.</strong> Another client has{' '}
               {conflict.theirs
                 ? `changed this key at revision ${conflict.theirs.modRevision}`
@@ -133,17 +146,20 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
             this page.
           </Notice>
         )}
-        <Problem error={isStored ? undefined : error} />
+        <Problem error={error} isResult />
         <div class="actions">
           {/* The keys keep the focus from passing from Save to a button on which a second Enter would confirm something unseen. */}
           {conflict ? (
             <Button
-              key={`overwrite ${conflict.theirs?.modRevision ?? 0} ${lease}`}
+              key={`overwrite ${conflict.theirs?.modRevision ?? 0} ${lease} ${String(json.isAsking)}`}
               kind="danger"
               isDisabled={isBusy || !isLeaseKnown}
-              onClick={save}
+              onClick={() => {
+                if (json.isAsking || json.allows()) save();
+              }}
             >
               {hasLeaseEnded ? 'Create without a lease' : 'Overwrite their change'}
+              {json.isAsking && ' anyway'}
             </Button>
           ) : json.isAsking ? (
             <Button key="anyway" kind="danger" isDisabled={isBusy} onClick={save}>
@@ -158,7 +174,8 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
             key="cancel"
             isDisabled={isBusy}
             onClick={() => {
-              onEnd(edit);
+              if (bytesOf(draft) === (base?.value ?? '')) onEnd(edit);
+              else setAsksToDiscard(true);
             }}
           >
             {conflict ? 'Discard mine' : 'Cancel'}
@@ -169,6 +186,22 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
         </div>
         <Changes before={(conflict ? conflict.theirs : base)?.value} draft={draft} />
       </Form>
+      {asksToDiscard && (
+        <Confirm
+          title="Discard your text?"
+          verb="Discard text"
+          action={() => {
+            onEnd(edit);
+          }}
+          onClose={() => {
+            setAsksToDiscard(false);
+          }}
+        >
+          <p>
+            Your changes to <Key bytes={name} /> are not saved.
+          </p>
+        </Confirm>
+      )}
     </div>
   );
 }

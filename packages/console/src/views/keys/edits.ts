@@ -11,18 +11,29 @@ export interface Edit {
   readonly draft: Draft;
 }
 
+/** The fields of the dialog for a new key. */
+export interface NewKeyFields {
+  readonly name: string;
+  readonly draft: Draft;
+  readonly ttl: string;
+}
+
+/** Undefined until the user has typed something. The view of keys opens the dialog again while it is set. */
+export const newKey = new Cell<NewKeyFields | undefined>(undefined);
+
 const edits = new Cell<ReadonlyMap<Bytes, Edit>>(new Map());
 /** The user whose edits these are. Undefined while authentication is off. */
 let owner: string | undefined;
 
 addEventListener('beforeunload', (event) => {
-  if (edits.value.size > 0) event.preventDefault();
+  if (hasEdits()) event.preventDefault();
 });
 
-export const hasEdits = (): boolean => edits.value.size > 0;
+export const hasEdits = (): boolean => edits.value.size > 0 || newKey.value !== undefined;
 
 export function discardEdits(): void {
   edits.set(new Map());
+  newKey.set(undefined);
 }
 
 /** Called at each login. An edit holds the key's value, so it must not pass from one user to another. */

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import { counted } from '../../data/format.js';
 import { countKeys, readPage } from '../../member/reads.js';
 import { deleteSpan } from '../../member/writes.js';
-import { Key } from '../../ui/code.js';
+import { Key, keyText } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
 import { useGrants, useQuery, useSession } from '../../ui/hooks.js';
@@ -78,13 +78,13 @@ function DeleteFolder({
   );
   const remove = async (): Promise<void> => {
     if (query.result === undefined) throw new Error('The keys have not been counted yet.');
-    const { revision, count } = query.result.value;
-    if (!(await deleteSpan(session, span, revision))) {
+    const count = await deleteSpan(session, span, query.result.value.revision);
+    if (count === undefined) {
       throw new Error(
         'A key of this folder was written after the keys were counted. Nothing was deleted.',
       );
     }
-    toast(`Deleted ${counted(count, 'key')}.`);
+    toast(`Deleted ${counted(count, 'key')} below ${keyText(prefix)}.`);
   };
   return (
     <Confirm title="Delete this folder?" verb="Delete keys" action={remove} onClose={onClose}>

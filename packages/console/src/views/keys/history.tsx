@@ -7,9 +7,10 @@ import { historyOf, versionOf, type Change } from '../../member/history.js';
 import type { Undo } from '../../member/undo.js';
 import { Diff } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
-import { useQuery, useSession } from '../../ui/hooks.js';
+import { useLimit, useQuery, useSession } from '../../ui/hooks.js';
 import { Icon } from '../../ui/icons.js';
-import { Badge, Empty, Loaded } from '../../ui/notices.js';
+import { List } from '../../ui/list.js';
+import { Badge, Loaded } from '../../ui/notices.js';
 import { UndoDialog } from '../changes/undo-dialog.js';
 
 const PAGE_CHANGES = 15;
@@ -22,7 +23,7 @@ export function History(props: {
 }): JSX.Element {
   const { name, present, mayWrite } = props;
   const session = useSession();
-  const [wanted, setWanted] = useState(PAGE_CHANGES);
+  const [wanted, more] = useLimit(PAGE_CHANGES);
   const [undo, setUndo] = useState<Undo>();
   const query = useQuery((signal) => historyOf(session, { key: name, wanted, signal }), [name], {
     refreshOn: [wanted, present?.modRevision],
@@ -32,65 +33,43 @@ export function History(props: {
   };
   return (
     <div class="scroll">
-      <Loaded query={query}>
-        {({ changes, more, compactRevision, mayHaveEarlier = false }) => (
-          <>
-            {changes.length === 0 && !mayHaveEarlier && (
-              <Empty icon="changes" title="This key has no history" />
-            )}
-            <ol class="versions">
-              {changes.slice(0, wanted).map((change, at) => (
-                <Version
-                  key={String(change.revision)}
-                  name={name}
-                  change={change}
-                  older={changes[at + 1]}
-                  at={at}
-                >
-                  {mayWrite && at === 0 && change.revision > compactRevision && (
-                    <Button
-                      icon="undo"
-                      label={`Undo revision ${change.revision}`}
-                      onClick={rollBackTo(change.revision - 1n)}
-                    >
-                      Undo
-                    </Button>
-                  )}
-                  {mayWrite && at > 0 && !change.isDeletion && (
-                    <Button
-                      label={`Restore revision ${change.revision}`}
-                      onClick={rollBackTo(change.readableAt)}
-                    >
-                      Restore
-                    </Button>
-                  )}
-                </Version>
-              ))}
-            </ol>
-            {more && (
-              <div class="more">
-                <Button
-                  onClick={() => {
-                    setWanted(wanted + PAGE_CHANGES);
-                  }}
-                >
-                  Show older versions
-                </Button>
-              </div>
-            )}
-            {mayHaveEarlier && (
-              <p class="footnote">
-                Versions from before a deletion are absent, because etcd cannot list them.
-              </p>
-            )}
-            {!more && compactRevision > 0n && (
-              <p class="footnote">
-                History before revision {String(compactRevision)} was compacted.
-              </p>
-            )}
-          </>
+      <List
+        query={query}
+        more={{ ...more, label: 'Show older versions' }}
+        empty={{ icon: 'changes', title: 'No versions of this key' }}
+      >
+        {({ items: changes, older, compactRevision }) => (
+          <ol class="versions">
+            {changes.map((change, at) => (
+              <Version
+                key={String(change.revision)}
+                name={name}
+                change={change}
+                older={changes[at + 1] ?? older}
+                at={at}
+              >
+                {mayWrite && at === 0 && change.revision > compactRevision && (
+                  <Button
+                    icon="undo"
+                    label={`Undo revision ${change.revision}`}
+                    onClick={rollBackTo(change.revision - 1n)}
+                  >
+                    Undo
+                  </Button>
+                )}
+                {mayWrite && at > 0 && !change.isDeletion && (
+                  <Button
+                    label={`Restore revision ${change.revision}`}
+                    onClick={rollBackTo(change.readableAt)}
+                  >
+                    Restore
+                  </Button>
+                )}
+              </Version>
+            ))}
+          </ol>
         )}
-      </Loaded>
+      </List>
       {undo && (
         <UndoDialog
           undo={undo}

@@ -32,7 +32,7 @@ export function useJsonCheck(draft: Draft, wasJson: boolean): JsonCheck {
     },
     isAsking,
     notice: problem !== undefined && (
-      <Notice tone={isAsking ? 'critical' : 'warning'}>
+      <Notice tone={isAsking ? 'critical' : 'warning'} isResult={isAsking}>
         {isAsking && <strong>Not saved. </strong>}
         This text is not valid JSON: <bdi>{problem}</bdi>
       </Notice>

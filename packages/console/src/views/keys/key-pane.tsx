@@ -6,7 +6,7 @@ import { draftOf } from '../../data/draft.js';
 import { countText, leaseText, sizeText } from '../../data/format.js';
 import type { Stored } from '../../member/reads.js';
 import { writeSteps } from '../../member/writes.js';
-import { Key } from '../../ui/code.js';
+import { Key, keyText } from '../../ui/code.js';
 import { Button, Facts } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
 import { useGrants, useSession } from '../../ui/hooks.js';
@@ -137,7 +137,7 @@ function DeleteKey({
     if (!(await writeSteps(session, [step]))) {
       throw new Error('The key has changed since you chose to delete it. Nothing was deleted.');
     }
-    toast('Deleted the key.');
+    toast(`Deleted ${keyText(pair.key)}.`);
   };
   return (
     <Confirm title="Delete this key?" verb="Delete key" action={remove} onClose={onClose}>

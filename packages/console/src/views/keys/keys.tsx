@@ -1,11 +1,12 @@
 /** The view of keys: the tree or the search on one side, and the chosen key or folder on the other. */
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { unescaped } from '../../data/bytes.js';
 import { KeyTree } from '../../member/key-tree.js';
-import { Button, Filter } from '../../ui/controls.js';
-import { useGrants, useSession, useSettled } from '../../ui/hooks.js';
+import { AddressFilter, useFilter } from '../../ui/address-filter.js';
+import { Button } from '../../ui/controls.js';
+import { useCell, useGrants, useSession } from '../../ui/hooks.js';
 import type { Route } from '../../ui/route.js';
+import { newKey } from './edits.js';
 import { Folder } from './folder.js';
 import { KeyPane } from './key-pane.js';
 import { NewKey } from './new-key.js';
@@ -16,10 +17,10 @@ export function Keys({ parameters }: { readonly parameters: Route['parameters'] 
   const session = useSession();
   const grants = useGrants();
   const tree = useMemo(() => new KeyTree(session), [session, grants]);
-  const [text, setText] = useState('');
-  const [inValues, setInValues] = useState(false);
+  const text = parameters.get('search') ?? '';
+  const hasNewKey = useCell(newKey) !== undefined;
   const [isAdding, setAdding] = useState(false);
-  const settled = useSettled(text);
+  const settled = useFilter('search');
   const key = parameters.get('key') ?? '';
   const prefix = parameters.get('prefix');
   const isSearching = text !== '' && settled !== '';
@@ -28,7 +29,7 @@ export function Keys({ parameters }: { readonly parameters: Route['parameters'] 
       <h1 class="unseen">Keys</h1>
       <section class="card browser" aria-label="Browse">
         <div class="toolbar">
-          <Filter label="Search keys" value={text} onInput={setText} />
+          <AddressFilter name="search" label="Search keys" />
           {grants.writable.length > 0 && (
             <Button
               icon="plus"
@@ -44,10 +45,9 @@ export function Keys({ parameters }: { readonly parameters: Route['parameters'] 
         {isSearching ? (
           <SearchResults
             key={settled}
-            text={unescaped(settled)}
+            text={settled}
             selected={key}
-            inValues={inValues}
-            onInValues={setInValues}
+            inValues={parameters.has('values')}
           />
         ) : (
           <Tree tree={tree} path={key || (prefix ?? '')} isFolder={key === ''} />
@@ -64,7 +64,7 @@ export function Keys({ parameters }: { readonly parameters: Route['parameters'] 
           />
         )}
       </section>
-      {isAdding && (
+      {(isAdding || hasNewKey) && (
         <NewKey
           prefix={prefix ?? key.slice(0, key.lastIndexOf('/') + 1)}
           onClose={() => {

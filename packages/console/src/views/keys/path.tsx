@@ -4,7 +4,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { keyText } from '../../ui/code.js';
 import { Icon } from '../../ui/icons.js';
-import { hrefOf, prefixHref } from '../../ui/route.js';
+import { keysHref, prefixHref } from '../../ui/route.js';
 
 const LINKS_MAX = 16;
 
@@ -26,7 +26,7 @@ export function PathHeading({
     .map(({ index }) => index + 1);
   return (
     <div class="pane-heading">
-      <a class="button quiet back" href={hrefOf('keys')} aria-label="Back to the tree">
+      <a class="button quiet back" href={keysHref()} aria-label="Back to the tree">
         <Icon name="back" />
       </a>
       <h2 class={path === '' ? undefined : 'path'} ref={heading} tabIndex={-1}>

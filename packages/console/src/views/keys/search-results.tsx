@@ -5,10 +5,10 @@ import { useState } from 'preact/hooks';
 import { counted, countText } from '../../data/format.js';
 import { patternOf, search, type Found } from '../../member/search.js';
 import { keyText } from '../../ui/code.js';
-import { Button, Checkbox } from '../../ui/controls.js';
-import { useCell, useGrants, useSession, useTask } from '../../ui/hooks.js';
-import { Empty, Problem } from '../../ui/notices.js';
-import { historyHref, keyHref } from '../../ui/route.js';
+import { Checkbox } from '../../ui/controls.js';
+import { useCell, useGrants, useLimit, useSession, useTask } from '../../ui/hooks.js';
+import { List } from '../../ui/list.js';
+import { historyHref, keyHref, setParameter } from '../../ui/route.js';
 
 const PAGE_KEYS = 100;
 
@@ -25,32 +25,30 @@ function Match({ name, pattern }: { readonly name: Bytes; readonly pattern: RegE
 
 function progressText(found: Found | undefined): string {
   if (found === undefined) return 'Searching…';
-  const { keys, scanned, total, state } = found;
-  if (state === 'searching')
-    return `${keys.length} found in ${countText(scanned)} of ${countText(total)}…`;
-  return state === 'full'
-    ? `The first ${counted(keys.length, 'key')}`
-    : counted(keys.length, 'key');
+  const { items, gaps, progress } = found;
+  if (progress?.total === 0) return 'Searching…';
+  if (progress)
+    return `${items.length} found in ${countText(progress.scanned)} of ${countText(progress.total)}…`;
+  return `${gaps.some(({ type }) => type === 'cutOff') ? 'The first ' : ''}${counted(items.length, 'key')}`;
 }
 
 export function SearchResults({
   text,
   selected,
   inValues,
-  onInValues,
 }: {
   readonly text: Bytes;
   readonly selected: Bytes;
   readonly inValues: boolean;
-  readonly onInValues: (inValues: boolean) => void;
 }): JSX.Element {
   const session = useSession();
-  const [wanted, setWanted] = useState(PAGE_KEYS);
+  const [wanted, more] = useLimit(PAGE_KEYS);
   const [found, setFound] = useState<Found>();
   const [error, setError] = useState<unknown>();
   useTask(
     async (signal) => {
       setError(undefined);
+      setFound((old) => old && { items: old.items, gaps: [], progress: { scanned: 0, total: 0 } });
       const report = (next: Found): void => {
         if (!signal.aborted) setFound(next);
       };
@@ -63,43 +61,49 @@ export function SearchResults({
     [inValues, wanted, useGrants(), useCell(session.epoch)],
   );
   const pattern = patternOf(text);
+  const hint = (
+    <>
+      If this is the name of a deleted key, <a href={historyHref(text)}>open its history</a>.
+    </>
+  );
+  const empty = {
+    icon: 'search',
+    title: inValues ? 'No key or value matches' : 'No key matches',
+    hint,
+  } as const;
   return (
     <>
       <div class="toolbar secondary">
-        <span role="status" aria-busy={error === undefined && found?.state === 'searching'}>
+        <span role="status" aria-busy={error === undefined && found?.progress !== undefined}>
           {error === undefined ? progressText(found) : 'The search has failed.'}
         </span>
-        <Checkbox isChecked={inValues} onChange={onInValues}>
+        <Checkbox
+          isChecked={inValues}
+          onChange={(isChecked) => {
+            setParameter('values', isChecked ? '1' : '');
+          }}
+        >
           Values too
         </Checkbox>
       </div>
       <div class="rows">
-        <Problem error={error} />
-        <ul class="matches">
-          {found?.keys.map((key) => (
-            <li key={key}>
-              <a href={keyHref(key)} aria-current={key === selected}>
-                <Match name={key} pattern={pattern} />
-              </a>
-            </li>
-          ))}
-        </ul>
-        {found?.state === 'full' && (
-          <div class="more">
-            <Button
-              onClick={() => {
-                setWanted(wanted + PAGE_KEYS);
-              }}
-            >
-              Show more
-            </Button>
-          </div>
-        )}
-        {found?.state === 'complete' && found.keys.length === 0 && (
-          <Empty icon="search" title="No key matches">
-            If this is the name of a deleted key, <a href={historyHref(text)}>open its history</a>.
-          </Empty>
-        )}
+        <List
+          query={{ result: found && { value: found }, error }}
+          more={more}
+          {...(found?.progress === undefined && { empty })}
+        >
+          {({ items }) => (
+            <ul class="matches">
+              {items.map((key) => (
+                <li key={key}>
+                  <a href={keyHref(key)} aria-current={key === selected}>
+                    <Match name={key} pattern={pattern} />
+                  </a>
+                </li>
+              ))}
+            </ul>
+          )}
+        </List>
       </div>
     </>
   );

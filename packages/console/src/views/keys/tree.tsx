@@ -7,9 +7,9 @@ import { countText } from '../../data/format.js';
 import type { KeyTree, Row } from '../../member/key-tree.js';
 import { problemText } from '../../member/problems.js';
 import { keyText } from '../../ui/code.js';
-import { useCell, useGrants, useSession, useTask } from '../../ui/hooks.js';
+import { queryOf, useCell, useSession, useTask } from '../../ui/hooks.js';
 import { Icon } from '../../ui/icons.js';
-import { Empty } from '../../ui/notices.js';
+import { List } from '../../ui/list.js';
 import { keyHref, navigate, prefixHref } from '../../ui/route.js';
 import { isNarrow } from '../../ui/width.js';
 
@@ -29,7 +29,7 @@ function useRefresh(tree: KeyTree): void {
       let seen: number | undefined;
       const refresh = async (): Promise<void> => {
         const { revision } = session.status.value;
-        if (revision === seen) return;
+        if (revision === seen && !tree.rows.value.gaps.some(({ type }) => type === 'stale')) return;
         seen = revision;
         const startMs = performance.now();
         await tree.refresh(signal);
@@ -42,8 +42,8 @@ function useRefresh(tree: KeyTree): void {
 }
 
 export function Tree({ tree, path, isFolder }: TreeProps): JSX.Element {
-  const rows = useCell(tree.rows);
-  const { isRoot } = useGrants();
+  const listed = useCell(tree.rows);
+  const rows = listed.items;
   const list = useRef<HTMLDivElement>(null);
   const selectedId = `${isFolder ? 'folder' : 'key'}:${path}`;
   const [focusedId, setFocusedId] = useState<string>();
@@ -119,43 +119,50 @@ export function Tree({ tree, path, isFolder }: TreeProps): JSX.Element {
   const focusedAt = rows.findIndex(({ id }) => id === focusedId);
   const tabStop = focusedAt >= 0 ? focusedAt : Math.max(0, selectedAt);
   const contents = useMemo(() => rows.map((row) => <Content row={row} />), [rows]);
-  if (rows.length === 0) {
-    return (
-      <Empty icon="key" title="No keys">
-        {isRoot ? 'The store is empty.' : 'There are none that your roles allow you to read.'}
-      </Empty>
-    );
-  }
   return (
-    <div class="rows" role="tree" aria-label="Keys" ref={list}>
-      {rows.map((row, at) => (
-        <div
-          key={row.id}
-          class={`row ${row.type}-row`}
-          style={{ '--level': Math.min(row.level, 12) }}
-          role="treeitem"
-          aria-level={row.level}
-          aria-expanded={row.type === 'folder' ? row.isOpen : undefined}
-          aria-selected={at === selectedAt}
-          tabIndex={at === tabStop ? 0 : -1}
-          onFocus={() => {
-            setFocusedId(row.id);
-          }}
-          onKeyDown={(event) => {
-            onKeyDown(event, row, at);
-          }}
-          onClick={({ target }) => {
-            const part = (target as Element).closest('.twisty, .count')?.className;
-            if (part === 'twisty') toggle(row);
-            else if (part === 'count' && row.type === 'folder') navigate(prefixHref(row.path));
-            else activate(row, at);
-          }}
-        >
-          {contents[at]}
+    <List query={queryOf(listed)} empty={{ icon: 'key', title: 'No keys' }}>
+      {() => (
+        <div class="rows" role="tree" aria-label="Keys" ref={list}>
+          {rows.map((row, at) => (
+            <a
+              key={row.id}
+              href={hrefOfRow(row)}
+              class={`row ${row.type}-row`}
+              style={{ '--level': Math.min(row.level, 12) }}
+              role="treeitem"
+              aria-level={row.level}
+              aria-expanded={row.type === 'folder' ? row.isOpen : undefined}
+              aria-selected={at === selectedAt}
+              tabIndex={at === tabStop ? 0 : -1}
+              onFocus={() => {
+                setFocusedId(row.id);
+              }}
+              onKeyDown={(event) => {
+                onKeyDown(event, row, at);
+              }}
+              onClick={(event) => {
+                // The browser opens a link in another tab or window by itself.
+                if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+                event.preventDefault();
+                const part = (event.target as Element).closest('.twisty, .count')?.className;
+                if (part === 'twisty') toggle(row);
+                else if (part === 'count' && row.type === 'folder') navigate(prefixHref(row.path));
+                else activate(row, at);
+              }}
+            >
+              {contents[at]}
+            </a>
+          ))}
         </div>
-      ))}
-    </div>
+      )}
+    </List>
   );
+}
+
+/** A row that stands for a request leads to its folder. */
+function hrefOfRow(row: Row): string {
+  if (row.type === 'key') return keyHref(row.path);
+  return prefixHref(row.type === 'folder' ? row.path : row.parent);
 }
 
 function Content({ row }: { readonly row: Row }): JSX.Element {

@@ -11,7 +11,7 @@ import {
   type Decoder,
   type Format,
 } from '../../data/value.js';
-import { Code, SecretSwitch } from '../../ui/code.js';
+import { Code, keyText, SecretSwitch } from '../../ui/code.js';
 import { Button, Choice } from '../../ui/controls.js';
 import { useDecoder } from '../../ui/decoder.js';
 import { downloadValue } from '../../ui/download.js';
@@ -43,7 +43,7 @@ function Decoded(props: {
   const copy = async (): Promise<void> => {
     const exact = format === 'Text' ? value.text : undefined;
     await navigator.clipboard.writeText(exact ?? linesOf(value, format).join('\n'));
-    toast('Copied.');
+    toast(`Copied the value of ${keyText(pair.key)}.`);
   };
   if (pair.value === '') return <Empty icon="file" title="The value is empty" />;
   return (

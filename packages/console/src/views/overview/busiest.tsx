@@ -2,9 +2,10 @@
 import type { JSX } from 'preact';
 import { isAbsent, problemText } from '../../member/problems.js';
 import { Card } from '../../ui/controls.js';
-import { Loaded } from '../../ui/notices.js';
+import { mapQuery } from '../../ui/hooks.js';
+import { List } from '../../ui/list.js';
 import { hrefOf } from '../../ui/route.js';
-import { PrefixLink, TrafficTable, useTraffic } from '../top/traffic.js';
+import { NO_TRAFFIC, PrefixLink, TrafficTable, useTraffic } from '../top/traffic.js';
 
 const GROUPING = { prefix: '', byKey: false };
 
@@ -19,19 +20,22 @@ export function Busiest(): JSX.Element {
   }
   return (
     <Card title="Busiest prefixes" about={<a href={hrefOf('top')}>Clients and space</a>}>
-      <Loaded query={traffic}>
-        {({ total, prefixes }) => (
+      <List
+        query={mapQuery(traffic, ({ total, prefixes, gaps }) => ({ total, items: prefixes, gaps }))}
+        empty={NO_TRAFFIC}
+        needsNoLeader
+      >
+        {({ total, items }) => (
           <TrafficTable
             heading="Prefix"
             total={total}
-            rows={prefixes}
-            limit={4}
+            rows={items.slice(0, 4)}
             order="operations"
             idOf={(row) => row.prefix}
             nameOf={(row) => <PrefixLink row={row.prefix} grouping={GROUPING} />}
           />
         )}
-      </Loaded>
+      </List>
     </Card>
   );
 }

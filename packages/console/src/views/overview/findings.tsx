@@ -2,8 +2,11 @@
 import type { CheckResult, Diagnosis } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
 import { remedyOf } from '../../member/diagnosis.js';
+import { gapIf, staleSince } from '../../member/listed.js';
 import { Card } from '../../ui/controls.js';
+import { useCell, useSession } from '../../ui/hooks.js';
 import { Icon } from '../../ui/icons.js';
+import { Gaps } from '../../ui/list.js';
 import type { Tone } from '../../ui/notices.js';
 
 const CHECK_TONES: Readonly<Record<CheckResult['status'], Tone>> = {
@@ -17,11 +20,12 @@ const CHECK_TONES: Readonly<Record<CheckResult['status'], Tone>> = {
 const withCode = (text: string): ComponentChildren =>
   text.split('`').map((part, at) => (at % 2 === 1 ? <code>{part}</code> : part));
 
-export function Findings({
-  diagnosis: { findings, checks },
-}: {
+export function Findings(props: {
   readonly diagnosis: Diagnosis;
+  readonly timeMs: number;
 }): JSX.Element {
+  const { findings, checks } = props.diagnosis;
+  const isLost = useCell(useSession().link) !== 'connected';
   const count = (status: CheckResult['status']): number =>
     checks.filter((check) => check.status === status).length;
   const incomplete = count('incomplete');
@@ -30,7 +34,8 @@ export function Findings({
     .map((each) => `${count(each)} ${each}`);
   return (
     <Card title="Doctor">
-      {findings.length === 0 && (
+      <Gaps gaps={staleSince(isLost ? props.timeMs : undefined)} />
+      {findings.length === 0 && !isLost && (
         <p class="finding-none">
           <span class="toned ok">
             <Icon name="ok" />
@@ -81,12 +86,13 @@ export function Findings({
           ))}
         </ul>
       </details>
-      {incomplete > 0 && (
-        <p class="footnote">
-          A web page can examine only this member. <code class="nowrap">kvctl doctor</code> checks
-          all of them.
-        </p>
-      )}
+      <Gaps
+        gaps={gapIf(
+          incomplete > 0,
+          'someMembers',
+          'A web page can examine only this member. kvctl doctor checks all of them.',
+        )}
+      />
     </Card>
   );
 }

@@ -6,7 +6,8 @@ import { readAddresses, type Addresses } from '../../member/addresses.js';
 import type { MemberState, Roster, RosterMember } from '../../member/roster.js';
 import { Card, Table } from '../../ui/controls.js';
 import { useCell, useQuery, useSession, type Query } from '../../ui/hooks.js';
-import { Badge, Loaded, type Tone } from '../../ui/notices.js';
+import { List } from '../../ui/list.js';
+import { Badge, type Tone } from '../../ui/notices.js';
 
 const ADDRESSES_EVERY_MS = 60_000;
 
@@ -42,7 +43,7 @@ function MemberRow(props: {
   const name = <bdi>{printable(member.name) || id}</bdi>;
   return (
     <tr>
-      <th scope="row">
+      <th scope="row" class="whole">
         {consoleUrl === undefined ? (
           name
         ) : (
@@ -64,7 +65,7 @@ function MemberRow(props: {
         {version ?? <Unknown />}
         {software !== undefined && <span class="detail">{software}</span>}
       </td>
-      <td class="addresses">
+      <td class="addresses whole">
         {addresses === undefined && <Unknown />}
         {addresses?.clientURLs.map((url) => (
           <bdi>{printable(url)}</bdi>
@@ -84,16 +85,17 @@ export function Members({ roster }: { readonly roster: Query<Roster> }): JSX.Ele
   // A learner refuses this request, and the table then has dashes.
   const { result: addresses } = useQuery((signal) => readAddresses(session, signal), [], {
     everyMs: ADDRESSES_EVERY_MS,
-    refreshOn: [roster.result?.value.members.map(({ id, name }) => id + name).join()],
+    refreshOn: [roster.result?.value.items.map(({ id, name }) => id + name).join()],
   });
   return (
     <Card title="Members" about={roster.result && `Term ${countText(roster.result.value.term)}`}>
-      <Loaded query={roster}>
-        {({ members }) => (
+      <List query={roster} needsNoLeader>
+        {({ items: members }) => (
           <>
             <Table
               label="Members"
               headings={['Name', 'Role', 'State', '#Lag', 'Version', 'Addresses']}
+              isStacked
             >
               {members.map((member) => (
                 <MemberRow
@@ -113,13 +115,11 @@ export function Members({ roster }: { readonly roster: Query<Roster> }): JSX.Ele
             {members.length > 1 && (
               <p class="footnote">
                 Lag is the number of committed log entries that a member is behind.
-                {members.some(({ state }) => state === 'Not asked') &&
-                  ' kvctl asks only the members among its endpoints.'}
               </p>
             )}
           </>
         )}
-      </Loaded>
+      </List>
     </Card>
   );
 }

@@ -1,13 +1,13 @@
 /** The first view: the state of the cluster at a glance. */
 import { healthText, printable } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
-import { useEffect } from 'preact/hooks';
 import { latencyText, rateText, sizeText } from '../../data/format.js';
+import { withSilentMembers } from '../../member/diagnosis.js';
 import type { Monitor } from '../../member/monitor.js';
 import { readRoster } from '../../member/roster.js';
 import { Chart } from '../../ui/chart.js';
 import { PageHeading } from '../../ui/controls.js';
-import { useCell, useQuery, useSession } from '../../ui/hooks.js';
+import { useQuery, useReport, useSession } from '../../ui/hooks.js';
 import { Loading, Notice } from '../../ui/notices.js';
 import { Backup } from './backup.js';
 import { Busiest } from './busiest.js';
@@ -19,15 +19,9 @@ const ROSTER_MS = 2000;
 
 export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Element {
   const session = useSession();
-  const report = useCell(monitor.report);
+  const report = useReport(monitor);
   // This is read apart from the report, because a member that does not respond would otherwise delay the charts.
   const roster = useQuery((signal) => readRoster(session, signal), [], { everyMs: ROSTER_MS });
-  useEffect(() => {
-    monitor.isShown = true;
-    return () => {
-      monitor.isShown = false;
-    };
-  }, [monitor]);
   if (report === undefined) {
     return (
       <>
@@ -36,9 +30,10 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
       </>
     );
   }
-  const { observation, diagnosis, points } = report;
+  const { observation, points } = report;
   const { status, metrics } = observation.sample;
-  const members = roster.result?.value.members ?? [];
+  const members = roster.result?.value.items ?? [];
+  const diagnosis = withSilentMembers(report.diagnosis, members);
   const health = metrics.value?.health;
   const self = observation.members.value?.find(({ id }) => id === status.value?.id);
   return (
@@ -61,7 +56,7 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
       <Tiles report={report} members={members} />
       <div class="columns">
         <Members roster={roster} />
-        <Findings diagnosis={diagnosis} />
+        <Findings diagnosis={diagnosis} timeMs={observation.timeMs} />
       </div>
       {metrics.failure && (
         <Notice tone="warning">The charts have no data: {metrics.failure.reason}.</Notice>

@@ -24,8 +24,12 @@ function Tile(props: {
   );
 }
 
-function healthOf({ diagnosis }: Report, missing: number): readonly [Tone, string] {
-  if (diagnosis.status === 'critical') return ['critical', 'Critical'];
+function healthOf(
+  { diagnosis }: Report,
+  missing: number,
+  hasLeader: boolean,
+): readonly [Tone, string] {
+  if (diagnosis.status === 'critical' || !hasLeader) return ['critical', 'Critical'];
   if (missing > 0) return ['warning', 'Degraded'];
   return diagnosis.status === 'ok' ? ['ok', 'Healthy'] : ['warning', 'Warnings'];
 }
@@ -46,7 +50,9 @@ export function Tiles({
     everyMs: 5000,
   }).result;
   const missing = members.filter((member) => !isWell(member)).length;
-  const [tone, health] = isLost ? (['unknown', 'Unknown'] as const) : healthOf(report, missing);
+  const [tone, health] = isLost
+    ? (['unknown', 'Unknown'] as const)
+    : healthOf(report, missing, status.hasLeader);
   const metrics = report.observation.sample.metrics.value;
   const { watchers, compactRevision = 0 } = metrics ?? {};
   // The status of older releases of etcd lacks the quota, and for a user other than root it may lack the size.
@@ -70,7 +76,9 @@ export function Tiles({
         {watchers === undefined ? '' : counted(watchers, 'watcher')}
       </Tile>
       <Tile name="Revision" value={countText(status.revision)}>
-        {compactRevision > 0 ? `History from ${countText(compactRevision)}` : 'Never compacted'}
+        {compactRevision > 0
+          ? `History from ${countText(compactRevision)}`
+          : metrics && 'Never compacted'}
       </Tile>
       <Tile name="Store" value={sizeText(sizeBytes)}>
         {quotaBytes > 0 ? (
@@ -79,7 +87,7 @@ export function Tiles({
             <Meter share={sizeBytes / quotaBytes} />
           </span>
         ) : (
-          'No quota'
+          metrics && 'No quota'
         )}
       </Tile>
     </dl>

@@ -1,63 +1,71 @@
-/** One queue: its counts and schedules, who holds the running jobs, and why the failed ones failed. */
+/** One queue: its counts and schedules, its jobs in each state, and the search for a job by its ID. */
+import type { SurveyedJob } from '@kv/client/browser-admin';
 import { covers, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
-import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { escaped } from '../../data/bytes.js';
-import { countText, leaseText, timeText } from '../../data/format.js';
-import { previewOf } from '../../data/value.js';
+import type { ComponentChildren, JSX } from 'preact';
+import { counted, countText } from '../../data/format.js';
+import { gapIf, type Listed } from '../../member/listed.js';
 import {
-  discardJob,
-  readFailed,
-  readQueue,
-  readRunning,
-  retryJob,
-  settleAll,
-  type FailedJob,
+  findJobs,
+  findQueue,
+  JOB_STATES,
+  listJobs,
+  type JobState,
   type Queue,
-  type RunningJob,
 } from '../../member/queues.js';
-import { Key, keyText } from '../../ui/code.js';
-import { Button, Card, PageHeading, Table } from '../../ui/controls.js';
-import { Confirm } from '../../ui/dialog.js';
-import { useAction, useGrants, useQuery, useSession } from '../../ui/hooks.js';
-import { Loaded, Problem, toast } from '../../ui/notices.js';
-import { hrefOf, prefixHref } from '../../ui/route.js';
+import { AddressFilter, useFilter } from '../../ui/address-filter.js';
+import { keyText } from '../../ui/code.js';
+import { Card, PageHeading } from '../../ui/controls.js';
+import { mapQuery, useGrants, useLimit, useQuery, useSession, type Query } from '../../ui/hooks.js';
+import { List } from '../../ui/list.js';
+import { hrefOf, prefixHref, type Route } from '../../ui/route.js';
+import { useBulk } from './bulk.js';
+import { JobTable, STATE_NAMES, useRowActions } from './job-table.js';
 import { Schedules } from './schedules.js';
 
 const EVERY_MS = 2000;
 const PAGE_JOBS = 25;
+/** The number of jobs of each state while all states are shown. */
+const FIRST_JOBS = 10;
+const URGENT_FIRST: readonly JobState[] = ['failed', 'active', 'retrying', 'waiting', 'delayed'];
 
-export function QueueJobs({ name }: { readonly name: Bytes }): JSX.Element {
+export function QueueJobs({
+  name,
+  parameters,
+}: {
+  readonly name: Bytes;
+  readonly parameters: Route['parameters'];
+}): JSX.Element {
   const session = useSession();
-  const [wanted, setWanted] = useState(PAGE_JOBS);
-  const query = useQuery(
-    async (signal) => ({
-      queue: await readQueue(session, name, signal),
-      running: await readRunning(session, name, wanted, signal),
-      failed: await readFailed(session, name, wanted, signal),
-    }),
-    [name],
-    { everyMs: EVERY_MS, refreshOn: [wanted] },
+  const [pages, more] = useLimit(1);
+  const id = useFilter('id');
+  const chosen = JOB_STATES.find((state) => state === parameters.get('state'));
+  const query = useQuery((signal) => findQueue(session, name, pages, signal), [name], {
+    everyMs: EVERY_MS,
+    refreshOn: [pages],
+  });
+  const mayChange = covers(useGrants().writable, spanOfPrefix(`${name}/`));
+  // The result stays on the screen even if the last key of the queue has gone with the jobs.
+  const bulk = useBulk(name);
+  const hint =
+    'An empty queue has no keys, so it cannot be told from one that does not exist. Check the name.';
+  const cardOf = (queue: Queue, state: JobState): JSX.Element => (
+    <JobsInState
+      key={`${state} ${chosen ?? ''} ${state === 'failed' ? bulk.runs : 0}`}
+      queue={queue}
+      state={state}
+      first={chosen ? PAGE_JOBS : FIRST_JOBS}
+      mayChange={mayChange}
+      about={
+        state === 'failed' && mayChange && queue.counts.failed > 0
+          ? bulk.buttons(queue.counts.failed)
+          : undefined
+      }
+    />
   );
-  const more = (shown: number, count: number): JSX.Element | false =>
-    shown === wanted &&
-    count > shown && (
-      <p class="footnote">
-        The first {countText(shown)} by priority and ID are shown.{' '}
-        <button
-          type="button"
-          class="link-button"
-          onClick={() => {
-            setWanted(wanted + PAGE_JOBS);
-          }}
-        >
-          Show more
-        </button>
-      </p>
-    );
   return (
     <>
       <PageHeading title={`Queue ${keyText(name)}`}>
+        <AddressFilter name="id" label="Find a job by its ID" />
         <a class="button" href={prefixHref(`${name}/`)}>
           Show keys
         </a>
@@ -65,191 +73,150 @@ export function QueueJobs({ name }: { readonly name: Bytes }): JSX.Element {
           All queues
         </a>
       </PageHeading>
-      <Loaded query={query}>
-        {({ queue, running, failed }) => (
-          <>
-            <Counts queue={queue} />
-            <Schedules schedules={queue.schedules} />
-            {failed.length > 0 && (
-              <Card
-                title="Failed jobs"
-                about="They have used up their attempts, or their handler has given up."
-              >
-                <Failed name={name} jobs={failed} />
-                {more(failed.length, queue.counts.failed)}
-              </Card>
-            )}
-            {running.length > 0 && (
-              <Card title="Running jobs">
-                <Running jobs={running} />
-                {more(running.length, queue.counts.running)}
-              </Card>
-            )}
-          </>
-        )}
-      </Loaded>
+      {bulk.status}
+      <List
+        query={query}
+        empty={{ icon: 'queue', title: 'No queue has keys under this name', hint }}
+      >
+        {({ items }) =>
+          items.map((queue) => (
+            <>
+              <Counts queue={queue} chosen={id === '' ? chosen : undefined} />
+              {id !== '' && <FoundJobs key={id} name={name} id={id} mayChange={mayChange} />}
+              {id === '' &&
+                URGENT_FIRST.filter((state) =>
+                  chosen ? state === chosen : state === 'failed' || queue.counts[state] > 0,
+                ).map((state) => cardOf(queue, state))}
+              {id === '' && chosen === undefined && (
+                <Schedules schedules={queue.schedules} more={more} />
+              )}
+            </>
+          ))
+        }
+      </List>
     </>
   );
 }
 
-function Counts({ queue: { counts } }: { readonly queue: Queue }): JSX.Element {
+function Counts({
+  queue: { name, counts },
+  chosen,
+}: {
+  readonly queue: Queue;
+  readonly chosen: JobState | undefined;
+}): JSX.Element {
   return (
-    <dl class="tiles job-counts">
-      {Object.entries(counts).map(([state, count]) => (
-        <div key={state} class="card tile">
-          <dt>{state}</dt>
-          <dd class="figure">{countText(count)}</dd>
-        </div>
+    <nav class="tiles job-counts" aria-label="States">
+      {JOB_STATES.map((state) => (
+        <a
+          key={state}
+          class="card tile"
+          href={hrefOf('queues', state === chosen ? { name } : { name, state })}
+          aria-current={state === chosen ? 'page' : undefined}
+        >
+          {STATE_NAMES[state]}
+          <span class="figure">{countText(counts[state])}</span>
+        </a>
       ))}
-    </dl>
+    </nav>
   );
 }
 
-function Running({ jobs }: { readonly jobs: readonly RunningJob[] }): JSX.Element {
+function JobsInState(props: {
+  readonly queue: Queue;
+  readonly state: JobState;
+  readonly first: number;
+  readonly mayChange: boolean;
+  readonly about: ComponentChildren;
+}): JSX.Element {
+  const {
+    queue: { name, unrecorded },
+    state,
+  } = props;
+  const session = useSession();
+  const [limit, more] = useLimit(props.first, 4);
+  const query = useQuery((signal) => listJobs(session, name, state, limit, signal), [], {
+    everyMs: EVERY_MS,
+    refreshOn: [limit],
+  });
+  const title = `${STATE_NAMES[state]} jobs`;
+  const foreign = `This leaves out ${counted(unrecorded, 'key')} without the record of a failure. Such a key is an application's own, or a job that failed under a full quota.`;
+  const left = gapIf(state === 'failed' && unrecorded > 0, 'unavailable', foreign);
+  const listed = mapQuery(query, ({ items, gaps }) => ({ items, gaps: [...gaps, ...left] }));
   return (
-    <Table label="Running jobs" headings={['Job', 'Holder', 'Lease', '#Attempt']}>
-      {jobs.map(({ id, priority, attempt, holder, lease }) => (
-        <tr key={`${priority}/${id}`}>
-          <td>
-            <Key bytes={id} />
-          </td>
-          <td>
-            {holder === undefined ? (
-              <span class="muted">Not named</span>
-            ) : (
-              <bdi class="key">{previewOf(holder)}</bdi>
-            )}
-          </td>
-          <td>
-            <a class="mono" href={hrefOf('leases', { id: leaseText(lease) })}>
-              {leaseText(lease)}
-            </a>
-          </td>
-          <td class="number">{attempt}</td>
-        </tr>
-      ))}
-    </Table>
+    <Card title={title} about={props.about}>
+      <Jobs
+        name={name}
+        title={title}
+        state={state}
+        query={listed}
+        more={more}
+        mayChange={props.mayChange}
+      />
+    </Card>
   );
 }
 
-function Failed({
+function FoundJobs({
   name,
-  jobs,
+  id,
+  mayChange,
 }: {
   readonly name: Bytes;
-  readonly jobs: readonly FailedJob[];
+  readonly id: Bytes;
+  readonly mayChange: boolean;
 }): JSX.Element {
   const session = useSession();
-  const { writable } = useGrants();
-  const { isBusy, error, run } = useAction();
-  const [doomed, setDoomed] = useState<FailedJob>();
-  const [bulk, setBulk] = useState<'Retry' | 'Discard'>();
-  const mayChange = ({ reason }: FailedJob): boolean =>
-    reason !== undefined && covers(writable, spanOfPrefix(`${name}/`));
-  const retry = async (job: FailedJob): Promise<void> => {
-    await retryJob(session, name, job);
-    toast('The job is back in the queue.');
-  };
+  const [pages, more] = useLimit(1, 4);
+  const query = useQuery((signal) => findJobs(session, name, id, pages, signal), [], {
+    everyMs: EVERY_MS,
+    refreshOn: [pages],
+  });
+  return (
+    <Card title="Jobs with this ID" about="A job that is done leaves no keys.">
+      <Jobs
+        name={name}
+        title="Jobs with this ID"
+        state={undefined}
+        query={query}
+        more={more}
+        mayChange={mayChange}
+      />
+    </Card>
+  );
+}
+
+function Jobs(props: {
+  readonly name: Bytes;
+  readonly title: string;
+  readonly state: JobState | undefined;
+  readonly query: Query<Listed<SurveyedJob>>;
+  readonly more: { readonly onClick: () => void };
+  readonly mayChange: boolean;
+}): JSX.Element {
+  const { title } = props;
+  const actions = useRowActions(props.name);
+  const query = mapQuery(props.query, ({ items, gaps }) => ({
+    items: actions.withSettled(items),
+    gaps,
+  }));
   return (
     <>
-      <Problem error={error} />
-      <Table label="Failed jobs" headings={['Job and value', 'Reason', 'Failed at', '#Actions']}>
-        {jobs.map((job) => (
-          <tr key={`${job.listed.revision}/${job.listed.priority}/${job.id}`}>
-            <td class="job">
-              <Key bytes={job.id} />
-              <bdi class="detail key">{previewOf(job.value)}</bdi>
-            </td>
-            <td class="reason">
-              {job.reason === undefined ? (
-                <span class="muted">Not recorded</span>
-              ) : (
-                <bdi>{escaped(job.reason.replace(/[\t\n\r ]+/g, ' '))}</bdi>
-              )}
-            </td>
-            <td class="nowrap">
-              {job.failedMs !== undefined && timeText(job.failedMs - (job.failedMs % 1000))}
-            </td>
-            <td>
-              {mayChange(job) && (
-                <div class="actions end job-actions">
-                  <Button
-                    label={`Retry ${keyText(job.id)}`}
-                    isDisabled={isBusy}
-                    onClick={() => {
-                      run(() => retry(job));
-                    }}
-                  >
-                    Retry
-                  </Button>
-                  <Button
-                    label={`Discard ${keyText(job.id)}`}
-                    onClick={() => {
-                      setDoomed(job);
-                    }}
-                  >
-                    Discard
-                  </Button>
-                </div>
-              )}
-            </td>
-          </tr>
-        ))}
-      </Table>
-      {jobs.filter(mayChange).length > 1 && (
-        <div class="actions end">
-          {(['Retry', 'Discard'] as const).map((verb) => (
-            <Button
-              key={verb}
-              onClick={() => {
-                setBulk(verb);
-              }}
-            >
-              {verb} all
-            </Button>
-          ))}
-        </div>
-      )}
-      {bulk && (
-        <Confirm
-          title={`${bulk} all failed jobs?`}
-          verb={`${bulk} jobs`}
-          action={async () => {
-            const count = await settleAll(
-              session,
-              name,
-              bulk === 'Retry' ? 'retryAll' : 'discardAll',
-            );
-            toast(`${bulk === 'Retry' ? 'Retried' : 'Discarded'} ${countText(count)} of the jobs.`);
-          }}
-          onClose={() => {
-            setBulk(undefined);
-          }}
-        >
-          <p>
-            This applies to every failed job of <Key bytes={name} />, including those that are not
-            shown.
-            {bulk === 'Discard' && ' Their work will not be done.'}
-          </p>
-        </Confirm>
-      )}
-      {doomed && (
-        <Confirm
-          title="Discard this job?"
-          verb="Discard job"
-          action={async () => {
-            await discardJob(session, name, doomed);
-            toast('Discarded the job.');
-          }}
-          onClose={() => {
-            setDoomed(undefined);
-          }}
-        >
-          <p>
-            This deletes the failed job <Key bytes={doomed.id} />, so its work will not be done.
-          </p>
-        </Confirm>
-      )}
+      <List
+        query={query}
+        more={props.more}
+        empty={{ icon: 'queue', title: `No ${title.charAt(0).toLowerCase()}${title.slice(1)}` }}
+      >
+        {({ items }) => (
+          <JobTable
+            label={title}
+            state={props.state}
+            jobs={items}
+            actionsOf={props.mayChange ? actions.cellOf : undefined}
+          />
+        )}
+      </List>
+      {actions.dialog}
     </>
   );
 }

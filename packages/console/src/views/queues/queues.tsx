@@ -1,36 +1,41 @@
 /** The view of work queues: all of them with their counts and schedules, or one with its jobs. */
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { unescaped } from '../../data/bytes.js';
 import { countText } from '../../data/format.js';
 import { inTurns } from '../../member/in-turns.js';
-import { findQueues, readQueue, type Queue } from '../../member/queues.js';
+import { findQueues, JOB_STATES, readQueue, type Queue } from '../../member/queues.js';
+import { AddressFilter, useFilter } from '../../ui/address-filter.js';
 import { Key } from '../../ui/code.js';
-import { Card, Filter, PageHeading, Table } from '../../ui/controls.js';
-import { useQuery, useSession, useSettled } from '../../ui/hooks.js';
-import { Badge, Empty, Loaded, Notice } from '../../ui/notices.js';
+import { Card, PageHeading, Table } from '../../ui/controls.js';
+import { useLimit, useQuery, useSession } from '../../ui/hooks.js';
+import { List } from '../../ui/list.js';
+import { Badge } from '../../ui/notices.js';
 import { hrefOf, type Route } from '../../ui/route.js';
+import { STATE_NAMES } from './job-table.js';
 import { QueueJobs } from './jobs.js';
 import { Schedules } from './schedules.js';
 
 const EVERY_MS = 5000;
 
 export function Queues({ parameters }: { readonly parameters: Route['parameters'] }): JSX.Element {
-  const name = parameters.get('name');
-  return name === undefined ? <AllQueues /> : <QueueJobs key={name} name={name} />;
+  const name = parameters.get('name') ?? '';
+  return name === '' ? <AllQueues /> : <QueueJobs key={name} name={name} parameters={parameters} />;
 }
 
 function AllQueues(): JSX.Element {
   const session = useSession();
-  const [text, setText] = useState('');
-  const prefix = unescaped(useSettled(text));
+  const prefix = useFilter('start');
+  const [effort, further] = useLimit(1, 4);
+  const [pages, moreSchedules] = useLimit(1);
   const query = useQuery(
     async (signal) => {
-      const { names, isWhole } = await findQueues(session, prefix, signal);
-      return { queues: await inTurns(names, (name) => readQueue(session, name, signal)), isWhole };
+      const { items, gaps } = await findQueues(session, prefix, effort, signal);
+      return {
+        items: await inTurns(items, (name) => readQueue(session, name, pages, signal)),
+        gaps,
+      };
     },
-    [prefix],
-    { everyMs: EVERY_MS },
+    [prefix, effort],
+    { everyMs: effort * EVERY_MS, refreshOn: [pages] },
   );
   return (
     <>
@@ -38,30 +43,31 @@ function AllQueues(): JSX.Element {
         title="Queues"
         about="The jobs and schedules of the client library's work queues."
       >
-        <Filter label="Name starts with" value={text} onInput={setText} />
+        <AddressFilter name="start" label="Name starts with" />
       </PageHeading>
-      <Loaded query={query}>
-        {({ queues, isWhole }) => (
+      <List
+        query={query}
+        more={{ ...further, label: 'Search further' }}
+        empty={{
+          icon: 'queue',
+          title: 'No queues',
+          hint: 'A queue appears here while it has a job or a schedule.',
+        }}
+      >
+        {({ items }) => (
           <>
-            {!isWhole && (
-              <Notice tone="info">
-                There are too many keys or queues to list them all. Type the beginning of a name to
-                find its queue.
-              </Notice>
-            )}
-            {queues.length === 0 ? (
-              <div class="card">
-                <Empty icon="queue" title="No queue was found">
-                  A queue appears here while it has a job or a schedule.
-                </Empty>
-              </div>
-            ) : (
-              <Counts queues={queues} />
-            )}
-            <Schedules schedules={queues.flatMap(({ schedules }) => schedules)} hasQueues />
+            <Counts queues={items} />
+            <Schedules
+              schedules={{
+                items: items.flatMap(({ schedules }) => schedules.items),
+                gaps: items.flatMap(({ schedules }) => schedules.gaps).slice(0, 1),
+              }}
+              more={moreSchedules}
+              hasQueues
+            />
           </>
         )}
-      </Loaded>
+      </List>
     </>
   );
 }
@@ -71,21 +77,23 @@ function Counts({ queues }: { readonly queues: readonly Queue[] }): JSX.Element 
     <Card title="Jobs">
       <Table
         label="Jobs by queue"
-        headings={['Queue', '#Waiting', '#Running', '#Retrying', '#Delayed', '#Failed']}
+        headings={['Queue', ...JOB_STATES.map((state) => `#${STATE_NAMES[state]}`)]}
+        isStacked
       >
-        {queues.map(({ name, counts: { failed, ...others } }) => (
+        {queues.map(({ name, counts }) => (
           <tr key={name}>
-            <td>
+            <td class="whole">
               <Key bytes={name} href={hrefOf('queues', { name })} />
             </td>
-            {Object.entries(others).map(([state, count]) => (
+            {JOB_STATES.map((state) => (
               <td key={state} class="number">
-                {countText(count)}
+                {state === 'failed' && counts.failed > 0 ? (
+                  <Badge tone="critical">{countText(counts.failed)}</Badge>
+                ) : (
+                  countText(counts[state])
+                )}
               </td>
             ))}
-            <td class="number">
-              {failed === 0 ? 0 : <Badge tone="critical">{countText(failed)}</Badge>}
-            </td>
           </tr>
         ))}
       </Table>

@@ -1,17 +1,19 @@
-/** The table of schedules, with the last and the next run of each. */
+/** The table of schedules, with the last and the next job of each. */
 import { contains } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { escaped } from '../../data/bytes.js';
 import { nowMs } from '../../data/clock.js';
-import { secondsText, timeText } from '../../data/format.js';
+import { durationText, secondsText, timeText } from '../../data/format.js';
+import type { Listed } from '../../member/listed.js';
 import { deleteSchedule, type Schedule } from '../../member/queues.js';
 import { Key, keyText } from '../../ui/code.js';
 import { Button, Card, Table } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
 import { useGrants, useSession } from '../../ui/hooks.js';
+import { Gaps } from '../../ui/list.js';
 import { Badge, toast } from '../../ui/notices.js';
-import { hrefOf } from '../../ui/route.js';
+import { hrefOf, keyHref } from '../../ui/route.js';
 
 /** The browser's clock may differ from those of the replicas. */
 const OVERDUE_AFTER_MS = 60_000;
@@ -20,26 +22,34 @@ const isOverdue = ({ nextMs }: Schedule): boolean =>
   nextMs !== undefined && nowMs() - nextMs > OVERDUE_AFTER_MS;
 
 export function Schedules(props: {
-  readonly schedules: readonly Schedule[];
+  readonly schedules: Listed<Schedule>;
+  readonly more: { readonly onClick: () => void };
   /** Whether each row names its queue. */
   readonly hasQueues?: boolean;
 }): JSX.Element | null {
-  const { schedules, hasQueues = false } = props;
+  const {
+    schedules: { items: schedules, gaps },
+    hasQueues = false,
+  } = props;
   const session = useSession();
   const { writable } = useGrants();
   const [doomed, setDoomed] = useState<Schedule>();
-  if (schedules.length === 0) return null;
+  if (schedules.length + gaps.length === 0) return null;
   return (
     <Card title="Schedules">
-      <Table label="Schedules" headings={['Schedule', 'Timetable', 'Last run', 'Next run']}>
+      <Table
+        label="Schedules"
+        headings={['Schedule', 'Timetable', 'Last job added', 'Next job due']}
+        isStacked
+      >
         {schedules.map((schedule) => {
           const { queue, name, key, timetable, lastMs, nextMs } = schedule;
           const mayDelete =
             (isOverdue(schedule) || nextMs === undefined) && contains(writable, key);
           return (
             <tr key={key}>
-              <td>
-                <Key bytes={name} />
+              <td class="whole">
+                <Key bytes={name} href={keyHref(key)} />
                 {hasQueues && (
                   <span class="detail">
                     in <Key bytes={queue} href={hrefOf('queues', { name: queue })} />
@@ -48,7 +58,7 @@ export function Schedules(props: {
               </td>
               <td class="nowrap">
                 {typeof timetable === 'number' ? (
-                  `Every ${secondsText(timetable).replace(/ 0 \w+$/, '')}`
+                  `Every ${durationText(timetable)}`
                 ) : (
                   <>
                     <bdi class="mono">{escaped(timetable.cron)}</bdi>
@@ -76,6 +86,7 @@ export function Schedules(props: {
           );
         })}
       </Table>
+      <Gaps gaps={gaps} more={props.more} />
       {schedules.some(isOverdue) && (
         <p class="footnote">
           A schedule is overdue if no program runs it, if its job cannot be added, or while it waits
@@ -88,7 +99,7 @@ export function Schedules(props: {
           verb="Delete schedule"
           action={async () => {
             await deleteSchedule(session, doomed);
-            toast('Deleted the schedule.');
+            toast(`Deleted the schedule ${keyText(doomed.name)}.`);
           }}
           onClose={() => {
             setDoomed(undefined);

@@ -3,19 +3,21 @@ import { remainder, type Sizes } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { countText, sizeText } from '../../data/format.js';
+import { firstOf } from '../../member/listed.js';
 import { measureSpace, type Grouping } from '../../member/top.js';
 import { Button, Card, Meter, Table } from '../../ui/controls.js';
-import { useQuery, useSession } from '../../ui/hooks.js';
-import { Loaded } from '../../ui/notices.js';
+import { mapQuery, useLimit, useQuery, useSession } from '../../ui/hooks.js';
+import { List } from '../../ui/list.js';
 import { PrefixLink } from './traffic.js';
 
-const ROWS_MAX = 20;
+const PAGE_ROWS = 20;
 
 const bytesOf = ({ bytes, historyBytes }: Sizes): number => bytes + historyBytes;
 
 export function Space({ grouping }: { readonly grouping: Grouping }): JSX.Element {
   const session = useSession();
   const [attempt, setAttempt] = useState(0);
+  const [limit, more] = useLimit(PAGE_ROWS, 4);
   const query = useQuery(
     (signal) => measureSpace(session, grouping, signal),
     [grouping.prefix, grouping.byKey, attempt],
@@ -33,9 +35,12 @@ export function Space({ grouping }: { readonly grouping: Grouping }): JSX.Elemen
         </Button>
       }
     >
-      <Loaded query={query}>
-        {({ total, prefixes }) => {
-          const rows = prefixes.slice(0, ROWS_MAX);
+      <List
+        query={mapQuery(query, (value) => firstOf(value, limit))}
+        empty={{ icon: 'key', title: 'No keys' }}
+        more={more}
+      >
+        {({ total, items: rows }) => {
           const rest = remainder(total, rows);
           const line = (name: ComponentChildren, sizes: Sizes): JSX.Element => (
             <tr>
@@ -51,7 +56,6 @@ export function Space({ grouping }: { readonly grouping: Grouping }): JSX.Elemen
               <td class="number">{sizeText(sizes.historyBytes)}</td>
             </tr>
           );
-          if (bytesOf(total) === 0) return <p class="footnote">No keys.</p>;
           return (
             <Table
               label="Space by prefix"
@@ -68,7 +72,7 @@ export function Space({ grouping }: { readonly grouping: Grouping }): JSX.Elemen
             </Table>
           );
         }}
-      </Loaded>
+      </List>
     </Card>
   );
 }

@@ -10,20 +10,30 @@ import {
 } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
 import { countText, rateText, sizeText } from '../../data/format.js';
+import type { Gap } from '../../member/listed.js';
 import { sampleTraffic, type Grouping } from '../../member/top.js';
 import { Key } from '../../ui/code.js';
 import { Meter, Table } from '../../ui/controls.js';
-import { useQuery, useSession, type Query } from '../../ui/hooks.js';
-import { hrefOf, keyHref, prefixHref } from '../../ui/route.js';
+import { mapQuery, useQuery, useSession, type Query } from '../../ui/hooks.js';
+import { hrefOf, keyHref, prefixHref, route } from '../../ui/route.js';
 
-export function useTraffic(grouping: Grouping, order: Order): Query<TrafficView> {
+export const NO_TRAFFIC = { icon: 'top', title: 'No requests and no watchers' } as const;
+
+export function useTraffic(
+  grouping: Grouping,
+  order: Order,
+): Query<TrafficView & { readonly members: number; readonly gaps: readonly Gap[] }> {
   const session = useSession();
-  const { result, error } = useQuery(
+  const query = useQuery(
     (signal) => sampleTraffic(session, grouping, signal),
     [grouping.prefix, grouping.byKey],
     { everyMs: 0 },
   );
-  return { result: result && { value: trafficView([result.value], order) }, error };
+  return mapQuery(query, ({ responses, gaps }) => ({
+    ...trafficView(responses, order),
+    members: new Set(responses.map(({ header }) => header?.memberId)).size,
+    gaps,
+  }));
 }
 
 /** A row leads one folder down, and at the bottom to the keys themselves. */
@@ -37,7 +47,12 @@ export function PrefixLink({
   if (row === '') return <span class="muted">(no common prefix)</span>;
   if (row === grouping.prefix) return <Key bytes={row} href={prefixHref(row)} />;
   if (grouping.byKey && !row.endsWith('/')) return <Key bytes={row} href={keyHref(row)} />;
-  return <Key bytes={row} href={hrefOf('top', { prefix: row })} />;
+  return (
+    <Key
+      bytes={row}
+      href={hrefOf('top', { ...Object.fromEntries(route.value.parameters), prefix: row })}
+    />
+  );
 }
 
 export function clientName({ user, host }: TrafficView['clients'][number]): JSX.Element {
@@ -57,17 +72,13 @@ export function TrafficTable<Row extends Rates>(props: {
   readonly heading: string;
   readonly total: Rates;
   readonly rows: readonly Row[];
-  readonly limit: number;
   /** The order of the rows. Each row has a bar for its share of that figure. */
   readonly order: Order;
   readonly nameOf: (row: Row) => ComponentChildren;
   readonly idOf: (row: Row) => string;
 }): JSX.Element {
-  const { heading, total, order, nameOf, idOf } = props;
-  const rows = props.rows.slice(0, props.limit);
+  const { heading, total, rows, order, nameOf, idOf } = props;
   const rest = remainder(total, rows);
-  if (rows.length === 0 && rest === undefined)
-    return <p class="footnote">No requests and no watchers.</p>;
   const cell = (figure: number, text: (figure: number) => string): JSX.Element => (
     <td class={figure === 0 ? 'number muted' : 'number'}>{figure === 0 ? '–' : text(figure)}</td>
   );
