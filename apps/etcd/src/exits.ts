@@ -98,6 +98,12 @@ export function fail(logger: Logger, error: unknown, title = 'discovery failed')
     printPlainReason(`the cluster has removed this member: ${hint ?? ''}`);
     process.exit(ExitCode.success);
   }
+  if (error instanceof StartError && error.code === 'superseded') {
+    // Like a removed member, it must not be restarted.
+    logger.log('warn', error.title, { error: error.message, hint });
+    printPlainReason(`${error.message}: ${hint ?? ''}`);
+    process.exit(ExitCode.success);
+  }
   if (codesOf(error).includes('MemberError.discovery_failed')) {
     const message = error instanceof Error ? error.message : String(error);
     logger.log('warn', 'failed to bootstrap; discovery token was already used', { error: message });

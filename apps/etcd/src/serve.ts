@@ -127,6 +127,8 @@ async function run(
     commit: builtCommit(),
     warmsUp: env['KV_WARM_UP'] !== 'off',
     dataLabel: env['KV_DATA_LABEL'],
+    supersedes: env['KV_SUPERSEDES'],
+    movedPeers: env['KV_MOVED_PEERS'],
     budgetBytes: processBudgetBytes(),
     memory: memoryGauge(() => !isStarved),
     collectYoungGarbage,

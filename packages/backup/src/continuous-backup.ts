@@ -172,6 +172,11 @@ export class ContinuousBackup {
     source.keepFrom(0);
   }
 
+  /** The folder of this cluster in the target. It is closed together with the backup. */
+  get target(): BackupTarget {
+    return this.#parts.target;
+  }
+
   start(): void {
     const periodMs = Math.min(SAMPLE_MS, this.#parts.settings.intervalMs / 4);
     // The lineage file, which lists log entries that this member has applied, must be read before the first time

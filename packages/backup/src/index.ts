@@ -39,3 +39,12 @@ export { runTrial } from './verification/restore-and-hash.js';
 export { attemptFile } from './verification/attempt-note.js';
 export { listInThread, tryOutInThread } from './verification/run-in-thread.js';
 export { checkHistory } from './check-files.js';
+export {
+  formatSupersession,
+  parseSupersessions,
+  readAllSupersessions,
+  readSupersessions,
+  supersedes,
+  writeSupersession,
+} from './supersession.js';
+export type { ClusterName, Supersession } from './supersession.js';

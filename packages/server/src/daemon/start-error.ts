@@ -7,7 +7,7 @@ import type { MemberError } from '@kv/member';
 import { brandError, systemLimitOf } from '@kv/wire';
 
 /** The reasons for a failed start that a program needs to tell apart. The others have no code. */
-export type StartErrorCode = 'in-use' | 'clustered' | 'etcd-data' | 'listen';
+export type StartErrorCode = 'in-use' | 'clustered' | 'etcd-data' | 'listen' | 'superseded';
 
 export class StartError extends Error {
   static {

@@ -24,6 +24,7 @@ import type { ConnectingTls } from '../tls/connecting-tls.js';
 import { VERSION_HEADERS } from './headers.js';
 import { HttpClient } from './http-client.js';
 import { LINK_HEARTBEAT_MS, REMOTES_MAX } from './limits.js';
+import type { MovedPeers } from './moved-peers.js';
 import { PeerLink, type PeerLinkParts } from './peer-link.js';
 import { PeerMetrics } from './peer-metrics.js';
 import { raftRoutes } from './raft-routes.js';
@@ -37,6 +38,7 @@ export interface HttpTransportPorts {
   readonly metrics: Metrics;
   /** The TLS settings for connections to peers with https URLs. */
   readonly tls?: ConnectingTls;
+  readonly moved?: MovedPeers;
 }
 
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -151,8 +153,12 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
   setPeers(peers: readonly MemberRecord[]): void {
     const parts = this.#linkParts;
     if (this.#closed || parts === undefined) return;
+    const { moved } = this.#ports;
     const usable = peers
-      .map(({ id, peerUrls }) => ({ id, urls: peerUrls.filter(isUsable) }))
+      .map(({ id, peerUrls }) => ({
+        id,
+        urls: (moved?.urlsOf(id, peerUrls) ?? peerUrls).filter(isUsable),
+      }))
       .filter(({ urls }) => urls.length > 0);
     const wanted = new Set(usable.map(({ id }) => id));
     for (const [id, link] of this.#links) {

@@ -9,6 +9,7 @@ import { processMetrics } from '../../http/process-metrics.js';
 import { PrometheusMetrics } from '../../http/prometheus.js';
 import { droppedLogLines } from '../../logging/sink.js';
 import { HttpTransport } from '../../peers/http-transport.js';
+import { MovedPeers } from '../../peers/moved-peers.js';
 import { CertificateExpiry } from '../../tls/certificate-expiry.js';
 import { openClientBudget, type ClientBudget } from '../../transport/client-budget.js';
 import { certificateMetrics, certificateSources } from '../certificates.js';
@@ -92,7 +93,14 @@ export function hostOf(options: StartOptions, sockets: Sockets, probes: Probes):
   const { daemon, logger } = options;
   const users = userPorts(daemon, logger);
   const { toPeers: tls } = sockets.listeners;
-  const peerPorts = { clock: systemClock, logger, metrics: sockets.metrics, ...(tls && { tls }) };
+  const moved = new MovedPeers(options.movedPeers);
+  const peerPorts = {
+    clock: systemClock,
+    logger,
+    metrics: sockets.metrics,
+    moved,
+    ...(tls && { tls }),
+  };
   const peers = new HttpTransport(peerPorts);
   const network = {
     get: peers.get.bind(peers),

@@ -23,6 +23,8 @@ import { guardFounding } from '../second-founding.js';
 import { engineSetAside } from '../set-aside.js';
 import { StartError, codesOf } from '../start-error.js';
 import { StoreReplaced } from '../store-replaced.js';
+import type { SupersessionGuard } from '../supersession-guard.js';
+import { guardSupersession, withSupersessionRoute } from '../supersession.js';
 import { tracingPort } from '../tracing.js';
 import { afterWithdrawal } from '../withdrawal.js';
 import type { Host } from './host.js';
@@ -42,6 +44,7 @@ export interface Running extends Host, Loaded {
   readonly copy: CopyAccess;
   /** Ends the request for a repair that a withdrawn member makes. */
   readonly closing: AbortController;
+  readonly supersession: SupersessionGuard | undefined;
   /** See `Daemon.failed`. */
   readonly failed: Promise<Error>;
   readonly withdrawn: Promise<Withdrawal>;
@@ -117,14 +120,29 @@ export async function connectMember(
   const backup = await backupPort(options, member, metrics);
   const withdrawn = member.whenWithdrawn();
   const closing = new AbortController();
+  const supersession = guardSupersession(host, member, backup?.target, closing.signal);
+  if (supersession) peerHttp.set(withSupersessionRoute(supersession, guard?.listener ?? routes));
   const parts = { config, daemon, ports, peerHttp, backup, status: probes.waiting };
   const granted = withdrawn.then((withdrawal) =>
     afterWithdrawal(withdrawal, { ...parts, signal: closing.signal }),
   );
   const failed = Promise.race(
-    [member.failed, granted, guard?.failed, outdated].flatMap((each) => (each ? [each] : [])),
+    [member.failed, granted, guard?.failed, supersession?.failed, outdated].flatMap((each) =>
+      each ? [each] : [],
+    ),
   );
-  return { ...host, member, tracing, backup, copy, closing, failed, withdrawn, transports: [] };
+  return {
+    ...host,
+    member,
+    tracing,
+    backup,
+    copy,
+    closing,
+    supersession,
+    failed,
+    withdrawn,
+    transports: [],
+  };
 }
 
 export async function closeMember({ closing, copy, backup, member }: Running): Promise<void> {

@@ -24,6 +24,10 @@ export interface StartOptions {
   readonly isStandalone?: boolean;
   /** If set, the member starts only on data that it has created under this label. See `data-label.ts`. */
   readonly dataLabel?: string | undefined;
+  /** The records of the recoveries that have produced this member's cluster. See `supersession-guard.ts`. */
+  readonly supersedes?: string | undefined;
+  /** See `MovedPeers`. */
+  readonly movedPeers?: string | undefined;
   /** The error with which the previous daemon of this process has failed, if it `isRepairable`. The start then repairs the member first. */
   readonly failure?: Error | undefined;
   /**

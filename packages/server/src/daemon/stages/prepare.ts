@@ -17,6 +17,7 @@ import { refuseMarkedDataDir } from '../second-founding.js';
 import { refuseEtcdData } from '../standalone.js';
 import { StartError } from '../start-error.js';
 import { tracingPort } from '../tracing.js';
+import { refuseSuperseded } from '../supersession-guard.js';
 import { UpgradeWindow } from '../upgrade-window.js';
 import type { Plan } from './decide.js';
 import type { Host } from './host.js';
@@ -81,7 +82,9 @@ export async function ensureFollowerStore(
 }
 
 export function checkLabel({ options: { member, dataLabel } }: Host, found: DataDirState): void {
-  if (dataLabel) requireLabel(member.dataDir, dataLabel, found);
+  if (!dataLabel) return;
+  requireLabel(member.dataDir, dataLabel, found);
+  refuseSuperseded(member.dataDir, member.name);
 }
 
 export function refuseUnusableData({ options }: Host, { takeover }: Plan): void {

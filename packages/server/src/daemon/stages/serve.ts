@@ -99,8 +99,11 @@ export async function awaitReady(
     : undefined;
   const outcome = await waiting;
   if (outcome instanceof Error) throw outcome;
-  const lateFailure = await Promise.race([running.failed, warm]);
+  // Old members that boot together have a quorum at once, so they must look for the record of a recovery before they accept a write.
+  const late = Promise.all([warm, running.supersession?.hasLooked]);
+  const lateFailure = await Promise.race([running.failed, late]);
   if (lateFailure instanceof Error) throw lateFailure;
+  if (outcome === undefined) running.supersession?.publish();
   return outcome === undefined ? 'ready' : 'withdrawn';
 }
 
