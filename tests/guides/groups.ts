@@ -6,7 +6,7 @@ export const GUIDES = join(ROOT, 'docs/guides');
 
 export const GROUPS = {
   // Every run of CI has this group: install, and the five pages with which the index leads.
-  leading: ['install', 'production', 'backup', 'members', 'undo', 'restore'],
+  leading: ['install', 'production', 'backup', 'members', 'recover', 'undo', 'restore'],
   kubernetes: ['bitnami', 'helm', 'kubeadm', 'kubernetes', 'namespace', 'tenants'],
   moving: ['embed', 'follow', 'migrate', 'promote', 'upgrade'],
   operating: ['by-hand', 'encrypt-backups', 'monitor', 'troubleshoot', 'tune', 'two-machines'],

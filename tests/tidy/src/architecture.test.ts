@@ -375,7 +375,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/etcdutl/cluster': [
     ...['flags.ts', 'installation.ts', 'certificates', 'model', 'plan', 'folder', 'machine'],
-    ...['remote', 'member-commands.ts', 'commands.ts'],
+    ...['remote', 'recover', 'member-commands.ts', 'commands.ts'],
   ],
   '@kv/console': ['data', 'member', 'ui', 'views', 'styles', 'symbols.ts', 'app.ts', 'main.ts'],
   '@kv/embedded': ['shared', 'host', 'store', 'index.ts'],

@@ -112,7 +112,11 @@ export const machineCommands: readonly CommandSpec<UtilityCommand>[] = [
       ),
       yes(
         'skip-check',
-        'With --adopt-data, accept data with a lower revision or without authentication',
+        'With --adopt-data or --force-new-cluster, accept data with a lower revision or without authentication',
+      ),
+      yes(
+        'overrule-recovery',
+        'Let a member serve its old data although a recovery has superseded them',
       ),
       foreground,
       background,

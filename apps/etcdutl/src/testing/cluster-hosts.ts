@@ -134,6 +134,10 @@ export function hostOf(world: World, name: string): Host {
         world.acts.push({ name, url, type: action.type });
         return perform(world, name, url, action);
       }),
+    // The model of disasters has the copies. See `cluster-disasters.ts`.
+    inspectDisk: () => overSsh(() => null),
+    inspectBackup: () => overSsh(() => ({ histories: [], records: [] })),
+    exportCopy: () => Promise.reject(new Error('this model has no copies')),
     logs: () => Promise.resolve(),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };

@@ -339,6 +339,8 @@ export class World {
         state.running.delete(state.members.find((each) => each.id === id)?.clientUrls[0] ?? '');
         return change(state.members.filter((each) => each.id !== id));
       },
+      updatePeerUrl: (_, id, url) =>
+        change(state.members.map((each) => (each.id === id ? { ...each, peerUrls: [url] } : each))),
       grant: (_, name) => {
         state.users = [...new Set([...state.users, name])];
         return Promise.resolve();

@@ -112,6 +112,7 @@ export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
         'from',
         "Restore this snapshot file or continuous backup, or clone the cluster of this folder (default: the cluster's own backup)",
       ),
+      list('without', 'Restore without this member, whose machine is lost'),
       text('backup', 'New, empty target for the backup of the restored cluster'),
       list('identity', 'File with a secret key of the backup, to use instead of backup.key'),
       yes('skip-check', 'Do not test the restore, because only the members can read the backup'),

@@ -87,6 +87,7 @@ const RESTORE_FLAGS = [
   'at',
   'history',
   'from',
+  'without',
   'backup',
   'identity',
   'skip-check',
@@ -164,6 +165,7 @@ const HANDLERS: Readonly<Record<FolderCommand, Handler>> = {
     const keys = await readSecretKeys(listOf(flags, 'identity'));
     return restore(draft, {
       members,
+      without: listOf(flags, 'without'),
       at,
       history: textOf(flags, 'history'),
       from,

@@ -5,7 +5,7 @@ import { isLoopback, urlsOf, type MemberAddress } from '../model/addresses.js';
 import type { Adoption, Description, ListedMember, Restore } from '../model/description.js';
 import { parseEnv, type Variable } from '../model/env-file.js';
 import { INSTALLED_DIR, RESTORE_KEY_FILE, REVOKED_FILE } from '../model/member-folder.js';
-import { configOf } from '../model/settings.js';
+import { configOf, MOVED_VARIABLE, SUPERSEDES_VARIABLE } from '../model/settings.js';
 import { hasFormerCa } from './keys.js';
 import type { Files } from './ports.js';
 import { trustsOldCa } from './trust.js';
@@ -31,6 +31,23 @@ const restoreSettings = ({ from, history, at, bumpRevision, snapshot }: Restore)
   ...setting('initial-restore-at', at),
   ...setting('initial-restore-bump-revision', bumpRevision?.toString()),
 ];
+
+function recoverySettings({ supersedes = [], moved = {} }: Description): Variable[] {
+  const urls = Object.entries(moved).map((pair) => pair.join('='));
+  return [
+    {
+      name: SUPERSEDES_VARIABLE,
+      value: supersedes.join(','),
+      comment: 'A recovery has replaced these clusters. Their members stop when they learn of it.',
+    },
+    {
+      name: MOVED_VARIABLE,
+      value: urls.join(','),
+      comment:
+        'These members have moved. They are dialled here until the member list has caught up.',
+    },
+  ].filter(({ value }) => value !== '');
+}
 
 const TLS_FILES = {
   certFile: `${INSTALLED_DIR}/member.crt`,
@@ -129,6 +146,7 @@ export function variablesOf(description: Description, member: ListedMember): Var
     ...recipe,
     ...revocationSettings(description),
     ...(restore === undefined ? [] : restoreSettings(restore)),
+    ...recoverySettings(description),
   ];
   const added = Object.entries(settings).filter(
     ([name]) => !generated.some((each) => each.name === name),

@@ -65,6 +65,7 @@ export interface RunningCluster {
   users(connection: Connection): Promise<readonly string[] | undefined>;
   addLearner(connection: Connection, peerUrl: string): Promise<void>;
   remove(connection: Connection, id: bigint): Promise<void>;
+  updatePeerUrl(connection: Connection, id: bigint, peerUrl: string): Promise<void>;
   /** Creates the user. It gets its access to the prefixes through a role of the same name. */
   grant(connection: Connection, name: string, rights: Rights): Promise<void>;
 }
@@ -109,6 +110,9 @@ export interface Tried {
 
 /** `trySnapshot` leaves the checked snapshot under this name. */
 export const STAGED_SNAPSHOT = '.snapshot';
+
+/** `recover` receives the chosen copy under this name. */
+export const FETCHED_COPY = '.fetched';
 
 export interface Ports {
   /** The folder as the operator has named it, for messages. */

@@ -224,8 +224,9 @@ class Renderer {
     if (beforeRestore === undefined) dropRestoreFiles(this.#draft, name);
     else if (snapshot !== undefined) dropRestoreFiles(this.#draft, name, snapshot.name);
     const before = manifestOf(this.#draft, name);
-    // A new machine gets a new key. A member's addresses never change without its `dataId`.
-    this.#credentials.member(member, before?.dataId !== dataId, members[0]?.name ?? name);
+    // A new machine gets a new key, and a new address needs a new certificate.
+    const isNew = before?.dataId !== dataId || before.peerUrl !== urlsOf(member).peerUrl;
+    this.#credentials.member(member, isNew, members[0]?.name ?? name);
     const generated = this.#settings(member, before?.generated ?? {});
     const manifest: MemberManifest = {
       format: 1,

@@ -28,6 +28,8 @@ import { render } from './render.js';
 export interface RestoreOptions extends Pick<Restore, 'history' | 'at'> {
   /** The members that have new addresses, as `NAME=HOST`. */
   readonly members?: readonly string[];
+  /** The members whose machines are lost. The restored cluster does not have them. */
+  readonly without?: readonly string[];
   readonly from?: string | undefined;
   /** Whether `from` is a snapshot file or another cluster's folder. The members then get the data as a file. */
   readonly isSnapshot?: boolean;
@@ -93,12 +95,15 @@ function sourceOf(
 }
 
 /** The flags for the members, and what to tell the operator. */
-interface Prepared {
+export interface Prepared {
   readonly restore: Restore;
   readonly lines: Report;
 }
 
-const knownRevisionOf = ({ highestRevision, restore }: Description, seen: number = 0): number =>
+export const knownRevisionOf = (
+  { highestRevision, restore }: Description,
+  seen: number = 0,
+): number =>
   // A restore without `startRevision` has begun at least at its bump.
   Math.max(highestRevision ?? 0, restore?.startRevision ?? restore?.bumpRevision ?? 0, seen);
 
@@ -108,7 +113,11 @@ const createsRoot = (description: Description): boolean =>
     .some(({ name, value }) => name.startsWith('ETCD_INITIAL_ROOT_') && value !== 'false');
 
 /** Adds the bump that leads above every revision that the backups, the folder or the operator know. */
-async function withBump(tried: Tried, description: Description, known: number): Promise<Prepared> {
+export async function withBump(
+  tried: Tried,
+  description: Description,
+  known: number,
+): Promise<Prepared> {
   const { bumpAbove } = await import('@kv/backup');
   const highest = Math.max(tried.highestRevision, known);
   const bumpRevision = bumpAbove(highest, tried.revision);
@@ -169,7 +178,18 @@ async function fromBackup(
     isNamed: options.from !== undefined,
     settings: bucketSettingsOf(draft, description),
   });
-  return withBump(tried, next, known);
+  const { restore: flags, lines } = await withBump(tried, next, known);
+  const meansNewest = [options.from, options.history, options.at].every(
+    (each) => each === undefined,
+  );
+  return { restore: { ...flags, meansNewest: meansNewest || undefined }, lines };
+}
+
+/** Gives each member's folder the snapshot that `trySnapshot` has left. */
+export function placeSnapshot(draft: Draft, { members }: Description, tried: Tried): void {
+  for (const { name } of members)
+    draft.putLarge(`${name}/${tried.restore.snapshot?.name ?? ''}`, STAGED_SNAPSHOT);
+  draft.putLarge(STAGED_SNAPSHOT);
 }
 
 async function fromSnapshot(
@@ -192,10 +212,47 @@ async function fromSnapshot(
     formerTarget: description.backup?.target,
     settings: bucketSettingsOf(draft, description),
   });
-  for (const { name } of next.members)
-    draft.putLarge(`${name}/${tried.restore.snapshot?.name ?? ''}`, STAGED_SNAPSHOT);
-  draft.putLarge(STAGED_SNAPSHOT);
+  placeSnapshot(draft, next, tried);
   return withBump(tried, next, knownRevisionOf(description, options.seenRevision));
+}
+
+export interface NewFounding {
+  /** The description with the founders and the backup's target of the new cluster. */
+  readonly next: Description;
+  readonly restore: Restore;
+  readonly highestRevision: number;
+  /** Returns the records with which the cluster of this ID replaces others. A restore has none, because it may be meant as a copy. */
+  readonly supersedes?: (etcdId: string) => readonly string[];
+}
+
+/** Writes the folder of a cluster that begins with restored data. `restore --cancel` leads back to the one that `present` had. */
+export async function writeFounding(
+  draft: Draft,
+  present: Description,
+  { next, supersedes, ...founding }: NewFounding,
+): Promise<void> {
+  const renews = (folder: string, cert: string): boolean =>
+    folder === 'users/root' && hasExpired(draft, cert);
+  // The new token gives the cluster a new ID, so it refuses a machine of the old one that comes back.
+  const token = `cluster-${draft.ports.newId()}`;
+  const etcdId = await etcdIdOf(next.members, token);
+  // A recovery that this one replaces may have run on machines that are lost now, so its records stay.
+  const records = supersedes && [...(present.supersedes ?? []), ...supersedes(etcdId)];
+  render(
+    draft,
+    {
+      ...next,
+      ...founding,
+      token,
+      etcdId,
+      joining: undefined,
+      moved: undefined,
+      supersedes: records ?? next.supersedes,
+      beforeRestore: foundingOf(withoutRestore(present)),
+    },
+    { renews, supersedesCopies: true },
+  );
+  draft.write();
 }
 
 export async function restore(draft: Draft, options: RestoreOptions = {}): Promise<Report> {
@@ -204,8 +261,12 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
   const description = isUnknown ? present : withoutRestore(present);
   const moved = (options.members ?? []).map((each) => parseMove(each, description.members));
   checkMembers(moved);
-  for (const { name } of moved) memberNamed(description, name);
-  const members = description.members.map((member) =>
+  const { without = [] } = options;
+  for (const name of [...moved.map((each) => each.name), ...without])
+    memberNamed(description, name);
+  const founders = description.members.filter(({ name }) => !without.includes(name));
+  if (founders.length === 0) throw failure('--without leaves no member');
+  const members = founders.map((member) =>
     reborn(
       member,
       moved.find(({ name }) => name === member.name),
@@ -221,24 +282,11 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
   const prepare = options.isSnapshot === true ? fromSnapshot : fromBackup;
   const prepared = await prepare(draft, description, next, options);
   const { snapshot } = prepared.restore;
-  const renews = (folder: string, cert: string): boolean =>
-    folder === 'users/root' && hasExpired(draft, cert);
-  // The new token gives the cluster a new ID, so it refuses a machine of the old one that comes back.
-  const token = `cluster-${newId()}`;
-  render(
-    draft,
-    {
-      ...next,
-      token,
-      etcdId: await etcdIdOf(members, token),
-      joining: undefined,
-      restore: prepared.restore,
-      beforeRestore: foundingOf(withoutRestore(present)),
-      highestRevision: knownRevisionOf(description, options.seenRevision),
-    },
-    { renews, supersedesCopies: true },
-  );
-  draft.write();
+  await writeFounding(draft, present, {
+    next,
+    restore: prepared.restore,
+    highestRevision: knownRevisionOf(description, options.seenRevision),
+  });
   const sharesTarget = moved.length > 0 && next.backup?.target === description.backup?.target;
   return [
     'The restore is prepared. The members restore once all of them are installed.',
@@ -262,7 +310,7 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
     `After \`install\`, also run \`${draft.command('restore', '--finish')}\`. To keep the old cluster instead, run this before the restored one has started:`,
     commandOf(draft, 'restore', '--cancel'),
     ...doctorSteps(draft),
-    ...(moved.length > 0
+    ...(moved.length + without.length > 0
       ? [`Give your applications the new endpoints: ${applicationEndpointsOf(next)}`]
       : []),
   ];

@@ -251,6 +251,11 @@ export const runningCluster: RunningCluster = {
     withClient(connection, 'remove the member', ({ cluster }) =>
       cluster.remove(id).catch(ignoring('memberNotFound')),
     ),
+  updatePeerUrl: (connection, id, peerUrl) =>
+    withClient(connection, "record the member's new address", async ({ cluster }) => {
+      const member = (await cluster.members()).find((each) => each.id === id);
+      if (member?.peerUrls.includes(peerUrl) === false) await cluster.update(id, [peerUrl]);
+    }),
   grant: (connection, name, { prefixes, access, roles: granted }) =>
     withClient(connection, 'create the user', async ({ auth: { users, roles } }) => {
       const own = prefixes.length > 0 ? [name] : [];

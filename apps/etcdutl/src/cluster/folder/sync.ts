@@ -88,6 +88,8 @@ export async function sync(draft: Draft, options: SyncOptions = {}): Promise<Rep
     restore,
     etcdId: view.etcdId,
     joining: undefined,
+    // The member list is the authority here, and may have been updated by hand since a move.
+    moved: undefined,
     unknownUpToCa: signerOf(description),
   };
   await unlistedUsers(draft, { description: next, views: [view] });

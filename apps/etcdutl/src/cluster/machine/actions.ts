@@ -172,12 +172,13 @@ export const startActionOf = (utility: Utility): StartAction => ({
   forcesNewCluster: utility.flags.bool('force-new-cluster'),
   adoptsData: utility.flags.bool('adopt-data'),
   skipsCheck: utility.flags.bool('skip-check'),
+  overrulesRecovery: utility.flags.bool('overrule-recovery'),
 });
 
 export async function start(utility: Utility): Promise<void> {
   const isForeground = utility.flags.bool('foreground');
   const action = startActionOf(utility);
-  requireNotRemoved(foldersOf(utility));
+  if (!utility.flags.bool('overrule-recovery')) requireNotRemoved(foldersOf(utility));
   if (action.forcesNewCluster === true && (isForeground || utility.args.length > 1)) {
     throw failure(
       '--force-new-cluster takes one member, and no --foreground. Without systemd, run it beside the command with --foreground',

@@ -1,9 +1,11 @@
 /** `kvutl cluster agent`: serves one request of a workstation on this machine. `protocol.ts` has the order of the messages. */
 import { Readable } from 'node:stream';
+import { json } from 'node:stream/consumers';
 import { fieldsOf, parseJson } from '@kv/base';
 import type { Io } from '@kv/ctl';
 import { fromText, toText } from '@kv/ctl/grammar';
 import type { Action, Outcome } from '../model/action.js';
+import type { BackupSource, DiskSource, ExportOrder } from '../model/copies.js';
 import { problem, problemOf } from '../model/problem.js';
 import { explainFullDisk, installMember } from './install-member.js';
 import { progressTo, type Machine } from './machine.js';
@@ -40,15 +42,29 @@ function* linesUntilEmpty(io: AgentIo): Generator<string> {
   for (let line = io.readLine().trim(); line !== ''; line = io.readLine().trim()) yield line;
 }
 
-async function receiveCopy(io: AgentIo, machine: Machine, { name }: Named): Promise<Received> {
-  const [{ newOneTimeKey }, { unpackCopy }] = await Promise.all([
-    import('./sealed.js'),
-    import('./parcel.js'),
-  ]);
-  requireService(machine);
-  const key = await newOneTimeKey();
+async function receiveSealed(io: AgentIo): Promise<AsyncIterable<Uint8Array>> {
+  const key = await (await import('./sealed.js')).newOneTimeKey();
   send(io, { type: 'recipient', recipient: key.recipient });
-  return unpackCopy(key.open(linesUntilEmpty(io)), name, machine.places.control);
+  return key.open(linesUntilEmpty(io));
+}
+
+async function receiveCopy(io: AgentIo, machine: Machine, { name }: Named): Promise<Received> {
+  const { unpackCopy } = await import('./parcel.js');
+  requireService(machine);
+  return unpackCopy(await receiveSealed(io), name, machine.places.control);
+}
+
+async function sendCopy(io: AgentIo, { places }: Machine, recipient: string): Promise<null> {
+  const [{ streamCopy }, { seal }] = await Promise.all([
+    import('./examiner.js'),
+    import('./sealed.js'),
+  ]);
+  const order = (await json(await receiveSealed(io))) as ExportOrder;
+  await streamCopy(order, places, async (chunks) => {
+    for await (const line of seal(Readable.from(chunks), recipient))
+      send(io, { type: 'data', line });
+  });
+  return null;
 }
 
 /** Aborts when the workstation has gone. */
@@ -94,6 +110,16 @@ async function respond(
       await showLog(targetOf(request.member), request.log, print, signal);
       return null;
     }
+    case 'inspect-disk':
+    case 'inspect-backup': {
+      const examiner = (await import('./examiner.js')).localExaminer(machine.places);
+      const source = await json(await receiveSealed(io));
+      return request.type === 'inspect-disk'
+        ? examiner.inspectDisk(source as DiskSource)
+        : examiner.inspectBackup(source as BackupSource);
+    }
+    case 'export':
+      return sendCopy(io, machine, request.recipient);
     case 'describe': {
       const [{ describeMember }, { seal }] = await Promise.all([
         import('./server/describe.js'),

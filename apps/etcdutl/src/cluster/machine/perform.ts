@@ -2,6 +2,7 @@
 import { failure } from '../../utility.js';
 import type { Action, InstallAction, LogRequest, Outcome, StartAction } from '../model/action.js';
 import type { MemberManifest } from '../model/member-folder.js';
+import { configOf } from '../model/settings.js';
 import { problem } from '../model/problem.js';
 import {
   adoptData,
@@ -75,7 +76,7 @@ async function adoptAll(
 /** Adopts data if the action says so, and throws if one of the members must not start. */
 export async function prepareStart(
   targets: readonly Target[],
-  { adoptsData, skipsCheck = false, forcesNewCluster }: StartAction,
+  { adoptsData, skipsCheck = false, forcesNewCluster, overrulesRecovery }: StartAction,
   print: Print,
   checkService: (machine: Machine) => void = requireService,
 ): Promise<void> {
@@ -86,6 +87,15 @@ export async function prepareStart(
     checkService(machine);
     const { settings } = requireInstalled(machine);
     requireOwnData(settings, machine.places, folder);
+    if (overrulesRecovery === true) {
+      const { overruleRecovery } = await import('./supersession.js');
+      if (overruleRecovery(settings, machine.places)) {
+        print(
+          `Warning: ${configOf(settings).name} may now serve as a second cluster. Keep the clients of the recovered one away from it.`,
+        );
+        continue;
+      }
+    }
     const isStopped = machine.service.currentRun() === undefined;
     if (forcesNewCluster !== true && isStopped && hasWal(dataFolders(settings, machine.places)))
       await requireStillListed(settings, machine.places);
@@ -110,7 +120,7 @@ export async function startMembers(
     if (!forcesNewCluster && isRestartDue(machine.places))
       await requireQuorumWithout(machine, folder);
     if (!machine.service.isAvailable()) await machine.startSupervisor?.(print);
-    if (forcesNewCluster) await forceNewCluster(machine, waitMs, print);
+    if (forcesNewCluster) await forceNewCluster(machine, action, print);
     else outcome = await startAndAwait(machine, waitMs, print);
   }
   return outcome;

@@ -16,7 +16,7 @@ import {
 import { hostOf } from '../model/addresses.js';
 import type { Condition, Peer } from '../model/machine-report.js';
 import type { Places } from '../model/places.js';
-import { configOf, type Settings } from '../model/settings.js';
+import { configOf, MOVED_VARIABLE, type Settings } from '../model/settings.js';
 import { isWildcard, urlsIn } from './addresses.js';
 import { readNamedFile } from './copied-settings.js';
 import { dataDirOf } from './data.js';
@@ -185,13 +185,25 @@ function recordOf(settings: Settings, places: Places): Readonly<Record<string, u
 export const recordedClusterId = (settings: Settings, places: Places): string | undefined =>
   textIn(recordOf(settings, places)['clusterId']);
 
+export const recordedIdentity = (settings: Settings, places: Places): string | undefined =>
+  textIn(recordOf(settings, places)['clusterIdentity']);
+
+/** Returns the members that have moved, at their new addresses. Until they have a quorum, the cluster lists them at the old ones. */
+function movedMembers(settings: Settings): Address[] {
+  const hosts = urlsIn(settings.get(MOVED_VARIABLE)).map(({ host }) => host);
+  return listedMembers(settings).filter(({ url }) => hosts.includes(url.host));
+}
+
 /** The member's own record comes first, because the installed list is out of date after another member was added or has moved. */
 export function otherMembers(settings: Settings, places: Places): Address[] {
   const listed = listedMembers(settings);
   const recorded = textsIn(recordOf(settings, places)['peerUrls'])
     .flatMap((each) => urlsIn(each))
     .map((url) => listed.find((each) => each.url.host === url.host) ?? { name: url.host, url });
-  return (recorded.length > 0 ? recorded : listed).filter(
+  const isOutdated = movedMembers(settings).some(
+    (each) => !isOwn(each, settings) && !recorded.some(({ url }) => url.host === each.url.host),
+  );
+  return (recorded.length > 0 && !isOutdated ? recorded : listed).filter(
     ({ name }) => name !== configOf(settings).name,
   );
 }
@@ -205,12 +217,13 @@ export async function clusterAt(
   const list = parseJson(body);
   if (clusterId === undefined || !Array.isArray(list) || list.length === 0)
     throw new Error('it lists no members');
+  const moved = movedMembers(settings);
   const members = list
     .map((each) => fieldsOf(each))
     .flatMap(({ name, peerURLs, clientURLs, isLearner }) =>
       urlsIn(textsIn(peerURLs)[0]).map((url) => ({
         name: textIn(name) ?? url.host,
-        url,
+        url: moved.find((each) => each.name === name)?.url ?? url,
         clientUrls: textsIn(clientURLs),
         isLearner: isLearner === true,
       })),

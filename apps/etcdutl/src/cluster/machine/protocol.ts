@@ -4,12 +4,14 @@
  * 1. The agent sends `hello`, and the workstation sends a `Request` as one line of JSON. It has no secret, so sudo may log it.
  * 2. If the request needs the member's folder, the agent sends the public half of a new age key. The workstation sends the folder, encrypted to
  *    that key, as lines of base64, and then an empty line.
- * 3. The agent sends progress, and ends with a result or a problem.
+ *    The requests that read copies send their source in the same way, because it has the credentials and the keys of the backup.
+ * 3. The agent sends progress or data, and ends with a result or a problem.
  *
  * Later releases may add frames and fields. They raise `FORMAT` only for a change that an older program would misread.
  */
 import { fieldsOf, parseJson } from '@kv/base';
 import type { Action, Consent, LogRequest, Outcome, Progress } from '../model/action.js';
+import type { BackupContents, DiskCopy } from '../model/copies.js';
 import type { MachineReport } from '../model/machine-report.js';
 import type { Problem } from '../model/problem.js';
 import type { MemberPlan } from '../plan/member-plan.js';
@@ -27,9 +29,16 @@ export type Request =
   | { readonly type: 'act'; readonly member: Named; readonly action: Action }
   | { readonly type: 'logs'; readonly member: Named; readonly log: LogRequest }
   /** The result has the member's keys, so it is encrypted to this one-time key of the workstation. */
-  | { readonly type: 'describe'; readonly recipient: string };
+  | { readonly type: 'describe'; readonly recipient: string }
+  | { readonly type: 'inspect-disk' }
+  | { readonly type: 'inspect-backup' }
+  /** The snapshot arrives in `data` frames, as the lines of `seal` for this key. */
+  | { readonly type: 'export'; readonly recipient: string };
 
 export interface Results {
+  readonly 'inspect-disk': DiskCopy | null;
+  readonly 'inspect-backup': BackupContents;
+  readonly export: null;
   readonly observe: MachineReport;
   readonly plan: MemberPlan;
   readonly act: Outcome;
@@ -42,6 +51,7 @@ export type Frame =
   | { readonly type: 'hello'; readonly format: number }
   | { readonly type: 'recipient'; readonly recipient: string }
   | { readonly type: 'progress'; readonly progress: Progress }
+  | { readonly type: 'data'; readonly line: string }
   | { readonly type: 'result'; readonly value: Results[keyof Results] }
   | { readonly type: 'problem'; readonly problem: Problem };
 

@@ -21,6 +21,8 @@ export interface StartAction {
   readonly forcesNewCluster?: boolean;
   readonly adoptsData?: boolean;
   readonly skipsCheck?: boolean;
+  /** `--overrule-recovery` */
+  readonly overrulesRecovery?: boolean;
 }
 
 export type Action =

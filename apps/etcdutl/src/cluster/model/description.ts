@@ -2,6 +2,7 @@
 import { errorOf } from '@kv/base';
 import { failure } from '../../utility.js';
 import { checkName, type MemberAddress } from './addresses.js';
+import type { Copy } from './copies.js';
 import { requireMerged } from './merge.js';
 
 export const DESCRIPTION_FILE = 'cluster.json';
@@ -32,6 +33,10 @@ export interface Restore {
   readonly startRevision?: number | undefined;
   /** The file in the members' folders that `from` names, if the source is not a continuous backup. */
   readonly snapshot?: { readonly name: string; readonly bytes: number } | undefined;
+  /** The copy from which `recover` has made that snapshot. */
+  readonly recovered?: Copy | undefined;
+  /** Whether the operator has named no source and no restore point, and so expects the newest data. */
+  readonly meansNewest?: true | undefined;
 }
 
 /** What `adopt` has found. Such a cluster keeps its own settings instead of the recipe, and its CA number 1 has no key. */
@@ -96,6 +101,10 @@ export interface Description {
   readonly backup?:
     { readonly target: string; readonly recipient: string; readonly isPlain?: true } | undefined;
   readonly restore?: Restore | undefined;
+  /** The records of the clusters that a recovery has replaced, as `formatSupersession` writes them. */
+  readonly supersedes?: readonly string[] | undefined;
+  /** The peer URLs of the members that `recover` has moved with their data, by their IDs in hexadecimal. */
+  readonly moved?: Readonly<Record<string, string>> | undefined;
   /** The old cluster, from when a restore is prepared until it is cancelled or is known to have happened. */
   readonly beforeRestore?: Founding | undefined;
 }
@@ -103,7 +112,7 @@ export interface Description {
 /** What a restore changes. */
 export type Founding = Pick<
   Description,
-  'token' | 'etcdId' | 'members' | 'joining' | 'backup' | 'restore'
+  'token' | 'etcdId' | 'members' | 'joining' | 'backup' | 'restore' | 'supersedes' | 'moved'
 >;
 
 export function foundingOf({
@@ -113,8 +122,10 @@ export function foundingOf({
   joining,
   backup,
   restore,
+  supersedes,
+  moved,
 }: Founding): Founding {
-  return { token, etcdId, members, joining, backup, restore };
+  return { token, etcdId, members, joining, backup, restore, supersedes, moved };
 }
 
 /** Throws unless each of the fields has the given `typeof`. */

@@ -19,6 +19,8 @@ export type ProblemCode =
   /** The plan of an install has a refusal, so nothing was changed. */
   | 'refused'
   | 'quorum'
+  /** The machine has read the member's data, and they cannot be used. */
+  | 'damaged'
   | 'exited'
   | 'not-ready'
   | 'failed';

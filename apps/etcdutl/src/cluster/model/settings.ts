@@ -7,6 +7,11 @@ export type Settings = ReadonlyMap<string, string>;
 /** The daemon writes this variable's value into an empty data directory, and refuses data that lack it. */
 export const LABEL_VARIABLE = 'KV_DATA_LABEL';
 
+/** The records of the recoveries that have produced this cluster. Its members spread them. */
+export const SUPERSEDES_VARIABLE = 'KV_SUPERSEDES';
+/** The peer URLs of members that have moved, as `ID=URL`. A member dials those until the member list has them. */
+export const MOVED_VARIABLE = 'KV_MOVED_PEERS';
+
 /** The variables that turn a part of the daemon off. */
 export const SWITCHES: readonly string[] = ['KV_BUNDLE', 'KV_V8_TUNING', 'KV_WARM_UP'];
 

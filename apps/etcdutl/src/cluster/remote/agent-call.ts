@@ -12,6 +12,7 @@ export interface Call<R extends Request> {
   /** Returns the member's folder, if the agent asks for it. */
   readonly parcel?: () => AsyncIterable<Uint8Array>;
   readonly onProgress?: (progress: Progress) => void;
+  readonly onData?: (line: string) => void;
   readonly limitMs?: number;
 }
 
@@ -34,7 +35,7 @@ async function sendSealed(
 /** Resolves with undefined if the programs have no agent. Nothing has happened on the machine then. */
 export async function callAgent<R extends Request>(
   connection: Connection,
-  { kvutl, request, parcel, onProgress, limitMs }: Call<R>,
+  { kvutl, request, parcel, onProgress, onData, limitMs }: Call<R>,
 ): Promise<Response<R> | undefined> {
   const seen: { hasAgent: boolean; last?: Frame; wallMs: number } = { hasAgent: false, wallMs: 0 };
   const onFrame = async (frame: Frame, send: Send): Promise<void> => {
@@ -49,6 +50,7 @@ export async function callAgent<R extends Request>(
     }
     if (frame.type === 'recipient' && parcel) await sendSealed(parcel(), frame.recipient, send);
     if (frame.type === 'progress') onProgress?.(frame.progress);
+    if (frame.type === 'data') onData?.(frame.line);
     if (frame.type === 'result' || frame.type === 'problem')
       [seen.last, seen.wallMs] = [frame, systemClock.wallMs()];
   };

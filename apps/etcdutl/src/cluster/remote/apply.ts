@@ -25,6 +25,7 @@ import { describePlan, type MemberPlan } from '../plan/member-plan.js';
 import { membersNamed } from '../plan/operations.js';
 import { planRollout, type Rollout } from '../plan/rollout.js';
 import { installedOf, votersOf } from '../plan/standing.js';
+import { requireNewestRestore } from './newer-data.js';
 import { observe, type Hosts } from './observe.js';
 
 export interface ApplyOptions {
@@ -49,6 +50,37 @@ interface Unplanned {
   readonly text: string;
 }
 
+function withoutFounders(draft: Draft, names: readonly string[]): Hint {
+  const flags = names.map((name) => `--without ${name}`).join(' ');
+  return new Hint(
+    `a restore needs all its members. To bring back the newest data on the machines that exist, run \`${draft.command('recover')}\`. To go back in time on them, repeat \`${draft.command('restore')}\` with its flags and ${flags}.`,
+  );
+}
+
+/** Founders may be installed one at a time. But no data are set aside for a founding that waits for a machine which may never come. */
+function requireAllFounders(
+  draft: Draft,
+  observation: Observation,
+  names: readonly string[],
+): void {
+  const lost = observation.members
+    .filter(({ machine }) => machine.state === 'failed' && machine.code === 'unreachable')
+    .map(({ name }) => name)
+    .filter((name) => !names.includes(name));
+  const displaces = membersNamed(observation, names).some((member) => {
+    const installed = installedOf(observation, member);
+    return installed?.hasData === true && installed.dataId !== member.intent.dataId;
+  });
+  const hasRun = observation.members.some(
+    ({ direct }) => direct.state === 'responds' && direct.hasQuorum,
+  );
+  if (lost.length === 0 || !displaces || hasRun) return;
+  throw failure(
+    `no machine was changed, because the restored cluster would wait for ${lost.join(', ')}, which cannot be reached`,
+    withoutFounders(draft, lost),
+  );
+}
+
 function hintFor(
   draft: Draft,
   unplanned: readonly Unplanned[],
@@ -56,6 +88,11 @@ function hintFor(
 ): Hint | undefined {
   const areAll = (code: ProblemCode): boolean => unplanned.every((each) => each.code === code);
   if (others.length === 0) return undefined;
+  if (areAll('unreachable') && load(draft).beforeRestore !== undefined)
+    return withoutFounders(
+      draft,
+      unplanned.map(({ name }) => name),
+    );
   if (areAll('unreachable'))
     return new Hint(
       `to go on without a machine that is down, name the others, as in \`${draft.command('apply', ...others)}\`.`,
@@ -258,10 +295,12 @@ export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<
   const observation = await observe(draft, description, hosts, [...names, ...skipped], {
     reportMs: (name) => (skipped.includes(name) ? SKIPPED_MS : undefined),
   });
+  if (description.beforeRestore !== undefined) requireAllFounders(draft, observation, names);
   const plans = await plansOf(draft, observation, names, options);
   const rollout = planRollout(observation, plans);
   const plan = planCluster(plans, settings, rollout.hung);
   present(plan, rollout, options);
+  await requireNewestRestore(draft, description, { observation, hosts, print });
   if (isDryRun) return ['This was a dry run, so nothing was changed.'];
   recordEdits(draft, description);
   print('');

@@ -1,6 +1,7 @@
 /** A member's machine as the workstation sees it: one of the practice cluster, or a real one behind ssh. */
 import { OutputClosed } from '@kv/ctl/internal';
 import type { Action, Consent, LogRequest, Outcome, Progress } from '../model/action.js';
+import type { Examiner } from '../model/copies.js';
 import type { MachineReport } from '../model/machine-report.js';
 import type { Reader } from '../model/message.js';
 import { ClusterError, problemOf } from '../model/problem.js';
@@ -17,7 +18,7 @@ export interface HostReport {
  * The first call logs in, and the others use that connection. Different hosts may be called at the same time. Every method rejects with a
  * `ClusterError` whose message is worded for the workstation.
  */
-export interface Host extends AsyncDisposable {
+export interface Host extends Examiner, AsyncDisposable {
   /** Completes "m1 on …". Undefined in the practice cluster. */
   readonly place: string | undefined;
   /** Words the messages of a plan. */

@@ -20,6 +20,7 @@ import {
   type Decision,
 } from '../plan/operations.js';
 import { hasQuorum, votersOf } from '../plan/standing.js';
+import { requireNewestSurvivor } from './newer-data.js';
 import { observe, type Hosts } from './observe.js';
 
 export type Operation = Exclude<Action, InstallAction>;
@@ -102,6 +103,12 @@ export async function operate(draft: Draft, options: OperateOptions): Promise<vo
   const observation = await observe(draft, description, hosts, asked);
   const decision = decide(observation, options);
   requireAccepted(decision.refusal);
+  if (action.type === 'start' && isRecovery(action) && action.skipsCheck !== true)
+    await requireNewestSurvivor(draft, description, names?.[0] ?? '', {
+      observation,
+      hosts,
+      print,
+    });
   for (const note of decision.notes) print(note);
   if (decision.outage !== undefined) announce(decision.outage);
   const hadQuorum = hasQuorum(votersOf(observation)) === true;

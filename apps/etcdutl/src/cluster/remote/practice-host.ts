@@ -9,6 +9,7 @@ import { perform, showLog, type Identity } from '../machine/perform.js';
 import { reportOn } from '../machine/report.js';
 import { requireOwnSupervisor } from '../machine/supervisor/other-programs.js';
 import { planInstall, surveyInstall } from '../machine/survey.js';
+import type { Examiner } from '../model/copies.js';
 import { quoted } from '../model/quoting.js';
 import { worded, type Host } from './host.js';
 
@@ -18,7 +19,14 @@ export function practiceHost(dir: string, identity: Identity): Host {
   const target = { machine, identity, folder };
   const reader = { dir, name, isRemote: false };
   const disposed = new AbortController();
+  const examine = <T>(work: (examiner: Examiner) => Promise<T>): Promise<T> =>
+    worded(reader, async () =>
+      work((await import('../machine/examiner.js')).localExaminer(machine.places)),
+    );
   return {
+    inspectDisk: (source) => examine((examiner) => examiner.inspectDisk(source)),
+    inspectBackup: (source) => examine((examiner) => examiner.inspectBackup(source)),
+    exportCopy: (order, path) => examine((examiner) => examiner.exportCopy(order, path)),
     place: undefined,
     reader,
     observe: () =>

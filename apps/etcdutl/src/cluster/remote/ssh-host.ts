@@ -1,11 +1,22 @@
 /** A member's machine behind ssh. It asks the agent of the machine's own kvutl. */
+import { appendFileSync, createReadStream } from 'node:fs';
+import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { OLDEST_RELEASE } from '@kv/base/build';
 import { followLinks } from '@kv/mvcc/offline';
 import { readMemberCopy } from '../machine/member-copy.js';
 import { packCopy } from '../machine/parcel.js';
 import type { Named, Request } from '../machine/protocol.js';
 import type { Action, Consent, LogRequest, Outcome, Progress } from '../model/action.js';
+import type {
+  BackupContents,
+  BackupSource,
+  DiskCopy,
+  DiskSource,
+  ExportOrder,
+} from '../model/copies.js';
 import type { MemberManifest } from '../model/member-folder.js';
 import type { Reader } from '../model/message.js';
 import { problem } from '../model/problem.js';
@@ -32,6 +43,11 @@ export interface Placement {
 
 /** A report waits for at most three probes in a row. The rest is for a machine under load. */
 const OBSERVE_MS_MAX = 60_000;
+
+/** Opens the file only when the first line is asked for, because readline drops the lines that it has read before. */
+async function* linesOf(path: string): AsyncGenerator<string> {
+  yield* createInterface({ input: createReadStream(path) });
+}
 
 export class SshHost implements Host {
   readonly place: string;
@@ -100,6 +116,44 @@ export class SshHost implements Host {
           print(text);
         },
       });
+    });
+  }
+
+  inspectDisk(source: DiskSource): Promise<DiskCopy | null> {
+    return this.#examine({ type: 'inspect-disk' }, source);
+  }
+
+  inspectBackup(source: BackupSource): Promise<BackupContents> {
+    return this.#examine({ type: 'inspect-backup' }, source);
+  }
+
+  async exportCopy(order: ExportOrder, path: string): Promise<void> {
+    const [{ newOneTimeKey }, { saveSnapshot }] = await Promise.all([
+      import('../machine/sealed.js'),
+      import('../machine/examiner.js'),
+    ]);
+    const key = await newOneTimeKey();
+    // Only a write that blocks slows the machine down, and keeps a large store out of the memory.
+    const spool = `${path}.sealed`;
+    await using stack = new AsyncDisposableStack();
+    stack.defer(() => rm(spool, { force: true }));
+    const file = stack.use(await open(spool, 'w+', 0o600));
+    await this.#examine({ type: 'export', recipient: key.recipient }, order, (line) => {
+      appendFileSync(file.fd, `${line}\n`);
+    });
+    await saveSnapshot(key.open(linesOf(spool)), path);
+  }
+
+  /** With an archive, its programs read the copies, so that a machine needs none of its own. */
+  #examine<R extends Request>(
+    request: R,
+    source: DiskSource,
+    onData?: Call<R>['onData'],
+  ): Promise<Response<R>['value']> {
+    return worded(this.reader, async () => {
+      const kvutl = (await this.#stage())?.kvutl ?? (await this.#kvutl());
+      const parcel = (): Readable => Readable.from([Buffer.from(JSON.stringify(source))]);
+      return (await this.#call({ kvutl, request, parcel, ...(onData && { onData }) })).value;
     });
   }
 

@@ -1,0 +1,7 @@
+/** Goal: `recover` loses no acknowledged write that it can reach, whatever was lost. Method: a few seeds of the model of disasters. */
+import { expect, it } from 'vitest';
+import { runDisasters } from '../../testing/cluster-disasters.js';
+
+it.each([1, 2, 3, 4, 5, 6, 7, 8])('keeps every invariant, with seed %i', async (seed) => {
+  expect((await runDisasters(seed)).size).toBeGreaterThan(0);
+});

@@ -1,0 +1,125 @@
+/** Goal: nothing is given up while a copy or a machine has not been accounted for. Method: examples in the models of the folder. */
+import { expect, it } from 'vitest';
+import { applied } from '../../testing/cluster-examples.js';
+import { SSH } from '../../testing/cluster-network.js';
+import { Site } from '../../testing/disaster-site.js';
+import { Workstation } from '../../testing/disaster-workstation.js';
+import { failure } from '../../utility.js';
+import { restore } from '../folder/restore.js';
+import type { DiskCopy, Position } from '../model/copies.js';
+import { problem } from '../model/problem.js';
+import { rankCandidates, type Candidate } from '../plan/candidates.js';
+import { applyFolder } from '../remote/apply.js';
+import { Hosts } from '../remote/observe.js';
+import { recover, type RecoverOptions } from './recover.js';
+
+it('sets no data aside for a restore that would wait for a lost machine, and restores without it', async () => {
+  const world = await applied();
+  for (const name of ['m1', 'm2', 'm3']) world.stop(name);
+  const cuts = [[SSH, 'https://10.0.0.3:2379']] as const;
+  world.state.faults = { cuts, hung: [], nowMs: world.nowMs, offsetsMs: {} };
+  await world.run((draft) => restore(draft));
+  for (const names of [[], ['m1', 'm2']]) {
+    await expect(world.run(world.apply({ names, setsAside: true }))).rejects.toMatchObject({
+      cause: { message: expect.stringMatching(/cluster recover prod.*--without m3/) as string },
+    });
+    expect(world.acts).toEqual([]);
+  }
+  await world.run((draft) => restore(draft, { without: ['m3'] }));
+  expect(await world.run(world.apply({ setsAside: true }))).toContain('The restore is finished');
+  expect(world.serving()).toHaveLength(2);
+});
+
+/** A stopped cluster of which only m1 has its data, and m3 is switched off. */
+async function struck() {
+  const site = new Site(() => 0);
+  const station = new Workstation(site, (await applied()).state.files);
+  const machines = station.description.members.map(({ host }) => site.add(host));
+  const hosts = new Hosts((name) => station.host(name, `10.0.0.${name.slice(1)}`));
+  const usual = { isDryRun: false, waitMs: 0, print: () => undefined };
+  await applyFolder(station.draft(), { ...usual, names: [], consent: { setsAside: false }, hosts });
+  site.write(machines, 3);
+  site.backUp(machines);
+  for (const [n, machine] of machines.entries())
+    Object.assign(machine, { isRunning: false, isOn: n < 2 }, n === 1 && { disk: undefined });
+  site.settle();
+  const state = (): unknown => structuredClone([machines, station.files]);
+  const run = (options: Partial<RecoverOptions>): Promise<readonly string[]> =>
+    recover(station.draft(), {
+      ...usual,
+      moves: [],
+      without: [],
+      confirm: () => undefined,
+      hostOf: ({ name, host }) => station.host(name, host),
+      workstation: station.examiner(),
+      ...options,
+    });
+  return { station, state, run };
+}
+
+const failing =
+  (method: string, code: 'failed' | 'damaged' | 'no-programs') =>
+  (station: Workstation): Partial<RecoverOptions> => ({
+    workstation: { ...station.examiner(), [method]: () => Promise.reject(problem(code, 'broken')) },
+    hostOf: ({ name, host }) => ({
+      ...station.host(name, host),
+      [method]: () => Promise.reject(problem(code, 'broken')),
+    }),
+  });
+
+const declining = (): never => {
+  throw failure('declined');
+};
+
+it.each<[string, (station: Workstation) => Partial<RecoverOptions>]>([
+  ['declined', () => ({ confirm: declining })],
+  ['m1 may have the newest data, but they could not be read', failing('inspectDisk', 'failed')],
+  ['lacks the programs of this release', failing('inspectDisk', 'no-programs')],
+  ["m1 cannot read the backup's target", failing('inspectBackup', 'failed')],
+  ['the chosen copy cannot be restored', failing('exportCopy', 'failed')],
+  ['the new machine of m3 cannot be reached', () => ({ moves: ['m3=10.0.0.9'] })],
+  ['has the member m2 of this cluster', () => ({ moves: ['m1=10.0.0.2', 'm2=10.0.0.1'] })],
+  ['is neither a copy in the list above', () => ({ from: 'm3' })],
+  ['the cluster has no member "m9"', () => ({ without: ['m9'] })],
+])('changes nothing, and says: %s', async (text, optionsFor) => {
+  const { station, state, run } = await struck();
+  const before = state();
+  await expect(run(optionsFor(station))).rejects.toThrow(text);
+  expect(state()).toEqual(before);
+});
+
+it('changes nothing in a dry run, and passes over a damaged disk', async () => {
+  const { station, state, run } = await struck();
+  const before = state();
+  const lines: string[] = [];
+  const print = (line: string): void => void lines.push(line);
+  await run({ ...failing('inspectDisk', 'damaged')(station), isDryRun: true, print });
+  expect(state()).toEqual(before);
+  expect(lines.join('\n')).toMatch(
+    /m1 on 10.0.0.1: broken.*m3 on 10.0.0.3: ssh.*again from the backup/s,
+  );
+});
+
+const at = (term: number, index: number): Position => ({ term, index, revision: index });
+
+const disk = (id: string, last: Position, more: Partial<DiskCopy>): Candidate => ({
+  id,
+  kind: 'disk',
+  isEvicted: false,
+  copy: {
+    ...{ etcdId: 'a1', last, committed: last, timeMs: 0, folder: '', isSetAside: false },
+    ...{ label: '', memberId: id, voters: [], overruled: [], ...more },
+  },
+});
+
+it('does not compare terms across a forced start, and leaves a real fork to the operator', () => {
+  const forced = disk('m1', at(3, 20), { identity: 'new', forced: { from: 'old', index: 10 } });
+  const rank = (last: Position, records: string[] = []): string[][] => {
+    const all = [disk('m2', last, { identity: 'old' }), forced];
+    const { current, rivals } = rankCandidates(all, ['a1'], records);
+    return [current, rivals].map((some) => some.map(({ id }) => id));
+  };
+  expect(rank(at(9, 15))).toEqual([['m1'], []]);
+  expect(rank(at(9, 25))).toEqual([['m1'], ['m2']]);
+  expect(rank(at(9, 25), ['a1-old:x'])).toEqual([['m1'], []]);
+});

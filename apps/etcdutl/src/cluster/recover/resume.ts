@@ -1,0 +1,122 @@
+/** Lets the members go on with their own data, also at new addresses. */
+import { hexOf } from '@kv/base';
+import { failure, Hint } from '../../utility.js';
+import type { Draft } from '../folder/draft.js';
+import { asRoot } from '../folder/keys.js';
+import { render } from '../folder/render.js';
+import { checkMembers, urlsOf } from '../model/addresses.js';
+import type { Description } from '../model/description.js';
+import { servesAnywhere, votersIn, type RecoveryPlan, type Site } from '../plan/recovery.js';
+import { applyFolder, type ApplyOptions } from '../remote/apply.js';
+import { actOnEach } from '../remote/operate.js';
+import type { Findings } from './gather.js';
+
+export type Acting = Pick<ApplyOptions, 'hosts' | 'print' | 'waitMs'>;
+
+/** Gives the folder the new addresses. The cluster's ID no longer follows from those, so it is recorded. */
+function recordMoves(
+  draft: Draft,
+  description: Description,
+  { sites, ranking }: Findings,
+  starts: readonly Site[],
+): Description {
+  // A member that has lost its data moves too, because another one may have taken its address.
+  const moves = sites.flatMap((site) => {
+    const { role, member, disk } = site;
+    const listed = votersIn(ranking)?.find(({ name }) => name === member.name);
+    const id = starts.includes(site) ? disk?.memberId : listed?.id;
+    return role === 'new' && id !== undefined && !member.isEvicted ? [{ member, id }] : [];
+  });
+  if (moves.length === 0) return description;
+  const urls = moves.map(({ id, member }) => [id, urlsOf(member).peerUrl] as const);
+  const next: Description = {
+    ...description,
+    etcdId: ranking.current[0]?.copy.etcdId,
+    members: description.members.map(
+      (each) => moves.find(({ member }) => member.name === each.name)?.member ?? each,
+    ),
+    joining: undefined,
+    moved: { ...description.moved, ...Object.fromEntries(urls) },
+  };
+  checkMembers(next.members);
+  render(draft, next);
+  draft.write();
+  return next;
+}
+
+/** Brings the cluster's member list up to date with the moves of the members with these names. It needs a quorum. */
+async function updateList(
+  draft: Draft,
+  { members, moved }: Description,
+  names: readonly string[],
+): Promise<void> {
+  if (moved === undefined) return;
+  const { cluster } = draft.ports;
+  const root = asRoot(draft, members);
+  const listed = (await cluster.members(root)).members;
+  const due = listed.flatMap(({ id, name, peerUrls }) => {
+    const url = moved[hexOf(id)];
+    return url === undefined || peerUrls.includes(url) ? [] : [{ id, name, url, peerUrls }];
+  });
+  const now = due.filter(({ name }) => names.includes(name));
+  // No two members may have one URL, so those that swap addresses first make way. Nobody dials the URL in between.
+  for (const { id, peerUrls } of due) {
+    if (now.some(({ url }) => peerUrls.includes(url)))
+      await cluster.updatePeerUrl(root, id, `https://moving-${hexOf(id)}.invalid:2380`);
+  }
+  for (const { id, url } of now) await cluster.updatePeerUrl(root, id, url);
+}
+
+async function startAll(draft: Draft, names: readonly string[], acting: Acting): Promise<void> {
+  const options = { ...acting, action: { type: 'start', waitMs: acting.waitMs } } as const;
+  const waiting: string[] = [];
+  await actOnEach(names, options, undefined, (outcome, name) => {
+    if (outcome === 'waiting') waiting.push(name);
+  });
+  // The first members had to wait for the later ones.
+  await actOnEach(waiting, options, undefined, (outcome) => {
+    if (outcome !== 'waiting') return;
+    throw failure(
+      'it runs, but finds no quorum',
+      new Hint(
+        `the lines above say whom it cannot reach. If the members have new addresses, run \`${draft.command('recover', 'NAME=HOST')}\`.`,
+      ),
+    );
+  });
+}
+
+const namesIn = (sites: readonly Site[]): string[] => sites.map(({ member }) => member.name);
+
+const isAtHome = ({ member, installed }: Site): boolean =>
+  installed?.peerUrl === urlsOf(member).peerUrl;
+
+/** Resolves with the folder's new description. */
+export async function resume(
+  draft: Draft,
+  present: Description,
+  findings: Findings,
+  { starts, repairs }: Extract<RecoveryPlan, { kind: 'resume' }>,
+  acting: Acting,
+): Promise<Description> {
+  const { sites, observation } = findings;
+  const description = recordMoves(draft, present, findings, starts);
+  const bringUp = async (some: readonly Site[]): Promise<void> => {
+    // A repeated command finds the moves in the folder, but perhaps not yet on the machines.
+    const lacksFolder = ({ installed }: Site): boolean =>
+      description !== present || installed?.version !== present.version;
+    if (description.moved === undefined || !some.some(lacksFolder))
+      return startAll(draft, namesIn(some), acting);
+    const running = some.filter(({ installed }) => installed?.isRunning === true);
+    await actOnEach(namesIn(running), { ...acting, action: { type: 'stop' } });
+    const consent = { setsAside: false };
+    await applyFolder(draft, { ...acting, names: namesIn(some), isDryRun: false, consent });
+  };
+  // `apply` takes a member for a removed one if the list does not have the address that is installed.
+  if (servesAnywhere(observation, sites))
+    await updateList(draft, description, namesIn(sites.filter(isAtHome)));
+  await bringUp(starts);
+  // A member without data finds its place in the list by its address.
+  await updateList(draft, description, namesIn(sites));
+  await bringUp(repairs);
+  return description;
+}

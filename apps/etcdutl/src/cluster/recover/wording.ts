@@ -1,0 +1,117 @@
+/** What `recover` tells the operator about the copies that it has found, and about its plan. */
+import { comparePositions } from '../model/copies.js';
+import type { Candidate, Lineage, Ranked } from '../plan/candidates.js';
+import { isLost, type RecoveryPlan, type Site } from '../plan/recovery.js';
+import type { Findings } from './gather.js';
+
+export type Refounding = Extract<RecoveryPlan, { kind: 'refound' }>;
+
+export const namesOf = (sites: readonly Site[]): string =>
+  sites.map(({ member }) => member.name).join(', ');
+
+const timeOf = (timeMs: number): string =>
+  `${new Date(timeMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+
+const LINEAGES: Readonly<Record<Exclude<Lineage, 'current'>, string>> = {
+  superseded: 'superseded by a recovery',
+  forked: 'another history has forked from it',
+  foreign: 'of another cluster, or from before a restore',
+};
+
+function kindOf(candidate: Candidate): string {
+  if (candidate.kind === 'disk') return candidate.copy.isSetAside ? 'set aside' : 'disk';
+  return candidate.kind === 'history' ? 'backup' : 'folder';
+}
+
+function rowOf({ candidate, lineage }: Ranked, newest: Candidate | undefined): string[] {
+  const { etcdId, last, timeMs } = candidate.copy;
+  const isNewest = newest !== undefined && comparePositions(last, newest.copy.last) === 0;
+  const note = lineage !== 'current' ? LINEAGES[lineage] : isNewest ? 'newest' : 'older';
+  return [candidate.id, kindOf(candidate), etcdId, String(last.revision), timeOf(timeMs), note];
+}
+
+export function describeFindings({ ranking, unseen }: Findings): string[] {
+  const rows = [
+    ['COPY', 'KIND', 'CLUSTER', 'REVISION', 'LAST WRITTEN', 'HISTORY'],
+    ...ranking.all.map((each) => rowOf(each, ranking.current[0])),
+  ];
+  const widthOf = (column: number): number =>
+    Math.max(...rows.map((row) => row[column]?.length ?? 0));
+  const table = rows.map((row) =>
+    row
+      .map((cell, n) => cell.padEnd(widthOf(n)))
+      .join('  ')
+      .trimEnd(),
+  );
+  const gaps = ranking.current.flatMap((each) =>
+    each.kind === 'history' && each.copy.highestRevision > each.copy.last.revision
+      ? [`the revisions up to ${each.copy.highestRevision} in ${each.id}: files are missing`]
+      : [],
+  );
+  const blind = [...unseen, ...gaps];
+  return [
+    ...(ranking.all.length > 0 ? table : ['No copy of the data was found.']),
+    ...(blind.length > 0 ? ['Could not be seen:', ...blind.map((each) => `  ${each}`)] : []),
+    '',
+  ];
+}
+
+/** Reports the copies that may have acknowledged writes which the cluster will not have. `kept` is the one with which it goes on. */
+export function forkWarnings(findings: Findings, kept: Candidate | undefined): string[] {
+  const { ranking } = findings;
+  const revision = kept?.copy.last.revision ?? Infinity;
+  const isKeptCurrent = kept === undefined || ranking.current.includes(kept);
+  const forks = ranking.all.filter(({ candidate, lineage }) => {
+    if (candidate === kept) return false;
+    if (candidate.copy.committed.revision > revision) return true;
+    if (lineage === 'current') return !isKeptCurrent || ranking.rivals.includes(candidate);
+    return lineage !== 'foreign' && hasRunOn(candidate, findings);
+  });
+  return forks.map(
+    ({ candidate: { id, copy } }) =>
+      `Warning: ${id}, at revision ${copy.last.revision}, may have acknowledged writes that the cluster will not have. That copy is kept.`,
+  );
+}
+
+/** Whether the copy goes on after the point at which a recovery or a fork has left its history. */
+function hasRunOn({ id, kind, copy }: Candidate, { origin, ranking }: Findings): boolean {
+  if (copy.etcdId === origin?.etcdId) return comparePositions(copy.last, origin.last) > 0;
+  return ranking.all.some(({ candidate: other }) =>
+    other.kind === 'history'
+      ? kind === 'history' &&
+        other.copy.parent?.id === id &&
+        copy.etcdId === other.copy.etcdId &&
+        copy.last.revision > other.copy.parent.revision
+      : other.kind === 'disk' &&
+        other.copy.etcdId === copy.etcdId &&
+        other.copy.identity !== copy.identity &&
+        copy.last.index > (other.copy.forced?.index ?? Infinity),
+  );
+}
+
+function lossOf(findings: Findings, source: Candidate | undefined): string {
+  if (source === undefined) return 'Every write after that snapshot is lost.';
+  const after = `Writes after revision ${source.copy.last.revision} (${timeOf(source.copy.timeMs)})`;
+  const read = findings.sites.filter(({ disk }) => disk).map(({ member }) => member.name);
+  const hidden = findings.sites.filter(
+    (site) => (isLost(site) || site.diskProblem !== undefined) && !read.includes(site.member.name),
+  );
+  const names = [...new Set(hidden.map(({ member }) => member.name))].join(', ');
+  return names === ''
+    ? `${after} are lost, if there were any.`
+    : `${after} are lost, if there were any. ${names} may have some: if you can bring that data back, do so first, and repeat this command.`;
+}
+
+export function describeRefounding(findings: Findings, plan: Refounding, from = ''): string[] {
+  const source = plan.sources === 'file' ? undefined : plan.sources[0];
+  const founders = plan.founders.map(({ member, place }) => `${member.name} on ${place}`);
+  const origin = source?.kind === 'history' ? `the backup's history ${source.id}` : source?.id;
+  return [
+    `The cluster is founded again from ${origin ?? from}, with ${founders.join(', ')}.`,
+    ...(plan.left.length > 0 ? [`These are no longer members: ${namesOf(plan.left)}.`] : []),
+    'The old data are set aside, and not deleted. The revision jumps ahead, so none is used twice.',
+    'The old cluster is superseded: each of its members stops once it reaches the backup or a new member.',
+    lossOf(findings, source),
+    ...forkWarnings(findings, source),
+  ];
+}
