@@ -47,18 +47,18 @@ export class AuthState {
 
   /** Whether the user may do this with every key of the range. Does not ask whether access control is on. */
   may(userName: string, access: Access, range: KeyRange): boolean {
-    return this.#permissionsOf(userName)?.may(access, range) ?? false;
+    return this.permissionsOf(userName)?.may(access, range) ?? false;
   }
 
   /** The same with reasons: which roles grant it, or which keys are missing. For messages and audits; slower than {@link may}. */
   explain(userName: string, access: Access, range: KeyRange): Explanation {
-    const permissions = this.#permissionsOf(userName);
+    const permissions = this.permissionsOf(userName);
     return permissions?.explain(access, range) ?? { allowed: false, missing: [range] };
   }
 
   /** Whether the user exists and has the role `root`. */
   isAdmin(userName: string): boolean {
-    return this.#permissionsOf(userName)?.isAdmin ?? false;
+    return this.permissionsOf(userName)?.isAdmin ?? false;
   }
 
   findUser(name: string): AuthUser | undefined {
@@ -79,7 +79,8 @@ export class AuthState {
     return [...this.#records.roles.keys()].sort(compareNames);
   }
 
-  #permissionsOf(userName: string): UserPermissions | undefined {
+  /** What the user may do now, or undefined if there is no such user. The result never changes, and is the same object until the next change. */
+  permissionsOf(userName: string): UserPermissions | undefined {
     const known = this.#permissions.get(userName);
     if (known !== undefined) return known;
     const user = this.#records.users.get(userName);

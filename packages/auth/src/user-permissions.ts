@@ -42,6 +42,12 @@ export class UserPermissions {
       : covers(merged, intervalOfRange(range));
   }
 
+  /** Whether these permissions allow every access of this kind that `other` allows. */
+  includes(access: Access, other: UserPermissions): boolean {
+    if (this.isAdmin || other.isAdmin) return this.isAdmin;
+    return other.#merged[access].every((interval) => covers(this.#merged[access], interval));
+  }
+
   explain(access: Access, range: KeyRange): Explanation {
     if (this.isAdmin) return { allowed: true, roles: [ROOT] };
     const asked = intervalOfRange(range);

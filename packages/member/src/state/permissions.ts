@@ -16,7 +16,7 @@ import type { PermissionProblem } from '../requests/outcome.js';
 
 export interface PermissionView {
   readonly auth: Pick<AuthState, 'isAdmin' | 'may' | 'revision' | 'findUser'>;
-  readonly lessor: Pick<Lessor, 'has' | 'keys'>;
+  readonly lessor: Pick<Lessor, 'has' | 'unsortedKeys'>;
 }
 
 type Problem = PermissionProblem | undefined;
@@ -87,7 +87,7 @@ export function leaseProblem(
 ): Problem {
   const { lessor } = view;
   if (!lessor.has(id) || adminProblem(caller, view) === undefined) return undefined;
-  for (const key of lessor.keys(id)) {
+  for (const key of lessor.unsortedKeys(id)) {
     const problem = rangeProblem({ type: 'single', key }, access, caller, view);
     if (problem !== undefined) return problem;
   }

@@ -22,7 +22,7 @@ function read(now: Identity | undefined): readonly [problem: unknown, caller: un
     isAdmin: () => false,
     findUser: () => undefined,
   };
-  const view: AccessView = { auth, lessor: { has: () => false, keys: () => [] } };
+  const view: AccessView = { auth, lessor: { has: () => false, unsortedKeys: () => [] } };
   const access = new KeyAccess(view, { known: () => now });
   const caller = { user: 'ann', authRevision: REVISION - 1 };
   const call: Identifiable = { metadata: metadataOf(), peer: { address: 'test' }, caller };

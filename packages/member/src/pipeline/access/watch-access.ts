@@ -2,6 +2,7 @@
  * Permission checks for watches. etcd checks only when a watcher is created. Here a watcher is also cancelled when its
  * user loses permission to read its keys, with the same reason as a refused creation.
  */
+import type { AuthState, UserPermissions } from '@kv/auth';
 import type { KeyRange } from '@kv/mvcc';
 import { watchCancelReasons } from '@kv/proto/errors';
 import type { StreamCall } from '@kv/rpc';
@@ -35,16 +36,23 @@ const REASONS: Readonly<Record<PermissionProblem, string>> = {
   authOldRevision: watchCancelReasons.authOldRevision,
 };
 
+type WatchView = AccessView & { readonly auth: Pick<AuthState, 'permissionsOf'> };
+
 export class WatchAccess {
-  readonly #view: AccessView;
+  readonly #view: WatchView;
   readonly #access: Pick<Access, 'identities' | 'onChange'>;
   /**
    * The watch streams to check again when users or roles change. They share one set and one callback, because a closure
    * for each stream would take more memory than a watcher does.
    */
   readonly #followed = new Set<AccessedWatch>();
+  /**
+   * For each stream, permissions that are known to allow all of its watchers. As long as its user keeps at least these, no watcher needs
+   * to be checked, so a change costs nothing for the watchers of users who lose nothing.
+   */
+  readonly #sufficient = new WeakMap<WatchingCall, UserPermissions>();
 
-  constructor(view: AccessView, access: Pick<Access, 'identities' | 'onChange'>) {
+  constructor(view: WatchView, access: Pick<Access, 'identities' | 'onChange'>) {
     this.#view = view;
     this.#access = access;
     access.onChange(() => {
@@ -59,7 +67,13 @@ export class WatchAccess {
 
   /** Returns the reason why this caller may not create a watcher on the range, or undefined if that is allowed. */
   refusal(call: WatchingCall, range: KeyRange): string | undefined {
-    if (!this.#view.auth.isEnabled) return undefined;
+    const { auth } = this.#view;
+    const { identity } = call;
+    const isChecked = auth.isEnabled && typeof identity === 'object';
+    // The known permissions need not cover a watcher that is admitted under other ones, or without a check.
+    if (!isChecked || this.#sufficient.get(call) !== auth.permissionsOf(identity.user))
+      this.#sufficient.delete(call);
+    if (!auth.isEnabled) return undefined;
     const reason = this.#refusal(call, range);
     if (reason !== undefined) call.refused?.(range, reason);
     return reason;
@@ -87,7 +101,7 @@ export class WatchAccess {
   #review({ call, stream }: AccessedWatch): void {
     if (!this.#view.auth.isEnabled) return;
     const { identity } = call;
-    if (typeof identity === 'object') this.#endForbidden(stream, identity.user);
+    if (typeof identity === 'object') this.#endForbidden(call, stream, identity.user);
     // The stream has no identity, because its watchers were created before authentication was enabled.
     else this.#endUnknown(call, stream);
   }
@@ -98,7 +112,7 @@ export class WatchAccess {
       if (typeof identity === 'string') stream.revokeWhere(() => watchCancelReasons[identity]);
       else if (identity.authRevision < this.#view.auth.revision) {
         stream.revokeWhere(() => REASONS.authOldRevision);
-      } else this.#endForbidden(stream, identity.user);
+      } else this.#endForbidden(call, stream, identity.user);
     });
   }
 
@@ -106,10 +120,14 @@ export class WatchAccess {
    * Cancels the watchers whose keys the user may not read. Only the user's name is checked, because a watcher outlives
    * the token with which it was created.
    */
-  #endForbidden(stream: WatchStream, user: string): void {
-    const { auth } = this.#view;
+  #endForbidden(call: WatchingCall, stream: WatchStream, user: string): void {
+    const now = this.#view.auth.permissionsOf(user);
+    const before = this.#sufficient.get(call);
+    if (now === undefined) this.#sufficient.delete(call);
+    else this.#sufficient.set(call, now);
+    if (before !== undefined && now?.includes('read', before) === true) return;
     stream.revokeWhere((range) =>
-      auth.may(user, 'read', range) ? undefined : watchCancelReasons.permissionDenied,
+      now?.may('read', range) === true ? undefined : watchCancelReasons.permissionDenied,
     );
   }
 }
