@@ -2,6 +2,9 @@
  * Serves one `LeaseKeepAlive` stream. Requests are handled strictly in order, and each gets one response. Backpressure
  * works in both directions: no request is handled while the client is not reading its responses, and the stream is
  * paused while {@link WAITING_MAX} requests are queued.
+ *
+ * The leader confirms its leadership with a quorum before a renewal. One confirmation covers all requests that were queued when it began,
+ * so a client with many leases on one stream does not wait for a round trip for each.
  */
 import { int64FromCounter } from '@kv/base';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
@@ -12,6 +15,7 @@ import type { ResponseHeaders } from '../../context/header.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
 import type { LeaseQuestions } from '../../tasks/leases/lease-questions.js';
+import type { LeaseAnswer, Renewal } from '../../tasks/leases/primary-answers.js';
 
 /**
  * The number of queued renewals at which the stream is paused. It is small because this queue is not counted in the
@@ -30,6 +34,8 @@ export class KeepAliveCall {
   readonly #call: StreamCall;
   readonly #parts: KeepAliveParts;
   #waiting: LeaseId[] = [];
+  /** How many of the queued requests had arrived when the last confirmation of leadership began. */
+  #covered = 0;
   #busy = false;
   #halfClosed = false;
   #ended = false;
@@ -70,7 +76,8 @@ export class KeepAliveCall {
     });
   }
 
-  #next(): void {
+  /** `isConfirmed` says that this member has just served the previous request as the confirmed leader. */
+  #next(isConfirmed = false): void {
     if (this.#busy || this.#isFull || this.#ended) return;
     const id = this.#waiting.shift();
     if (id === undefined) {
@@ -80,36 +87,39 @@ export class KeepAliveCall {
       }
       return;
     }
+    const isCovered = isConfirmed && this.#covered > 0;
+    this.#covered = isCovered ? this.#covered - 1 : this.#waiting.length;
+    this.#busy = true;
     if (this.#paused && this.#waiting.length < WAITING_MAX / 2) {
       this.#paused = false;
       this.#call.resume();
     }
     const problem = this.#parts.access.renewal(this.#call, id);
-    if (problem !== undefined) {
-      this.#fail(problem);
-      return;
-    }
-    this.#busy = true;
+    if (problem !== undefined) this.#fail(problem);
+    else this.#renew(id, isCovered);
+  }
+
+  #renew(id: LeaseId, isConfirmed: boolean): void {
     // The response header reports the store's revision from before the renewal.
     const revision = this.#parts.currentRevision();
-    this.#stopWaiting = this.#parts.questions.renew(id, (result) => {
+    const attempt = { isOver: false };
+    const done = (result: LeaseAnswer<Renewal>, isServedHere = false): void => {
+      attempt.isOver = true;
       if (this.#ended) return;
-      switch (result.type) {
-        case 'known':
-          this.#respond(id, revision, result.value.ttlSeconds);
-          return;
-        case 'notFound':
-          this.#respond(id, revision, 0);
-          return;
-        case 'failed':
-          this.#fail(result.problem);
-          return;
+      if (result.type === 'failed') {
+        this.#fail(result.problem);
+        return;
       }
-    });
+      this.#respond(id, revision, result.type === 'known' ? result.value.ttlSeconds : 0);
+      this.#busy = false;
+      this.#next(isServedHere);
+    };
+    const cancel = this.#parts.questions.renew(id, done, isConfirmed);
+    // If it was served at once, a later renewal may be waiting by now, and that is the one to cancel.
+    if (!attempt.isOver) this.#stopWaiting = cancel;
   }
 
   #respond(id: LeaseId, revision: number, ttlSeconds: number): void {
-    if (this.#ended) return;
     this.#isFull = !this.#call.write(
       LeaseKeepAliveResponse.encode({
         header: this.#parts.headers.message(revision),
@@ -117,8 +127,6 @@ export class KeepAliveCall {
         TTL: int64FromCounter(ttlSeconds),
       }).finish(),
     );
-    this.#busy = false;
-    this.#next();
   }
 
   #fail(problem: CallProblem): void {

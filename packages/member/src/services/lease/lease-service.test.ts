@@ -8,7 +8,8 @@ import {
   leaseService,
   LeaseTimeToLiveRequest,
 } from '@kv/proto';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { LeaseEngine } from '../../tasks/leases/lease-engine.js';
 import { MemoryMember } from '../../testing/index.js';
 import { pairs, put, range, text } from '../../testing/requests.js';
 
@@ -142,6 +143,20 @@ describe('keep alive', () => {
     const stream = m.stream(leaseService.leaseKeepAlive);
     await stream.send(LeaseKeepAliveRequest.create({ ID: 99n }));
     expect(await stream.received()).toMatchObject([{ ID: 99n, TTL: 0n }]);
+  });
+
+  it('confirms the leadership once for the queued requests, and again for those that came later', async () => {
+    await grant(10n, 7n);
+    const confirmations = vi.spyOn(LeaseEngine.prototype, 'confirmLeadership');
+    const stream = m.stream(leaseService.leaseKeepAlive);
+    for (const burst of [1, 2]) {
+      for (let n = 0; n < 20; n++)
+        stream.call.send(leaseService.leaseKeepAlive.request.encode({ ID: 7n }));
+      expect(await stream.received()).toHaveLength(20);
+      // The first request begins a round at once, which does not cover the other nineteen.
+      expect(confirmations).toHaveBeenCalledTimes(2 * burst);
+    }
+    confirmations.mockRestore();
   });
 
   it('answers each request once and in order, ends after a half-close, and with INTERNAL on garbage', async () => {

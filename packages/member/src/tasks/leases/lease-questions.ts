@@ -12,6 +12,7 @@ import type { PeerAnswer } from '../../ports/peer-transport.js';
 import { askLeader, type AskLeaderParts } from '../../context/ask-leader.js';
 import type {
   Cancel,
+  LeaseAnswer,
   LeaseListener,
   PrimaryAnswers,
   RemainingTime,
@@ -46,15 +47,26 @@ export class LeaseQuestions {
     this.#parts = parts;
   }
 
-  renew(id: LeaseId, listener: LeaseListener<Renewal>): Cancel {
+  /**
+   * The listener also learns whether this member has served the renewal as the confirmed leader. If so, it may pass `isConfirmed` for a
+   * further request that had arrived before this one was made, which then needs no round of its own.
+   */
+  renew(
+    id: LeaseId,
+    listener: (result: LeaseAnswer<Renewal>, isServedHere?: boolean) => void,
+    isConfirmed = false,
+  ): Cancel {
     const { primary } = this.#parts;
+    let isFirstAttempt = true;
     const request: LeaderRequest<Renewal> = {
-      here: (askAgain) =>
-        primary.renew(id, (result) => {
+      here: (askAgain) => {
+        const done: LeaseListener<Renewal> = (result) => {
           // This member has lost the leadership meanwhile, so its successor must renew the lease.
           if (result.type === 'failed' && !primary.isPrimary) askAgain();
-          else listener(result);
-        }),
+          else listener(result, true);
+        };
+        return primary.renew(id, done, isConfirmed && isFirstAttempt);
+      },
       path: RENEW_PATH,
       body: LeaseKeepAliveRequest.encode({ ID: id }).finish(),
       read: (body) => {
@@ -62,7 +74,10 @@ export class LeaseQuestions {
         return { ttlSeconds: counterFromInt64(TTL) };
       },
     };
-    return this.#ask(request, listener);
+    const cancel = this.#ask(request, listener);
+    // A later attempt may be in another term.
+    isFirstAttempt = false;
+    return cancel;
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, listener: LeaseListener<RemainingTime>): Cancel {

@@ -58,13 +58,17 @@ export class PrimaryAnswers {
 
   /**
    * Renews a lease after confirming leadership. If the lease has already expired, the result is delayed until its
-   * revocation is applied or this member loses leadership.
+   * revocation is applied or this member loses leadership. With `isConfirmed`, the caller knows that a quorum has just
+   * confirmed the leadership, in a round that began after this request had arrived.
    */
-  renew(id: LeaseId, listener: LeaseListener<Renewal>): Cancel {
+  renew(id: LeaseId, listener: LeaseListener<Renewal>, isConfirmed = false): Cancel {
     const renewing = new Renewing(id, this.#parts, listener);
-    this.#parts.engine.confirmLeadership((leads) => {
-      renewing.begin(leads);
-    });
+    if (isConfirmed) renewing.begin(true);
+    else {
+      this.#parts.engine.confirmLeadership((leads) => {
+        renewing.begin(leads);
+      });
+    }
     return () => {
       renewing.cancel();
     };
