@@ -147,6 +147,7 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
    * message.
    */
   cut(): void {
+    this.#uncork();
     this.#webSocket.terminate();
   }
 
@@ -197,8 +198,17 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
   #send(bytes: Buffer, fin: boolean): void {
     if (bytes.length === 0 && !(fin && this.#isInLine)) return;
     this.#isInLine = !fin;
+    // The lines of one burst share a system call, which costs more than converting a small message.
+    if (this.#socket.writableCorked === 0) {
+      this.#socket.cork();
+      process.nextTick(this.#uncork);
+    }
     this.#webSocket.send(bytes, { binary: false, fin }, this.#onSent);
   }
+
+  readonly #uncork = (): void => {
+    this.#socket.uncork();
+  };
 
   readonly #onSent = (): void => {
     this.#meter.onWritten();

@@ -1,16 +1,22 @@
 /**
- * Encodes watch responses as protobuf. Those with events are written by hand, so that the events can be copied in as the bytes that the hub
+ * Encodes watch responses as protobuf. They are put together from parts, so that the events can be copied in as the bytes that the hub
  * has encoded once for all watchers.
  */
-import { allocate, bufferOver, finished, int64FromCounter } from '@kv/base';
+import { allocate, finished, int64FromCounter } from '@kv/base';
 import { WatchResponse as WireResponse } from '@kv/proto';
 import type { WatchId, WatchResponse } from '@kv/watch';
 import { assertNever, varint64Size, writeVarint64 } from '@kv/wire';
 import type { ResponseHeaders } from '../../context/header.js';
 
-// etcdserverpb.WatchResponse: header 1, watch_id 2, fragment 7, events 11 (encoded by the hub, tags included).
+// etcdserverpb.WatchResponse: header 1, watch_id 2, the flags 3 to 7, events 11 (encoded by the hub, tags included).
 const TAG_WATCH_ID = 0x10;
-const TAG_FRAGMENT = 0x38;
+
+const encoded = (fields: Partial<WireResponse>): Uint8Array =>
+  WireResponse.encode(WireResponse.create(fields)).finish();
+const NO_FIELDS = encoded({});
+const FRAGMENT = encoded({ fragment: true });
+const CREATED = encoded({ created: true });
+const CANCELED = encoded({ canceled: true });
 
 const FAILED_CREATION = -1n;
 
@@ -23,53 +29,42 @@ export function watchEnvelopeBytes(
   return headers.fieldSize(revision) + watchIdSize(watchId);
 }
 
+/** This is the hot path: it runs once for each watcher of each change, and for each watcher of a client that reconnects. */
 export function encodeWatchResponse(headers: ResponseHeaders, response: WatchResponse): Buffer {
-  if (response.type === 'events') return encodeEvents(headers, response);
-  const header = headers.message(response.type === 'compacted' ? 0 : response.revision);
-  const message = WireResponse.create({ header, ...fieldsOf(response) });
-  return bufferOver(WireResponse.encode(message).finish());
-}
-
-/** Encodes a response with events. This is the hot path: it runs once for each watcher of each change. */
-function encodeEvents(
-  headers: ResponseHeaders,
-  { watchId, revision, fragment, batch }: WatchResponse & { readonly type: 'events' },
-): Buffer {
-  const envelope = headers.fieldSize(revision) + watchIdSize(watchId) + (fragment ? 2 : 0);
-  const bytes = allocate(envelope + batch.encodedBytes);
+  const revision = response.type === 'compacted' ? 0 : response.revision;
+  const watchId = response.type === 'refused' ? FAILED_CREATION : response.watchId;
+  const fields = fieldsOf(response);
+  const batch = response.type === 'events' ? response.batch : undefined;
+  const envelope = headers.fieldSize(revision) + watchIdSize(watchId) + fields.length;
+  const bytes = allocate(envelope + (batch?.encodedBytes ?? 0));
   let at = headers.writeField(bytes, 0, revision);
   if (watchId !== 0n) {
     bytes[at++] = TAG_WATCH_ID;
     at = writeVarint64(bytes, at, watchId);
   }
-  if (fragment) {
-    bytes[at++] = TAG_FRAGMENT;
-    bytes[at++] = 1;
-  }
-  return finished(bytes, batch.writeTo(bytes, at));
+  if (fields.length > 0) bytes.set(fields, at);
+  return finished(bytes, batch?.writeTo(bytes, envelope) ?? envelope);
 }
 
-function fieldsOf(
-  response: Exclude<WatchResponse, { readonly type: 'events' }>,
-): Partial<WireResponse> {
+/** Returns the encoded fields between the watch id and the events. */
+function fieldsOf(response: WatchResponse): Uint8Array {
   switch (response.type) {
-    case 'created':
-      return { watchId: response.watchId, created: true };
-    case 'refused':
-      return {
-        watchId: FAILED_CREATION,
-        created: true,
-        canceled: true,
-        cancelReason: response.reason,
-      };
-    case 'canceled':
-      return { watchId: response.watchId, canceled: true, cancelReason: response.reason };
-    case 'compacted': {
-      const compactRevision = int64FromCounter(response.compactRevision);
-      return { watchId: response.watchId, canceled: true, compactRevision };
-    }
+    case 'events':
+      return response.fragment ? FRAGMENT : NO_FIELDS;
     case 'progress':
-      return { watchId: response.watchId };
+      return NO_FIELDS;
+    case 'created':
+      return CREATED;
+    case 'refused':
+      return encoded({ created: true, canceled: true, cancelReason: response.reason });
+    case 'canceled':
+      if (response.reason === '') return CANCELED;
+      return encoded({ canceled: true, cancelReason: response.reason });
+    case 'compacted':
+      return encoded({
+        canceled: true,
+        compactRevision: int64FromCounter(response.compactRevision),
+      });
     default:
       return assertNever(response, 'a watch response has a known type');
   }
