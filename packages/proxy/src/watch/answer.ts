@@ -3,7 +3,15 @@
  * ID, and without the events that a watcher already has. Of an event, only its position and revision are decoded.
  */
 import { watchService } from '@kv/proto';
-import { WireReader, WireType, tagOf, varint64Size, writeVarint64, writeVarint } from '@kv/wire';
+import {
+  partitionPoint,
+  WireReader,
+  WireType,
+  tagOf,
+  varint64Size,
+  writeVarint64,
+  writeVarint,
+} from '@kv/wire';
 
 /** The field numbers of `etcdserverpb.WatchResponse` and its embedded messages. */
 const FIELD = {
@@ -21,9 +29,8 @@ const FIELD = {
 } as const;
 
 interface Event {
-  /** The byte offsets of the whole field, including its tag. */
+  /** The byte offset of the field's tag. */
   readonly from: number;
-  readonly to: number;
   readonly revision: number;
 }
 
@@ -67,7 +74,7 @@ export class WatchAnswer {
     } else if (reader.is(FIELD.fragment, WireType.varint)) this.fragment = low !== 0;
     else if (reader.is(FIELD.events, WireType.length)) {
       const revision = modRevisionOf(this.bytes, reader.from, reader.to);
-      this.events.push({ from, to: pos, revision });
+      this.events.push({ from, revision });
     }
   }
 
@@ -85,16 +92,18 @@ export class WatchAnswer {
    * all of them.
    */
   for(watchId: bigint, next: number): Uint8Array | undefined {
-    const old = this.events.filter(({ revision }) => revision < next);
-    if (old.length > 0 && old.length === this.events.length) return undefined;
-    const parts: Uint8Array[] = [this.bytes.subarray(0, this.#idFrom), idField(watchId)];
-    let at = this.#idTo;
-    for (const { from, to } of old) {
-      parts.push(this.bytes.subarray(at, from));
-      at = to;
-    }
-    parts.push(this.bytes.subarray(at));
-    return Buffer.concat(parts);
+    const { bytes, events } = this;
+    // The events are in order of revision, so those that the watcher has come first.
+    const oldCount = partitionPoint(events.length, (n) => (events[n]?.revision ?? 0) < next);
+    if (oldCount > 0 && oldCount === events.length) return undefined;
+    const oldFrom = events[0]?.from ?? bytes.length;
+    const oldTo = events[oldCount]?.from ?? bytes.length;
+    const id = idField(watchId);
+    const rest =
+      oldCount === 0
+        ? [bytes.subarray(this.#idTo)]
+        : [bytes.subarray(this.#idTo, oldFrom), bytes.subarray(oldTo)];
+    return Buffer.concat([bytes.subarray(0, this.#idFrom), id, ...rest]);
   }
 }
 

@@ -31,6 +31,8 @@ export class ClientStream implements WatcherOwner {
   readonly #linkOf: () => Link;
   readonly #watchers = new Map<bigint, Watcher>();
   readonly #unanswered = new Set<Watcher>();
+  /** The IDs that the client has chosen for those. */
+  readonly #requestedIds = new Set<bigint>();
   readonly #behind = new Set<Watcher>();
   #nextId = 0n;
   readonly #account: BudgetAccount;
@@ -102,6 +104,7 @@ export class ClientStream implements WatcherOwner {
     const [key, rangeEnd] = [new Uint8Array(borrowed.key), new Uint8Array(borrowed.rangeEnd)];
     const watcher = new Watcher(this, { ...borrowed, key, rangeEnd });
     this.#unanswered.add(watcher);
+    if (borrowed.watchId !== 0n) this.#requestedIds.add(borrowed.watchId);
     this.#linkOf().add(watcher);
     if (this.#unanswered.size < UNANSWERED_MAX) return;
     this.#hasManyUnanswered = true;
@@ -121,8 +124,7 @@ export class ClientStream implements WatcherOwner {
   }
 
   #isTaken(id: bigint): boolean {
-    if (this.#watchers.has(id)) return true;
-    return [...this.#unanswered].some(({ request }) => request.watchId === id);
+    return this.#watchers.has(id) || this.#requestedIds.has(id);
   }
 
   /** Asks through the link that the watchers are on. A link that is made for nothing else would never be closed. */
@@ -140,7 +142,7 @@ export class ClientStream implements WatcherOwner {
   }
 
   #answered(watcher: Watcher): void {
-    this.#unanswered.delete(watcher);
+    if (this.#unanswered.delete(watcher)) this.#requestedIds.delete(watcher.request.watchId);
     if (!this.#hasManyUnanswered || this.#unanswered.size >= UNANSWERED_MAX / 2) return;
     this.#hasManyUnanswered = false;
     this.#resumeIfFree();
@@ -195,6 +197,7 @@ export class ClientStream implements WatcherOwner {
     const all = [...this.#watchers.values(), ...this.#unanswered];
     this.#watchers.clear();
     this.#unanswered.clear();
+    this.#requestedIds.clear();
     this.#behind.clear();
     for (const watcher of all) watcher.home?.remove(watcher);
   }

@@ -53,7 +53,8 @@ const LOG_IN_AGAIN = new RpcError(
 export class Link implements WatcherHome {
   readonly #options: LinkOptions;
   readonly #sources = new Set<Source>();
-  readonly #byName = new Map<string, Set<Source>>();
+  /** For each name, a watch that has caught up. The others of that name merge with it. */
+  readonly #keepers = new Map<string, Source>();
   readonly #where = new Map<Watcher, Source>();
   /** The watches that the member has confirmed, by their IDs. `#unanswered` has the others, in order of creation. */
   readonly #byId = new Map<bigint, Source>();
@@ -81,9 +82,6 @@ export class Link implements WatcherHome {
     watcher.home = this;
     this.#where.set(watcher, source);
     this.#sources.add(source);
-    const alike = this.#byName.get(source.name);
-    if (alike === undefined) this.#byName.set(source.name, new Set([source]));
-    else alike.add(source);
     if (this.#stream !== undefined) this.#create(source);
     else if (this.#sources.size === 1) void this.#run();
   }
@@ -118,9 +116,7 @@ export class Link implements WatcherHome {
 
   #drop(source: Source): void {
     this.#sources.delete(source);
-    const alike = this.#byName.get(source.name);
-    alike?.delete(source);
-    if (alike?.size === 0) this.#byName.delete(source.name);
+    if (this.#keepers.get(source.name) === source) this.#keepers.delete(source.name);
     if (source.id !== undefined) this.#cancel(source.id);
     if (this.#sources.size > 0) return;
     this.#closing.abort();
@@ -143,6 +139,7 @@ export class Link implements WatcherHome {
       try {
         this.#stream = await this.#open();
         this.#byId.clear();
+        this.#keepers.clear();
         this.#unanswered = [];
         for (const source of this.#sources) this.#create(source);
         if (this.#wantProgress.size > 0) this.#askForProgress();
@@ -211,19 +208,22 @@ export class Link implements WatcherHome {
 
   /** Merges two watches that would deliver the same events from now on. */
   #share(source: Source): void {
-    for (const other of this.#byName.get(source.name) ?? []) {
-      if (other === source) continue;
-      for (const [keeper, leaver] of [
-        [other, source],
-        [source, other],
-      ] as const) {
-        const moving = [...leaver.watchers];
-        if (!keeper.absorb(leaver)) continue;
-        for (const watcher of moving) this.#where.set(watcher, keeper);
-        this.#drop(leaver);
-        return;
-      }
+    const keeper = this.#keepers.get(source.name);
+    if (keeper === source || (keeper !== undefined && this.#merge(keeper, source))) return;
+    if (source.isCurrent && (keeper === undefined || this.#merge(source, keeper)))
+      this.#keepers.set(source.name, source);
+  }
+
+  /** Returns false, without any effect, if a watcher would miss an event. */
+  #merge(keeper: Source, leaver: Source): boolean {
+    if (!keeper.canAbsorb(leaver)) return false;
+    for (const watcher of leaver.watchers) {
+      keeper.watchers.add(watcher);
+      this.#where.set(watcher, keeper);
     }
+    leaver.watchers.clear();
+    this.#drop(leaver);
+    return true;
   }
 
   #progress(answer: WatchAnswer): void {

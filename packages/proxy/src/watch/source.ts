@@ -32,7 +32,8 @@ export class Source {
    * Returns the request that creates or recreates the watch, from the first revision that any of its watchers lacks.
    */
   create(): Uint8Array {
-    const next = Math.min(...Array.from(this.watchers, (watcher) => watcher.next));
+    let next = Infinity;
+    for (const watcher of this.watchers) next = Math.min(next, watcher.next);
     this.id = undefined;
     this.isPartial = false;
     this.isCurrent = next === 0;
@@ -58,13 +59,10 @@ export class Source {
     return slow;
   }
 
-  /** Takes over the watchers of another watch, unless one of them would miss an event. Returns whether it did. */
-  absorb(other: Source): boolean {
+  /** Whether the watchers of another watch can move to this one without missing an event. */
+  canAbsorb(other: Source): boolean {
     if (this.id === undefined || other.id === undefined || !this.isCurrent) return false;
-    if (this.isPartial || other.isPartial || other.position < this.position) return false;
-    for (const watcher of other.watchers) this.watchers.add(watcher);
-    other.watchers.clear();
-    return true;
+    return !this.isPartial && !other.isPartial && other.position >= this.position;
   }
 }
 

@@ -6,8 +6,9 @@ import { Client, prefix, type WatchBatch } from '@kv/client';
 import { freePort } from '@kv/harness';
 import { WatchCreateRequest, watchService, type WatchResponse } from '@kv/proto';
 import { createTestCluster, type TestCluster } from '@kv/testing';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { runProxy, type RunningProxy } from '../index.js';
+import { Source } from './source.js';
 
 const closers: (() => Promise<unknown>)[] = [];
 afterEach(async () => {
@@ -93,6 +94,21 @@ it('many watchers of one range share one watch; who joins late gets what it aske
   expect(await metric(address, 'etcd_grpc_proxy_watchers_coalescing_total')).toBe(4);
   await put(5);
   await expect.poll(() => seen).toEqual(clients.map((_, n) => all(n % 3)));
+});
+
+it('the work of sharing grows with the number of watchers, and not with its square', async () => {
+  const WATCHERS = 100;
+  const { direct, address, open } = await bench();
+  const { revision: startRevision } = await direct.kv.put('k', 'v');
+  const comparisons = vi.spyOn(Source.prototype, 'canAbsorb');
+  const client = await open();
+  const seen = Array.from({ length: WATCHERS }, () =>
+    collect(client.watch('k', { startRevision })),
+  );
+  await expect.poll(() => seen.flat()).toHaveLength(WATCHERS);
+  expect(await metric(address, 'etcd_grpc_proxy_watchers_coalescing_total')).toBe(WATCHERS - 1);
+  expect(comparisons.mock.calls.length).toBeLessThan(4 * WATCHERS);
+  comparisons.mockRestore();
 });
 
 it('a watch goes on at another member when its own is lost', async () => {
