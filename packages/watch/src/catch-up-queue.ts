@@ -11,10 +11,16 @@
  * A sweep covers a fixed range of history, so it ends however many writes or watchers arrive meanwhile. Each watcher is
  * served in this sweep or the next, so none starves.
  */
-import type { Revision } from '@kv/mvcc/model';
+import type { Key, Revision } from '@kv/mvcc/model';
 import { PositionHeap } from './position-heap.js';
 import { afterRevision } from './revision.js';
 import type { Watcher } from './watcher.js';
+
+/**
+ * Watchers of different keys never match the same event, so a group may have this many times as many of them. Each group reads the history
+ * anew, which costs more than its watchers do.
+ */
+const DISTINCT_KEYS_FACTOR = 8;
 
 export class CatchUpQueue {
   #sweep = new PositionHeap();
@@ -37,8 +43,8 @@ export class CatchUpQueue {
   }
 
   /**
-   * Takes out the lowest watchers of the sweep, at most `watchersMax`, within `revisionsMax` revisions of the lowest. A new
-   * sweep, if there is none, goes up to `revision`.
+   * Takes out the lowest watchers of the sweep, within `revisionsMax` revisions of the lowest. At most `watchersMax` of them can match
+   * one event. A new sweep, if there is none, goes up to `revision`.
    */
   takeGroup(revision: Revision, revisionsMax: number, watchersMax: number): Watcher[] {
     if (this.#sweep.size === 0) {
@@ -50,11 +56,23 @@ export class CatchUpQueue {
     this.#position = lowest.nextRevision;
     const bound = afterRevision(lowest.nextRevision, revisionsMax);
     const group: Watcher[] = [];
-    while (group.length < watchersMax) {
+    const countByKey = new Map<Key, number>();
+    let rangeCount = 0;
+    let mostOfOneKey = 0;
+    while (
+      rangeCount + mostOfOneKey < watchersMax &&
+      group.length < DISTINCT_KEYS_FACTOR * watchersMax
+    ) {
       const watcher = this.#sweep.peek();
       if (watcher === undefined || watcher.nextRevision >= bound) break;
       this.#sweep.remove(watcher);
       group.push(watcher);
+      const { range } = watcher;
+      if (range.type === 'single') {
+        const count = (countByKey.get(range.key) ?? 0) + 1;
+        countByKey.set(range.key, count);
+        mostOfOneKey = Math.max(mostOfOneKey, count);
+      } else rangeCount++;
     }
     return group;
   }

@@ -69,6 +69,16 @@ describe('shared reads', () => {
     expect(takeRevisions(stream)).toHaveLength(7 * 50);
   });
 
+  test('watchers of different keys share a read in larger groups, which are bounded too', () => {
+    const store = storeWith(5);
+    const hub = hubOver(store, { catchUpWatchersMax: 3 });
+    const stream = open(hub);
+    for (let i = 0; i < 48; i++) stream.create(from(1, i === 0 ? 'a' : `key${i}`));
+    runAll(hub);
+    expect(store.reads).toHaveLength(2);
+    expect(takeRevisions(stream)).toHaveLength(5);
+  });
+
   test('a read covers the hull of its watchers only', () => {
     const store = storeWith(5);
     const hub = hubOver(store);

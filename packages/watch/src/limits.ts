@@ -19,7 +19,7 @@ export interface WatchLimits {
   readonly catchUpRevisionsMax: number;
   /** Bytes of one catch-up read; one single revision may exceed it. */
   readonly catchUpBytesMax: number;
-  /** The limit on watchers that share one catch-up read, which bounds the work of one slice. */
+  /** The limit on watchers that share one catch-up read and may match the same event, which bounds the work of one slice. Of watchers of different single keys, eight times as many share a read. */
   readonly catchUpWatchersMax: number;
   /** Encoded bytes of the events of one revision that is read in parts. Watchers that need more are ended as if it had been compacted. */
   readonly revisionBytesMax?: number;
