@@ -16,8 +16,10 @@ import { UserPermissions, type Explanation } from './user-permissions.js';
 
 export class AuthState {
   readonly #records = new AuthRecords();
-  /** Made when a user is first asked about; dropped by each change. */
+  /** These three are made when they are first asked for, and dropped by each change. */
   readonly #permissions = new Map<string, UserPermissions>();
+  #userNames: readonly string[] | undefined;
+  #roleNames: readonly string[] | undefined;
 
   /** Whether permissions are looked at. While they are not, everything is allowed. */
   get isEnabled(): boolean {
@@ -31,7 +33,7 @@ export class AuthState {
 
   /** Replaces everything by what is stored: at the start, and after a snapshot. */
   load(bucket: (name: AuthBucket) => AuthRowReader): void {
-    this.#permissions.clear();
+    this.#forgetDerived();
     this.#records.load(bucket);
   }
 
@@ -41,7 +43,7 @@ export class AuthState {
     if (result === 'unchanged') return undefined;
     if (result !== 'changed') return result;
     this.#records.raiseRevision(rows);
-    this.#permissions.clear();
+    this.#forgetDerived();
     return undefined;
   }
 
@@ -71,12 +73,12 @@ export class AuthState {
 
   /** Ascending by their bytes. */
   userNames(): readonly string[] {
-    return [...this.#records.users.keys()].sort(compareNames);
+    return (this.#userNames ??= [...this.#records.users.keys()].sort(compareNames));
   }
 
   /** Ascending by their bytes. */
   roleNames(): readonly string[] {
-    return [...this.#records.roles.keys()].sort(compareNames);
+    return (this.#roleNames ??= [...this.#records.roles.keys()].sort(compareNames));
   }
 
   /** What the user may do now, or undefined if there is no such user. The result never changes, and is the same object until the next change. */
@@ -89,5 +91,11 @@ export class AuthState {
     const made = new UserPermissions(user, roles);
     this.#permissions.set(userName, made);
     return made;
+  }
+
+  #forgetDerived(): void {
+    this.#permissions.clear();
+    this.#userNames = undefined;
+    this.#roleNames = undefined;
   }
 }
