@@ -17,7 +17,7 @@ const facts: Facts = {
   firstId: 1n,
   revision: 3n,
   oldRevision: 2n,
-  sparePeerUrl: 'http://127.0.0.1:1',
+  unusedPeerUrl: () => 'http://127.0.0.1:1',
   found: [1n],
 };
 

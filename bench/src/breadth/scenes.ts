@@ -7,9 +7,9 @@ import { putAll, repeat, revisionOf, type Facts, type SceneName } from './stage.
 export const KEYS = '/keys/';
 export const LONG_TTL = 3600n;
 export const PASSWORD = 'secret';
-/** A hash of `PASSWORD` with bcrypt's lowest cost, so that logins between requests take little time. */
-export const CHEAP_HASH: string = Buffer.from(
-  '$2b$04$fgmDR2bKNaEtRHCFVA4O0eu1z/sMEzekknHxr4mt0HdkAN6JS4tv2',
+/** A hash of `PASSWORD` with bcrypt's default cost. */
+export const USUAL_HASH: string = Buffer.from(
+  '$2b$10$9EcSXW220oiuWP9XoCiQ3.aAS/Nzn1pWomD1H8frmRUvJmGSCIeMa',
 ).toString('base64');
 /** The keys of the scene `versions`, each of which has many. */
 export const VERSIONED_KEYS = 500;
@@ -31,7 +31,7 @@ export async function logIn(api: Api, login: Login, name = 'root'): Promise<void
 
 /** Adds a user with a role of the same name. */
 async function addUser(api: Api, name: string): Promise<void> {
-  await call(api, authService.userAdd, { name, hashedPassword: CHEAP_HASH });
+  await call(api, authService.userAdd, { name, password: PASSWORD });
   await call(api, authService.roleAdd, { name });
   await call(api, authService.userGrantRole, { user: name, role: name });
 }
@@ -46,6 +46,7 @@ interface Growth {
 }
 
 interface Scene {
+  readonly flags?: readonly string[];
   readonly ourFlags?: readonly string[];
   /** May return the scene's old revision. */
   grow(growth: Growth): Promise<bigint | undefined>;
@@ -84,6 +85,8 @@ export const SCENES: Readonly<Record<SceneName, Scene>> = {
     },
   },
   users: {
+    // With the default cost, hashing passwords would hide all else. The row of `Authenticate` has that cost.
+    flags: ['--bcrypt-cost=4'],
     grow: async ({ api, login, from, size }) => {
       if (from === 0) {
         await addUser(api, 'root');

@@ -9,13 +9,15 @@ import { revisionOf, type Row, type SceneName, type Stage } from './stage.js';
 
 /** A row that hangs must not hold up the others. */
 const ROW_MS_MAX = 120_000;
+/** A new member's ID depends on its peer URL and the current second, and that of a removed member is refused. */
+const UNUSED_PORTS = 95;
 const IDS_PER_RUN = 1_000_000n;
 
 export interface SessionOptions extends Daemon {
   readonly isOurs: boolean;
   readonly scene: SceneName;
   readonly data: Data;
-  /** The first of five ports. */
+  /** The first of 100 ports. */
   readonly port: number;
 }
 
@@ -29,10 +31,12 @@ export class Session implements AsyncDisposable {
   #size = 0;
   #oldRevision = 0n;
   #runs = 0;
+  #peerUrls = 0;
 
   static async start(options: SessionOptions): Promise<Session> {
     const { isOurs, scene, port, flags = [] } = options;
-    const sceneFlags = isOurs ? (SCENES[scene].ourFlags ?? []) : [];
+    const { flags: ofBoth = [], ourFlags = [] } = SCENES[scene];
+    const sceneFlags = [...ofBoth, ...(isOurs ? ourFlags : [])];
     const cluster = await Cluster.start({
       ...measuredOptions({ ...options, flags: [...sceneFlags, ...flags] }),
       members: [{ clientUrl: urlOf(port), peerUrl: urlOf(port + 1) }],
@@ -69,7 +73,7 @@ export class Session implements AsyncDisposable {
         firstId: BigInt(this.#runs) * IDS_PER_RUN,
         revision: await revisionOf(direct),
         oldRevision: this.#oldRevision,
-        sparePeerUrl: spare.peerUrl,
+        unusedPeerUrl: () => urlOf(port + 5 + (this.#peerUrls++ % UNUSED_PORTS)),
         found: [],
         isOurs,
         cluster,

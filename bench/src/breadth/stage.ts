@@ -30,8 +30,8 @@ export interface Facts {
   readonly revision: bigint;
   /** A revision at which the scene had all of its keys, and after which half of them were updated. */
   readonly oldRevision: bigint;
-  /** A URL for a further member's peers, at which nothing listens. */
-  readonly sparePeerUrl: string;
+  /** Returns another peer URL each time, at which nothing listens. */
+  readonly unusedPeerUrl: () => string;
   /** What the row's preparation has found out: IDs or revisions, by the number of the request. */
   readonly found: bigint[];
 }

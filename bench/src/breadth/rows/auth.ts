@@ -4,7 +4,7 @@ import type { MethodDescriptor } from '@kv/proto';
 import { call } from '../api.js';
 import { below } from '../data.js';
 import { row, type Calls, type MethodRow } from '../method-rows.js';
-import { CHEAP_HASH, KEYS, logIn, PASSWORD, permissionFor, usersOf } from '../scenes.js';
+import { KEYS, logIn, PASSWORD, permissionFor, usersOf, USUAL_HASH } from '../scenes.js';
 import { listOf, repeat, type Facts, type Stage } from '../stage.js';
 import { creating, openWatchers, watchersOf } from './watch.js';
 
@@ -12,7 +12,7 @@ const scene = 'users';
 /** A change costs etcd time for every user, so the number of changes does not grow with the size. */
 const CHANGES = 50;
 /** bcrypt takes about 60 ms for each. */
-const HASHES = 2;
+const LOGINS = 2;
 const PERMISSION_TYPES = [Permission_Type.READ, Permission_Type.WRITE, Permission_Type.READWRITE];
 
 const own = ({ prefix }: Facts, n: number): string => `${prefix}${n}/`;
@@ -23,10 +23,9 @@ const forAll =
   <Request>(
     method: MethodDescriptor<Request>,
     request: (facts: Facts, n: number) => Partial<NoInfer<Request>>,
-    count = CHANGES,
   ): Step =>
   (stage) =>
-    repeat(count, (n) => call(stage.direct, method, request(stage, n)));
+    repeat(CHANGES, (n) => call(stage.direct, method, request(stage, n)));
 const inOrder =
   (...steps: Step[]): Step =>
   async (stage) => {
@@ -37,7 +36,7 @@ const named = (facts: Facts, n: number): { name: string } => ({ name: own(facts,
 const role = (facts: Facts, n: number): { role: string } => ({ role: own(facts, n) });
 const addUsers = forAll(auth.userAdd, (facts, n) => ({
   ...named(facts, n),
-  hashedPassword: CHEAP_HASH,
+  options: { noPassword: true },
 }));
 const deleteUsers = forAll(auth.userDelete, named);
 const addRoles = forAll(auth.roleAdd, named);
@@ -87,11 +86,6 @@ const besideWatchers = inOrder(
   asRoot,
 );
 
-const addOneUser: Step = async (stage) => {
-  await call(stage.direct, auth.userAdd, { ...named(stage, 0), password: PASSWORD });
-};
-const deleteOneUser = forAll(auth.userDelete, named, 1);
-
 export const authRows: readonly MethodRow[] = [
   row(auth.authStatus, { scene, isRight: ({ enabled }) => enabled }),
   row(auth.userGet, {
@@ -107,15 +101,10 @@ export const authRows: readonly MethodRow[] = [
   row(auth.userList, { scene, count: 200, isRight: ({ users }, f) => users.length > usersOf(f) }),
   row(auth.roleList, { scene, count: 200, isRight: ({ roles }, f) => roles.length > usersOf(f) }),
   change(auth.userAdd, {
-    variant: 'with a hash',
-    request: (facts, n) => ({ ...named(facts, n), hashedPassword: CHEAP_HASH }),
-    after: deleteUsers,
-  }),
-  change(auth.userAdd, {
     variant: 'with a password',
-    count: HASHES,
-    request: (facts, n) => ({ ...named(facts, n), password: PASSWORD }),
-    after: forAll(auth.userDelete, named, HASHES),
+    // Both servers replace this hash with that of the password.
+    request: (facts, n) => ({ ...named(facts, n), password: PASSWORD, hashedPassword: USUAL_HASH }),
+    after: deleteUsers,
   }),
   change(auth.userAdd, {
     variant: 'without a password, beside many watchers',
@@ -126,21 +115,18 @@ export const authRows: readonly MethodRow[] = [
   change(auth.userDelete, { before: addUsers, request: named }),
   change(auth.userChangePassword, {
     variant: 'with a hash',
-    request: () => ({ name: 'user1', hashedPassword: CHEAP_HASH }),
+    request: () => ({ name: 'user1', hashedPassword: USUAL_HASH }),
   }),
   change(auth.userChangePassword, {
     variant: 'with a password',
-    count: HASHES,
-    before: addOneUser,
-    request: (facts) => ({ ...named(facts, 0), password: PASSWORD }),
-    after: deleteOneUser,
+    request: () => ({ name: 'user1', password: PASSWORD }),
   }),
   change(auth.authenticate, {
-    count: HASHES,
-    before: addOneUser,
-    request: (facts) => ({ ...named(facts, 0), password: PASSWORD }),
+    count: LOGINS,
+    before: ({ direct }) =>
+      call(direct, auth.userChangePassword, { name: 'user1', hashedPassword: USUAL_HASH }),
+    request: () => ({ name: 'user1', password: PASSWORD }),
     isRight: ({ token }) => token !== '',
-    after: deleteOneUser,
   }),
   change(auth.roleAdd, { request: named, after: deleteRoles }),
   change(auth.roleDelete, { before: addRoles, request: role }),

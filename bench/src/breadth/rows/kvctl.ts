@@ -5,7 +5,7 @@ import { authService as auth, clusterService, kvService, leaseService } from '@k
 import { adminServices } from '@kv/proto/admin';
 import { call } from '../api.js';
 import { below, bytes, VALUE_BYTES } from '../data.js';
-import { CHEAP_HASH, KEYS, leasesOf, logIn, LONG_TTL, permissionFor } from '../scenes.js';
+import { KEYS, leasesOf, logIn, LONG_TTL, PASSWORD, permissionFor } from '../scenes.js';
 import { fillOwn, listOf, TXN_OPS, type Row, type Stage } from '../stage.js';
 import { programOf, toolRow, type Command } from '../tool-rows.js';
 import { addLearner, removeLearner } from './operations.js';
@@ -20,6 +20,7 @@ export const OMITTED_KVCTL: Readonly<Record<string, string>> = {
   console: 'It is a server, which relays calls as the proxy does.',
   'downgrade cancel': ONE_REQUEST,
   'downgrade enable': ONE_REQUEST,
+  env: "It only prints a few paths of a cluster's folder.",
   'member promote': ONE_REQUEST,
   'member prune': ONE_REQUEST,
   'move-leader': ONE_REQUEST,
@@ -168,7 +169,7 @@ const withAccount = (args: NonNullable<Command['args']>, input?: string): Comman
   args,
   input: () => input ?? '',
   before: async ({ direct, prefix: name }) => {
-    await call(direct, auth.userAdd, { name, hashedPassword: CHEAP_HASH });
+    await call(direct, auth.userAdd, { name, password: PASSWORD });
     await call(direct, auth.roleAdd, { name });
     await call(direct, auth.userGrantRole, { user: name, role: name });
     await call(direct, auth.roleGrantPermission, { name, perm: permissionFor(KEYS) });
@@ -228,7 +229,7 @@ const operations = [
   both('completion', { args: () => ['bash'] }),
   both('downgrade validate', { args: () => ['3.6'] }),
   both('member add', {
-    args: ({ sparePeerUrl }) => ['learner', '--learner', `--peer-urls=${sparePeerUrl}`],
+    args: ({ unusedPeerUrl }) => ['learner', '--learner', `--peer-urls=${unusedPeerUrl()}`],
     after: async ({ direct }) => {
       const { members } = await call(direct, clusterService.memberList);
       const ID = members.find(({ isLearner }) => isLearner)?.ID ?? 0n;
@@ -237,13 +238,12 @@ const operations = [
   }),
   both('member update', {
     before: addLearner,
-    args: (stage) => [learnerId(stage), `--peer-urls=${stage.sparePeerUrl}`],
+    args: (stage) => [learnerId(stage), `--peer-urls=${stage.unusedPeerUrl()}`],
     after: removeLearner,
   }),
   both('member remove', { before: addLearner, args: (stage) => [learnerId(stage)] }),
   // The doctor has findings about a single member without a backup.
   ours('doctor', { scene: 'reads', exitCodeMax: 2, isRight: (output) => output !== '' }),
-  ours('env'),
   ours('feature list'),
   ours('feature disable', { args: () => ['compression'] }),
   ours('feature enable', { args: () => ['compression'] }),

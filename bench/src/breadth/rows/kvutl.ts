@@ -13,6 +13,7 @@ const BACKUP = 'It needs a continuous backup, which the benchmark `backup-age` h
 export const OMITTED_KVUTL: Readonly<Record<string, string>> = {
   cluster: 'Its commands wait for machines and their services.',
   convert: 'It needs an optional storage engine, which the benchmark `engines` has.',
+  migrate: 'It changes one field in a data directory of etcd.',
   'snapshot delete': BACKUP,
   'snapshot list': BACKUP,
 };
@@ -79,11 +80,10 @@ export const kvutlRows: readonly Row[] = [
   onDirectory('defrag'),
   onDirectory('recheck', { isOursOnly }),
   onDirectory('export', { isOursOnly, args: (stage) => [`--output=${outputOf(stage)}`] }),
-  onDirectory('migrate', { args: () => ['--target-version=3.7'] }),
   toolRow('kvutl', 'wal dump', {
     scene: 'reads',
     isOursOnly,
-    args: ({ member }) => [member.dataDir],
+    args: ({ member }) => [join(member.dataDir, 'member/wal')],
   }),
   toolRow('kvutl', 'version'),
   toolRow('kvutl', 'help'),

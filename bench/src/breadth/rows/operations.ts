@@ -25,9 +25,9 @@ const foundId = ({ found }: Facts): bigint => found[0] ?? 0n;
 export const removeLearner = (stage: Stage): Promise<unknown> =>
   call(stage.direct, cluster.memberRemove, { ID: foundId(stage) });
 
-export async function addLearner({ direct, sparePeerUrl, found }: Stage): Promise<void> {
+export async function addLearner({ direct, unusedPeerUrl, found }: Stage): Promise<void> {
   const { member } = await call(direct, cluster.memberAdd, {
-    peerURLs: [sparePeerUrl],
+    peerURLs: [unusedPeerUrl()],
     isLearner: true,
   });
   found[0] = member?.ID ?? 0n;
@@ -123,7 +123,7 @@ const clusterRows = [
   row(cluster.memberAdd, {
     scene,
     count: CHANGES,
-    request: ({ sparePeerUrl }) => ({ peerURLs: [sparePeerUrl], isLearner: true }),
+    request: ({ unusedPeerUrl }) => ({ peerURLs: [unusedPeerUrl()], isLearner: true }),
     afterEach: ({ direct }, _, { member }) =>
       call(direct, cluster.memberRemove, { ID: member?.ID ?? 0n }),
   }),
@@ -139,7 +139,7 @@ const clusterRows = [
     count: CHANGES,
     inFlight: 1,
     before: addLearner,
-    request: (facts) => ({ ID: foundId(facts), peerURLs: [facts.sparePeerUrl] }),
+    request: (facts) => ({ ID: foundId(facts), peerURLs: [facts.unusedPeerUrl()] }),
     after: removeLearner,
   }),
   row(cluster.memberPromote, {
