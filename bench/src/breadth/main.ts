@@ -44,7 +44,7 @@ const options = new Command('pnpm --filter @kv/bench breadth')
   .option('--without-etcd', 'measures only this store')
   .option('--program <file>', 'measures this bin/etcd of another build as ours')
   .option('--json <file>', 'writes every round there')
-  .option('--port <number>', 'the first of 100', positive, 21_800)
+  .option('--port <number>', 'the first of 500', positive, 21_800)
   .parse()
   .opts<
     Record<'rounds' | 'keys' | 'port', number> &

@@ -10,14 +10,14 @@ import { revisionOf, type Row, type SceneName, type Stage } from './stage.js';
 /** A row that hangs must not hold up the others. */
 const ROW_MS_MAX = 120_000;
 /** A new member's ID depends on its peer URL and the current second, and that of a removed member is refused. */
-const UNUSED_PORTS = 95;
+const UNUSED_PORTS = 495;
 const IDS_PER_RUN = 1_000_000n;
 
 export interface SessionOptions extends Daemon {
   readonly isOurs: boolean;
   readonly scene: SceneName;
   readonly data: Data;
-  /** The first of 100 ports. */
+  /** The first of 500 ports. */
   readonly port: number;
 }
 

@@ -14,7 +14,7 @@ import { callsOf, check, repeat, type Facts, type Stage } from '../stage.js';
 
 const { features, follow, history, idempotency, identity, members, promotion, quotas, top } =
   adminServices;
-const scene = 'empty';
+const SCENE = 'empty';
 const SWITCHED = { name: 'compression' };
 const POLL_MS = 50;
 
@@ -64,15 +64,15 @@ const onFollower = {
 } as const;
 
 export const adminRows: readonly MethodRow[] = [
-  row(features.list, { scene, isRight: (response) => response.features.length > 0 }),
+  row(features.list, { scene: SCENE, isRight: (response) => response.features.length > 0 }),
   row(features.disable, {
-    scene,
+    scene: SCENE,
     count: 10,
     request: () => SWITCHED,
     afterEach: ({ direct }) => call(direct, features.enable, SWITCHED),
   }),
   row(features.enable, {
-    scene,
+    scene: SCENE,
     count: 10,
     beforeEach: ({ direct }) => call(direct, features.disable, SWITCHED),
     request: () => SWITCHED,
@@ -90,8 +90,11 @@ export const adminRows: readonly MethodRow[] = [
     request: () => ({ timeMs: BigInt(Date.now()) }),
   }),
   row(idempotency.since, { scene: 'versions' }),
-  row(identity.get, { scene, isRight: (response) => response.identity !== '' }),
-  row(members.membersStatus, { scene, isRight: (response) => response.members.length === 1 }),
+  row(identity.get, { scene: SCENE, isRight: (response) => response.identity !== '' }),
+  row(members.membersStatus, {
+    scene: SCENE,
+    isRight: (response) => response.members.length === 1,
+  }),
   row(quotas.set, {
     scene: 'versions',
     count: quotasOf,

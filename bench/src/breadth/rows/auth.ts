@@ -8,7 +8,7 @@ import { KEYS, logIn, PASSWORD, permissionFor, usersOf, USUAL_HASH } from '../sc
 import { listOf, repeat, type Facts, type Stage } from '../stage.js';
 import { creating, openWatchers, watchersOf } from './watch.js';
 
-const scene = 'users';
+const SCENE = 'users';
 /** A change costs etcd time for every user, so the number of changes does not grow with the size. */
 const CHANGES = 50;
 /** bcrypt takes about 60 ms for each. */
@@ -64,7 +64,7 @@ const revokePermissions = forAll(auth.roleRevokePermission, revokedPermission);
 const change = <Request, Response>(
   method: MethodDescriptor<Request, Response>,
   spec: Omit<Calls<NoInfer<Request>, NoInfer<Response>>, 'scene'>,
-): MethodRow => row(method, { scene, count: CHANGES, inFlight: 1, ...spec });
+): MethodRow => row(method, { scene: SCENE, count: CHANGES, inFlight: 1, ...spec });
 
 const asUser: Step = ({ direct, login }) => logIn(direct, login, 'user0');
 const asRoot: Step = ({ direct, login }) => logIn(direct, login);
@@ -87,19 +87,27 @@ const besideWatchers = inOrder(
 );
 
 export const authRows: readonly MethodRow[] = [
-  row(auth.authStatus, { scene, isRight: ({ enabled }) => enabled }),
+  row(auth.authStatus, { scene: SCENE, isRight: ({ enabled }) => enabled }),
   row(auth.userGet, {
-    scene,
+    scene: SCENE,
     request: (facts, n) => ({ name: existing(facts, n) }),
     isRight: ({ roles }) => roles.length === 1,
   }),
   row(auth.roleGet, {
-    scene,
+    scene: SCENE,
     request: (facts, n) => ({ role: existing(facts, n) }),
     isRight: ({ perm }) => perm.length === 1,
   }),
-  row(auth.userList, { scene, count: 200, isRight: ({ users }, f) => users.length > usersOf(f) }),
-  row(auth.roleList, { scene, count: 200, isRight: ({ roles }, f) => roles.length > usersOf(f) }),
+  row(auth.userList, {
+    scene: SCENE,
+    count: 200,
+    isRight: ({ users }, f) => users.length > usersOf(f),
+  }),
+  row(auth.roleList, {
+    scene: SCENE,
+    count: 200,
+    isRight: ({ roles }, f) => roles.length > usersOf(f),
+  }),
   change(auth.userAdd, {
     variant: 'with a password',
     // Both servers replace this hash with that of the password.
@@ -171,21 +179,21 @@ export const authRows: readonly MethodRow[] = [
   }),
   row(kvService.put, {
     variant: 'as a user',
-    scene,
+    scene: SCENE,
     before: asUser,
     request: ({ data }, n) => ({ key: data.key(KEYS, n), value: data.value(n) }),
     after: asRoot,
   }),
   row(kvService.range, {
     variant: 'as a user',
-    scene,
+    scene: SCENE,
     before: asUser,
     request: ({ data }, n) => ({ key: data.key(KEYS, n) }),
     after: asRoot,
   }),
   row(watchService.watch, {
     variant: 'creating watchers as a user',
-    scene,
+    scene: SCENE,
     count: watchersOf,
     before: asUser,
     request: sceneWatcher,

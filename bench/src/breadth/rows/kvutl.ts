@@ -59,17 +59,15 @@ const onDirectory = (name: string, { args, ...command }: Command = {}): Row =>
     ...command,
   });
 
-const isOursOnly = true;
-
 export const kvutlRows: readonly Row[] = [
   onSnapshot('snapshot status', {
     args: () => ['-w', 'json'],
     isRight: (output, { size }) => output.includes(`"totalKey":${size},`),
   }),
   onSnapshot('snapshot restore', { args: (stage) => [`--data-dir=${outputOf(stage)}`] }),
-  onSnapshot('snapshot verify', { isOursOnly }),
+  onSnapshot('snapshot verify', { isOursOnly: true }),
   onSnapshot('snapshot dump', {
-    isOursOnly,
+    isOursOnly: true,
     isRight: (output, { size }) => output.length > size * VALUE_BYTES,
   }),
   toolRow('kvutl', 'hashkv', {
@@ -78,11 +76,11 @@ export const kvutlRows: readonly Row[] = [
     args: (stage) => [join(restoredOf(stage), 'member/snap/db')],
   }),
   onDirectory('defrag'),
-  onDirectory('recheck', { isOursOnly }),
-  onDirectory('export', { isOursOnly, args: (stage) => [`--output=${outputOf(stage)}`] }),
+  onDirectory('recheck', { isOursOnly: true }),
+  onDirectory('export', { isOursOnly: true, args: (stage) => [`--output=${outputOf(stage)}`] }),
   toolRow('kvutl', 'wal dump', {
     scene: 'reads',
-    isOursOnly,
+    isOursOnly: true,
     args: ({ member }) => [join(member.dataDir, 'member/wal')],
   }),
   toolRow('kvutl', 'version'),

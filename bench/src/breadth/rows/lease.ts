@@ -13,7 +13,7 @@ import { creating, openWatchers } from './watch.js';
 const IDLE_MS = 2000;
 /** Both servers raise a lower TTL to this one. */
 const SHORTEST_TTL = 2n;
-const scene = 'leases';
+const SCENE = 'leases';
 
 const sceneLease = (facts: Facts, n: number): bigint => BigInt(1 + (n % leasesOf(facts)));
 const ownLease = ({ firstId }: Facts, n: number): bigint => firstId + BigInt(n);
@@ -31,25 +31,25 @@ async function fillOneLease(stage: Stage): Promise<void> {
 
 const leases = [
   row(leaseService.leaseLeases, {
-    scene,
+    scene: SCENE,
     count: 10,
     inFlight: 1,
     isRight: (response, facts) => response.leases.length >= leasesOf(facts),
   }),
   row(leaseService.leaseGrant, {
-    scene,
+    scene: SCENE,
     request: () => ({ TTL: LONG_TTL }),
     isRight: ({ TTL }) => TTL === LONG_TTL,
   }),
   row(leaseService.leaseGrant, {
     variant: 'idling afterwards',
-    scene,
+    scene: SCENE,
     count: 0,
     drive: ({ isMeasured }) => sleep(isMeasured ? IDLE_MS : 0),
   }),
   row(leaseService.leaseGrant, {
     variant: 'with an ID and a key, until they expire',
-    scene,
+    scene: SCENE,
     count: (facts) => callsOf(facts) / 2,
     request: (facts, n) => ({ ID: ownLease(facts, n), TTL: SHORTEST_TTL }),
     drive: async ({ data, prefix }, api, requests) => {
@@ -62,7 +62,7 @@ const leases = [
     },
   }),
   row(leaseService.leaseKeepAlive, {
-    scene,
+    scene: SCENE,
     count: (facts) => leasesOf(facts) / 2,
     request: (facts, n) => ({ ID: sceneLease(facts, n) }),
     drive: (_, api, requests) => {
@@ -75,13 +75,13 @@ const leases = [
     },
   }),
   row(leaseService.leaseTimeToLive, {
-    scene,
+    scene: SCENE,
     request: (facts, n) => ({ ID: sceneLease(facts, n) }),
     isRight: ({ grantedTTL }) => grantedTTL === LONG_TTL,
   }),
   row(leaseService.leaseTimeToLive, {
     variant: 'the many keys of one lease',
-    scene,
+    scene: SCENE,
     count: 10,
     inFlight: 1,
     before: fillOneLease,
@@ -90,7 +90,7 @@ const leases = [
   }),
   row(leaseService.leaseRevoke, {
     variant: 'with one key each',
-    scene,
+    scene: SCENE,
     before: async (stage) => {
       const { direct, data, prefix } = stage;
       await grantOwn(stage, callsOf(stage));
@@ -103,14 +103,14 @@ const leases = [
   }),
   row(leaseService.leaseRevoke, {
     variant: 'with many keys',
-    scene,
+    scene: SCENE,
     count: 1,
     before: fillOneLease,
     request: ({ firstId }) => ({ ID: firstId }),
   }),
   row(kvService.put, {
     variant: 'with a lease',
-    scene,
+    scene: SCENE,
     request: (facts, n) => ({
       key: facts.data.key(facts.prefix, n),
       value: facts.data.value(n),
@@ -119,7 +119,7 @@ const leases = [
   }),
   row(kvService.txn, {
     variant: 'attaching many keys to leases',
-    scene,
+    scene: SCENE,
     count: (facts) => keysOf(facts) / TXN_OPS,
     inFlight: 4,
     request: (facts, batch) => ({
@@ -154,10 +154,15 @@ const campaignAll = (stage: Stage): Promise<void> =>
   });
 
 const locksAndElections = [
-  row(lockService.lock, { scene, count, request: holder, isRight: ({ key }) => key.length > 0 }),
+  row(lockService.lock, {
+    scene: SCENE,
+    count,
+    request: holder,
+    isRight: ({ key }) => key.length > 0,
+  }),
   row(lockService.lock, {
     variant: 'many clients want one lock',
-    scene,
+    scene: SCENE,
     count: ({ size }) => size / 250,
     request: (facts, n) => ({ name: nameOf(facts, 0), lease: sceneLease(facts, n) }),
     drive: (_, api, requests) =>
@@ -167,32 +172,32 @@ const locksAndElections = [
       }),
   }),
   row(lockService.unlock, {
-    scene,
+    scene: SCENE,
     count,
     before: campaignAll,
     request: (facts, n) => ({ key: heldKey(facts, n) }),
   }),
   row(electionService.campaign, {
-    scene,
+    scene: SCENE,
     count,
     request: (facts, n) => ({ ...holder(facts, n), value: facts.data.value(n) }),
     isRight: ({ leader }) => leader !== undefined,
   }),
   row(electionService.proclaim, {
-    scene,
+    scene: SCENE,
     count,
     before: campaignAll,
     request: (facts, n) => ({ leader: leaderOf(facts, n), value: facts.data.value(n) }),
   }),
   row(electionService.leader, {
-    scene,
+    scene: SCENE,
     count,
     before: campaignAll,
     request: (facts, n) => ({ name: nameOf(facts, n) }),
     isRight: ({ kv }) => kv !== undefined,
   }),
   row(electionService.observe, {
-    scene,
+    scene: SCENE,
     count: (facts) => count(facts) / 5,
     before: campaignAll,
     request: (facts, n) => ({ name: nameOf(facts, n) }),
@@ -209,7 +214,7 @@ const locksAndElections = [
       }),
   }),
   row(electionService.resign, {
-    scene,
+    scene: SCENE,
     count,
     before: campaignAll,
     request: (facts, n) => ({ leader: leaderOf(facts, n) }),

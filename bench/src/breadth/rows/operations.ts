@@ -16,7 +16,7 @@ import { Tally } from '../tally.js';
 
 const CHANGES = 20;
 const FORMER_VERSION = '3.6';
-const scene = 'empty';
+const SCENE = 'empty';
 
 const findMember = ({ member, found }: Stage): Promise<unknown> =>
   Promise.resolve((found[0] = member.id));
@@ -65,12 +65,12 @@ const maintenanceRows = [
   row(maintenance.defragment, { scene: 'reads', count: 1 }),
   row(maintenance.alarm, {
     variant: 'listing',
-    scene,
+    scene: SCENE,
     isRight: ({ alarms }) => alarms.length === 0,
   }),
   row(maintenance.alarm, {
     variant: 'raising and disarming',
-    scene,
+    scene: SCENE,
     count: 2 * CHANGES,
     inFlight: 1,
     before: findMember,
@@ -83,13 +83,13 @@ const maintenanceRows = [
   }),
   row(maintenance.downgrade, {
     variant: 'validating',
-    scene,
+    scene: SCENE,
     count: (facts) => callsOf(facts) / 4,
     request: () => ({ action: Downgrade.VALIDATE, version: FORMER_VERSION }),
   }),
   row(maintenance.downgrade, {
     variant: 'enabling and canceling',
-    scene,
+    scene: SCENE,
     isAlone: true,
     count: 2,
     inFlight: 1,
@@ -99,7 +99,7 @@ const maintenanceRows = [
         : { action: Downgrade.CANCEL },
   }),
   row(maintenance.moveLeader, {
-    scene,
+    scene: SCENE,
     isAlone: true,
     count: CHANGES,
     before: async (stage) => {
@@ -115,27 +115,27 @@ const clusterRows = [
   ...[true, false].map((linearizable) =>
     row(cluster.memberList, {
       variant: linearizable ? 'linearizable' : 'serializable',
-      scene,
+      scene: SCENE,
       request: () => ({ linearizable }),
       isRight: ({ members }) => members.length === 1,
     }),
   ),
   row(cluster.memberAdd, {
-    scene,
+    scene: SCENE,
     count: CHANGES,
     request: ({ unusedPeerUrl }) => ({ peerURLs: [unusedPeerUrl()], isLearner: true }),
     afterEach: ({ direct }, _, { member }) =>
       call(direct, cluster.memberRemove, { ID: member?.ID ?? 0n }),
   }),
   row(cluster.memberRemove, {
-    scene,
+    scene: SCENE,
     count: CHANGES,
     beforeEach: addLearner,
     request: (facts) => ({ ID: foundId(facts) }),
     isRight: ({ members }) => members.length === 1,
   }),
   row(cluster.memberUpdate, {
-    scene,
+    scene: SCENE,
     count: CHANGES,
     inFlight: 1,
     before: addLearner,
@@ -143,7 +143,7 @@ const clusterRows = [
     after: removeLearner,
   }),
   row(cluster.memberPromote, {
-    scene,
+    scene: SCENE,
     isAlone: true,
     count: 1,
     before: startLearner,
@@ -156,10 +156,10 @@ const clusterRows = [
 ];
 
 const healthRows = [
-  row(healthService.check, { scene }),
-  row(healthService.list, { scene }),
+  row(healthService.check, { scene: SCENE }),
+  row(healthService.list, { scene: SCENE }),
   row(healthService.watch, {
-    scene,
+    scene: SCENE,
     count: (facts) => callsOf(facts) / 4,
     request: () => ({ service: 'etcdserverpb.KV' }),
     drive: async (_, api, requests) => {

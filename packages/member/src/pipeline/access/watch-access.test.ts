@@ -2,7 +2,7 @@
 import { AuthState, PermissionType, type AuthOperation, type Key, type KeyRange } from '@kv/auth';
 import type { WatchStream } from '@kv/watch';
 import { beforeEach, expect, it } from 'vitest';
-import type { Identities } from './identities.js';
+import type { Access } from './access.js';
 import { WatchAccess, type WatchingCall } from './watch-access.js';
 
 const NO_ROWS = { put: () => undefined, delete: () => undefined };
@@ -51,16 +51,12 @@ function watch(key: string): void {
 beforeEach(() => {
   auth = new AuthState();
   [watched, checks] = [[], 0];
-  access = new WatchAccess(
-    { auth, lessor: { has: () => false, unsortedKeys: () => [] } },
-    {
-      identities: {} as Identities,
-      onChange: (callback) => {
-        review = callback;
-        return () => undefined;
-      },
+  access = new WatchAccess({ auth, lessor: { has: () => false, unsortedKeys: () => [] } }, {
+    onChange: (callback) => {
+      review = callback;
+      return () => undefined;
     },
-  );
+  } as Pick<Access, 'identities' | 'onChange'>);
   call = {
     get identity() {
       return { user: 'ann', authRevision: auth.revision };
