@@ -24,7 +24,7 @@ const options = new Command('pnpm --filter @kv/bench growth')
   .option('--only <pattern>', 'the rows whose names match this regular expression', '')
   .option(
     '--rounds <number>',
-    'runs of each job at each size, of which the cheapest counts',
+    'rounds of each job at each size, of which the cheapest counts',
     positive,
     3,
   )
@@ -63,20 +63,29 @@ const store: Store = {
 };
 const FIGURES = ['requests', 'bytes', 'cpuMs'] as const;
 
-/** Other work on the machine, the compiler and the garbage collector only add to a cost. */
-async function cheapest(job: Job, size: number): Promise<Cost> {
-  const costs: Cost[] = [];
-  for (let round = 0; round < options.rounds; round++) costs.push(await costOf(store, job, size));
-  const least = (figure: keyof Cost): number => Math.min(...costs.map((cost) => cost[figure]));
-  return { requests: least('requests'), bytes: least('bytes'), cpuMs: least('cpuMs') };
+const costBy = (costs: readonly Cost[], combine: (values: number[]) => number): Cost => {
+  const of = (figure: keyof Cost): number => combine(costs.map((cost) => cost[figure]));
+  return { requests: of('requests'), bytes: of('bytes'), cpuMs: of('cpuMs') };
+};
+
+/** Returns the mean of `runCount` runs in the cheapest round, because other work on the machine and the compiler only add to a cost. */
+async function cheapest(job: Job, size: number, runCount: number): Promise<Cost> {
+  const rounds: Cost[] = [];
+  for (let round = 0; round < options.rounds; round++) {
+    const runs: Cost[] = [];
+    for (let run = 0; run < runCount; run++) runs.push(await costOf(store, job, size));
+    rounds.push(costBy(runs, (values) => values.reduce((sum, each) => sum + each) / runCount));
+  }
+  return costBy(rounds, (values) => Math.min(...values));
 }
 
 const problems: string[] = [];
 const growthRows: string[][] = [];
 for (const [name, job] of Object.entries(jobs).filter(([name]) => isChosen(name))) {
   // The large runs come first and warm the code up. Otherwise the compiler would make the usual size look expensive, and hide growth.
-  const large = await cheapest(job, 10 * job.usualSize);
-  const usual = await cheapest(job, job.usualSize);
+  const large = await cheapest(job, 10 * job.usualSize, 1);
+  // A round does the same work at both sizes. A single small run mostly ends before its garbage is collected, and would not pay for that.
+  const usual = await cheapest(job, job.usualSize, 10);
   const cells = FIGURES.flatMap((figure) => {
     const growth = large[figure] / usual[figure];
     if (growth > GROWTH_MAX) problems.push(`${name}: ${figure} grow ${growth.toFixed(1)} times`);
