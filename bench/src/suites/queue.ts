@@ -13,6 +13,8 @@ const SINGLE_JOBS = 200;
 const WARM_UP_JOBS_PER_SECOND = 10_000;
 const IDLE_JOBS_PER_SECOND = 100;
 const MANY_WORKERS = 64;
+/** A round's jobs follow from the last rate. With few jobs, that would measure only the start of the workers, and shrink the next round again. */
+const SHARED_JOBS_MIN = 2_000;
 const LARGE_BYTES = 10_000;
 const MANY_JOBS = 100_000;
 const SHORT_QUEUE_JOBS = 1_000;
@@ -50,7 +52,8 @@ export async function compareWithBullMq(setting: Setting<Contestant>): Promise<C
     [
       `${MANY_WORKERS} competing workers`,
       5_000,
-      (each, jobCount) => drain(each, { jobCount, workerCount: MANY_WORKERS }),
+      (each, jobCount) =>
+        drain(each, { jobCount: Math.max(jobCount, SHARED_JOBS_MIN), workerCount: MANY_WORKERS }),
     ],
     [
       '10 kB, 16 at a time',
