@@ -227,6 +227,11 @@ class Disasters {
         site.records.clear();
         flags = { ...flags, backup: `/mnt/backup${site.next()}` };
         this.reached.add('the backup gets a new target');
+      } else if (hint.includes('different histories')) {
+        flags = { ...flags, from: /choose with --from (\S+)/.exec(hint)?.[1] };
+      } else if (flags.from !== undefined && hint.includes('--from')) {
+        // The killed command has completed the recovery, so the copy has no name any more.
+        flags = { ...flags, from: undefined };
       } else if (hint.includes('no machine of the cluster')) {
         const { host } = site.add(`10.2.0.${site.machines.length}`);
         flags = { ...flags, moves: [`${station.description.members[0]?.name ?? ''}=${host}`] };
@@ -293,11 +298,16 @@ class Disasters {
     const site = this.#site;
     const current = this.#quorum();
     const etcdId = current[0]?.disk?.etcdId;
+    // An address that another member has got by now is not free.
+    const isTaken = ({ host, install }: Machine): boolean =>
+      this.#station.description.members.some(
+        (each) => each.host === host && each.name !== install?.manifest.name,
+      );
     const returning = site.machines.filter(
       ({ isOn, host }) => !isOn && site.at(host) === undefined && this.#oneIn(2),
     );
     for (const machine of returning) {
-      machine.isOn = site.at(machine.host) === undefined;
+      machine.isOn = site.at(machine.host) === undefined && !isTaken(machine);
       site.start(machine);
     }
     site.hasTarget = true;

@@ -1,6 +1,6 @@
 /** Decides how `kvutl cluster recover` brings a cluster back, from what the workstation and the machines have found. It does no I/O. */
 import { urlsOf } from '../model/addresses.js';
-import { comparePositions, type DiskCopy } from '../model/copies.js';
+import { comparePositions, type DiskCopy, type Position } from '../model/copies.js';
 import type { ListedMember } from '../model/description.js';
 import type { InstalledReport } from '../model/machine-report.js';
 import type { MachineSighting, Observation } from '../model/observation.js';
@@ -51,6 +51,8 @@ export type RecoveryPlan =
   | {
       readonly kind: 'resume';
       readonly starts: readonly Site[];
+      /** Those of `starts` that must not vote in the first election. */
+      readonly latecomers: readonly Site[];
       /** These have lost their data, and start once there is a quorum. */
       readonly repairs: readonly Site[];
       /** The members that the running cluster has to replace. */
@@ -98,17 +100,38 @@ export function votersIn({ current }: Ranking): DiskCopy['voters'] | undefined {
   return voters?.length === 0 ? undefined : voters;
 }
 
+function majorityOf({ ranking, sites }: Scene): number {
+  const count = votersIn(ranking)?.length ?? new Set(sites.map(({ member }) => member.name)).size;
+  return count - spareOf(count);
+}
+
+const countBehind = (intact: readonly Site[], position: Position): number =>
+  intact.filter(({ disk }) => disk && comparePositions(disk.last, position) < 0).length;
+
 /**
  * Raft loses nothing if a majority starts on its own data. That does not hold for disks that were rolled back, as from images of virtual
- * machines: if a majority lacks an entry that another copy knows to be committed, it could elect a leader without that entry.
+ * machines: if a majority lacks an entry that another copy knows to be committed, it could elect a leader without that entry. The same goes
+ * for any entry of a copy that takes no part in the election.
  */
-function canResume(intact: readonly Site[], { ranking, sites }: Scene): boolean {
-  const count = votersIn(ranking)?.length ?? new Set(sites.map(({ member }) => member.name)).size;
-  const majority = count - spareOf(count);
-  const behind = intact.filter(({ disk }) =>
-    ranking.current.some(({ copy }) => disk && comparePositions(disk.last, copy.committed) < 0),
+function canResume(intact: readonly Site[], scene: Scene): boolean {
+  const majority = majorityOf(scene);
+  const isSafe = ({ copy }: Candidate): boolean => {
+    const votes = intact.some(({ disk }) => disk && comparePositions(disk.last, copy.last) >= 0);
+    return countBehind(intact, votes ? copy.committed : copy.last) < majority;
+  };
+  return intact.length >= majority && scene.ranking.current.every(isSafe);
+}
+
+/**
+ * Returns the members that must wait until the others have a leader. If a majority lacks the end of the newest log, that end was either never
+ * acknowledged, or their disks were rolled back. A bare majority that includes the newest log elects nobody without it, which is right in both cases.
+ */
+function latecomersOf(intact: readonly Site[], scene: Scene): Site[] {
+  const sorted = intact.toSorted((a, b) =>
+    a.disk && b.disk ? comparePositions(b.disk.last, a.disk.last) : 0,
   );
-  return intact.length >= majority && behind.length < majority;
+  const [newest, majority] = [sorted[0]?.disk, majorityOf(scene)];
+  return newest && countBehind(intact, newest.last) >= majority ? sorted.slice(majority) : [];
 }
 
 /** With a quorum, the cluster repairs a member that has lost its data, or whose data are damaged. */
@@ -140,7 +163,8 @@ function resume(scene: Scene, intact: readonly Site[]): RecoveryPlan {
     );
   }
   const left = down.filter((site) => !starts.includes(site) && !repairs.includes(site));
-  return { kind: 'resume', starts, repairs, left };
+  const latecomers = servesAnywhere(observation, scene.sites) ? [] : latecomersOf(starts, scene);
+  return { kind: 'resume', starts, latecomers, repairs, left };
 }
 
 function whileServing(scene: Scene, { source, hasNewTarget }: Choices): RecoveryPlan {

@@ -64,14 +64,20 @@ async function wantedOf(present: Description, options: RecoverOptions): Promise<
   return { members, without: options.without, target: options.backup ?? present.backup?.target };
 }
 
-function planOf(findings: Findings, { from, isFile, backup }: RecoverOptions): RecoveryPlan {
+function planOf(
+  findings: Findings,
+  present: Description,
+  { from, isFile, backup }: RecoverOptions,
+): RecoveryPlan {
   const named = findings.ranking.all.find(({ candidate }) => candidate.id === from)?.candidate;
   const source = named ?? (isFile === true ? 'file' : undefined);
   if (from !== undefined && source === undefined) {
     const text = `--from ${from} is neither a copy in the list above nor a snapshot file`;
     return { kind: 'refused', text, remedy: 'give a name from the column COPY.' };
   }
-  return planDisaster(findings, { source, hasNewTarget: backup !== undefined });
+  // A command that is repeated after it has succeeded names the target that the cluster has by now.
+  const hasNewTarget = backup !== undefined && backup !== present.backup?.target;
+  return planDisaster(findings, { source, hasNewTarget });
 }
 
 /** The prepared cluster may have run, and been lost again, without any command having seen it. Its data show that. */
@@ -167,7 +173,7 @@ export async function recover(draft: Draft, options: RecoverOptions): Promise<Re
   const { print, isDryRun } = options;
   const { present, wanted, findings } = await examine(draft, options);
   const serves = servesAnywhere(findings.observation, findings.sites);
-  const plan = planOf(findings, options);
+  const plan = planOf(findings, present, options);
   for (const line of describeFindings(findings)) print(line);
   if (plan.kind === 'refused')
     throw failure(`${plan.text}, so nothing was changed`, new Hint(plan.remedy));
@@ -200,7 +206,7 @@ export async function recover(draft: Draft, options: RecoverOptions): Promise<Re
   const final = (await stopAll(findings, options))
     ? await gather(draft, present, wanted, options)
     : findings;
-  const confirmed = planOf(final, options);
+  const confirmed = planOf(final, present, options);
   if (confirmed.kind !== 'refound' || !isDeepStrictEqual(essenceOf(confirmed), essenceOf(plan))) {
     throw failure(
       'the cluster has changed since the plan was made. Its members are stopped, and no data were touched',

@@ -95,26 +95,35 @@ export async function resume(
   draft: Draft,
   present: Description,
   findings: Findings,
-  { starts, repairs }: Extract<RecoveryPlan, { kind: 'resume' }>,
+  { starts, latecomers, repairs }: Extract<RecoveryPlan, { kind: 'resume' }>,
   acting: Acting,
 ): Promise<Description> {
   const { sites, observation } = findings;
   const description = recordMoves(draft, present, findings, starts);
+  const stop = (some: readonly Site[]): Promise<void> => {
+    const running = some.filter(({ installed }) => installed?.isRunning === true);
+    return actOnEach(namesIn(running), { ...acting, action: { type: 'stop' } });
+  };
   const bringUp = async (some: readonly Site[]): Promise<void> => {
     // A repeated command finds the moves in the folder, but perhaps not yet on the machines.
     const lacksFolder = ({ installed }: Site): boolean =>
       description !== present || installed?.version !== present.version;
     if (description.moved === undefined || !some.some(lacksFolder))
       return startAll(draft, namesIn(some), acting);
-    const running = some.filter(({ installed }) => installed?.isRunning === true);
-    await actOnEach(namesIn(running), { ...acting, action: { type: 'stop' } });
+    await stop(some);
     const consent = { setsAside: false };
     await applyFolder(draft, { ...acting, names: namesIn(some), isDryRun: false, consent });
   };
   // `apply` takes a member for a removed one if the list does not have the address that is installed.
-  if (servesAnywhere(observation, sites))
-    await updateList(draft, description, namesIn(sites.filter(isAtHome)));
-  await bringUp(starts);
+  const listInstalled = (): Promise<void> =>
+    updateList(draft, description, namesIn(sites.filter(isAtHome)));
+  if (servesAnywhere(observation, sites)) await listInstalled();
+  await stop(latecomers);
+  await bringUp(starts.filter((site) => !latecomers.includes(site)));
+  if (latecomers.length > 0) {
+    await listInstalled();
+    await bringUp(latecomers);
+  }
   // A member without data finds its place in the list by its address.
   await updateList(draft, description, namesIn(sites));
   await bringUp(repairs);
