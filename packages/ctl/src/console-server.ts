@@ -4,6 +4,7 @@ import type { RawClient } from '@kv/client/raw';
 /** What the command gives the server. `ConsoleOptions` of `@kv/proxy/console` describes each property. */
 export interface ConsoleSettings {
   readonly client: RawClient;
+  readonly connectAlone: (endpoint: string) => Promise<RawClient>;
   readonly port: number;
   readonly user: string | undefined;
   readonly isTls: boolean;

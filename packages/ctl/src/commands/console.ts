@@ -3,6 +3,7 @@ import { fromText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { authService } from '@kv/proto/auth';
 import { isSecure, type ClientConfig } from '../connect/config.js';
+import { Clients } from '../connect/connect.js';
 import { httpUrlOf } from '../connect/http-urls.js';
 import { readTls } from '../connect/tls-files.js';
 import type { CommandContext } from '../context.js';
@@ -33,9 +34,11 @@ export async function webConsole(context: CommandContext): Promise<ExitCode> {
   const client = await connect(endpoints);
   const isTls = isSecure(endpoints[0] ?? '', config.tls);
   const material = isTls ? await readTls(config.tls) : {};
+  await using alone = new LoneClients(config, io, isTls);
   const served = await orFail(
     serveConsole({
       client,
+      connectAlone: (endpoint) => alone.connect(endpoint),
       port: Number(port),
       user: userOf(config, material),
       isTls,
@@ -66,6 +69,53 @@ export async function webConsole(context: CommandContext): Promise<ExitCode> {
     return ExitCode.success;
   } finally {
     await served.close();
+  }
+}
+
+/** Opens clients for single endpoints. The console tries again for as long as an outage lasts, so a client whose login fails is closed at once. */
+class LoneClients implements AsyncDisposable {
+  readonly #config: ClientConfig;
+  readonly #io: Io;
+  readonly #isTls: boolean;
+  readonly #open = new Set<Clients>();
+  #isClosed = false;
+
+  constructor(config: ClientConfig, io: Io, isTls: boolean) {
+    this.#config = config;
+    this.#io = io;
+    this.#isTls = isTls;
+  }
+
+  async connect(endpoint: string): Promise<RawClient> {
+    // Among several endpoints, the scheme of the first applies to all. Alone, this one must not get the credentials without TLS.
+    if (isSecure(fromText(endpoint), this.#config.tls) !== this.#isTls)
+      throw new Error(`${endpoint} has another scheme than the first endpoint`);
+    const clients = new Clients(
+      this.#config,
+      this.#io,
+      () => {
+        this.#checkOpen();
+      },
+      false,
+    );
+    this.#open.add(clients);
+    try {
+      return await clients.connect([fromText(endpoint)]);
+    } catch (error) {
+      this.#open.delete(clients);
+      await clients.close();
+      throw error;
+    }
+  }
+
+  /** A review of the members may still be under way when the command ends. */
+  #checkOpen(): void {
+    if (this.#isClosed) throw new Error('the console has stopped');
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#open].map((clients) => clients.close()));
   }
 }
 

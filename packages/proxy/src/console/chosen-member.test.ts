@@ -20,9 +20,11 @@ function callerOf(members: Members): Caller {
   return { endpoints: Object.keys(members), call: call as Caller['call'] };
 }
 
+const refuse = (): Promise<Caller> => Promise.reject(new Error('no connection'));
+
 it('moves only when its member fails, and then ends the calls to that member', async () => {
   const members: Members = { a: new Error('down'), b: statusWith() };
-  const chosen = await ChosenMember.open(callerOf(members), PATIENCE);
+  const chosen = await ChosenMember.open(callerOf(members), refuse, PATIENCE);
   const { signal } = chosen;
   members['a'] = statusWith();
   await chosen.review();
@@ -42,15 +44,37 @@ it.each<[string, Members, string]>([
   ['never moves to another cluster', { a: new Error('down'), b: statusWith({}, 2n) }, 'c'],
 ])('%s', async (_, changed, expected) => {
   const members: Members = { a: statusWith(), b: statusWith(), c: statusWith() };
-  const chosen = await ChosenMember.open(callerOf(members), PATIENCE);
+  const chosen = await ChosenMember.open(callerOf(members), refuse, PATIENCE);
   Object.assign(members, changed);
   await chosen.review();
   expect(chosen.endpoint).toBe(expected);
 });
 
+it('reaches a last survivor that has stepped aside, and only until a member accepts ordinary clients', async () => {
+  const members: Members = { a: statusWith(), b: statusWith() };
+  const ordinary = callerOf(members);
+  const opened: string[] = [];
+  const alone = callerOf({ a: NO_LEADER, b: new Error('frozen') });
+  const connectAlone = (endpoint: string): Promise<Caller> => {
+    opened.push(endpoint);
+    return Promise.resolve(alone);
+  };
+  const chosen = await ChosenMember.open(ordinary, connectAlone, PATIENCE);
+  const { signal } = chosen;
+  Object.assign(members, { a: new Error('sent away'), b: new Error('frozen') });
+  await chosen.review();
+  await chosen.review();
+  expect([chosen.endpoint, signal.aborted, opened]).toEqual(['a', true, ['a', 'b']]);
+  expect(chosen.client).toBe(alone);
+  members['b'] = statusWith();
+  await chosen.review();
+  expect(chosen.endpoint).toBe('b');
+  expect(chosen.client).toBe(ordinary);
+});
+
 it('reports the error of the first endpoint if none responds', async () => {
   const members = { a: new Error('first'), b: new Error('second') };
-  await expect(ChosenMember.open(callerOf(members), PATIENCE)).rejects.toThrow('first');
+  await expect(ChosenMember.open(callerOf(members), refuse, PATIENCE)).rejects.toThrow('first');
 });
 
 it('finds the revision of a member that tells its status only to root', async () => {

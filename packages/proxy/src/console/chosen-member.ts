@@ -14,13 +14,17 @@ const MOVED = new RpcError(RpcCode.unavailable, 'kvctl console has moved to anot
 
 export type Caller = Pick<RawClient, 'call' | 'endpoints'>;
 
+/** Opens a client for one endpoint. A member that has stepped aside accepts only such a client. */
+export type ConnectAlone<Client> = (endpoint: string) => Promise<Client>;
+
 export interface Patience {
   /** How long the chosen member may take before the others are asked too. */
   readonly suspectAfterMs: number;
   readonly timeoutMs: number;
 }
 
-interface Candidate {
+interface Candidate<Client> {
+  readonly client: Client;
   readonly endpoint: string;
   readonly status: StatusResponse;
 }
@@ -48,22 +52,31 @@ export async function readStatus(client: Caller, settings: CallSettings): Promis
 
 const canWrite = ({ leader, isLearner }: StatusResponse): boolean => leader !== 0n && !isLearner;
 
-export class ChosenMember {
-  readonly #client: Caller;
+export class ChosenMember<Client extends Caller = RawClient> {
+  readonly #client: Client;
+  readonly #connectAlone: ConnectAlone<Client>;
+  readonly #alone = new Map<string, Promise<Client>>();
   readonly #patience: Patience;
   #endpoint: string;
+  #chosenClient: Client;
   #clusterId: bigint | undefined;
   #tenure = new AbortController();
 
   /** Rejects with the error of the first endpoint if none responds. */
-  static async open(client: Caller, patience: Patience): Promise<ChosenMember> {
-    const chosen = new ChosenMember(client, patience);
+  static async open<Client extends Caller>(
+    client: Client,
+    connectAlone: ConnectAlone<Client>,
+    patience: Patience,
+  ): Promise<ChosenMember<Client>> {
+    const chosen = new ChosenMember(client, connectAlone, patience);
     await chosen.review();
     return chosen;
   }
 
-  private constructor(client: Caller, patience: Patience) {
+  private constructor(client: Client, connectAlone: ConnectAlone<Client>, patience: Patience) {
     this.#client = client;
+    this.#chosenClient = client;
+    this.#connectAlone = connectAlone;
     this.#patience = patience;
     this.#endpoint = client.endpoints[0] ?? '';
   }
@@ -72,7 +85,12 @@ export class ChosenMember {
     return this.#endpoint;
   }
 
-  /** Aborts when another member is chosen. A member that hangs would otherwise keep the page's calls and watches open. */
+  /** The client that reaches the chosen member. */
+  get client(): Client {
+    return this.#chosenClient;
+  }
+
+  /** Aborts when another member or client is chosen. A member that hangs would otherwise keep the page's calls and watches open. */
   get signal(): AbortSignal {
     return this.#tenure.signal;
   }
@@ -80,24 +98,25 @@ export class ChosenMember {
   /** Checks the chosen member, and moves to a better one if there is any. Rejects if no member responds. */
   async review(): Promise<void> {
     const settings = { timeoutMs: this.#patience.suspectAfterMs };
-    const present = await this.#ask(this.#endpoint, settings).catch(() => undefined);
-    const { endpoint, status } =
+    const present = await this.#ask(this.#client, this.#endpoint, settings).catch(() => undefined);
+    const { client, endpoint, status } =
       present !== undefined && canWrite(present.status) ? present : await this.#findBest();
     this.#clusterId = status.header?.clusterId;
-    if (endpoint === this.#endpoint) return;
+    if (endpoint === this.#endpoint && client === this.#chosenClient) return;
     this.#endpoint = endpoint;
+    this.#chosenClient = client;
     const ended = this.#tenure;
     this.#tenure = new AbortController();
     ended.abort(MOVED);
   }
 
   /** Returns the first member to respond that can write. Failing that, it returns one that can be read, preferably the chosen one. */
-  async #findBest(): Promise<Candidate> {
+  async #findBest(): Promise<Candidate<Client>> {
     const found = new AbortController();
     const settings = { timeoutMs: this.#patience.timeoutMs, signal: found.signal };
     const endpoints = new Set([this.#endpoint, ...this.#client.endpoints]);
-    const asked = [...endpoints].map((endpoint) => this.#ask(endpoint, settings));
-    const ifWritable = async (each: Promise<Candidate>): Promise<Candidate> => {
+    const asked = [...endpoints].map((endpoint) => this.#ask(this.#client, endpoint, settings));
+    const ifWritable = async (each: Promise<Candidate<Client>>): Promise<Candidate<Client>> => {
       const candidate = await each;
       if (!canWrite(candidate.status)) throw new Error(`${candidate.endpoint} cannot write`);
       return candidate;
@@ -107,21 +126,43 @@ export class ChosenMember {
     } catch (error) {
       const results = await Promise.allSettled(asked);
       const readable = results.find((result) => result.status === 'fulfilled');
-      if (readable === undefined) throw (error as AggregateError).errors[0];
-      return readable.value;
+      const last = readable?.value ?? (await this.#findSurvivor([...endpoints]));
+      if (last === undefined) throw (error as AggregateError).errors[0];
+      return last;
     } finally {
       found.abort();
     }
   }
 
-  async #ask(endpoint: string, settings: CallSettings): Promise<Candidate> {
-    const status = await readStatus(this.#client, { ...settings, endpoint });
+  /**
+   * With `--step-aside`, a member that reaches no peer turns away a client of several endpoints, although it may be the last survivor. Asking each
+   * member alone is the last resort, because such a client would also stay with a sick member while the others are healthy.
+   */
+  async #findSurvivor(endpoints: readonly string[]): Promise<Candidate<Client> | undefined> {
+    if (endpoints.length === 1) return undefined;
+    const settings = { timeoutMs: this.#patience.suspectAfterMs };
+    const askAlone = async (endpoint: string): Promise<Candidate<Client>> => {
+      const opened = this.#alone.get(endpoint) ?? this.#connectAlone(endpoint);
+      this.#alone.set(endpoint, opened);
+      opened.catch(() => this.#alone.delete(endpoint));
+      return this.#ask(await opened, endpoint, settings);
+    };
+    // The chosen member is the first, so the console stays there without waiting for members that hang.
+    for (const asked of endpoints.map((endpoint) => askAlone(endpoint).catch(() => undefined))) {
+      const candidate = await asked;
+      if (candidate !== undefined) return candidate;
+    }
+    return undefined;
+  }
+
+  async #ask(client: Client, endpoint: string, settings: CallSettings): Promise<Candidate<Client>> {
+    const status = await readStatus(client, { ...settings, endpoint });
     // A mistake in the list of endpoints must not send an edit to another cluster. The chosen endpoint itself may have been restored.
     const isForeign =
       endpoint !== this.#endpoint &&
       this.#clusterId !== undefined &&
       status.header?.clusterId !== this.#clusterId;
     if (isForeign) throw new Error(`${endpoint} belongs to another cluster`);
-    return { endpoint, status };
+    return { client, endpoint, status };
   }
 }

@@ -54,10 +54,11 @@ export class RelayedCalls implements Calls {
         throw new RpcError(RpcCode.invalidArgument, 'that is not one of the endpoints of kvctl');
       }
       const addressed = { ...settings, endpoint };
+      const client = endpoint === this.#member.endpoint ? this.#member.client : this.#client;
       if (path !== status.path) {
-        return partsOf(await this.#client.call(methodOf<'unary'>(path), request, addressed));
+        return partsOf(await client.call(methodOf<'unary'>(path), request, addressed));
       }
-      const response = await readStatus(this.#client, addressed);
+      const response = await readStatus(client, addressed);
       return partsOf(status.response.encode(response));
     } catch (error) {
       throw statusOf(error);
@@ -68,7 +69,7 @@ export class RelayedCalls implements Calls {
 
   stream(path: string, options: InProcessOptions): CallerStream {
     const { settings, release } = this.#begin(options);
-    const opened = this.#client.stream(methodOf<'bidi'>(path), settings);
+    const opened = this.#member.client.stream(methodOf<'bidi'>(path), settings);
     // The reader learns of a failure to open the stream, so the sender ignores it.
     const sending = opened.catch(() => undefined);
     return {

@@ -40,6 +40,7 @@ async function start() {
   };
   const served = await serveConsole({
     client: { endpoints: ['m1:2379'], call } as unknown as RawClient,
+    connectAlone: () => Promise.reject(new Error('not needed')),
     port: 0,
     user: 'root',
     isTls: true,

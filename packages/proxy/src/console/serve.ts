@@ -16,7 +16,7 @@ import {
 } from '@kv/server/gateway';
 import { Listener, type HttpHandler, type HttpReply } from '@kv/server/listening';
 import { Admission } from './admission.js';
-import { ChosenMember, type Patience } from './chosen-member.js';
+import { ChosenMember, type ConnectAlone, type Patience } from './chosen-member.js';
 import { RelayedCalls } from './relayed-calls.js';
 
 /** This is not `localhost`, which a browser may resolve to ::1, where another local user can listen on the same port. */
@@ -53,6 +53,8 @@ export interface MemberPage {
 
 export interface ConsoleOptions extends Patience {
   readonly client: RawClient;
+  /** The caller closes these clients too. */
+  readonly connectAlone: ConnectAlone<RawClient>;
   /** 0 for any free port. */
   readonly port: number;
   /** The user that the client's credentials name, if that is known. */
@@ -78,7 +80,7 @@ export interface ServedConsole {
 export async function serveConsole(options: ConsoleOptions): Promise<ServedConsole> {
   const { client, port } = options;
   const logger = loggerOf(options);
-  const member = await ChosenMember.open(client, options);
+  const member = await ChosenMember.open(client, options.connectAlone, options);
   const address = { host: HOST, port };
   const listener = await Listener.open({ address, logger, connectionsMax: CONNECTIONS_MAX });
   const origin = `http://${HOST}:${listener.port}`;
