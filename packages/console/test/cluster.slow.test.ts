@@ -82,9 +82,16 @@ describe('the cluster in the console', needs(needChromium()), () => {
       memberID: memberId,
       alarm: AlarmType.NOSPACE,
     };
-    await bench.client.raw.call(maintenanceService.alarm, alarm);
     const tab = await bench.open('');
+    await tab.sees(/No alarms.*Checks:/);
+    await tab.page.evaluate(() => {
+      new MutationObserver(() => {
+        if (/(Healthy|Warnings)1 alarm/.test(document.body.textContent)) document.title = 'calm';
+      }).observe(document.body, { subtree: true, childList: true, characterData: true });
+    });
+    await bench.client.raw.call(maintenanceService.alarm, alarm);
     await tab.sees(/Alarm NOSPACE.*Critical 1 alarm.*kvctl --endpoints=\S+ .*alarm disarm/);
+    expect(await tab.page.title()).not.toBe('calm');
     await tab.go('keys?key=refused');
     await tab.press('Create');
     await tab.press('Save');

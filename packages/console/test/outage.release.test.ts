@@ -127,4 +127,39 @@ describe('the console in an outage', needs(needChromium()), () => {
     await tab.go('top');
     await tab.sees(/The requests to m\d, m\d are not counted/);
   }, 300_000);
+
+  it('browses a last survivor that has stepped aside, and follows the cluster when it is back', async () => {
+    await using cluster = await Cluster.start({
+      program: OURS,
+      members: ['m0', 'm1', 'm2'].map((name) => ({ name })),
+      env: { ETCD_STEP_ASIDE: 'true' },
+    });
+    const endpoints = cluster.members.map(({ endpoint }) => endpoint);
+    await using client = await Client.open({ endpoints, timeoutMs: 60_000 });
+    await client.kv.put('kept', 'on the survivor');
+    const kvctl = new DaemonProcess({
+      program: KVCTL,
+      args: ['console', `--endpoints=${endpoints.join(',')}`],
+    });
+    onTestFinished(() => kvctl.end());
+    await expect.poll(() => kvctl.stdout).toContain('\n');
+    const tab = await bench.visit(kvctl.stdout.trim());
+    await tab.sees('Checks:');
+    const [survivor, ...others] = cluster.three;
+    await cluster.lead(survivor);
+    for (const member of others) member.pause();
+    try {
+      await tab.sees('It sends its clients to the other members.');
+      await tab.go('keys?key=kept');
+      await tab.sees(/This member knows no leader.*on the survivor/);
+      await tab.go('changes');
+      await tab.sees('The console cannot follow changes until this member knows a leader.');
+      await tab.go('queues?name=jobs');
+      await tab.sees('Queues cannot be read until this member knows a leader.');
+    } finally {
+      for (const member of others) member.resume();
+    }
+    await tab.go('changes');
+    await tab.sees('Live changes');
+  }, 300_000);
 });

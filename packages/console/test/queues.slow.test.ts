@@ -84,11 +84,26 @@ describe('the view of queues', needs(needChromium()), () => {
     await client.queue('far/a/z/jobs').add('x');
     const tab = await bench.open('queues?start=far/');
     await tab.lists('[aria-label="Jobs by queue"] a', ['far/a/z/jobs']);
-    expect(await tab.texts('.gap')).toEqual([]);
+    expect(await tab.texts('.gap')).toEqual([expect.stringContaining('below far/shop/ that may')]);
     for (const name of ['far/shop', 'misspelled']) {
       await tab.go(`queues?name=${name}`);
       await tab.sees(new RegExp(`Queue ${name} .*No queue has keys under this name`));
     }
+  });
+
+  it('does not deny a queue whose keys may also be those of an application', async () => {
+    // A producer that may write only the inbox leaves the first key, and a failure under a full quota the second.
+    await bench.client.kv.put('unsure/inbox/items/00005/a', 'job');
+    await bench.client.kv.put('unsure/full/failed/50000/a', 'job');
+    await bench.client.kv.put('unsure/shop/items/7', 'chair');
+    const tab = await bench.open('queues?start=unsure/');
+    await tab.sees(/below unsure\/full\/, unsure\/inbox\/ that may be jobs.*No queues, as far as/);
+    for (const name of ['unsure/inbox', 'unsure/full']) {
+      await tab.go(`queues?name=${name}`);
+      await tab.sees(new RegExp(`Queue ${name} .*below ${name}/ that may be jobs.*as far as`));
+    }
+    await tab.go('queues?name=unsure/shop');
+    await tab.sees(/Queue unsure\/shop .*No queue has keys under this name An empty/);
   });
 
   it('lists the jobs of every state, and finds each by its ID', async () => {

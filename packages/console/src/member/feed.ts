@@ -4,7 +4,7 @@ import { goErrorMessage } from '@kv/proto/errors';
 import { nowMs, pause } from '../data/clock.js';
 import { hiddenIn, type Gap, type Listed } from './listed.js';
 import { readHead } from './reads.js';
-import { NO_STREAM, Revisions, SILENCE_MS, UNCONFIRMED, type Revision } from './revisions.js';
+import { noStream, Revisions, SILENCE_MS, UNCONFIRMED, type Revision } from './revisions.js';
 import type { Session } from './session.js';
 import { isProgress, overHttp, overWebSocket, watchOf, type Stream } from './streams.js';
 
@@ -91,7 +91,7 @@ export class Feed {
         this.isLive = false;
         behind = FIRST_REVISIONS;
         if (ending === 'broken') await pause(WINDOW_MS, signal);
-        else if (stream === overHttp) throw new Error(NO_STREAM);
+        else if (stream === overHttp) throw noStream(session);
         else stream = overHttp;
       }
     }

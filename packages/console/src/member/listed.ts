@@ -12,6 +12,8 @@ export type Gap =
   | { readonly type: 'stale'; readonly sinceMs: number }
   /** Other members would add to the list. */
   | { readonly type: 'someMembers'; readonly text: string }
+  /** Some keys may belong in the list, but nothing shows whether they do. */
+  | { readonly type: 'ambiguous'; readonly text: string }
   /** The store cannot give the rest, as after a compaction. */
   | { readonly type: 'unavailable'; readonly text: string };
 
@@ -23,7 +25,7 @@ export interface Listed<Item> {
 
 export const gapIf = (
   holds: boolean,
-  type: 'cutOff' | 'someMembers' | 'unavailable',
+  type: 'cutOff' | 'someMembers' | 'ambiguous' | 'unavailable',
   text: string,
 ): Gap[] => (holds ? [{ type, text }] : []);
 

@@ -33,13 +33,15 @@ export class Monitor {
   constructor(session: Session) {
     this.#session = session;
     let run = this.#start();
-    let { id, hasLeader } = session.status.value;
+    let { id, hasLeader, alarms } = session.status.value;
     // An observation of a member that has gone or lost its leader ends only by a timeout, so it is not waited for.
+    // The notice of an alarm sends the user to the findings, so they must not be older than the alarm.
     session.status.subscribe(() => {
       const status = session.status.value;
       const hasMoved = status.id !== id && session.kvctl.value !== undefined;
-      if (!hasMoved && status.hasLeader === hasLeader) return;
-      ({ id, hasLeader } = status);
+      if (!hasMoved && status.hasLeader === hasLeader && status.alarms.length === alarms.length)
+        return;
+      ({ id, hasLeader, alarms } = status);
       this.#previous = undefined;
       if (hasMoved) this.report.set(undefined);
       run.abort();

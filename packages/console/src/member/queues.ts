@@ -3,13 +3,14 @@ import { QueueInspector, QueueSurvey, type SurveyedJob } from '@kv/client/browse
 import { covers, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
 import { fromText, textOf, toBytes } from '../data/bytes.js';
 import { counted } from '../data/format.js';
-import { FORBIDDEN, gapIf, hiddenIn, type Listed } from './listed.js';
+import { FORBIDDEN, gapIf, hiddenIn, type Gap, type Listed } from './listed.js';
 import { findQueueNames, type QueueSource } from './queue-search.js';
 import { readPage } from './reads.js';
 import type { Session } from './session.js';
 
 const PAGE_SCHEDULES = 100;
 const PAGE_PRIORITIES = 20;
+const NAMES_MAX = 5;
 
 export type JobState = SurveyedJob['state'];
 
@@ -50,12 +51,27 @@ function nameText(name: Bytes): string {
 export const inspectorOf = ({ client }: Session, name: Bytes): QueueInspector =>
   new QueueInspector(client, nameText(name));
 
-const surveyOf = ({ client }: Session, name: Bytes): QueueSurvey =>
-  new QueueSurvey(client, nameText(name));
+/** A queue is read linearizably, which without a leader would only end in a timeout. */
+function surveyOf({ client, status }: Session, name: Bytes): QueueSurvey {
+  if (!status.value.hasLeader)
+    throw new Error(
+      'Queues cannot be read until this member knows a leader. The view Keys shows its copy of their keys.',
+    );
+  return new QueueSurvey(client, nameText(name));
+}
 
 /** The counts of a queue that the user may read only in part would be wrong. */
 const mayRead = ({ grants }: Session, name: Bytes): boolean =>
   covers(grants.value.readable, spanOfPrefix(`${name}/`));
+
+/** Names the keys that are left out although a queue may have written them, as when a producer may write only the inbox. */
+function ambiguous(names: readonly Bytes[]): Gap[] {
+  const first = names.slice(0, NAMES_MAX).map((name) => `${nameText(name)}/`);
+  const more =
+    names.length > NAMES_MAX ? ` and ${counted(names.length - NAMES_MAX, 'other folder')}` : '';
+  const text = `This leaves out keys below ${first.join(', ')}${more} that may be jobs or an application's own. The view Keys shows them.`;
+  return gapIf(names.length > 0, 'ambiguous', text);
+}
 
 export async function findQueues(
   session: Session,
@@ -63,13 +79,16 @@ export async function findQueues(
   effort: number,
   signal: AbortSignal,
 ): Promise<Listed<Bytes>> {
+  const unsure: Bytes[] = [];
   const source: QueueSource = {
     page: (span, limit) =>
       readPage(session, span, { limit: BigInt(limit), keysOnly: true }, signal),
-    isQueue: async (name) =>
-      textOf(name) !== undefined &&
-      mayRead(session, name) &&
-      surveyOf(session, name).exists({ signal }),
+    isQueue: async (name) => {
+      if (textOf(name) === undefined || !mayRead(session, name)) return false;
+      const verdict = await surveyOf(session, name).recognize({ signal });
+      if (verdict === 'ambiguous') unsure.push(name);
+      return verdict === 'queue';
+    },
   };
   const span = spanOfPrefix(prefix);
   const { items, gaps } = await findQueueNames(source, session.readable(span), effort);
@@ -78,10 +97,10 @@ export async function findQueues(
     span,
     'This covers only the queues whose keys you may all read.',
   );
-  return { items, gaps: [...hidden, ...gaps] };
+  return { items, gaps: [...hidden, ...ambiguous(unsure), ...gaps] };
 }
 
-/** The list has the queue, or nothing if no queue has written a key below that name. */
+/** The list has the queue, or nothing if no queue is known to have written a key below that name. */
 export async function findQueue(
   session: Session,
   name: Bytes,
@@ -89,8 +108,10 @@ export async function findQueue(
   signal: AbortSignal,
 ): Promise<Listed<Queue>> {
   if (!mayRead(session, name)) return { items: [], gaps: [FORBIDDEN] };
-  const exists = await surveyOf(session, name).exists({ signal });
-  return { items: exists ? [await readQueue(session, name, pages, signal)] : [], gaps: [] };
+  const verdict = await surveyOf(session, name).recognize({ signal });
+  if (verdict === 'queue')
+    return { items: [await readQueue(session, name, pages, signal)], gaps: [] };
+  return { items: [], gaps: ambiguous(verdict === 'ambiguous' ? [name] : []) };
 }
 
 export async function readQueue(

@@ -18,8 +18,13 @@ const READ_MS_MAX = 60_000;
 /** Over HTTP the member cannot be asked whether it has sent everything, so this much silence ends a read. */
 export const SILENCE_MS = 1500;
 
-export const NO_STREAM =
-  'The console cannot follow changes, because neither a WebSocket nor a streamed response reaches it. If there is a proxy, let it forward WebSockets.';
+/** Why no stream of changes opens. A last survivor that has stepped aside refuses watches, and no proxy is to blame for that. */
+export const noStream = ({ status }: Session): Error =>
+  new Error(
+    !status.value.hasLeader
+      ? 'The console cannot follow changes until this member knows a leader.'
+      : 'The console cannot follow changes, because neither a WebSocket nor a streamed response reaches it. If there is a proxy, let it forward WebSockets.',
+  );
 
 export const UNCONFIRMED: Gap = {
   type: 'unavailable',
@@ -187,7 +192,7 @@ async function readWindow(session: Session, window: Window, signal: AbortSignal)
   const read =
     (await readOver(overWebSocket, session, window, signal)) ??
     (await readOver(overHttp, session, window, signal));
-  if (read === undefined) throw new Error(NO_STREAM);
+  if (read === undefined) throw noStream(session);
   return read;
 }
 

@@ -13,6 +13,7 @@ const LIMITS: Readonly<Record<Gap['type'], string>> = {
   forbidden: ' among those that you may read',
   cutOff: ' in the part that was read',
   someMembers: ' on the members that were asked',
+  ambiguous: ', as far as the console can tell',
   unavailable: ' in the part that can be read',
 };
 

@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { Cell } from '../data/cell.js';
-import { isAbsent, problemText } from '../member/problems.js';
+import { isAbsent, problemText, reasonText } from '../member/problems.js';
 import { useCell, type Query } from './hooks.js';
 import { Icon, type IconName } from './icons.js';
 
@@ -41,12 +41,17 @@ export function Notice({
 export function Problem({
   error,
   children,
+  isRead = false,
   ...notice
-}: NoticeProps & { readonly error: unknown }): JSX.Element | null {
+}: NoticeProps & {
+  readonly error: unknown;
+  /** Set if the request wrote nothing. The client cannot know that of a transaction, and reports its outcome as unknown. */
+  readonly isRead?: boolean;
+}): JSX.Element | null {
   if (error === undefined) return null;
   return (
     <Notice {...notice} tone={isAbsent(error) ? 'info' : 'critical'}>
-      {problemText(error)} {children}
+      {isRead ? reasonText(error) : problemText(error)} {children}
     </Notice>
   );
 }
@@ -86,7 +91,7 @@ export function Loaded<T>(props: {
   const { result, error } = props.query;
   return (
     <>
-      <Problem error={error} />
+      <Problem error={error} isRead />
       {result === undefined ? error === undefined && <Loading /> : props.children(result.value)}
     </>
   );

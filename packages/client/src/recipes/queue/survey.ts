@@ -42,7 +42,7 @@ const SAMPLE_KEYS = 8;
 /** How many pages of failed jobs are read in search of those that have a record. */
 const FAILED_PAGES_MAX = 4;
 
-/** Returns the queue to which a key would belong by its shape. An application's key may have that shape too, so ask `QueueSurvey.exists`. */
+/** Returns the queue to which a key would belong by its shape. An application's key may have that shape too, so ask `QueueSurvey.recognize`. */
 export const queueNameOf = (key: string): string | undefined => QUEUE_KEY.exec(key)?.[1];
 
 /** A read-only view of one queue, which shows only what a queue has written. */
@@ -55,8 +55,11 @@ export class QueueSurvey {
     this.#context = { client, keys: new QueueKeys(name) };
   }
 
-  /** Whether there is a key that only a queue writes. The inbox has no records, so it counts only if all of its items have the default priority. */
-  async exists(settings: CallSettings = {}): Promise<boolean> {
+  /**
+   * Returns `queue` if there is a key that only a queue writes. The inbox has no records, so it counts only if all of its items have the default priority.
+   * Returns `ambiguous` if there are only keys that may be jobs or an application's own, such as `shop/items/10001/name`.
+   */
+  async recognize(settings: CallSettings = {}): Promise<'queue' | 'ambiguous' | 'none'> {
     const { client, keys } = this.#context;
     const sample = (part: Part, keysOnly: boolean): ReturnType<typeof get> =>
       get(keys.range(part), { limit: SAMPLE_KEYS, keysOnly });
@@ -74,13 +77,14 @@ export class QueueSurvey {
       [below('idle', 1, false), (kv) => lockNameOf(kv.keyText(), kv.lease) !== undefined],
     ];
     const inbox = [sample('items', true), below(`items/${PRIORITY_DEFAULT}`, 1, true)];
-    const then = [...signs.map(([read]) => read), ...inbox];
+    const then = [...signs.map(([read]) => read), ...inbox, sample('failed', true)];
     const { results } = await client.kv.transact({ then }, settings);
     const [items = 0, usual] = results.slice(signs.length).map(({ count }) => count);
-    return (
-      signs.some(([, isSign], at) => results[at]?.kvs.some(isSign) === true) ||
-      (items > 0 && items === usual)
-    );
+    const hasSign = signs.some(([, isSign], at) => results[at]?.kvs.some(isSign) === true);
+    if (hasSign || (items > 0 && items === usual)) return 'queue';
+    const mayBeJob = (kv: KeyValue): boolean =>
+      /^\/(?:items|held|failed)\/\d{5}\//.test(kv.keyText().slice(keys.name.length));
+    return results.some(({ kvs }) => kvs.some(mayBeJob)) ? 'ambiguous' : 'none';
   }
 
   /**

@@ -1,5 +1,5 @@
 /** The headline figures of the overview. */
-import { ALL_KEYS } from '@kv/ctl/browser';
+import { ALL_KEYS, type Status } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
 import { counted, countText, sizeText } from '../../data/format.js';
 import type { Report } from '../../member/monitor.js';
@@ -27,9 +27,11 @@ function Tile(props: {
 function healthOf(
   { diagnosis }: Report,
   missing: number,
-  hasLeader: boolean,
+  { hasLeader, alarms }: Status,
 ): readonly [Tone, string] {
-  if (diagnosis.status === 'critical' || !hasLeader) return ['critical', 'Critical'];
+  // The status is newer than the diagnosis.
+  if (diagnosis.status === 'critical' || !hasLeader || alarms.length > 0)
+    return ['critical', 'Critical'];
   if (missing > 0) return ['warning', 'Degraded'];
   return diagnosis.status === 'ok' ? ['ok', 'Healthy'] : ['warning', 'Warnings'];
 }
@@ -52,7 +54,7 @@ export function Tiles({
   const missing = members.filter((member) => !isWell(member)).length;
   const [tone, health] = isLost
     ? (['unknown', 'Unknown'] as const)
-    : healthOf(report, missing, status.hasLeader);
+    : healthOf(report, missing, status);
   const metrics = report.observation.sample.metrics.value;
   const { watchers, compactRevision = 0 } = metrics ?? {};
   // The status of older releases of etcd lacks the quota, and for a user other than root it may lack the size.

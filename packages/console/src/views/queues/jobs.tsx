@@ -46,8 +46,7 @@ export function QueueJobs({
   const mayChange = covers(useGrants().writable, spanOfPrefix(`${name}/`));
   // The result stays on the screen even if the last key of the queue has gone with the jobs.
   const bulk = useBulk(name);
-  const hint =
-    'An empty queue has no keys, so it cannot be told from one that does not exist. Check the name.';
+  const hint = 'An empty queue has no keys, so it cannot be told from one that does not exist.';
   const cardOf = (queue: Queue, state: JobState): JSX.Element => (
     <JobsInState
       key={`${state} ${chosen ?? ''} ${state === 'failed' ? bulk.runs : 0}`}
