@@ -52,7 +52,10 @@ export async function observeDirectly(
       machine: { state: 'not-asked' } as const,
     })),
   );
-  return { dir, clusterId, version, ancestry, supersedesBelow, revoked, nowMs, members };
+  const isRecovering =
+    description.beforeRestore !== undefined && description.restore?.recovered !== undefined;
+  const folder = { dir, clusterId, version, ancestry, supersedesBelow, revoked, isRecovering };
+  return { ...folder, nowMs, members };
 }
 
 /** Throws if a file that an observation needs is damaged. */

@@ -5,7 +5,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { freePort, temporaryDirectory } from '@kv/harness';
-import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
+import { freeSpace, SimulatedKill, withStepHook } from '@kv/mvcc/offline';
 import { describe, expect, it } from 'vitest';
 import type { Condition } from '../model/machine-report.js';
 import { tryLock } from './files.js';
@@ -29,6 +29,7 @@ interface Folder {
   readonly version?: number;
   readonly dataId?: string;
   readonly adoptsData?: true;
+  readonly snapshot?: { readonly name: string; readonly bytes: number };
   readonly setting?: string;
   readonly files?: Record<string, string>;
 }
@@ -168,6 +169,18 @@ async function installed(): Promise<Rig> {
 }
 
 describe('install', () => {
+  it('sets no data aside if the disk has room for the snapshot, but not for its store too', async () => {
+    using rig = await installed();
+    await rig.machine.service.stop();
+    const bytes = Math.round(0.7 * freeSpace(rig.path(DATA)));
+    rig.copy({
+      ...RESTORE,
+      snapshot: { name: 'restore-1.db', bytes },
+      files: { 'restore-1.db': '' },
+    });
+    await rig.expectRefusal(`not enough space for ${rig.path(DATA)}`, true);
+  });
+
   it('restarts a member only for a setting that has an effect', async () => {
     using rig = await installed();
     await rig.install();

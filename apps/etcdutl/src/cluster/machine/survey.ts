@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
 import { ExitError } from '@kv/ctl/internal';
-import { exists, freeSpace } from '@kv/mvcc/offline';
+import { MvccError } from '@kv/mvcc';
+import { checkSpace, exists } from '@kv/mvcc/offline';
 import { Metadata } from '@kv/proto/internal';
 import { readRemainingLog } from '../../remaining-log.js';
 import { failure } from '../../utility.js';
@@ -130,13 +131,24 @@ async function requireFreePorts(settings: Settings, ownPorts: readonly string[])
   );
 }
 
-function requireRoom({ copy, hasStarted }: Continuity, { files }: Places): void {
+/** What a restored member needs beside its store in order to start and to accept the first writes. */
+const START_BYTES: number = 16 * 2 ** 20;
+
+/** Data that are set aside stay on their disk, so the restored store has to fit beside them. It is about as large as its snapshot. */
+function requireRoom(change: Continuity, { files }: Places, dataDir: string): void {
+  const { copy, hasStarted, keepsData, bringsRestore } = change;
   const { name = '', bytes = 0 } = copy.manifest.snapshot ?? {};
-  if (copy.snapshot === undefined || hasStarted || exists(join(files, name))) return;
-  if (freeSpace(files) < bytes)
-    throw failure(
-      `the disk of ${files} lacks ${bytes} free bytes for the snapshot. Make room, and repeat the command`,
-    );
+  const hasSnapshot = copy.snapshot !== undefined;
+  const isCopied = hasSnapshot && !hasStarted && !exists(join(files, name));
+  const isBuilt = (hasSnapshot || bringsRestore) && !keepsData;
+  try {
+    checkSpace([
+      ...(isCopied ? [{ folder: files, bytes }] : []),
+      ...(isBuilt ? [{ folder: dataDir, bytes: bytes + START_BYTES }] : []),
+    ]);
+  } catch (error) {
+    throw error instanceof MvccError && error.code === 'disk-full' ? failure(error.message) : error;
+  }
 }
 
 /** Returns the plan with all its refusals. Tests replace `check`, because their settings would start no member. */
@@ -156,7 +168,7 @@ export async function surveyInstall(
   await attempt(obstacles, () => requireOwnAddress(copy));
   await attempt(obstacles, () => machine.checkDisk?.(settings));
   await attempt(obstacles, () => {
-    requireRoom(change, places);
+    requireRoom(change, places, data.dir);
   });
   const stray = takesOver
     ? await attempt(obstacles, () => machine.findStray?.(data.dir))

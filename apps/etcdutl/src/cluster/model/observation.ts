@@ -94,6 +94,8 @@ export interface Observation {
   readonly revoked: readonly string[];
   /** Whether this is a practice cluster whose supervisor does not run, so that no member can be started alone. Only `status` asks. */
   readonly isPracticeDown?: boolean;
+  /** Whether `recover` has prepared a new founding in the folder, and no command has seen it run. */
+  readonly isRecovering?: boolean;
   /** The workstation's clock. */
   readonly nowMs: number;
   readonly members: readonly MemberObservation[];

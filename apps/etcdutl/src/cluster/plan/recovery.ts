@@ -220,7 +220,7 @@ function addressRefusal(scene: Scene): RecoveryPlan | undefined {
     const { name } = member;
     if (role === 'new' && machine.state === 'failed' && machine.code === 'unreachable')
       return refused(
-        `the new machine of ${name} cannot be reached: ${machine.reason}`,
+        `the new machine of ${name} cannot be reached at ${place}`,
         `check the address, or go on with --without ${name}.`,
       );
     const occupant = machine.state === 'seen' ? machine.report.member : undefined;
@@ -283,8 +283,8 @@ function founderRefusal(site: Site): RecoveryPlan | undefined {
     );
   if (site.machine.state === 'failed')
     return refused(
-      `the machine of ${name} responds, but cannot be used: ${site.machine.reason}`,
-      `correct that, ${orWithout}`,
+      `the machine of ${name} responds, but cannot be used`,
+      `correct the cause that is named above, ${orWithout}`,
     );
   if (site.installed?.isInMaintenance === true)
     return refused(

@@ -143,6 +143,10 @@ function stateRemedy(
 ): string | undefined {
   const { name } = member;
   const check = 'Check its machine and the network.';
+  const awaitsRecovery =
+    observation.isRecovering === true && hasQuorum(votersOf(observation)) !== true;
+  if (awaitsRecovery && (state === 'stopped' || state === 'not-installed'))
+    return 'It starts when the recovery is finished.';
   switch (state) {
     case 'serving':
     case 'maintenance':
@@ -185,6 +189,7 @@ function machineRemedy(name: string, code: MachineProblem['code']): string | Adv
 function quorumRemedy(observation: Observation): string {
   const { members, isPracticeDown } = observation;
   if (isPracticeDown === true) return advise(observation, { code: 'run-practice' });
+  if (observation.isRecovering === true) return advise(observation, { code: 'finish-recovery' });
   const { length } = votersOf(observation);
   const rule = `The cluster serves only while ${length - spareOf(length)} of its voters run and reach each other.`;
   if (members.every((each) => awaitsNewData(observation, each)))

@@ -148,18 +148,18 @@ function growthSteps(draft: Draft, description: Description, left: readonly Site
 const hasPrograms = ({ machine }: Site): boolean =>
   machine.state === 'seen' && machine.report.programs !== '';
 
+const isRunning = ({ installed }: Site): boolean => installed?.isRunning === true;
+
 /** Stops the old members, also on the machines that they leave. Resolves with whether any was running. */
 async function stopAll({ sites }: Findings, { hostOf, print }: RecoverOptions): Promise<boolean> {
   const installed = sites.filter((site) => site.installed !== undefined);
   // One that is not running may be between two attempts of its service.
-  for (const { member } of installed.filter((site) => hasPrograms(site)))
-    await hostOf(member).act({ type: 'stop' }, () => undefined);
-  const running = installed.filter((site) => site.installed?.isRunning === true);
-  if (running.length > 0)
-    print(
-      `The old members are stopped: ${[...new Set(running.map(({ member }) => member.name))].join(', ')}.`,
-    );
-  return running.length > 0;
+  for (const site of installed.filter(hasPrograms)) {
+    await hostOf(site.member).act({ type: 'stop' }, ({ text }) => {
+      if (isRunning(site)) print(text);
+    });
+  }
+  return installed.some(isRunning);
 }
 
 /** What the operator has agreed to. */

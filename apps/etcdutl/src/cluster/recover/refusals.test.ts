@@ -9,8 +9,10 @@ import { restore } from '../folder/restore.js';
 import type { DiskCopy, Position } from '../model/copies.js';
 import { problem } from '../model/problem.js';
 import { rankCandidates, type Candidate } from '../plan/candidates.js';
+import { statusOf } from '../plan/status.js';
 import { applyFolder } from '../remote/apply.js';
-import { Hosts } from '../remote/observe.js';
+import type { Host } from '../remote/host.js';
+import { Hosts, observe } from '../remote/observe.js';
 import { recover, type RecoverOptions } from './recover.js';
 
 it('sets no data aside for a restore that would wait for a lost machine, and restores without it', async () => {
@@ -54,7 +56,7 @@ async function struck() {
       workstation: station.examiner(),
       ...options,
     });
-  return { station, state, run };
+  return { station, hosts, state, run };
 }
 
 const failing =
@@ -98,6 +100,73 @@ it('changes nothing in a dry run, and passes over a damaged disk', async () => {
   expect(lines.join('\n')).toMatch(
     /m1 on 10.0.0.1: broken.*m3 on 10.0.0.3: ssh.*again from the backup/s,
   );
+});
+
+/** Changes some methods of every machine. */
+const changing = (
+  station: Workstation,
+  change: (host: Host) => Partial<Host>,
+): Partial<RecoverOptions> => ({
+  hostOf({ name, host }) {
+    const usual = station.host(name, host);
+    return { ...usual, ...change(usual) };
+  },
+});
+
+it('dates a loss by the backup, because a member that boots later also writes to its disk', async () => {
+  const { station, run } = await struck();
+  const lines: string[] = [];
+  const rebooted = changing(station, (host) => ({
+    async inspectDisk(source) {
+      const copy = await host.inspectDisk(source);
+      return copy && { ...copy, timeMs: Date.UTC(2030, 0) };
+    },
+  }));
+  await run({ ...rebooted, from: 'm1', isDryRun: true, print: (line) => void lines.push(line) });
+  const loss = lines.find((line) => line.startsWith('Writes after'));
+  expect(loss).toContain('Those before 1970-01-01 00:00:00 UTC are kept.');
+  expect(loss).not.toContain('2030');
+});
+
+it('keeps a reason of several lines under its machine, and out of the refusal', async () => {
+  const { station, run } = await struck();
+  const lines: string[] = [];
+  const silent = changing(station, () => ({
+    observe: () => Promise.reject(problem('unreachable', 'no route\nCheck ssh')),
+  }));
+  await expect(
+    run({ ...silent, moves: ['m3=10.0.0.9'], print: (line) => void lines.push(line) }),
+  ).rejects.toThrow('the new machine of m3 cannot be reached at 10.0.0.9, so nothing was changed');
+  expect(lines).toContain('  m3 on 10.0.0.9: no route\n    Check ssh');
+});
+
+it('shows what a machine says while its running member stops', async () => {
+  const { station, hosts, run } = await struck();
+  await hosts.of('m1').act({ type: 'start', waitMs: 0 }, () => undefined);
+  const lines: string[] = [];
+  const slow = changing(station, (host) => ({
+    act(action, print) {
+      if (action.type === 'stop')
+        print({ code: 'note', text: `${host.place ?? ''} is still stopping.` });
+      return host.act(action, print);
+    },
+  }));
+  await run({ ...slow, print: (line) => void lines.push(line) });
+  expect(lines).toContain('10.0.0.1 is still stopping.');
+});
+
+it('has `status` name an unfinished recovery until it is repeated', async () => {
+  const { station, hosts, run } = await struck();
+  const remedies = async (): Promise<string> =>
+    statusOf(await observe(station.draft(), station.description, hosts))
+      .problems.map(({ remedy }) => remedy)
+      .join('\n');
+  expect(await remedies()).not.toContain('is not finished');
+  await expect(run(failing('plan', 'failed')(station))).rejects.toThrow('broken');
+  expect(await remedies()).toMatch(/is not finished. Repeat `kvutl cluster recover prod`/);
+  expect(await remedies()).toContain('It starts when the recovery is finished.');
+  await run({});
+  expect(await remedies()).not.toContain('finished');
 });
 
 const at = (term: number, index: number): Position => ({ term, index, revision: index });

@@ -1,7 +1,7 @@
 /** What `recover` tells the operator about the copies that it has found, and about its plan. */
 import { comparePositions } from '../model/copies.js';
 import type { Candidate, Lineage, Ranked } from '../plan/candidates.js';
-import { isLost, type RecoveryPlan, type Site } from '../plan/recovery.js';
+import { isLost, servesAnywhere, type RecoveryPlan, type Site } from '../plan/recovery.js';
 import type { Findings } from './gather.js';
 
 export type Refounding = Extract<RecoveryPlan, { kind: 'refound' }>;
@@ -30,7 +30,7 @@ function rowOf({ candidate, lineage }: Ranked, newest: Candidate | undefined): s
   return [candidate.id, kindOf(candidate), etcdId, String(last.revision), timeOf(timeMs), note];
 }
 
-export function describeFindings({ ranking, unseen }: Findings): string[] {
+export function describeFindings({ ranking, unseen, observation, sites }: Findings): string[] {
   const rows = [
     ['COPY', 'KIND', 'CLUSTER', 'REVISION', 'LAST WRITTEN', 'HISTORY'],
     ...ranking.all.map((each) => rowOf(each, ranking.current[0])),
@@ -49,9 +49,12 @@ export function describeFindings({ ranking, unseen }: Findings): string[] {
       : [],
   );
   const blind = [...unseen, ...gaps];
+  // The disks of members that serve are not read.
+  const nothing = servesAnywhere(observation, sites) ? [] : ['No copy of the data was found.'];
+  const indented = blind.map((each) => `  ${each.replaceAll('\n', '\n    ')}`);
   return [
-    ...(ranking.all.length > 0 ? table : ['No copy of the data was found.']),
-    ...(blind.length > 0 ? ['Could not be seen:', ...blind.map((each) => `  ${each}`)] : []),
+    ...(ranking.all.length > 0 ? table : nothing),
+    ...(blind.length > 0 ? ['Could not be seen:', ...indented] : []),
     '',
   ];
 }
@@ -89,17 +92,31 @@ function hasRunOn({ id, kind, copy }: Candidate, { origin, ranking }: Findings):
   );
 }
 
+/**
+ * Returns a time before which `source` has every write. Only the backup can tell. A member also writes to its disk when it starts or
+ * campaigns, which may be long after the writes that it has missed.
+ */
+function completeUntil({ ranking }: Findings, source: Candidate): number | undefined {
+  const contained = ranking.current.includes(source)
+    ? ranking.current.filter(({ copy }) => comparePositions(copy.last, source.copy.last) <= 0)
+    : [source];
+  const times = contained.flatMap(({ kind, copy }) => (kind === 'history' ? [copy.timeMs] : []));
+  return times.length > 0 ? Math.max(...times) : undefined;
+}
+
 function lossOf(findings: Findings, source: Candidate | undefined): string {
   if (source === undefined) return 'Every write after that snapshot is lost.';
-  const after = `Writes after revision ${source.copy.last.revision} (${timeOf(source.copy.timeMs)})`;
+  const untilMs = completeUntil(findings, source);
+  const kept = untilMs === undefined ? '' : ` Those before ${timeOf(untilMs)} are kept.`;
+  const loss = `Writes after revision ${source.copy.last.revision} are lost, if there were any.${kept}`;
   const read = findings.sites.filter(({ disk }) => disk).map(({ member }) => member.name);
   const hidden = findings.sites.filter(
     (site) => (isLost(site) || site.diskProblem !== undefined) && !read.includes(site.member.name),
   );
   const names = [...new Set(hidden.map(({ member }) => member.name))].join(', ');
   return names === ''
-    ? `${after} are lost, if there were any.`
-    : `${after} are lost, if there were any. ${names} may have some: if you can bring that data back, do so first, and repeat this command.`;
+    ? loss
+    : `${loss} ${names} may have later ones: if you can bring that data back, do so first, and repeat this command.`;
 }
 
 export function describeRefounding(findings: Findings, plan: Refounding, from = ''): string[] {

@@ -31,6 +31,7 @@ export type Advice =
         | 'recover'
         | 'recover-if-lasting'
         | 'recover-unless-new'
+        | 'finish-recovery'
         | 'grow'
         | 'renew'
         | 'replace-ca'
@@ -88,6 +89,8 @@ export function wordAdvice(advice: Advice, dir: string): string {
       return `If you cannot bring them together, ${recover}`;
     case 'recover-unless-new':
       return `No machine was seen with data. A new cluster needs all its members. If this one has run before, ${recover}`;
+    case 'finish-recovery':
+      return `A recovery has begun, and is not finished. Repeat ${on('recover')} with the flags that it had.`;
     case 'grow':
       return `run ${on('add', 'NAME=HOST')}, and then ${on('apply')}`;
     case 'renew':
