@@ -81,7 +81,8 @@ function describeData(
     return [`it is taken over with its data in ${data.dir}, and then runs as the user etcd`];
   if (keepsData) return [];
   const at = copy.manifest.startRevision;
-  const restore = `it restores the backup${at === undefined ? '' : `, and begins at revision ${at}`}`;
+  const source = copy.manifest.snapshot === undefined ? 'the backup' : 'the snapshot';
+  const restore = `it restores ${source}${at === undefined ? '' : `, and begins at revision ${at}`}`;
   return [
     ...data.holding.map((folder) => `the data in ${folder} are set aside`),
     bringsRestore ? restore : installed ? 'it begins anew' : 'it is new on this machine',

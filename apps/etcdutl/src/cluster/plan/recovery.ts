@@ -74,7 +74,7 @@ const namesOf = (sites: readonly Site[]): string =>
 /** The machines on which the members are meant to run. */
 const homesOf = ({ sites }: Scene): Site[] => sites.filter(({ role }) => role !== 'former');
 
-const needsPrograms = ({ diskProblemCode: code }: Site): boolean =>
+export const needsPrograms = ({ diskProblemCode: code }: Site): boolean =>
   code === 'no-programs' || code === 'too-old';
 
 export const isServing = ({ installed }: Site): boolean => installed?.condition?.state === 'ready';

@@ -99,6 +99,10 @@ const awaitsNewData = (observation: Observation, member: MemberObservation): boo
   !member.intent.adoptsData &&
   installedOf(observation, member)?.dataId !== member.intent.dataId;
 
+/** Until then, the only remedy is to finish the recovery. */
+const awaitsRecovery = (observation: Observation): boolean =>
+  observation.isRecovering === true && hasQuorum(votersOf(observation)) !== true;
+
 /** Joins plain sentences and the remedies that name commands. */
 const advise = ({ dir }: Observation, ...parts: readonly (string | Advice)[]): string =>
   parts
@@ -143,9 +147,7 @@ function stateRemedy(
 ): string | undefined {
   const { name } = member;
   const check = 'Check its machine and the network.';
-  const awaitsRecovery =
-    observation.isRecovering === true && hasQuorum(votersOf(observation)) !== true;
-  if (awaitsRecovery && (state === 'stopped' || state === 'not-installed'))
+  if (awaitsRecovery(observation) && (state === 'stopped' || state === 'not-installed'))
     return 'It starts when the recovery is finished.';
   switch (state) {
     case 'serving':
@@ -284,7 +286,7 @@ function folderFindings(observation: Observation): Finding[] {
     const remedy = advise(observation, { code: 'revoke', serials });
     return [{ code: 'folder-lacks-revocation', member: null, text, remedy }];
   }
-  if (behind === '') return [];
+  if (behind === '' || awaitsRecovery(observation)) return [];
   const remedy = advise(observation, { code: 'apply' }, 'With --dry-run, it lists them.');
   const text = `the folder has changes that have not reached ${behind}`;
   return [{ code: 'folder-behind', member: null, text, remedy }];

@@ -16,7 +16,7 @@ import type { Description, ListedMember } from '../model/description.js';
 import { parseEnv } from '../model/env-file.js';
 import { problemOf } from '../model/problem.js';
 import { rankCandidates, type Candidate } from '../plan/candidates.js';
-import { isServing, type Scene, type Site } from '../plan/recovery.js';
+import { isServing, needsPrograms, type Scene, type Site } from '../plan/recovery.js';
 import type { Host } from '../remote/host.js';
 import { sightMachine } from '../remote/observe.js';
 
@@ -125,13 +125,17 @@ const isSeenTwice = ({ role, member, disk }: Site, sites: readonly Site[]): bool
 
 /** `listings` are those of the cluster's own target. */
 function unseenOf(sites: readonly Site[], listings: readonly Listing[]): string[] {
-  const machines = sites.flatMap(({ member: { name }, role, place, machine, diskProblem }) => {
+  const machines = sites.flatMap((site) => {
+    const { member, role, place, machine, diskProblem } = site;
+    const { name } = member;
     // The operator has said where the member is now, and its data are there.
     const hasMoved = sites.some(
       (each) => each.member.name === name && each.role === 'new' && each.disk,
     );
     if (role === 'former' && hasMoved) return [];
     if (machine.state === 'not-asked') return [`${name} on ${place}: you have left it out`];
+    // The machine's own message advises `apply`, which must not be run now.
+    if (needsPrograms(site)) return [`${name} on ${place}: it lacks the programs of this release`];
     const reason = machine.state === 'failed' ? machine.reason : diskProblem;
     return reason === undefined ? [] : [`${name} on ${place}: ${reason}`];
   });

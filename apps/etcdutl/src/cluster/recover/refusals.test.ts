@@ -140,6 +140,14 @@ it('keeps a reason of several lines under its machine, and out of the refusal', 
   expect(lines).toContain('  m3 on 10.0.0.9: no route\n    Check ssh');
 });
 
+it('passes on no advice of a machine that lacks the programs', async () => {
+  const { station, run } = await struck();
+  const lines: string[] = [];
+  const bare = failing('inspectDisk', 'no-programs')(station);
+  await expect(run({ ...bare, print: (line) => void lines.push(line) })).rejects.toThrow();
+  expect(lines).toContain('  m1 on 10.0.0.1: it lacks the programs of this release');
+});
+
 it('shows what a machine says while its running member stops', async () => {
   const { station, hosts, run } = await struck();
   await hosts.of('m1').act({ type: 'start', waitMs: 0 }, () => undefined);
@@ -165,6 +173,7 @@ it('has `status` name an unfinished recovery until it is repeated', async () => 
   await expect(run(failing('plan', 'failed')(station))).rejects.toThrow('broken');
   expect(await remedies()).toMatch(/is not finished. Repeat `kvutl cluster recover prod`/);
   expect(await remedies()).toContain('It starts when the recovery is finished.');
+  expect(await remedies()).not.toContain('cluster apply');
   await run({});
   expect(await remedies()).not.toContain('finished');
 });
