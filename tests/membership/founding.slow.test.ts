@@ -3,6 +3,7 @@
  * Method: real processes with default flags.
  * Promise: founded
  */
+import { writeFileSync } from 'node:fs';
 import { Cluster, etcdPath, eventually, need, needs, READY, type Member } from '@kv/harness';
 import { expect, it } from 'vitest';
 
@@ -45,6 +46,26 @@ it('founds with all members, and then never again while one has the data', SETTI
   await a.start();
   expect(await eventually(() => c.client.get('paid'))).toBe('yes');
 });
+
+it(
+  'reports its start only after it has read the files of its initial state',
+  SETTINGS,
+  async () => {
+    await using cluster = await Cluster.create();
+    const [a, b, c] = cluster.three;
+    const passwordFile = `${a.dataDir}.password`;
+    writeFileSync(passwordFile, 'secret\n');
+    const flag = `--initial-root-password-file=${passwordFile}`;
+    for (const member of [a, b]) member.launch(flag);
+    await Promise.all([waitsFor(a, c), waitsFor(b, c)]);
+    c.launch(flag);
+    for (const { process } of [a, b, c]) {
+      await process.line(NOTIFIES);
+      // The unit of `kvutl cluster` deletes such files at this point.
+      expect(process.stderr.split(NOTIFIES)[0]).toContain(READY);
+    }
+  },
+);
 
 it(
   'takes its unused place beside etcd only once every other member has confirmed it',

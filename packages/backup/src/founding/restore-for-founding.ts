@@ -137,7 +137,11 @@ function chosenIn(
   id: string | undefined,
 ): BackupHistory {
   const [only, second] = histories;
-  if (only === undefined) throw new BackupError('missing', `${address} holds no continuous backup`);
+  if (only === undefined)
+    throw new BackupError(
+      'missing',
+      `there is no snapshot file and no continuous backup at ${address}`,
+    );
   if (id !== undefined) return historyNamed(histories, id);
   if (second === undefined) return only;
   throw new BackupError(

@@ -41,7 +41,7 @@ export interface StartOptions {
   readonly readConsole?: () => ReadonlyMap<string, Uint8Array>;
   /** Returns whether the program's files were deleted or replaced since the process started. The member then asks for a restart. */
   readonly hasInstallationChanged?: () => boolean;
-  /** Called repeatedly while a majority of the founders waits for the rest. */
+  /** Called repeatedly while a majority of the founders waits for the rest, unless the founding has yet to read the files of an initial state. */
   readonly whenMajorityWaits?: () => void;
   /** Called after the sockets have been opened, and before the first file of the data directory is written. */
   readonly beforeWriting?: () => void;

@@ -169,9 +169,13 @@ export async function repairDamage(
   plan: Plan,
   config: MemberConfig,
 ): Promise<SelfRepair> {
-  const { daemon, logger, whenMajorityWaits: reportMajority } = options;
-  const initial = plan.buildsInitialState ? initialStateHost(config, daemon, logger, report) : {};
-  const host = { ...repairHost(config, daemon, peerHttp), ...initial, report, reportMajority };
+  const { daemon, logger, whenMajorityWaits } = options;
+  // An initial state is built only when all founders are there. Its password, snapshot or key may be deleted as soon as the member reports
+  // that it has started, so such a founder must not report that early.
+  const founding = plan.buildsInitialState
+    ? initialStateHost(config, daemon, logger, report)
+    : { reportMajority: whenMajorityWaits };
+  const host = { ...repairHost(config, daemon, peerHttp), ...founding, report };
   const repair = new SelfRepair(config, { logger, bootstrap: network, host });
   await repair.prepare(plan.repair);
   return repair;
