@@ -27,6 +27,11 @@ it.each(['member', 'default', 'default.etcd', 'member.moving'])(
   },
 );
 
+it.each(['etcd\r', 'etcd/\r', 'etcd '])('no store is created in %j beside the real one', (path) => {
+  expect(() => check(path, 'etcd')).toThrow('ends in white space');
+  expect(check(path, 'etcd', path)).toEqual([]);
+});
+
 it('a new directory, an existing store, and the stores of other members are accepted', () => {
   expect(check('etcd')).toEqual([]);
   expect(check('etcd', 'etcd', 'etcd/default')).toEqual([]);

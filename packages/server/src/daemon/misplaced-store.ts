@@ -1,8 +1,8 @@
 /**
- * Detects a store that lies one level above or below the data directory. A member that overlooked it would found a new, empty store beside
- * the real data and serve that.
+ * Detects a store that lies one level above or below the data directory, or whose path differs only by white space at its end. A member that
+ * overlooked it would found a new, empty store beside the real data and serve that.
  *
- * This happens when one systemd unit replaces another. etcd's own unit uses `/var/lib/etcd`, the unit of release 0.2.0 used
+ * The level changes when one systemd unit replaces another. etcd's own unit uses `/var/lib/etcd`, the unit of release 0.2.0 used
  * `/var/lib/etcd/member`, and distributions use a folder below `/var/lib/etcd`.
  */
 import { readdirSync } from 'node:fs';
@@ -75,6 +75,13 @@ export function refuseMisplacedStore(path: string, logger: Logger): void {
     );
   }
   if (hasOwn) return;
+  const trimmed = dataDir.trimEnd();
+  if (holdsStore(trimmed)) {
+    throw refusal(
+      `the data directory ${JSON.stringify(dataDir)} ends in white space and holds no store, but ${trimmed} does; refusing to create an empty store beside it`,
+      'remove the white space from the setting. A file with the line endings of Windows adds it when a shell reads that file',
+    );
+  }
   const nested = NESTED_NAMES.map((name) => join(dataDir, name)).find(holdsStore);
   if (nested === undefined) return;
   throw refusal(
