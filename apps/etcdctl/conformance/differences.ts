@@ -9,6 +9,7 @@ export const meantDifferences: ReadonlyMap<string, string> = new Map([
     'The last list may end with the input, as editors leave it.',
   ],
   ...GET_USAGE_LINES.map((line) => [line, 'The usage of get lists --at.'] as const),
+  ['endpoint status -w fields', 'RaftTerm is printed once, as etcdctl does from 3.7.2 on.'],
   ['e', 'kvctl also suggests a command of its own.'],
   ['snapshot save --help', 'kvctl has --consistency and --recipient here.'],
   ['options', 'kvctl has --cluster-dir, --http-urls and --password-file.'],

@@ -205,7 +205,6 @@ export class FieldsPrinter extends OptionsPrinter implements Printer {
         ['Leader', status.leader],
         ['IsLearner', status.isLearner],
         ['RaftIndex', status.raftIndex],
-        ['RaftTerm', status.raftTerm],
         ['RaftAppliedIndex', status.raftAppliedIndex],
         ['Errors', `[${fromText(status.errors.join(' '))}]`],
         ['Endpoint', quote(endpoint)],
