@@ -3,6 +3,7 @@ import { Client } from '@kv/client';
 import { Member } from '@kv/harness';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { compressed, frame } from '../../../packages/ctl/test/kubernetes/frames.js';
 import { KUBERNETES_OBJECTS } from '../../../packages/ctl/test/kubernetes/stored-objects.js';
 import { runHere } from '../conformance/run-here.js';
 import type { Result } from '../conformance/runner.js';
@@ -92,6 +93,34 @@ it('hides a Secret in YAML and in a plan, and marks a new password of the same l
     expect(await ok(`${args} -w yaml --show-secrets`)).toContain(btoa('hunter-2'));
     expect(await ok(args)).toContain(btoa('hunter-2'));
   }
+});
+
+it('decodes a compressed value, hides it if it is a Secret, and undoes it to its exact bytes', async () => {
+  const value = (kind: string, text: string): string =>
+    compressed(JSON.stringify({ apiVersion: 'v1', kind, data: { a: btoa(text) } }));
+  await put('packed', value('Secret', 'hunter-1'));
+  const second = await put('packed', value('Secret', 'hunter-2'));
+  expect(await documents('history packed')).toMatchObject([
+    { object: { data: { a: '(hidden, 8 bytes, changed)' } } },
+    { object: { data: { a: '(hidden, 8 bytes)' } } },
+  ]);
+  expect(await ok(`undo ${second} --dry-run`)).toMatch(/hidden Secret, \d+ bytes\) \(compressed\)/);
+  expect(await ok(`undo ${second} --dry-run -w json`)).toContain('"after":{"hidden":true}');
+
+  await put('packed', value('ConfigMap', 'old'));
+  const last = await put('packed', value('ConfigMap', 'new'));
+  expect(await documents(`diff packed --from ${last - 1}`)).toMatchObject([
+    { changed: ['data.a'] },
+  ]);
+  expect(await ok(`undo ${last} --yes`)).toMatch(/ConfigMap.* \(compressed\) -> /);
+  expect(await ok('get packed --print-value-only')).toBe(`${value('ConfigMap', 'old')}\n`);
+});
+
+it('prints a frame with an unknown algorithm as bytes', async () => {
+  await put('unknown', frame(2, '\xff'));
+  expect(await documents('get unknown')).toMatchObject([
+    { encoding: 'compressed', value_base64: btoa(frame(2, '\xff')) },
+  ]);
 });
 
 it('refuses the format for another command before that has any effect', async () => {

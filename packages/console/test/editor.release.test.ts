@@ -1,4 +1,5 @@
 /** Goal: the editor and the plans show what a write will do, and ask before a surprise. Method: Chromium on a member, beside a second client. */
+import { randomBytes } from 'node:crypto';
 import { mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { put, text } from '@kv/client';
 import { needs } from '@kv/harness';
 import { setField } from '@kv/ctl/kubernetes';
 import { describe, expect, it } from 'vitest';
+import { compressed, frame } from '../../ctl/test/kubernetes/frames.js';
 import { stored } from '../../ctl/test/kubernetes/values.js';
 import { needChromium } from '../../client/test/browser/chromium.js';
 import { useBench } from './bench.js';
@@ -129,6 +131,29 @@ describe('the editor of the console', needs(needChromium()), () => {
     expect(await tab.text()).not.toMatch(/hunter|aHVudGVy/);
     await tab.press('Show secret values');
     await tab.sees(btoa('hunter-1'), '.plan .added');
+  });
+
+  it('decodes a compressed value, shows an unknown frame as bytes, and edits neither', async () => {
+    // This does not compress well, so that the frame is inflated in several pieces.
+    const padding = randomBytes(4096).toString('base64');
+    for (const level of ['quiet', 'verbose']) {
+      const value = setField(stored('ConfigMap'), ['data'], { level, padding });
+      await write('packed', compressed(value));
+    }
+    await write('unknown', frame(2, 'later'));
+    const tab = await bench.open('keys?key=packed');
+    const expectNoEdit = async (): Promise<void> => {
+      await tab.sees('Delete…');
+      expect(await tab.texts('button')).not.toContain('Edit');
+    };
+    await tab.sees('level: verbose', '.code');
+    await tab.sees('Compressed by Kubernetes');
+    await expectNoEdit();
+    await tab.press('History');
+    await tab.sees('level: quiet', '.removed');
+    await tab.go('keys?key=unknown');
+    await tab.sees('00 6b 38 73 02', '.code');
+    await expectNoEdit();
   });
 
   it('writes only the ticked keys of a plan, and leaves the keys of a living lease alone', async () => {

@@ -332,6 +332,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   '@kv/cli': ['bytes.ts', 'go', 'grammar', 'index.ts'],
   '@kv/ctl': [
     'kubernetes',
+    'decompress.ts',
     'changes',
     'top',
     'rpc-store.ts',

@@ -2,9 +2,10 @@
 import * as decoder from '@kv/ctl/kubernetes';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { compressed, READABLE, unreadableFrames } from '../../../ctl/test/kubernetes/frames.js';
 import { OBJECTS, stored } from '../../../ctl/test/kubernetes/values.js';
 import { diffValues } from './diff.js';
-import { FORMATS, inspect, linesOf, previewOf } from './value.js';
+import { FORMATS, inspect, linesOf, loadDecoder, previewOf } from './value.js';
 
 const PASSWORD = /hunter|aHVudGVy|68 75 6e 74/;
 
@@ -59,4 +60,24 @@ it('shows a damaged object in some form', () => {
     }),
     { numRuns: 300 },
   );
+});
+
+it.each(READABLE)('decompresses %s', async (_, value, content) => {
+  expect((await loadDecoder(value)).contents?.get(value) === content).toBe(true);
+});
+
+it.each(unreadableFrames(stored('Deployment')))('shows a frame with %s as bytes', async (_, value) => {
+  const shown = inspect(value, { decoder: await loadDecoder(value) });
+  expect(shown).toMatchObject({ bytes: value, tree: undefined, formats: ['Hex', 'Text'] });
+  expect(previewOf(value.slice(0, 256))).toBe('(compressed)');
+});
+
+it.each(SECRETS)('hides a compressed Secret at any key (%#)', async (base) => {
+  const before = compressed(withPassword(base, 'hunter-1'));
+  const after = compressed(withPassword(base, 'hunter-2'));
+  const viewing = { decoder: await loadDecoder(before, after) };
+  expect(inspect(after, viewing).formats).toEqual(['YAML', 'JSON']);
+  expect(diffText(before, after, viewing)).toMatch(/^\+ +password: .*8 bytes, changed/m);
+  expect(diffText(before, after, viewing)).not.toMatch(PASSWORD);
+  expect(diffText(before, after, { ...viewing, showsSecrets: true })).toContain(btoa('hunter-2'));
 });

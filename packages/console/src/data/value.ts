@@ -1,9 +1,10 @@
 /** Recognises what a value holds, and renders it as lines in one of the formats that suit it. */
 import { printable, type Bytes } from '@kv/ctl/browser';
 import type * as kubernetes from '@kv/ctl/kubernetes';
-import { encodingOf, hiddenText, isSecret, protobufKindOf } from '@kv/ctl/kubernetes-recognize';
+import { encodingOf, hiddenText, isFrame, isSecret, protobufKindOf } from '@kv/ctl/kubernetes-recognize';
 import { escaped, hexDump, plainTextOf } from './bytes.js';
 import { languageOf } from './highlight.js';
+import { inflate } from './inflate.js';
 import { child, parseJson, toJson, toYaml, type Tree } from './tree.js';
 
 export type Format = 'Text' | 'JSON' | 'YAML' | 'Hex';
@@ -14,6 +15,7 @@ const TYPES = {
   protobuf: 'Kubernetes protobuf',
   cbor: 'Kubernetes CBOR',
   encrypted: 'Encrypted by Kubernetes',
+  compressed: 'Compressed by Kubernetes',
   json: 'JSON',
 } as const;
 
@@ -27,15 +29,30 @@ export interface Value {
   readonly formats: readonly [Format, ...Format[]];
 }
 
-export type Decoder = Pick<typeof kubernetes, 'decode' | 'forDisplay' | 'jsonText'>;
+export type Decoder = Pick<typeof kubernetes, 'decode' | 'forDisplay' | 'jsonText'> & {
+  /** The contents of compressed values. A browser inflates asynchronously, so they are ready before anything is rendered. */
+  readonly contents?: ReadonlyMap<Bytes, Bytes | undefined>;
+};
 
-export async function loadDecoder(): Promise<Decoder> {
-  const { decode, forDisplay, jsonText } = await import('@kv/ctl/kubernetes');
-  return { decode, forDisplay, jsonText };
+/** Of all compressed values, the decoder can read only those that are given here. */
+export async function loadDecoder(...values: readonly (Bytes | undefined)[]): Promise<Decoder> {
+  const { decode, forDisplay, jsonText, parseFrame } = await import('@kv/ctl/kubernetes');
+  const contents = new Map<Bytes, Bytes | undefined>();
+  for (const value of values.filter((each) => each !== undefined)) {
+    const frame = parseFrame(value);
+    if (frame !== undefined) contents.set(value, await inflate(frame));
+  }
+  return { decode, forDisplay, jsonText, contents };
 }
 
+const contentOf = (bytes: Bytes, decoder: Decoder | undefined): Bytes =>
+  decoder?.contents?.get(bytes) ?? bytes;
+
+export const holdsSecret = (bytes: Bytes, { decoder, storedAt }: Viewing): boolean =>
+  isSecret(contentOf(bytes, decoder), storedAt);
+
 export const needsDecoder = (bytes: Bytes): boolean =>
-  encodingOf(bytes) === 'protobuf' || isSecret(bytes);
+  encodingOf(bytes) === 'protobuf' || isFrame(bytes) || isSecret(bytes);
 
 export interface Viewing {
   /** Without it, Kubernetes' protobuf is binary data, and a Secret is hidden as a whole. */
@@ -50,13 +67,15 @@ export interface Viewing {
 }
 
 export function inspect(bytes: Bytes, viewing: Viewing = {}): Value {
-  const { decoder, showsSecrets = false, storedAt, previous, other = '' } = viewing;
+  const { decoder, showsSecrets = false, previous = '', other = '' } = viewing;
   const encoding = encodingOf(bytes);
-  const hides = !showsSecrets && (isSecret(bytes, storedAt) || isSecret(other, storedAt));
-  const object = hides || encoding === 'protobuf' ? decoder?.decode(bytes)?.object : undefined;
+  const hides = !showsSecrets && (holdsSecret(bytes, viewing) || holdsSecret(other, viewing));
+  const objectIn = (value: Bytes): kubernetes.KubernetesObject | undefined =>
+    decoder?.decode(contentOf(value, decoder))?.object;
+  const object = hides || encoding === 'protobuf' || isFrame(bytes) ? objectIn(bytes) : undefined;
   const decoded =
     object &&
-    decoder?.forDisplay(object, { showsSecrets, previous: decoder.decode(previous ?? '')?.object });
+    decoder?.forDisplay(object, { showsSecrets, previous: objectIn(previous) });
   const objectTree = decoded && parseJson(decoder?.jsonText(decoded) ?? '');
   const type = encoding === undefined ? 'Binary' : TYPES[encoding];
   if (hides) {
@@ -119,6 +138,7 @@ export function previewOf(bytes: Bytes, key: Bytes = ''): string {
   const kind = protobufKindOf(bytes);
   if (kind !== undefined) return kind;
   if (isSecret(bytes, key)) return '(hidden)';
+  if (isFrame(bytes)) return '(compressed)';
   const start = bytes.slice(0, PREVIEW_BYTES).replace(/[\t\n\r ]+/g, ' ');
   return escaped(start) + (bytes.length > PREVIEW_BYTES ? '…' : '');
 }

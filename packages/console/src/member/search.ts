@@ -1,6 +1,6 @@
 /** Searches the keys that the user may read. The store has an index only for prefixes, so any other match needs a scan. */
 import { ALL_KEYS, scan, spanOfPrefix, type Bytes, type Pair } from '@kv/ctl/browser';
-import { encodingOf } from '@kv/ctl/kubernetes-recognize';
+import { encodingOf, isFrame } from '@kv/ctl/kubernetes-recognize';
 import { fromText, textOf } from '../data/bytes.js';
 import { pause } from '../data/clock.js';
 import { counted } from '../data/format.js';
@@ -75,12 +75,12 @@ export async function search(
 /** Whether a view of the value may show the text although its bytes lack it. JSON differs only in its escapes and around its punctuation. */
 function mayDiffer(value: Bytes, text: Bytes): boolean {
   if (/^\s*[[{]/.test(value)) return value.includes('\\') || /[ \n:,[\]{}]/.test(text);
-  return encodingOf(value) === 'protobuf';
+  return encodingOf(value) === 'protobuf' || isFrame(value);
 }
 
 /** The value as the views JSON and YAML show it, each in one line. */
 async function layoutsOf({ key, value }: Pair): Promise<Bytes[]> {
-  const decoder = needsDecoder(value) ? await loadDecoder() : undefined;
+  const decoder = needsDecoder(value) ? await loadDecoder(value) : undefined;
   const shown = inspect(value, { decoder, storedAt: key });
   if (shown.tree === undefined) return [];
   return (['JSON', 'YAML'] as const).map((format) =>

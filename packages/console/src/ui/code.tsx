@@ -1,13 +1,12 @@
 /** Shows values and their differences. Everything is rendered as text nodes, and only a bounded part until the user asks for more. */
 import type { Bytes } from '@kv/ctl/browser';
-import { isSecret } from '@kv/ctl/kubernetes-recognize';
 import type { ComponentChildren, JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { escapedKey } from '../data/bytes.js';
 import { diffValues, folded, type DiffLine } from '../data/diff.js';
 import { counted } from '../data/format.js';
 import { highlight, type Token } from '../data/highlight.js';
-import { linesOf, type Format, type Value, type Viewing } from '../data/value.js';
+import { holdsSecret, linesOf, type Format, type Value, type Viewing } from '../data/value.js';
 import { Button } from './controls.js';
 import { useDecoder } from './decoder.js';
 import { useCell } from './hooks.js';
@@ -144,13 +143,15 @@ interface DiffProps {
 
 export function Diff({ before, after, storedAt }: DiffProps): JSX.Element {
   const [showsSecrets, setShowsSecrets] = useState(false);
+  const query = useDecoder(before, after);
+  const decoder = query.result?.value;
   const hasSecret = useMemo(
-    () => [before, after].some((value) => isSecret(value ?? '', storedAt)),
-    [before, after, storedAt],
+    () => [before, after].some((value) => holdsSecret(value ?? '', { decoder, storedAt })),
+    [before, after, decoder, storedAt],
   );
   return (
-    <Loaded query={useDecoder(before, after)}>
-      {(decoder) => (
+    <Loaded query={query}>
+      {() => (
         <>
           <DiffLines
             before={before}

@@ -1,6 +1,7 @@
 /** Loads the decoder of Kubernetes' values when the first such value is shown. It is a file of its own, because most stores hold none. */
 import type { Bytes } from '@kv/ctl/browser';
-import { useEffect } from 'preact/hooks';
+import { isFrame } from '@kv/ctl/kubernetes-recognize';
+import { useEffect, useState } from 'preact/hooks';
 import { Cell } from '../data/cell.js';
 import { loadDecoder, needsDecoder, type Decoder } from '../data/value.js';
 import { useCell, type Query } from './hooks.js';
@@ -24,5 +25,23 @@ export function useDecoder(...values: readonly (Bytes | undefined)[]): Query<Dec
       },
     );
   }, [isNeeded]);
+  const hasFrame = values.some((value) => isFrame(value ?? ''));
+  const isLoaded = query.result?.value !== undefined;
+  const [inflated, setInflated] = useState<{ values: typeof values; decoder: Decoder }>();
+  useEffect(() => {
+    if (!hasFrame || !isLoaded) return undefined;
+    let isCurrent = true;
+    // This cannot fail: the file has been loaded, and a damaged frame is left as it is.
+    void loadDecoder(...values).then((decoder) => {
+      if (isCurrent) setInflated({ values, decoder });
+    });
+    return () => {
+      isCurrent = false;
+    };
+  }, [isLoaded, ...values]);
+  if (hasFrame && isLoaded) {
+    const isReady = inflated?.values.every((value, at) => value === values[at]) === true;
+    return { result: isReady ? { value: inflated.decoder } : undefined, error: undefined };
+  }
   return isNeeded ? query : { result: { value: undefined }, error: undefined };
 }

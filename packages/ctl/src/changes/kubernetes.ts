@@ -7,9 +7,9 @@ import type { Bytes, Step } from './store.js';
 /** The default of the apiserver's `--etcd-prefix`, with the slash that follows it in every key. */
 export const KUBERNETES_PREFIX: Bytes = '/registry/';
 
-/** A value of a built-in kind, or an encrypted one. Custom resources are plain JSON, so only their keys identify them. */
+/** A value of a built-in kind, or an encrypted or compressed one. Other custom resources are plain JSON, so only their keys identify them. */
 const isKubernetesValue = (value: Bytes = ''): boolean =>
-  value.startsWith('k8s\0') || value.startsWith('k8s:enc:');
+  value.startsWith('k8s\0') || value.startsWith('k8s:enc:') || value.startsWith('\0k8s');
 
 /** Turns a value of the apiserver's `--etcd-prefix` into the prefix of its keys. For `none` it returns '', which matches no key. */
 export function kubernetesPrefixOf(text: Bytes): Bytes {

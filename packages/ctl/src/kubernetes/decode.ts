@@ -17,7 +17,8 @@ export type Decoded =
   | { readonly encoding: 'protobuf' | 'json'; readonly object: KubernetesObject }
   /** `provider` is the name in the API server's encryption configuration, such as `aescbc` or `kms`. */
   | { readonly encoding: 'encrypted'; readonly provider: string; readonly object?: undefined }
-  | { readonly encoding: 'cbor'; readonly object?: undefined };
+  /** For `compressed`, decode the content of the frame instead. See `parseFrame`. */
+  | { readonly encoding: 'cbor' | 'compressed'; readonly object?: undefined };
 
 /** The numbers of the envelope's fields. */
 const TYPE_FIELD = 1;
@@ -27,7 +28,7 @@ export const OBJECT_FIELD = 2;
 export function decode(value: Bytes): Decoded | undefined {
   const encoding = encodingOf(value);
   if (encoding === undefined) return undefined;
-  if (encoding === 'cbor') return { encoding };
+  if (encoding === 'cbor' || encoding === 'compressed') return { encoding };
   if (encoding === 'encrypted') {
     return { encoding, provider: /^k8s:enc:(\w{1,32}):/.exec(value)?.[1] ?? 'unknown' };
   }

@@ -2,7 +2,7 @@
 import { brandError, CodedError } from '@kv/wire';
 
 /**
- * - `not_editable`: the value is encrypted, CBOR, damaged or no Kubernetes object.
+ * - `not_editable`: the value is encrypted, compressed, CBOR, damaged or no Kubernetes object.
  * - `no_such_field`: the kind has no field at the path, or the list has no such item.
  * - `wrong_type`: the new content does not fit the field.
  */

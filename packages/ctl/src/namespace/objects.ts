@@ -1,4 +1,5 @@
 /** A stored Kubernetes object, with the fields that a restore has to look at. */
+import { decompressed } from '../decompress.js';
 import {
   decode,
   encodingOf,
@@ -95,8 +96,13 @@ export type Body = Readonly<{
 
 export interface KubeObject extends Place {
   readonly path: string;
-  /** One character per byte. */
+  /**
+   * One character per byte, and decompressed. A restore compares and writes this form, which every API server can read, including one that
+   * has been downgraded since.
+   */
   readonly value: string;
+  /** The exact bytes in the store. */
+  readonly storedValue: string;
   /** 0 for an object from a backup's export. */
   readonly modRevision: bigint;
   /** What the plan calls it, such as `Deployment` or `Widget.example.com`. If the value cannot be read, this may be the resource's name. */
@@ -120,20 +126,39 @@ const KINDS: ReadonlyMap<string, string> = new Map([
   ['services/endpoints', 'Endpoints'],
 ]);
 
+const UNDECODED: ReadonlyMap<string | undefined, string> = new Map([
+  ['cbor', 'is stored as CBOR, which this command cannot read'],
+  ['compressed', 'is damaged, or compressed in a way that this command cannot read'],
+]);
+
 const NAMES_LISTED = 8;
 
 export const encryptionKeyOf = (value: string): string | undefined =>
   /^k8s:enc:(\w+:v\d+:[^:]*):/.exec(value)?.[1];
 
 /** Returns undefined if the path is not that of an object. */
-export function objectOf(path: string, value: string, modRevision: bigint): KubeObject | undefined {
+export function objectOf(
+  path: string,
+  storedValue: string,
+  modRevision: bigint,
+): KubeObject | undefined {
   const place = placeOf(path);
   if (place === undefined) return undefined;
   const { resource } = place;
+  const value = decompressed(storedValue);
   const body: Body | undefined = decode(value)?.object;
   const group = isCustom(resource) ? `.${resource.slice(0, resource.indexOf('/'))}` : '';
   const kind = body ? body.kind + group : (KINDS.get(resource) ?? definitionNameOf(resource));
-  return { ...place, path, value, modRevision, kind, body, encryptionKey: encryptionKeyOf(value) };
+  return {
+    ...place,
+    path,
+    value,
+    storedValue,
+    modRevision,
+    kind,
+    body,
+    encryptionKey: encryptionKeyOf(value),
+  };
 }
 
 /** Returns the value with these changes. All its other bytes stay as they are. */
@@ -158,10 +183,7 @@ export function listOf(labels: readonly string[]): string {
 /** The refusal for an object that the plan has to read and cannot. `dependent` is the object to leave out in order to go on without it. */
 export function unreadable(object: KubeObject, dependent?: KubeObject): Refusal {
   const isEncrypted = object.encryptionKey !== undefined;
-  const undecoded =
-    encodingOf(object.value) === 'cbor'
-      ? 'is stored as CBOR, which this command cannot read'
-      : 'cannot be decoded';
+  const undecoded = UNDECODED.get(encodingOf(object.value)) ?? 'cannot be decoded';
   const problem = `${labelOf(object)} ${isEncrypted ? 'is encrypted at rest' : undecoded}, so a restore cannot be checked for safety`;
   if (dependent !== undefined) {
     return new Refusal(`${problem}. To restore the rest, add --exclude ${dependent.kind}`);

@@ -43,7 +43,7 @@ export function outsideOmissions(
     else {
       omissions.push({
         path: key,
-        label: labelOf({ kind: protobufKindOf(value) ?? object.kind, name: object.name }),
+        label: labelOf({ kind: protobufKindOf(object.value) ?? object.kind, name: object.name }),
         reason: `it was stored below ${OPENSHIFT_PREFIX}, where this command does not write. Create it again from its manifest`,
       });
     }

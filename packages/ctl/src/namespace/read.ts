@@ -1,4 +1,5 @@
 /** Reads from a cluster what the planner needs, at one fixed revision. */
+import { decompressed } from '../decompress.js';
 import { decode } from '../kubernetes/index.js';
 import { scan } from '../changes/scan.js';
 import { keyAfter, spanOfPrefix, type Store } from '../changes/store.js';
@@ -121,7 +122,8 @@ class Reader {
       const seen = new Set<string>();
       keysInUse.set(resource, seen);
       for await (const { value } of this.#scan(resource)) {
-        if (seen.size === 0) versionsInUse.set(resource, decode(value)?.object?.apiVersion);
+        if (seen.size === 0)
+          versionsInUse.set(resource, decode(decompressed(value))?.object?.apiVersion);
         const name = keyNameOf({ encryptionKey: encryptionKeyOf(value) });
         seen.add(name);
         missing.delete(name);

@@ -13,6 +13,7 @@ import type { Json, JsonObject, KubernetesObject } from '../kubernetes/index.js'
 import { Document, visit } from 'yaml';
 import { bytesMember, contentMembers, type JsonRecord } from '../changes/json-lines.js';
 import type { Content, Step } from '../changes/store.js';
+import { decompressed } from '../decompress.js';
 import { refusingPrinter, type Output, type Printer } from './printer.js';
 
 /** Control and formatting characters could change what a terminal shows. */
@@ -38,6 +39,9 @@ export function yamlOf(content: unknown): ByteString {
   return fromText(`---\n${text.replace(UNSAFE, escapeOf)}`);
 }
 
+const objectIn = (value: ByteString): KubernetesObject | undefined =>
+  decode(decompressed(value))?.object;
+
 /** Describes a value by the member `object`, `value` or `value_base64`. `previous` lets a hidden value be marked as changed. */
 export function contentRecord(
   key: ByteString,
@@ -45,14 +49,15 @@ export function contentRecord(
   showsSecrets: boolean,
   previous?: Content,
 ): JsonRecord {
-  const decoded = decode(content.value);
-  if (decoded?.object !== undefined) {
-    const options = { showsSecrets, previous: previous && decode(previous.value)?.object };
+  const plain = decompressed(content.value);
+  const object = decode(plain)?.object;
+  if (object !== undefined) {
+    const options = { showsSecrets, previous: previous && objectIn(previous.value) };
     const { lease } = contentMembers({ ...content, value: '' });
-    return { lease, object: forDisplay(decoded.object, options) };
+    return { lease, object: forDisplay(object, options) };
   }
-  const value =
-    !showsSecrets && isSecret(content.value, key) ? hiddenText(content.value) : content.value;
+  const decoded = decode(content.value);
+  const value = !showsSecrets && isSecret(plain, key) ? hiddenText(content.value) : content.value;
   return {
     encoding: decoded?.encoding,
     provider: decoded?.encoding === 'encrypted' ? decoded.provider : undefined,
@@ -76,7 +81,7 @@ function changedFields(before: Json | undefined, after: Json | undefined, path =
 
 export function stepYaml({ key, before, after }: Step, showsSecrets: boolean): ByteString {
   const [old, made] = [before, after].map((content) => {
-    const object = content && decode(content.value)?.object;
+    const object = content && objectIn(content.value);
     return object && forDisplay(object, { showsSecrets: true });
   });
   return yamlOf({
@@ -101,7 +106,7 @@ export function yamlPrinter(output: Output, showsSecrets: boolean): Printer {
     get({ kvs }, valueOnly, keysOnly = false) {
       for (const pair of kvs) {
         const [key, value] = [fromBytes(pair.key), fromBytes(pair.value)];
-        const object = valueOnly ? decode(value)?.object : undefined;
+        const object = valueOnly ? objectIn(value) : undefined;
         if (object !== undefined) {
           const complete = withResourceVersion(object, pair.modRevision);
           output.stdout(yamlOf(forDisplay(complete, { showsSecrets })));

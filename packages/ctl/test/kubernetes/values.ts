@@ -12,7 +12,7 @@ export function stored(kind: string): string {
   return found.value;
 }
 
-const varint = (number: number): string =>
+export const varint = (number: number): string =>
   number < 128
     ? String.fromCharCode(number)
     : String.fromCharCode(128 | (number & 127)) + varint(number >> 7);

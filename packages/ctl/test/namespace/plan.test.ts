@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Plan } from '../../src/namespace/plan.js';
 import { revisionBeforeDeletion } from '../../src/namespace/read.js';
 import { planLines } from '../../src/namespace/report.js';
+import { compressed, frame } from '../kubernetes/frames.js';
 import {
   definition,
   DELETING,
@@ -664,5 +665,31 @@ describe('the text of a plan', () => {
       "Left to Kubernetes' controllers: ConfigMap (1).",
       'Plan: create 3, change 0, in this order, one object per revision.',
     ]);
+  });
+});
+
+describe('compressed values', () => {
+  const packed = ([path, value]: Entry): Entry => [path, compressed(value)];
+
+  it('are planned like any others, and written without compression', async () => {
+    const past = [
+      inShop('Deployment', 'd'),
+      inShop('ReplicaSet', 'r', ownedBy('Deployment:d')),
+      inShop('Pod', 'alone', { status: { podIP: '10.0.0.1' } }),
+    ];
+    expect(await planOf(past.map(packed))).toEqual(await planOf(past));
+  });
+
+  it('do not count as changed if only their compression differs', async () => {
+    const settings = inShop('ConfigMap', 'a');
+    const plan = await planOf([settings], [SHOP, packed(settings)], { overwrites: true });
+    expect(plan.steps).toEqual([]);
+  });
+
+  it('are refused if the algorithm is unknown', async () => {
+    const [path, value] = inShop('ConfigMap', 'a');
+    await expect(planOf([[path, frame(2, value)]])).rejects.toThrow(
+      /^ConfigMap a is damaged, or compressed .* add --exclude ConfigMap$/,
+    );
   });
 });

@@ -1,5 +1,6 @@
 /** The pane of one key: its value or its history, and the editor. */
 import { contains, type Bytes } from '@kv/ctl/browser';
+import { isFrame } from '@kv/ctl/kubernetes-recognize';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { draftOf } from '../../data/draft.js';
@@ -42,9 +43,12 @@ export function KeyPane({
         {query.result && !mayWrite && <Badge>Read-only</Badge>}
         {query.result && mayWrite && edit === undefined && (
           <>
-            <Button icon={pair ? 'edit' : 'plus'} onClick={startEdit}>
-              {pair ? 'Edit' : 'Create'}
-            </Button>
+            {/* Any edit would break the checksum of a compressed value, and the API server could no longer read it. */}
+            {!isFrame(pair?.value ?? '') && (
+              <Button icon={pair ? 'edit' : 'plus'} onClick={startEdit}>
+                {pair ? 'Edit' : 'Create'}
+              </Button>
+            )}
             {pair && (
               <Button
                 icon="trash"

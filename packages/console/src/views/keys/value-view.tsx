@@ -1,10 +1,10 @@
 /** Shows a value in the format that the user chooses. */
 import type { Pair } from '@kv/ctl/browser';
-import { isSecret } from '@kv/ctl/kubernetes-recognize';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import {
   FORMATS,
+  holdsSecret,
   identityOf,
   inspect,
   linesOf,
@@ -66,7 +66,7 @@ function Decoded(props: {
           <span class="muted">{value.type}</span>
         </p>
         <div class="actions">
-          {isSecret(pair.value, pair.key) && (
+          {holdsSecret(pair.value, { decoder, storedAt: pair.key }) && (
             <SecretSwitch isShown={showsSecrets} onChange={setShowsSecrets} />
           )}
           {/* Browsers offer the clipboard only to pages on HTTPS or on localhost. */}

@@ -1,5 +1,6 @@
 /** What `undo` and `import` share: they collect a plan, decide which of its steps to make, show it, and resume a saved one. */
 import { quote, type ByteString } from '@kv/cli';
+import { decompressed } from '../../decompress.js';
 import { isSecret } from '../../kubernetes/recognize.js';
 import { chooseSteps, omissionOf, type Omission } from '../../changes/choose.js';
 import { bytesMember, contentMembers, lineOf, type JsonRecord } from '../../changes/json-lines.js';
@@ -226,7 +227,7 @@ function printSteps(
 
 /** A plan shows values without being asked to, and its output often ends up in the log of a script. */
 const contentJson = (key: ByteString, content: Content): JsonRecord =>
-  isSecret(content.value, key) ? { hidden: true } : contentMembers(content);
+  isSecret(decompressed(content.value), key) ? { hidden: true } : contentMembers(content);
 
 function printSummary(context: CommandContext, made: readonly Step[]): void {
   const created = made.filter(({ before }) => before === undefined).length;

@@ -2,6 +2,7 @@
 import type { ByteString } from '@kv/cli';
 import { isSecret } from '../../kubernetes/index.js';
 import type { Pair } from '../../changes/store.js';
+import { decompressed } from '../../decompress.js';
 import { contentRecord, yamlOf } from '../../print/yaml.js';
 import { timeText } from './revision.js';
 
@@ -19,7 +20,8 @@ export async function* historyYaml(
   for (let { value: version } = await versions.next(); version !== undefined;) {
     const { revision, pair, timeMs } = version;
     // A hidden value is marked as changed by comparing it with the older version, which is therefore read first.
-    const needsOlder = pair !== undefined && pair.version > 1n && isSecret(pair.value);
+    const needsOlder =
+      pair !== undefined && pair.version > 1n && isSecret(decompressed(pair.value));
     const older = needsOlder ? await versions.next() : undefined;
     yield yamlOf({
       revision,

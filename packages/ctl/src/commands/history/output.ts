@@ -5,6 +5,7 @@ import type { Content, Step } from '../../changes/store.js';
 import type { Session } from '../../connect/session.js';
 import { errorText } from '../../connect/error-text.js';
 import type { Command } from '../../context.js';
+import { decompressed } from '../../decompress.js';
 import { ExitCode, ExitError } from '../../exit.js';
 import { OutputClosed } from '../../io.js';
 import { unsupported } from '../../print/printer.js';
@@ -28,15 +29,23 @@ export function contentText({ value, lease }: Content, bytesMax: number = Infini
 }
 
 /** One line without its newline: `+` for a key that is created, `-` for one that is deleted, and `~` for one that changes. */
-export function stepText({ key, before, after }: Step, bytesMax: number = Infinity): ByteString {
-  const mark = before === undefined ? '+' : after === undefined ? '-' : '~';
+export function stepText(step: Step, bytesMax: number = Infinity): ByteString {
+  const { key } = step;
   // A plan shortens values, and shows them without being asked to. `diff` prints them exactly.
-  if (bytesMax < Infinity && [before, after].some((each) => each && isSecret(each.value, key))) {
-    const hidden = [before, after].flatMap((each) => (each ? [hiddenText(each.value)] : []));
+  const isPlan = bytesMax < Infinity;
+  const [before, after] = [step.before, step.after].map((each) => {
+    if (each === undefined) return undefined;
+    const value = isPlan ? decompressed(each.value) : each.value;
+    return { value, lease: each.lease, note: value === each.value ? '' : ' (compressed)' };
+  });
+  const mark = before === undefined ? '+' : after === undefined ? '-' : '~';
+  const sides = [before, after].filter((each) => each !== undefined);
+  if (isPlan && sides.some(({ value }) => isSecret(value, key))) {
+    const hidden = sides.map(({ value, note }) => hiddenText(value) + note);
     const isChanged = mark === '~' && before?.value !== after?.value;
     return `${mark} ${quote(key)} ${hidden.join(' -> ')}${isChanged ? ' [the values differ]' : ''}`;
   }
-  const contents = [before, after].flatMap((each) => (each ? [contentText(each, bytesMax)] : []));
+  const contents = sides.map((each) => contentText(each, bytesMax) + each.note);
   return `${mark} ${quote(key)} ${contents.join(' -> ')}${hiddenDifference(before, after, bytesMax)}`;
 }
 

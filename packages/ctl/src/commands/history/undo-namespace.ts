@@ -252,7 +252,7 @@ async function carryOut(
   const stepOf = ({ path, value, present }: ObjectStep): Step => ({
     key: prefix + path,
     guard: present?.modRevision ?? 0n,
-    before: present && { value: present.value, lease: 0n },
+    before: present && { value: present.storedValue, lease: 0n },
     after: { value, lease: 0n },
   });
   const wording: Wording = {
