@@ -10,7 +10,7 @@ import type { RequestOp } from '@kv/proto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Compare as CompareCommand, CompareOperand, TxnCommand, TxnOp } from './command.js';
-import { decodeTxn, keyRangeOf } from './kv-codec.js';
+import { decodeDeleteRange, decodeRange, decodeTxn, keyRangeOf } from './kv-codec.js';
 
 console.log(`transactions: KV_SEED=${runSeed}`);
 const runs = { seed: runSeed, numRuns: scaled(100, 500) };
@@ -208,6 +208,14 @@ const plain = (value: unknown): unknown =>
       return part instanceof Uint8Array ? Buffer.from(part).toString('hex') : part;
     }),
   );
+
+// Generated encoders leave out an empty field, so the random messages below never have one. etcd 3.7.5 makes the same choice.
+it('takes a range end that is present but empty for a single key', () => {
+  const wire = Buffer.from([0x0a, 1, 0x61, 0x12, 0]);
+  const range = { type: 'single', key: 'a' };
+  expect(decodeRange(wire, 0, wire.length).query.range).toEqual(range);
+  expect(decodeDeleteRange(wire, 0, wire.length).range).toEqual(range);
+});
 
 describe('a transaction', () => {
   it('is read as the generated decoder reads it, with members that come twice and strange fields', () => {
