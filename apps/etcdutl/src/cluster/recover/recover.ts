@@ -145,6 +145,15 @@ function growthSteps(draft: Draft, description: Description, left: readonly Site
   ];
 }
 
+/** The new history begins in the background, and needs room for a copy of the store. A recovery must not wait for that, or depend on it. */
+function backupSteps(draft: Draft, { backup }: Description): Report {
+  if (backup === undefined) return [];
+  return [
+    'New writes are backed up once a full backup has succeeded. This shows whether it fails:',
+    commandOf(draft, 'status'),
+  ];
+}
+
 const hasPrograms = ({ machine }: Site): boolean =>
   machine.state === 'seen' && machine.report.programs !== '';
 
@@ -225,5 +234,6 @@ export async function recover(draft: Draft, options: RecoverOptions): Promise<Re
     'The cluster is recovered, and is serving. Update your safe copies of the folder.',
     ...endpointSteps(withoutRestore(present), after),
     ...growthSteps(draft, after, confirmed.left),
+    ...backupSteps(draft, after),
   ];
 }

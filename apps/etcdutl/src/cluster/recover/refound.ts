@@ -145,7 +145,7 @@ export async function refound(
       throw failure(
         errorOf(error).message,
         new Hint(
-          "the recovery is not complete, and no data were deleted. Remove the cause, and repeat this command. To go on without a machine, add --without NAME. If the backup's target is gone, name a new one with --backup.",
+          "the recovery is not complete. It has stopped the old members, and deleted no data. Remove the cause, and repeat this command. To go on without a machine, add --without NAME. If the backup's target is gone, name a new one with --backup.",
         ),
       );
     },
