@@ -15,6 +15,8 @@ export type { RepairHost } from './autopilot/founding-and-repair/member-io/ports
 export { takeOver, tryOpening } from './take-over.js';
 export type { ConvertedData, StoredCluster } from './take-over.js';
 export { DEFAULT_QUOTA_BYTES } from './state/quota.js';
+export { CommitHistory } from './replication/conflict/commit-history.js';
+export { outlineOfLog } from './replication/conflict/history-file.js';
 export { hideV2Entries } from './startup/v2-leftovers.js';
 export { openScratchMember } from './scratch-member.js';
 export { answerPeer, CLUSTER_ID_HEADER } from './peer-api/answer-peer.js';

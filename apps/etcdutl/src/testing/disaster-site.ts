@@ -73,6 +73,13 @@ export function positionOf({ base, entries }: Log, index: number = entries.lengt
   return { term: prefix.at(-1)?.term ?? 0, index, revision };
 }
 
+/** The number of a write stands in for the checksum of its request. */
+export const outlineOf = (log: Log): string =>
+  [
+    ...log.entries.map(({ term, write = 0 }, n) => `${n + 1}-${term}-${write}`),
+    `${log.entries.length}-${positionOf(log).term}`,
+  ].join(' ');
+
 const sharedLength = (a: Log, b: Log): number => {
   const first = a.entries.findIndex((entry, n) => b.entries[n] !== entry);
   return first < 0 ? a.entries.length : first;

@@ -16,7 +16,14 @@ import { INSTALLED_DIR, parseManifest } from '../cluster/model/member-folder.js'
 import { problem } from '../cluster/model/problem.js';
 import type { Host } from '../cluster/remote/host.js';
 import { failure } from '../utility.js';
-import { positionOf, type Disk, type Log, type Machine, type Site } from './disaster-site.js';
+import {
+  outlineOf,
+  positionOf,
+  type Disk,
+  type Log,
+  type Machine,
+  type Site,
+} from './disaster-site.js';
 
 export class Killed extends Error {}
 
@@ -103,6 +110,8 @@ export class Workstation {
             memberId,
             folder,
             voters,
+            outline: outlineOf(disk),
+            hasConflict: false,
             last,
             committed,
             isSetAside: folder !== 'data',

@@ -5,7 +5,7 @@ import { parseSupersessions } from '@kv/backup';
 import { errorOf, fieldsOf, hexOf, parseJson, textIn, textOf } from '@kv/base';
 import type { FileSource } from '@kv/bolt';
 import { openStore } from '@kv/engine';
-import { Replay, storedAlarmOf } from '@kv/member';
+import { outlineOfLog, Replay, storedAlarmOf } from '@kv/member';
 import { MvccError, type MvccStore } from '@kv/mvcc';
 import { findIdentityRow } from '@kv/mvcc/internal';
 import { Metadata } from '@kv/proto/internal';
@@ -106,6 +106,14 @@ function catchUp(replay: Replay, location: Location): DiskCopy | null {
     label: labelOf(folder),
     etcdId: ids ? hexOf(ids.ClusterID ?? 0n) : (textIn(record['clusterId']) ?? ''),
     memberId,
+    outline:
+      log && ids
+        ? outlineOfLog(join(folder, 'member'), log, {
+            clusterId: ids.ClusterID ?? 0n,
+            memberId: ids.NodeID ?? 0n,
+          }).encode()
+        : '',
+    hasConflict: existsSync(join(folder, 'member', 'conflict')),
     identity: current,
     forced: forcedIndex === undefined ? undefined : { from: former, index: forcedIndex },
     voters: Array.from(store.bucket('members').entries(), ([id, value]) => {

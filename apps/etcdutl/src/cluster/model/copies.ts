@@ -32,6 +32,10 @@ export interface DiskCopy extends Copy {
   readonly label: string | undefined;
   /** Undefined if its WAL cannot be read. No member can start on such a copy. */
   readonly memberId: string | undefined;
+  /** Its whole log as a `CommitHistory`, or empty if its WAL cannot be read. */
+  readonly outline: string;
+  /** Whether its member has found that it holds committed writes which other members have lost. It then takes no part in Raft. */
+  readonly hasConflict: boolean;
   readonly voters: readonly { readonly id: string; readonly name: string }[];
   /** Set if this member was forced into a new cluster: the identity that it has left, and the end of the common log. */
   readonly forced?: { readonly from: string | undefined; readonly index: number } | undefined;

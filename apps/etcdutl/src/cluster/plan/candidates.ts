@@ -1,5 +1,6 @@
 /** Decides which of the remaining copies has the newest acknowledged data. It does no I/O. */
 import { parseSupersessions, supersedes, type Supersession } from '@kv/backup';
+import { CommitHistory } from '@kv/member';
 import { comparePositions, type Copy, type DiskCopy, type HistoryCopy } from '../model/copies.js';
 import { onFolder, say, type Message } from '../model/message.js';
 
@@ -55,6 +56,25 @@ function isForked(candidate: Candidate, others: readonly Candidate[]): boolean {
   );
 }
 
+/**
+ * Whether the log of `kept` contradicts entries that `candidate` knows to be committed. Members whose disks were rolled back use terms and
+ * indexes a second time, so two such logs may even end at the same position.
+ */
+export function contradicts(kept: Candidate | undefined, candidate: Candidate): boolean {
+  if (kept?.kind !== 'disk' || candidate.kind !== 'disk' || candidate.copy.outline === '')
+    return false;
+  const committed = new CommitHistory();
+  committed.restart(candidate.copy.committed, CommitHistory.decode(candidate.copy.outline));
+  return CommitHistory.decode(kept.copy.outline).findConflict(committed) !== undefined;
+}
+
+/** Whether the current disks are copies of more than one history. */
+export const isSplit = ({ current }: Ranking): boolean =>
+  current.some((each) => contradicts(newestLogIn(current), each));
+
+const newestLogIn = (current: readonly Candidate[]): Candidate | undefined =>
+  current.find((each) => each.kind === 'disk' && each.copy.outline !== '');
+
 /** Of equal copies, a disk comes first, because reading it needs no key and replays little. */
 const KINDS: readonly Candidate['kind'][] = ['prepared', 'disk', 'history'];
 
@@ -87,7 +107,9 @@ export function rankCandidates(
   const isRival = (candidate: Candidate): boolean =>
     // Within one log, a copy that is later by Raft's rule has every committed revision.
     candidate.copy.committed.revision > (newest?.last.revision ?? 0) ||
-    (current.includes(candidate) && (candidate.copy.identity ?? identity) !== identity);
+    (current.includes(candidate) &&
+      ((candidate.copy.identity ?? identity) !== identity ||
+        contradicts(newestLogIn(current), candidate)));
   const others = candidates
     .filter((each) => !current.includes(each))
     .sort((a, b) => b.copy.timeMs - a.copy.timeMs);

@@ -5,7 +5,7 @@ import type { ListedMember } from '../model/description.js';
 import type { InstalledReport } from '../model/machine-report.js';
 import type { MachineSighting, Observation } from '../model/observation.js';
 import type { ProblemCode } from '../model/problem.js';
-import type { Candidate, Ranking } from './candidates.js';
+import { isSplit, type Candidate, type Ranking } from './candidates.js';
 import { spareOf } from './majority.js';
 import { onCluster } from './operations.js';
 import { confirmedRosterOf, hasProcess, verdictOf } from './standing.js';
@@ -85,7 +85,8 @@ export const servesAnywhere = (observation: Observation, sites: readonly Site[])
 
 /** Whether the member can start on this disk, and counts as a voter of the current cluster. */
 function isIntact({ member, installed, disk }: Site, { ranking }: Scene): boolean {
-  if (installed === undefined || disk === undefined || disk.isSetAside) return false;
+  if (installed === undefined || disk === undefined || disk.isSetAside || disk.hasConflict)
+    return false;
   if (installed.problems.some(({ code }) => code === 'foreign-data')) return false;
   if (installed.dataId !== member.dataId && member.adoptsData !== true) return false;
   if (!ranking.current.some(({ copy }) => copy === disk) || disk.memberId === undefined)
@@ -111,7 +112,7 @@ const countBehind = (intact: readonly Site[], position: Position): number =>
 /**
  * Raft loses nothing if a majority starts on its own data. That does not hold for disks that were rolled back, as from images of virtual
  * machines: if a majority lacks an entry that another copy knows to be committed, it could elect a leader without that entry. The same goes
- * for any entry of a copy that takes no part in the election.
+ * for any entry of a copy that takes no part in the election. If such disks have already gone on by themselves, only the operator can choose.
  */
 function canResume(intact: readonly Site[], scene: Scene): boolean {
   const majority = majorityOf(scene);
@@ -119,7 +120,9 @@ function canResume(intact: readonly Site[], scene: Scene): boolean {
     const votes = intact.some(({ disk }) => disk && comparePositions(disk.last, copy.last) >= 0);
     return countBehind(intact, votes ? copy.committed : copy.last) < majority;
   };
-  return intact.length >= majority && scene.ranking.current.every(isSafe);
+  return (
+    intact.length >= majority && !isSplit(scene.ranking) && scene.ranking.current.every(isSafe)
+  );
 }
 
 /**

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { applied } from '../../testing/cluster-examples.js';
 import { SSH } from '../../testing/cluster-network.js';
-import { Site } from '../../testing/disaster-site.js';
+import { positionOf, Site } from '../../testing/disaster-site.js';
 import { Workstation } from '../../testing/disaster-workstation.js';
 import { failure } from '../../utility.js';
 import { restore } from '../folder/restore.js';
@@ -56,7 +56,7 @@ async function struck() {
       workstation: station.examiner(),
       ...options,
     });
-  return { station, hosts, state, run };
+  return { site, machines, station, hosts, state, run };
 }
 
 const failing =
@@ -99,6 +99,76 @@ it('changes nothing in a dry run, and passes over a damaged disk', async () => {
   expect(state()).toEqual(before);
   expect(lines.join('\n')).toMatch(
     /m1 on 10.0.0.1: broken.*m3 on 10.0.0.3: ssh.*again from the backup/s,
+  );
+});
+
+/** m2 and m3 were rolled back, and have used the same term and indexes for other writes than m1. All three are stopped. */
+async function split() {
+  const cluster = await struck();
+  const [first, ...others] = cluster.machines;
+  const disk = first?.disk;
+  if (first === undefined || disk === undefined) throw new Error('m1 has no data');
+  const term = positionOf(disk).term + 1;
+  const goingOn = (write: number) => {
+    const entries = [...disk.entries, { term, write }];
+    return { ...disk, entries, commit: entries.length };
+  };
+  first.disk = goingOn(1001);
+  for (const [n, machine] of others.entries()) {
+    const { id = '', name = '' } = disk.members[n + 1] ?? {};
+    const label = disk.label.replace(/m1$/, name);
+    Object.assign(machine, { isOn: true, disk: { ...goingOn(1002), memberId: id, label } });
+  }
+  return cluster;
+}
+
+it.each([
+  ['m1', 1001, ['m2', 'm3']],
+  ['m2', 1002, ['m1']],
+])(
+  'leaves two histories that end at one position to the operator, who keeps %s',
+  async (from, write, givenUp) => {
+    const { machines, state, run } = await split();
+    const before = state();
+    await expect(run({})).rejects.toThrow('m1 and m2 are copies of different histories');
+    expect(state()).toEqual(before);
+    const lines: string[] = [];
+    await run({ from, print: (line) => void lines.push(line) });
+    expect(lines.flatMap((line) => /^Warning: (m\d)/.exec(line)?.[1] ?? [])).toEqual(givenUp);
+    expect(machines.map(({ disk }) => disk?.inherited.at(-1))).toEqual([write, write, write]);
+  },
+);
+
+/** Changes what the first machine says about its disk. */
+const reporting = (station: Workstation, change: Partial<DiskCopy>): Partial<RecoverOptions> =>
+  changing(station, (host) => ({
+    async inspectDisk(source) {
+      const copy = await host.inspectDisk(source);
+      return copy && host.place === '10.0.0.1' ? { ...copy, ...change } : copy;
+    },
+  }));
+
+it('does not start a member that has found a conflict with the serving ones, and reports its writes', async () => {
+  const { site, machines, station, run } = await split();
+  for (const machine of machines.slice(1)) site.start(machine);
+  site.settle();
+  const lines: string[] = [];
+  const report = await run({
+    ...reporting(station, { hasConflict: true }),
+    print: (line) => void lines.push(line),
+  });
+  expect(lines.join('\n')).toMatch(/Warning: m1, at revision \d+, may have acknowledged writes/);
+  expect(report.join('\n')).toContain('cluster replace prod m1');
+  expect(machines[0]?.isRunning).toBe(false);
+});
+
+it('says that a WAL could not be read, and which machine is empty', async () => {
+  const { station, run } = await struck();
+  const lines: string[] = [];
+  const print = (line: string): void => void lines.push(line);
+  await run({ ...reporting(station, { memberId: undefined, outline: '' }), isDryRun: true, print });
+  expect(lines.join('\n')).toMatch(
+    /These have no data: m2\..*the writes of m1 after revision \d+: its WAL is damaged/s,
   );
 });
 
@@ -186,7 +256,15 @@ const disk = (id: string, last: Position, more: Partial<DiskCopy>): Candidate =>
   isEvicted: false,
   copy: {
     ...{ etcdId: 'a1', last, committed: last, timeMs: 0, folder: '', isSetAside: false },
-    ...{ label: '', memberId: id, voters: [], overruled: [], ...more },
+    ...{
+      label: '',
+      memberId: id,
+      voters: [],
+      overruled: [],
+      outline: '',
+      hasConflict: false,
+      ...more,
+    },
   },
 });
 

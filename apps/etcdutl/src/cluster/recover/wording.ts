@@ -1,7 +1,19 @@
 /** What `recover` tells the operator about the copies that it has found, and about its plan. */
 import { comparePositions } from '../model/copies.js';
-import type { Candidate, Lineage, Ranked } from '../plan/candidates.js';
-import { isLost, servesAnywhere, type RecoveryPlan, type Site } from '../plan/recovery.js';
+import {
+  contradicts,
+  type Candidate,
+  type Lineage,
+  type Ranked,
+  type Ranking,
+} from '../plan/candidates.js';
+import {
+  isLost,
+  isServing,
+  servesAnywhere,
+  type RecoveryPlan,
+  type Site,
+} from '../plan/recovery.js';
 import type { Findings } from './gather.js';
 
 export type Refounding = Extract<RecoveryPlan, { kind: 'refound' }>;
@@ -23,17 +35,42 @@ function kindOf(candidate: Candidate): string {
   return candidate.kind === 'history' ? 'backup' : 'folder';
 }
 
-function rowOf({ candidate, lineage }: Ranked, newest: Candidate | undefined): string[] {
+function noteOf({ candidate, lineage }: Ranked, { current: [newest], rivals }: Ranking): string {
+  if (lineage !== 'current') return LINEAGES[lineage];
+  if (rivals.includes(candidate)) return 'another history';
+  return newest && comparePositions(candidate.copy.last, newest.copy.last) === 0
+    ? 'newest'
+    : 'older';
+}
+
+function rowOf(ranked: Ranked, ranking: Ranking): string[] {
+  const { candidate } = ranked;
   const { etcdId, last, timeMs } = candidate.copy;
-  const isNewest = newest !== undefined && comparePositions(last, newest.copy.last) === 0;
-  const note = lineage !== 'current' ? LINEAGES[lineage] : isNewest ? 'newest' : 'older';
+  const note = noteOf(ranked, ranking);
   return [candidate.id, kindOf(candidate), etcdId, String(last.revision), timeOf(timeMs), note];
 }
+
+/** The part of a copy that exists, or has existed, but cannot be read. */
+function gapsOf({ id, kind, copy }: Candidate): string[] {
+  if (kind === 'history' && copy.highestRevision > copy.last.revision)
+    return [`the revisions up to ${copy.highestRevision} in ${id}: files are missing`];
+  if (kind === 'disk' && copy.memberId === undefined)
+    return [
+      `the writes of ${id} after revision ${copy.last.revision}: its WAL is damaged or missing, so only its store was read`,
+    ];
+  return [];
+}
+
+const isEmpty = (site: Site): boolean =>
+  site.installed !== undefined &&
+  !isServing(site) &&
+  site.disk === undefined &&
+  site.diskProblem === undefined;
 
 export function describeFindings({ ranking, unseen, observation, sites }: Findings): string[] {
   const rows = [
     ['COPY', 'KIND', 'CLUSTER', 'REVISION', 'LAST WRITTEN', 'HISTORY'],
-    ...ranking.all.map((each) => rowOf(each, ranking.current[0])),
+    ...ranking.all.map((each) => rowOf(each, ranking)),
   ];
   const widthOf = (column: number): number =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0));
@@ -43,17 +80,14 @@ export function describeFindings({ ranking, unseen, observation, sites }: Findin
       .join('  ')
       .trimEnd(),
   );
-  const gaps = ranking.current.flatMap((each) =>
-    each.kind === 'history' && each.copy.highestRevision > each.copy.last.revision
-      ? [`the revisions up to ${each.copy.highestRevision} in ${each.id}: files are missing`]
-      : [],
-  );
-  const blind = [...unseen, ...gaps];
+  const blind = [...unseen, ...ranking.current.flatMap(gapsOf)];
+  const empty = sites.filter(isEmpty);
   // The disks of members that serve are not read.
   const nothing = servesAnywhere(observation, sites) ? [] : ['No copy of the data was found.'];
   const indented = blind.map((each) => `  ${each.replaceAll('\n', '\n    ')}`);
   return [
     ...(ranking.all.length > 0 ? table : nothing),
+    ...(empty.length > 0 ? [`These have no data: ${namesOf(empty)}.`] : []),
     ...(blind.length > 0 ? ['Could not be seen:', ...indented] : []),
     '',
   ];
@@ -64,10 +98,16 @@ export function forkWarnings(findings: Findings, kept: Candidate | undefined): s
   const { ranking } = findings;
   const revision = kept?.copy.last.revision ?? Infinity;
   const isKeptCurrent = kept === undefined || ranking.current.includes(kept);
+  const serves = servesAnywhere(findings.observation, findings.sites);
+  const isRival = (each: Candidate | undefined): boolean =>
+    ranking.rivals.some((rival) => rival === each);
   const forks = ranking.all.filter(({ candidate, lineage }) => {
+    // The disks of the members that serve are not read, so the member's own finding is the only evidence then.
+    if (serves && candidate.kind === 'disk' && candidate.copy.hasConflict) return true;
     if (candidate === kept) return false;
     if (candidate.copy.committed.revision > revision) return true;
-    if (lineage === 'current') return !isKeptCurrent || ranking.rivals.includes(candidate);
+    if (lineage === 'current')
+      return !isKeptCurrent || contradicts(kept, candidate) || isRival(candidate) !== isRival(kept);
     return lineage !== 'foreign' && hasRunOn(candidate, findings);
   });
   return forks.map(

@@ -3,14 +3,37 @@
  * file, and only if it leads up to that snapshot. So an old, missing or torn file merely shortens the history, and it needs no sync.
  */
 import { join } from 'node:path';
-import type { Logger } from '@kv/base';
+import { silentLogger, type Logger } from '@kv/base';
 import { toIndex } from '@kv/raft';
-import type { FileSystem } from '@kv/wal';
+import { nodeFileSystem, type FileSystem, type Recovered } from '@kv/wal';
+import type { MemberId } from '../../ports/ids.js';
 import type { Storage } from '../../startup/storage.js';
-import { NoteFile } from '../note-file.js';
+import { NoteFile, type NoteFileParts } from '../note-file.js';
 import { CommitHistory } from './commit-history.js';
 
 const READ_BYTES_MAX: number = 1024 * 1024;
+
+function noteIn(
+  memberDir: string,
+  parts: Pick<NoteFileParts, 'fileSystem' | 'logger' | 'identity'>,
+): NoteFile {
+  const path = join(memberDir, 'commit-history');
+  return new NoteFile({ ...parts, path, subject: 'the commit history' });
+}
+
+/** The outline of a member's whole log, including the entries that it does not know to be committed. It changes no file. */
+export function outlineOfLog(
+  memberDir: string,
+  { snapshot, entries }: Recovered,
+  ids: { readonly clusterId: bigint; readonly memberId: bigint },
+): CommitHistory {
+  const identity = { ...ids, memberId: ids.memberId as MemberId };
+  const note = noteIn(memberDir, { fileSystem: nodeFileSystem, logger: silentLogger, identity });
+  const history = new CommitHistory();
+  history.restart(snapshot, CommitHistory.decode(note.read() ?? ''));
+  history.append(entries);
+  return history;
+}
 
 export class HistoryFile {
   /** The history of everything that the member knows to be committed. */
@@ -23,8 +46,7 @@ export class HistoryFile {
     ports: { readonly fileSystem: FileSystem; readonly logger: Logger },
   ) {
     const { log, recovered, store, dirs, identity } = storage;
-    const path = join(dirs.memberDir, 'commit-history');
-    this.#file = new NoteFile({ ...ports, path, identity, subject: 'the commit history' });
+    this.#file = noteIn(dirs.memberDir, { ...ports, identity });
     const saved = CommitHistory.decode(this.#file.read() ?? '');
     this.history.restart(recovered.snapshot, saved);
     this.history.append(recovered.outline ?? []);
