@@ -32,7 +32,8 @@ export interface ClaimPlan {
 
 /** Five digits in base 36. They tell apart the claims of one lease, which several processes may share. */
 const NONCES = 36 ** 5;
-let lastNonce: number | undefined;
+/** By client, so that a seeded test draws the same random numbers whatever has run in its process before. */
+const lastNonces = new WeakMap<object, number>();
 
 export class Claim {
   readonly candidates: readonly Candidate[];
@@ -59,8 +60,10 @@ export class Claim {
     );
     const lease = leaseText(plan.lease);
     const names = plan.groups.map(() => {
-      lastNonce = ((lastNonce ?? Math.floor(client.raw.random() * NONCES)) + 1) % NONCES;
-      return lease + lastNonce.toString(36).padStart(5, '0');
+      const nonce =
+        ((lastNonces.get(client.raw) ?? Math.floor(client.raw.random() * NONCES)) + 1) % NONCES;
+      lastNonces.set(client.raw, nonce);
+      return lease + nonce.toString(36).padStart(5, '0');
     });
     this.#name = names[0] ?? '';
     this.keys = this.#single
