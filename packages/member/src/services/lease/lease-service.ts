@@ -4,7 +4,6 @@
  */
 import { counterFromInt64, int64FromCounter } from '@kv/base';
 import type { LeaseId } from '@kv/lease';
-import { keyToBytes } from '@kv/mvcc';
 import type { MvccStore } from '@kv/mvcc';
 import {
   LeaseGrantRequest,
@@ -22,6 +21,7 @@ import type { Quota } from '../../state/quota.js';
 import { encodeLeaseGrant } from '../../requests/state-codec.js';
 import type { ProposalRenewal } from '../../pipeline/access/renewed-proposal.js';
 import type { LeaseEngine } from '../../tasks/leases/lease-engine.js';
+import { encodeTimeToLive } from '../../tasks/leases/lease-questions.js';
 import type { RemainingTime } from '../../tasks/leases/primary-answers.js';
 import { KeepAliveCall, type KeepAliveParts } from './keep-alive.js';
 import { RESPONSE_BYTES_MAX } from '../../ports/request-limits.js';
@@ -141,15 +141,7 @@ export class LeaseService {
       call.fail(responseTooLarge(size, RESPONSE_BYTES_MAX));
       return;
     }
-    call.reply(
-      LeaseTimeToLiveResponse.encode({
-        header: this.#header(),
-        ID: id,
-        TTL: int64FromCounter(time.ttlSeconds),
-        grantedTTL: int64FromCounter(time.grantedTtlSeconds),
-        keys: keys.map(keyToBytes),
-      }).finish(),
-    );
+    call.reply(encodeTimeToLive(this.#header(), id, time));
   }
 
   readonly leases: UnaryHandler = decoding(LeaseLeasesRequest, (call) => {

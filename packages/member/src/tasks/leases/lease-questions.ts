@@ -3,11 +3,12 @@
  * locally. Any other member forwards them to the leader's peer port, and retries until the leader responds or the
  * request times out (etcd v3.7.1 server/etcdserver/v3_server.go).
  */
-import { counterFromInt64, int64FromCounter } from '@kv/base';
+import { allocate, counterFromInt64, finished, int64FromCounter } from '@kv/base';
 import type { LeaseId } from '@kv/lease';
-import { keyFromBytes, keyToBytes } from '@kv/mvcc';
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
+import { keyFromBytes } from '@kv/mvcc';
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseTimeToLiveResponse } from '@kv/proto';
 import { LeaseInternalRequest, LeaseInternalResponse } from '@kv/proto/internal';
+import { lengthFieldSize, writeLengthPrefix } from '@kv/wire';
 import type { PeerAnswer } from '../../ports/peer-transport.js';
 import { askLeader, type AskLeaderParts } from '../../context/ask-leader.js';
 import type {
@@ -22,6 +23,10 @@ import type {
 /** The paths on the peer port to which members forward renewals and TTL requests. */
 export const RENEW_PATH = '/leases';
 export const TIME_TO_LIVE_PATH = '/leases/internal';
+
+/** The number of the field `keys` in a LeaseTimeToLiveResponse, and that of this message in a LeaseInternalResponse. */
+const KEYS_FIELD = 5;
+const RESPONSE_FIELD = 1;
 
 const STATUS_OK = 200;
 const STATUS_NOT_FOUND = 404;
@@ -112,17 +117,40 @@ export class LeaseQuestions {
   }
 }
 
+/**
+ * Encodes a LeaseTimeToLiveResponse. The keys are written straight into the message, because the generated encoder would need an array of
+ * bytes for each of them.
+ */
+export function encodeTimeToLive(
+  header: LeaseTimeToLiveResponse['header'],
+  id: LeaseId,
+  { ttlSeconds, grantedTtlSeconds, keys }: RemainingTime,
+): Buffer {
+  const otherFields = LeaseTimeToLiveResponse.encode({
+    header,
+    ID: id,
+    TTL: int64FromCounter(ttlSeconds),
+    grantedTTL: int64FromCounter(grantedTtlSeconds),
+    keys: [],
+  }).finish();
+  let at = otherFields.length;
+  const bytes = allocate(
+    keys.reduce((size, key) => size + lengthFieldSize(KEYS_FIELD, key.length), at),
+  );
+  bytes.set(otherFields);
+  for (const key of keys) {
+    at = writeLengthPrefix(bytes, at, KEYS_FIELD, key.length);
+    for (let i = 0; i < key.length; i++) bytes[at++] = key.charCodeAt(i);
+  }
+  return finished(bytes, at);
+}
+
 /** Encodes the leader's response to a forwarded TTL request. {@link readRemainingTime} decodes it. */
 export function writeRemainingTime(id: LeaseId, time: RemainingTime): Uint8Array {
-  return LeaseInternalResponse.encode({
-    LeaseTimeToLiveResponse: {
-      header: undefined,
-      ID: id,
-      TTL: int64FromCounter(time.ttlSeconds),
-      grantedTTL: int64FromCounter(time.grantedTtlSeconds),
-      keys: time.keys.map(keyToBytes),
-    },
-  }).finish();
+  const response = encodeTimeToLive(undefined, id, time);
+  const bytes = allocate(lengthFieldSize(RESPONSE_FIELD, response.length));
+  bytes.set(response, writeLengthPrefix(bytes, 0, RESPONSE_FIELD, response.length));
+  return bytes;
 }
 
 /** Decodes the leader's response to a forwarded TTL request. Throws if the bytes are malformed. */
