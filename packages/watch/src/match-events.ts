@@ -14,15 +14,12 @@ export function deal(
   subsets: EventSubsets,
 ): readonly Watcher[] {
   const touched: Watcher[] = [];
-  const found: Watcher[] = [];
   for (const [index, event] of events.entries()) {
-    group.collectAt(event.kv.key, found);
-    for (const watcher of found) {
+    for (const watcher of group.watchersOf(event.kv.key)) {
       if (!watcher.wants(event)) continue;
       if (watcher.matched === undefined) touched.push(watcher);
       watcher.matched = (watcher.matched ?? subsets.root).with(index);
     }
-    found.length = 0;
   }
   return touched;
 }

@@ -14,7 +14,6 @@ type Sharers = Watcher | Set<Watcher>;
 export class WatcherGroup {
   readonly #byKey = new Map<Key, Sharers>();
   readonly #byRange = new IntervalTree<Sharers>();
-  readonly #found: Sharers[] = [];
   #size = 0;
   #matches = 0;
 
@@ -58,17 +57,19 @@ export class WatcherGroup {
     else this.#byRange.delete(intervalOf(range));
   }
 
-  /** Appends all watchers of a key. Do not change the group while using them. */
-  collectAt(key: Key, into: Watcher[]): void {
-    const before = into.length;
-    const singles = this.#byKey.get(key);
-    if (singles !== undefined) append(singles, into);
+  /** Returns all watchers of a key. The arrays are new for each key, because V8 empties an array by a slow call of its runtime. */
+  watchersOf(key: Key): readonly Watcher[] {
+    const watchers: Watcher[] = [];
+    // Even an empty map would compute the hash of the key.
+    const singles = this.#byKey.size > 0 ? this.#byKey.get(key) : undefined;
+    if (singles !== undefined) append(singles, watchers);
     if (this.#byRange.size > 0) {
-      this.#byRange.collectAt(key, this.#found);
-      for (const sharers of this.#found) append(sharers, into);
-      this.#found.length = 0;
+      const found: Sharers[] = [];
+      this.#byRange.collectAt(key, found);
+      for (const sharers of found) append(sharers, watchers);
     }
-    this.#matches += into.length - before;
+    this.#matches += watchers.length;
+    return watchers;
   }
 
   #find(range: KeyRange): Sharers | undefined {

@@ -23,7 +23,7 @@ const placeholder: StoredKeyValue = deletedKeyValue('' as Key, 0);
  */
 const COPIES_BYTES = 32 * 1024;
 
-/** The size of the buffers that the small pairs of `loadOnce` share. A waiting event keeps a whole one alive. */
+/** The size of the buffers that the small pairs of `loadOnce` and `copyOnce` share. A waiting event keeps a whole one alive. */
 const SHORT_LIVED_BYTES = 8 * 1024;
 
 /** A record that is not in the cache and must be loaded, with the position of its pair in the result array. */
@@ -63,6 +63,13 @@ export class PairLoader {
       this.#loadRecent(seq, key, this.#shortLived) ??
       this.#loadStored(seq, key)
     );
+  }
+
+  /** Copies the encoded pair of an event. Allocating a buffer for each, and collecting it, would cost more than reading its record. */
+  copyOnce(bytes: Uint8Array, start: number, end: number): Uint8Array {
+    const copies = this.#shortLived;
+    const at = copies.add(bytes, start, end);
+    return new Uint8Array(copies.bytes.buffer, copies.bytes.byteOffset + at, end - start);
   }
 
   /**

@@ -211,6 +211,11 @@ export class StoreCore {
     return this.#pairs.loadOnce(seq, key);
   }
 
+  /** Copies the encoded pair of an event. See {@link PairLoader.copyOnce}. */
+  copyOnce(bytes: Uint8Array, start: number, end: number): Uint8Array {
+    return this.#pairs.copyOnce(bytes, start, end);
+  }
+
   /** Loads the pairs of many put records. See {@link PairLoader.loadMany}. */
   loadMany(
     seqs: readonly number[],

@@ -56,6 +56,14 @@ describe('history', () => {
     expect(through).toBe(store.revision);
   });
 
+  it('copies events into small shared buffers, so that one event keeps little memory alive', async () => {
+    const store = await filled(3000, 1);
+    const events = batches(store, { range: EVERYTHING, from: rev(2) }).flatMap((b) => b.events);
+    const buffers = [...new Set(events.map(({ kv }) => kv.encoded.buffer))];
+    expect(buffers.length).toBeLessThan(events.length / 100);
+    expect(Math.max(...buffers.map(({ byteLength }) => byteLength))).toBeLessThanOrEqual(8192);
+  });
+
   it('gives exactly the revisions of its window, and those of its range', async () => {
     const store = await filled(50, 2);
     const [batch] = batches(store, {

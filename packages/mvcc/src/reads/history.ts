@@ -152,7 +152,7 @@ export class RecordHistory implements HistoryCursor {
         lease: head.lease,
         // Copy the bytes: a watcher may keep one event for a long time, and a view would keep the whole scanned buffer
         // alive.
-        encoded: new Uint8Array(bytes.subarray(head.keyValueStart, run.end)),
+        encoded: this.#core.copyOnce(bytes, head.keyValueStart, run.end),
       },
     });
   }
