@@ -86,9 +86,13 @@ function* holdsForRange(view: FixedView, compare: Compare, meter: WorkMeter): St
     if (found.holds === false) return;
     found.holds = relationHolds(orderOfContent(value, lease, operand), result);
   };
+  const visitLease = (lease: bigint): void => {
+    visit(NO_VALUE, lease);
+  };
   while (!reader.done && found.holds !== false) {
     if (meter.isSpent) yield;
-    reader.visitNext(meter, visit);
+    if (operand.target === 'lease') reader.visitNextLeases(meter, visitLease);
+    else reader.visitNext(meter, visit);
   }
   return found.holds ?? holdsFor(undefined, operand, result);
 }

@@ -185,6 +185,14 @@ export class KeyIndex {
     return this.#entries.hasLease(entry);
   }
 
+  /** Whether the key's put `seq` is known to have no lease. That is stored with the size of the newest record, and unknown without it. */
+  lacksLease(entry: number, seq: number): boolean {
+    const entries = this.#entries;
+    return (
+      entries.signedSeq(entry) === seq && entries.newestBytes(entry) > 0 && !entries.hasLease(entry)
+    );
+  }
+
   /** Visits all revisions of a key, newest first. */
   forEachRevision(entry: number, visit: (main: number, signedSeq: number) => void): void {
     visit(this.#entries.main(entry), this.#entries.signedSeq(entry));

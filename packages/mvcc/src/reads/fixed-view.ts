@@ -73,7 +73,7 @@ export class FixedView {
   get(key: Key, meter: WorkMeter): StoredKeyValue | undefined {
     const entry = this.#find(key, meter);
     const seq = entry === 0 ? 0 : this.#seqOf(entry);
-    return seq === 0 ? undefined : this.load(entry, seq, meter);
+    return seq === 0 ? undefined : this.#loadPair(key, seq, meter);
   }
 
   /** Returns the version, create revision or mod revision of a key, or 0 if the key does not exist. */
@@ -221,8 +221,11 @@ export class FixedView {
 
   load(entry: number, seq: number, meter: WorkMeter): StoredKeyValue {
     this.#assertUsable();
+    return this.#loadPair(this.#core.index.key(entry), seq, meter);
+  }
+
+  #loadPair(key: Key, seq: number, meter: WorkMeter): StoredKeyValue {
     const core = this.#core;
-    const key = core.index.key(entry);
     // Copying a small recent record again costs less than the memory and the garbage of a second cached copy.
     const isCheap = core.recent.has(seq) && core.large.bytesOf(seq) === undefined;
     const kv = isCheap ? core.loadOnce(seq, key) : core.load(seq, key);
@@ -284,6 +287,21 @@ export class FixedView {
     const kv = loadKeyOnly(this.#core.index, entry, seq, () => this.load(entry, seq, meter));
     meter.spend(COST_US.lookup + kv.key.length * COST_US.byte);
     return kv;
+  }
+
+  /** Returns those of the records that may have a lease. */
+  maybeLeased({ seqs, slots }: IndexMatches, meter: WorkMeter): IndexMatches {
+    const { index } = this.#core;
+    const found: IndexMatches = { seqs: [], slots: [] };
+    meter.spend(seqs.length * COST_US.size);
+    for (let i = 0; i < seqs.length; i++) {
+      const seq = seqs[i] ?? 0;
+      const entry = slots[i] ?? 0;
+      if (index.lacksLease(entry, seq)) continue;
+      found.seqs.push(seq);
+      found.slots.push(entry);
+    }
+    return found;
   }
 
   /** Visits the values of several records, in no particular order, and returns the total size of their pairs. */

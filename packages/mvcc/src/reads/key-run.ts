@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import { invariant, lengthFieldSize, writeLengthPrefix, writeVarint } from '@kv/wire';
 import { KEY_TAG, keyOnlyBytes, writeCounters } from '../codec/record.js';
 import type { Counter, IndexMatches, KeyIndex } from '../index/key-index.js';
-import { PAIR_FIELD, type PairRun } from './pair-run.js';
+import { PAIR_FIELD, PAIR_OVERHEAD_BYTES, type PairRun } from './pair-run.js';
 
 type CounterOf = (entry: number, seq: number, counter: Counter) => number;
 
@@ -44,7 +44,8 @@ export class KeyRun implements PairRun {
       at = writeCounters(encoded, at, created, main, numbers[first + VERSION] ?? 0);
     }
     this.count = seqs.length;
-    this.memoryBytes = encoded.length;
+    // The run's own objects take about as much as those of one pair.
+    this.memoryBytes = encoded.length + PAIR_OVERHEAD_BYTES;
     this.#encoded = encoded;
   }
 

@@ -4,13 +4,14 @@
  */
 import { scaled } from '@kv/harness/campaign';
 import { expect, it } from 'vitest';
-import { key, NO_LEASE, request, rev } from '../../test/scratch.js';
+import { key, NO_LEASE, request, rev, viewOf } from '../../test/scratch.js';
 import { seededRandom } from '../../test/seeded-random.js';
-import { PAIR_OVERHEAD_BYTES } from './pair-run.js';
+import { PAIR_OVERHEAD_BYTES, runOfPairs } from './pair-run.js';
 import { RangeReader } from './range-reader.js';
 import { MvccStore } from '../store.js';
 import { MemoryBackend } from '../testing/memory-backend.js';
-import { WorkMeter } from '../api/work-meter.js';
+import { runRangeQuery } from '../api/range-query.js';
+import { finishSteps, WorkMeter } from '../api/work-meter.js';
 
 const KEYS = 700;
 const name = (n: number) => key(String(n).padStart(4, '0'));
@@ -130,5 +131,43 @@ it.each(['mod', 'value'] as const)(
     while (!reader.done)
       found.push(...reader.next(meter, Infinity).map((kv) => Number.parseInt(kv.key, 10)));
     expect(found).toEqual(Array.from({ length: 200 }, (_, n) => 1999 - 10 * n));
+  },
+);
+
+it.each([true, false])(
+  'reads one key at any revision (with room to keep it: %s)',
+  async (mayKeep) => {
+    const store = await MvccStore.open(new MemoryBackend());
+    const range = { type: 'single', key: name(1) } as const;
+    const txn = store.begin();
+    const created = request(txn, () => txn.put(range.key, Uint8Array.of(1), NO_LEASE));
+    const deleted = request(txn, () => txn.deleteRange(range));
+    txn.end();
+    for (const revision of [created - 1, created, deleted]) {
+      const query = { ...PLAIN, range, limit: 1 };
+      const { kvs, count, more } = runRangeQuery(viewOf(store.read(rev(revision))), query);
+      let keptBytes = 0;
+      const reader = new RangeReader(store.fixView(rev(revision)), query, {
+        reserve: () => false,
+        keep: (bytes) => {
+          if (mayKeep) keptBytes += bytes;
+          return mayKeep;
+        },
+        drop: (bytes) => (keptBytes -= bytes),
+      });
+      expect(finishSteps(reader.measure(new WorkMeter()))).toBe(true);
+      const { fieldBytes } = runOfPairs(kvs);
+      expect([reader.pairCount, reader.count, reader.more, reader.fieldBytes]).toEqual([
+        kvs.length,
+        count,
+        more,
+        fieldBytes,
+      ]);
+      expect(reader.keptPairs).toEqual(mayKeep ? kvs : undefined);
+      const pairs = [];
+      while (!reader.done) pairs.push(...reader.next(new WorkMeter(), Infinity));
+      expect(pairs).toEqual(kvs);
+      expect(keptBytes).toBe(0);
+    }
   },
 );

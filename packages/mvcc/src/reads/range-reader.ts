@@ -2,12 +2,12 @@
  * Reads the result of a RangeRequest from a fixed view in steps and in bounded memory. It can be read twice: once to compute the size of
  * the response, and once to send it. The result is that of `runRangeQuery`, including etcd's quirks.
  */
-import { lengthFieldSize } from '@kv/wire';
+import { invariant, lengthFieldSize } from '@kv/wire';
 import type { FixedView } from './fixed-view.js';
 import type { IndexMatches } from '../index/key-index.js';
 import { rangeEnd, rangeStart } from '../key-range.js';
 import { LARGE_RECORD_BYTES } from '../records/large-records.js';
-import type { Key, StoredKeyValue } from '../model.js';
+import type { Key, LeaseId, StoredKeyValue } from '../model.js';
 import { hasFilter, readsKeysOnly, withoutValue, type RangeQuery } from '../api/range-query.js';
 import { PAIR_FIELD, PAIR_OVERHEAD_BYTES, runOfPairs, type PairRun } from './pair-run.js';
 import { RecordGroup } from './record-group.js';
@@ -29,7 +29,8 @@ export interface ReaderMemory {
   readonly keptBytesMax?: number;
   /**
    * A result that is expected to be larger than this is a list. It is not kept: its size is computed from the index, and `nextRun` reads
-   * it while it is sent. By default, every result is kept if there is room.
+   * it while it is sent. By default, every result is kept if there is room. A list without values is encoded while it is measured, so it
+   * is kept in that form if there is room. It must then be read with `nextRun` or `planRun`.
    */
   readonly listBytesMin?: number;
   /** Releases memory that `keep` granted for holding key-value pairs. */
@@ -73,6 +74,8 @@ export class RangeReader {
    */
   #returned = 0;
   #kept: (StoredKeyValue | undefined)[] | undefined;
+  /** The runs of a list of keys that `measure` has encoded and that have not been returned yet, the last one first. */
+  #keptRuns: PairRun[] | undefined;
   #isMeasured = false;
   /**
    * The size to assume for a record below 16 KiB when deciding how many records to load next: the average size in the
@@ -106,6 +109,7 @@ export class RangeReader {
   /** Whether `next` has returned all pairs. */
   get done(): boolean {
     if (this.#kept !== undefined) return this.#returned === this.pairCount;
+    if (this.#keptRuns !== undefined) return this.#keptRuns.length === 0;
     return this.#sorted === undefined ? this.#isWalkOver : this.#returned === this.#sorted.length;
   }
 
@@ -114,29 +118,50 @@ export class RangeReader {
    * the memory for sorting was refused.
    */
   *measure(meter: WorkMeter): Steps<boolean> {
-    const { sortTarget, sortOrder } = this.#query;
+    const { range, sortTarget, sortOrder, keysOnly, countOnly } = this.#query;
+    if (range.type === 'single' && !keysOnly && !countOnly && !this.#isFiltered) {
+      this.#measureKey(range.key, meter);
+      return true;
+    }
     const isSorted = sortTarget !== 'key' || sortOrder === 'descend';
     if (isSorted && !(yield* this.#sort(meter))) return false;
     let kept: StoredKeyValue[] | undefined = this.#isTooLargeToKeep() ? undefined : [];
+    let runs: PairRun[] | undefined;
     let keptBytes = 0;
     while (!this.done) {
       if (meter.isSpent) yield;
       const group = this.#nextPlainGroup(meter) ?? this.#nextGroup(meter, Infinity, Infinity);
       if (kept?.length === 0 && this.#beginsList(group)) kept = undefined;
-      const bytes = this.#measureGroup(group, kept, meter);
-      if (kept === undefined) this.#memory.addGarbage?.(bytes);
+      if (kept === undefined && this.pairCount === 0 && this.#mayKeepRuns) runs = [];
+      const bytes = this.#measureGroup(group, kept, runs, meter);
+      if (kept === undefined && runs === undefined) this.#memory.addGarbage?.(bytes);
       else if (this.#memory.keep(bytes)) keptBytes += bytes;
       else {
         this.#memory.drop(keptBytes);
-        kept = undefined;
+        if (runs !== undefined) this.#memory.addGarbage?.(keptBytes + bytes);
+        kept = runs = undefined;
       }
     }
     if (this.#position === undefined) this.#count ??= this.#walked;
     else yield* this.finishCount(meter);
     this.#kept = kept;
+    this.#keptRuns = runs?.reverse();
     this.#isMeasured = true;
     this.#rewind();
     return true;
+  }
+
+  /** One pair needs no walk, group, sort or limit. Setting those up costs more than reading it, and a transaction can have many such reads. */
+  #measureKey(key: Key, meter: WorkMeter): void {
+    const kv = this.#count === 0 ? undefined : this.#view.get(key, meter);
+    if (kv !== undefined) {
+      this.pairCount = 1;
+      this.fieldBytes = lengthFieldSize(PAIR_FIELD, kv.encoded.length);
+    }
+    this.#count ??= this.pairCount;
+    if (this.#memory.keep(kv ? memoryOf(kv) : 0)) this.#kept = kv ? [kv] : [];
+    this.#isMeasured = true;
+    this.#isWalkOver = kv === undefined;
   }
 
   /**
@@ -146,6 +171,7 @@ export class RangeReader {
    */
   next(meter: WorkMeter, bytesMax: number, pairsMax: number = Infinity): StoredKeyValue[] {
     if (this.#kept !== undefined) return this.#takeKept(this.#kept, bytesMax);
+    invariant(this.#keptRuns === undefined, 'a list of keys is read in runs');
     // Do not cache the pairs if `measure` has already read this range. The cache would mistake this second pass for a
     // repeated request.
     const kvs = this.#load(this.#nextGroup(meter, bytesMax, pairsMax), !this.#isMeasured, meter);
@@ -166,9 +192,29 @@ export class RangeReader {
     return this.#nextRun('planRun', meter, bytesMax, pairsMax);
   }
 
-  /** Like `next`, for a caller that only examines the values and leases. They come in no particular order. */
+  /** Like `next`, for a caller that only examines the values. They come in no particular order. */
   visitNext(meter: WorkMeter, visit: ValueVisitor): void {
-    const group = this.#nextGroup(meter, Infinity, Infinity);
+    this.#visit(
+      this.#nextPlainGroup(meter) ?? this.#nextGroup(meter, Infinity, Infinity),
+      meter,
+      visit,
+    );
+  }
+
+  /**
+   * Visits each lease that the next pairs have, at least once and in no particular order. It reads no record of which the index knows that it
+   * has no lease.
+   */
+  visitNextLeases(meter: WorkMeter, visit: (lease: LeaseId) => void): void {
+    const group = this.#nextPlainGroup(meter) ?? this.#nextGroup(meter, Infinity, Infinity);
+    const leased = this.#view.maybeLeased(group, meter);
+    if (leased.seqs.length < group.seqs.length) visit(0n as LeaseId);
+    this.#visit(leased, meter, (_, lease) => {
+      visit(lease);
+    });
+  }
+
+  #visit(group: IndexMatches, meter: WorkMeter, visit: ValueVisitor): void {
     if (group.seqs.length === 0) return;
     const bytes = this.#view.visitValues(group, meter, visit);
     this.#smallBytes = Math.min(LARGE_RECORD_BYTES, bytes / group.seqs.length);
@@ -192,9 +238,15 @@ export class RangeReader {
     if (this.#kept !== undefined || this.#dropsValues || this.#query.range.type === 'single') {
       return runOfPairs(this.next(meter, bytesMax, pairsMax));
     }
-    const run = this.#loadRun(kind, this.#nextGroup(meter, bytesMax, pairsMax), meter);
+    const keptRun = this.#keptRuns?.pop();
+    if (keptRun !== undefined) this.#memory.drop(keptRun.memoryBytes);
+    const run = keptRun ?? this.#loadRun(kind, this.#nextGroup(meter, bytesMax, pairsMax), meter);
     this.#memory.addGarbage?.(run.memoryBytes);
     return run;
+  }
+
+  get #mayKeepRuns(): boolean {
+    return this.#memory.listBytesMin !== undefined && readsKeysOnly(this.#query);
   }
 
   /** Whether the pairs have their leases but not their values, so that neither the index nor a record has their bytes. */
@@ -359,15 +411,21 @@ export class RangeReader {
   }
 
   /**
-   * Adds a group of records to the computed size of the response, and appends their pairs to `kept` if that is given. Returns the memory
-   * that the loaded pairs take.
+   * Adds a group of records to the computed size of the response, and appends their pairs to `kept` or their run to `runs`, if one of
+   * them is given. Returns the memory that the loaded pairs take.
    */
-  #measureGroup(group: IndexMatches, kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
+  #measureGroup(
+    group: IndexMatches,
+    kept: StoredKeyValue[] | undefined,
+    runs: PairRun[] | undefined,
+    meter: WorkMeter,
+  ): number {
     this.pairCount += group.seqs.length;
     if (kept === undefined && !this.#dropsValues) {
       const unknown = this.#query.keysOnly ? group : this.#measureKnown(group, meter);
       const run = this.#loadRun('readRun', unknown, meter);
       this.fieldBytes += run.fieldBytes;
+      if (run.count > 0) runs?.push(run);
       return run.memoryBytes;
     }
     const kvs = this.#load(group, kept !== undefined, meter);

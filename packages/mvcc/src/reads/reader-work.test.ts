@@ -10,6 +10,7 @@ import { finishSteps, WorkMeter } from '../api/work-meter.js';
 import type { Backend } from '../backend/backend.js';
 import { SqliteBackend } from '../backend/sqlite/sqlite-backend.js';
 import { encodeKeyOnly } from '../codec/record.js';
+import type { LeaseId } from '../model.js';
 import { MvccStore } from '../store.js';
 import { MemoryBackend } from '../testing/memory-backend.js';
 import { runOfPairs, type PairRun } from './pair-run.js';
@@ -140,4 +141,41 @@ it('a list copies recent writes from their cache, without asking SQLite', async 
   const queries = vi.spyOn(backend, 'readStoredRecords');
   expect(recordsRead(store, backend, old, EVERYTHING)).toBe(0);
   expect(queries).not.toHaveBeenCalled();
+});
+
+it('a visit of leases reads only the records that have one, or that were replaced', async () => {
+  const path = folder.path();
+  const options = {
+    indexFile: `${path}.index`,
+    limits: { ...NO_CACHES.limits, indexFileRecordsMin: 1 },
+  };
+  const put = (store: MvccStore, count: number, lease: bigint): number => {
+    const txn = store.begin();
+    const revision = request(txn, () => {
+      for (let n = 0; n < count; n++) txn.put(name(n), Buffer.from('value'), lease as LeaseId);
+    });
+    txn.end();
+    return revision;
+  };
+  const first = await MvccStore.open(await SqliteBackend.open(path), options);
+  const allLeased = put(first, KEYS, 7n);
+  put(first, KEYS, 0n);
+  const threeLeased = put(first, 3, -8n);
+  await first.saveIndexFile(new AbortController().signal);
+  await first.close();
+  const backend = await SqliteBackend.open(path);
+  await using store = await MvccStore.open(backend, options);
+  const reads = vi.spyOn(backend, 'readRecords');
+  const leasesAt = (revision: number): { leases: Set<bigint>; records: number } => {
+    reads.mockClear();
+    const memory = { reserve: () => false, keep: () => false, drop: () => undefined };
+    const reader = new RangeReader(store.fixView(rev(revision)), EVERYTHING, memory);
+    const leases = new Set<bigint>();
+    while (!reader.done) reader.visitNextLeases(new WorkMeter(3), (lease) => leases.add(lease));
+    return { leases, records: reads.mock.calls.flat(2).length };
+  };
+  expect(leasesAt(threeLeased)).toEqual({ leases: new Set([0n, -8n]), records: 3 });
+  expect(leasesAt(allLeased)).toEqual({ leases: new Set([7n]), records: KEYS });
+  expect(leasesAt(put(store, KEYS, 9n)).leases).toEqual(new Set([9n]));
+  expect(leasesAt(put(store, KEYS, 0n))).toEqual({ leases: new Set([0n]), records: 0 });
 });
