@@ -135,6 +135,9 @@ it.each([
     const lines: string[] = [];
     await run({ from, print: (line) => void lines.push(line) });
     expect(lines.flatMap((line) => /^Warning: (m\d)/.exec(line)?.[1] ?? [])).toEqual(givenUp);
+    expect(lines.join('\n')).toMatch(
+      /if there were any\. So is every write that only another history/,
+    );
     expect(machines.map(({ disk }) => disk?.inherited.at(-1))).toEqual([write, write, write]);
   },
 );

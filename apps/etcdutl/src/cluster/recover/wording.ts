@@ -146,8 +146,13 @@ function completeUntil({ ranking }: Findings, source: Candidate): number | undef
 
 function lossOf(findings: Findings, source: Candidate | undefined): string {
   if (source === undefined) return 'Every write after that snapshot is lost.';
+  // With two histories, the backup's time may be that of the other one, whose own writes begin at an earlier revision.
+  const hasRival = findings.ranking.rivals.length > 0;
   const untilMs = completeUntil(findings, source);
-  const kept = untilMs === undefined ? '' : ` Those before ${timeOf(untilMs)} are kept.`;
+  const complete = untilMs === undefined ? '' : ` Those before ${timeOf(untilMs)} are kept.`;
+  const kept = hasRival
+    ? ' So is every write that only another history has, whatever its revision.'
+    : complete;
   const loss = `Writes after revision ${source.copy.last.revision} are lost, if there were any.${kept}`;
   const read = findings.sites.filter(({ disk }) => disk).map(({ member }) => member.name);
   const hidden = findings.sites.filter(
