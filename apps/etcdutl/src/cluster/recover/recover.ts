@@ -136,7 +136,7 @@ function growthSteps(draft: Draft, description: Description, left: readonly Site
   if (left.length === 0) return [];
   return [
     ...sizeNotes(description),
-    'Add the missing members one at a time, on new machines or on old ones that have returned:',
+    'Add the missing members one at a time, on new machines or on old ones that have returned. For a machine without the programs, give `apply` --archive FILE:',
     ...left.flatMap(({ member }) => [
       commandOf(draft, 'add', `${member.name}=HOST`),
       commandOf(draft, 'apply', '--set-aside-data'),

@@ -142,6 +142,19 @@ it.each([
   },
 );
 
+it('no longer warns of a forked history once two recoveries lie in between', async () => {
+  const { site, machines, run } = await split();
+  for (const machine of machines.slice(0, 2)) site.backUp([machine]);
+  await run({ from: 'm1' });
+  for (const machine of machines) machine.isRunning = false;
+  site.settle();
+  await run({ from: 'm1' });
+  const lines: string[] = [];
+  await run({ print: (line) => void lines.push(line) });
+  expect(lines.join('\n')).toContain('superseded by a recovery');
+  expect(lines.join('\n')).not.toContain('Warning');
+});
+
 /** Changes what the first machine says about its disk. */
 const reporting = (station: Workstation, change: Partial<DiskCopy>): Partial<RecoverOptions> =>
   changing(station, (host) => ({

@@ -117,8 +117,10 @@ export function forkWarnings(findings: Findings, kept: Candidate | undefined): s
 }
 
 /** Whether the copy goes on after the point at which a recovery or a fork has left its history. */
-function hasRunOn({ id, kind, copy }: Candidate, { origin, ranking }: Findings): boolean {
+function hasRunOn({ id, kind, copy }: Candidate, { origin, ranking, ownIds }: Findings): boolean {
   if (copy.etcdId === origin?.etcdId) return comparePositions(copy.last, origin.last) > 0;
+  // The forks of a still earlier cluster were reported by the recovery that ended it, which may have kept this very copy.
+  if (!ownIds.includes(copy.etcdId)) return false;
   return ranking.all.some(({ candidate: other }) =>
     other.kind === 'history'
       ? kind === 'history' &&
