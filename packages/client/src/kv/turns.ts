@@ -22,11 +22,12 @@ const BACKOFF_SHARE = 0.25;
 /** Each further conflict counts as a millisecond at least, so that a crowd also backs off on a virtual clock that stands still. */
 const CONFLICTS_WITHOUT_TIME = 20;
 /**
- * A client that has seen more changes than this between its own, twice in a row, is one of a large crowd, and its delay is this much longer. In
- * a small group that happens only once at a time, to a client that was unlucky.
+ * A client whose calls have more conflicts than this on average is one of a large crowd, and each further one adds its delay once more. The
+ * number of changes by others would not do as a sign: it grows with the client's own delay, which would then stay long in a small group too.
  */
-const CROWD_CHANGES = 56;
-const CROWD_FACTOR = 3;
+const CROWD_CONFLICTS = 5.5;
+/** The weight of the latest call in that average. */
+const LATEST_SHARE = 0.2;
 /** A client remembers its write to a key, and that others have changed the key, for this long. */
 const MEMORY_MS = 1_000;
 /** The most keys that a client remembers. */
@@ -42,8 +43,8 @@ interface LastWrite {
   readonly revision: number;
   readonly version: number;
   readonly atMs: number;
-  /** The number of changes by others since the write before. */
-  readonly changes: number;
+  /** The moving average of the conflicts of a call. */
+  readonly conflicts: number;
   /** The duration of the successful attempt, and the estimate of a usual one. Both are 0 on a virtual clock that stands still. */
   readonly tookMs: number;
   readonly attemptMs: number;
@@ -132,7 +133,8 @@ export class Turn {
     // One slow attempt, such as one during an election, must not cause a long delay.
     const tookMs = nowMs - this.#attemptAtMs;
     const attemptMs = Math.min(tookMs, 2 * (last?.tookMs ?? Infinity));
-    const factor = Math.min(changes, last?.changes ?? 0) > CROWD_CHANGES ? CROWD_FACTOR : 1;
+    const conflicts = LATEST_SHARE * this.#conflicts + (1 - LATEST_SHARE) * (last?.conflicts ?? 0);
+    const factor = 1 + Math.max(0, conflicts - CROWD_CONFLICTS);
     const weight =
       nowMs - contendedAtMs < MEMORY_MS ? factor * attemptsToRest(Math.max(1, changes)) : 0;
     this.#writes.delete(name);
@@ -140,7 +142,7 @@ export class Turn {
       revision,
       version: version + 1,
       atMs: nowMs,
-      changes,
+      conflicts,
       tookMs,
       attemptMs,
       restsUntilMs: nowMs + Math.min(DELAY_MS_MAX, attemptMs * weight),
