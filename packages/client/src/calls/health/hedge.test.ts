@@ -5,14 +5,19 @@ import { hedgedRead } from './hedge.js';
 
 /** The first connection responds only when the test says so. The second one fails at once. */
 async function outcomeAfter(error: StatusError): Promise<unknown> {
-  const [silent, spare] = [{}, { whenReady: () => Promise.resolve() }] as [Channel, Channel];
-  const first = Promise.withResolvers<Uint8Array>();
+  const silent = {} as Channel;
+  const spare = { whenReady: () => Promise.resolve() } as unknown as Channel;
+  let respond = (): void => undefined;
   const read = (channel: Channel, signal: AbortSignal): Promise<Uint8Array> => {
     if (channel === spare) return Promise.reject(error);
-    signal.addEventListener('abort', () => {
-      first.reject(signal.reason);
+    return new Promise((resolve, reject) => {
+      respond = () => {
+        resolve(Uint8Array.of(1));
+      };
+      signal.addEventListener('abort', () => {
+        reject(signal.reason as Error);
+      });
     });
-    return first.promise;
   };
   const outcome = hedgedRead(silent, read, {
     whenOverdue(callback) {
@@ -23,7 +28,7 @@ async function outcomeAfter(error: StatusError): Promise<unknown> {
     spare: () => ({ channel: spare, release: () => undefined }),
   }).catch((reason: unknown) => reason);
   await new Promise(setImmediate);
-  first.resolve(Uint8Array.of(1));
+  respond();
   return outcome;
 }
 
