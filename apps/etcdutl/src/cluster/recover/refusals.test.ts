@@ -155,6 +155,22 @@ it('no longer warns of a forked history once two recoveries lie in between', asy
   expect(lines.join('\n')).not.toContain('Warning');
 });
 
+it('moves a member that starts after the others to another port of its machine', async () => {
+  const { site, machines, run } = await split();
+  const [first, second] = machines;
+  if (!first?.disk || !second?.disk) throw new Error('a member has no data');
+  // Only m1 has the last entry, so one of the others must wait until there is a leader.
+  const entries = [...second.disk.entries, { term: positionOf(second.disk).term }];
+  first.disk = { ...first.disk, entries };
+  await run({ moves: machines.map(({ host }, n) => `m${n + 1}=${host}:2479`) });
+  expect(site.quorumOf(first)).toHaveLength(3);
+  expect(first.disk.members.map(({ peerUrl }) => new URL(peerUrl).port)).toEqual([
+    '2480',
+    '2480',
+    '2480',
+  ]);
+});
+
 /** Changes what the first machine says about its disk. */
 const reporting = (station: Workstation, change: Partial<DiskCopy>): Partial<RecoverOptions> =>
   changing(station, (host) => ({

@@ -87,8 +87,9 @@ async function startAll(draft: Draft, names: readonly string[], acting: Acting):
 
 const namesIn = (sites: readonly Site[]): string[] => sites.map(({ member }) => member.name);
 
-const isAtHome = ({ member, installed }: Site): boolean =>
-  installed?.peerUrl === urlsOf(member).peerUrl;
+/** A member that has yet to move is installed at its former address, which still responds if only its port changes. */
+const isAtHome = ({ role, member, installed }: Site): boolean =>
+  role !== 'former' && installed?.peerUrl === urlsOf(member).peerUrl;
 
 /** Resolves with the folder's new description. */
 export async function resume(
