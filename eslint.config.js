@@ -74,6 +74,8 @@ export default tseslint.config(
       '@typescript-eslint/consistent-type-imports': 'error',
       '@typescript-eslint/no-import-type-side-effects': 'error',
       '@typescript-eslint/restrict-template-expressions': ['error', { allowNumber: true }],
+      // We annotate on purpose, and `isolatedDeclarations` requires it of exports.
+      '@typescript-eslint/no-unnecessary-type-annotations': 'off',
       // A class that only brands an error or groups a resource is a class all the same.
       '@typescript-eslint/no-extraneous-class': 'off',
       '@typescript-eslint/no-unused-vars': [
@@ -104,7 +106,14 @@ export default tseslint.config(
     ignores: ['**/*.test.ts'],
     rules: { 'no-restricted-syntax': ['error', PRIVATE_MEMBERS, CONSTANTS, BARE_REGEXP] },
   },
-  { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP, BARE_SKIP] } },
+  {
+    files: ['**/*.test.ts'],
+    rules: {
+      'no-restricted-syntax': ['error', BARE_REGEXP, BARE_SKIP],
+      // Tests cast to `never` to pass a wrong argument.
+      '@typescript-eslint/no-unsafe-never': 'off',
+    },
+  },
   {
     files: PURE_CORES,
     ignores: ['**/*.test.ts', '**/testing/**'],

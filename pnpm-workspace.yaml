@@ -11,62 +11,63 @@ packages:
 
 # One version of each dependency for the whole workspace.
 catalog:
-  '@aws-sdk/client-s3': 3.1194.0
-  '@arethetypeswrong/cli': 0.18.5
-  '@bufbuild/buf': 1.75.0
-  '@changesets/cli': 3.0.3
-  '@eslint/js': ^10.0.0
+  '@aws-sdk/client-s3': 3.1203.0
+  '@arethetypeswrong/cli': 0.18.6
+  '@bufbuild/buf': 1.76.0
+  '@changesets/cli': 3.2.0
+  '@eslint/js': ^10.0.1
   '@grpc/grpc-js': 1.14.7
   '@grpc/proto-loader': 0.8.1
-  '@harperfast/rocksdb-js': 2.15.0
+  '@harperfast/rocksdb-js': 2.18.0
   '@lezer/highlight': 1.2.5
   '@lezer/json': 1.0.3
-  '@lezer/yaml': 1.0.4
-  '@opentelemetry/api': 1.9.1
-  '@opentelemetry/otlp-transformer': 0.223.3
-  '@opentelemetry/resources': 2.12.2
-  '@opentelemetry/sdk-trace-node': 2.12.2
-  '@peculiar/asn1-schema': 3.3.0
-  '@peculiar/asn1-x509': 3.3.0
+  '@lezer/yaml': 1.1.0
+  '@opentelemetry/api': 1.10.0
+  '@opentelemetry/context-async-hooks': 3.2.0
+  '@opentelemetry/otlp-transformer': 0.303.0
+  '@opentelemetry/resources': 3.2.0
+  '@opentelemetry/sdk-trace': 3.2.0
+  '@peculiar/asn1-schema': 3.3.1
+  '@peculiar/asn1-x509': 3.3.1
   '@types/better-sqlite3': ^9.6.0
-  '@types/node': 26.6.6
+  '@types/node': 26.6.13
   '@types/ws': 8.18.2
   '@typescript/native': npm:typescript@7.1.2
-  '@vitest/expect': 5.1.1
+  '@vitest/expect': 5.1.2
   age-encryption: 0.3.1
   arktype: 3.0.11
   asn1js: 4.1.0
-  axe-core: 4.14.1
+  axe-core: 4.14.2
   bcryptjs: 3.0.3
-  better-sqlite3: 13.2.0
-  bullmq: 6.9.0
+  better-sqlite3: 13.3.0
+  bullmq: 6.9.14
   classic-level: 3.0.0
   commander: 15.1.0
-  croner: 11.2.2
-  eslint: 10.15.0
+  croner: 11.2.3
+  eslint: 10.17.0
   etcd3: 1.1.2
-  fast-check: 4.10.2
+  fast-check: 5.0.1
   fs-native-extensions: 1.6.0
   ioredis: 6.2.0
-  jose: 6.3.1
+  jose: 6.3.3
   preact: 11.3.0
-  prettier: 3.10.1
+  prettier: 3.10.3
   prom-client: 15.1.3
   publint: 0.3.25
   puppeteer-core: 26.3.0
-  rolldown: 1.2.19
-  ts-proto: 2.18.0
-  turbo: 2.11.11
+  rolldown: 1.6.0
+  ts-proto: 2.23.11
+  turbo: 2.11.20
   typedoc: 0.28.20
   typescript: npm:@typescript/typescript6@6.0.2
-  typescript-eslint: 8.73.0
+  typescript-eslint: 8.80.0
   uplot: 1.6.32
   valibot: 1.6.0
-  vite: 8.3.8
-  vitest: 5.1.1
+  vite: 8.4.6
+  vitest: 5.1.2
   ws: 8.23.4
   yaml: 2.9.1
-  zod: 4.7.2
+  zod: 4.7.3
 
 # Install scripts are allowed one by one; none is needed: buf, turbo and better-sqlite3 ship their binaries in packages.
 allowBuilds:
@@ -80,6 +81,3 @@ allowBuilds:
 
 # The toolchain (scripts/toolchain.mjs) installs the one version that `packageManager` names; pnpm need not look for it.
 pmOnFail: ignore
-
-minimumReleaseAgeExclude:
-  - zod@4.7.2

@@ -55,7 +55,7 @@ const filtersOf = (isWhole) => (isWhole ? [] : WITHOUT_OPTIONAL);
 
 /** Brings the toolchain and the dependencies up to date. The argument and the result are those of {@link build}. */
 export function install(isWhole = true) {
-  ensureToolchain('build');
+  ensureToolchain();
   removeNpmInstall();
   const args = ['install', '--frozen-lockfile', ...filtersOf(isWhole)];
   return step({

@@ -15,7 +15,8 @@ export function lockedBinaries(lockfile, platforms) {
   return Object.entries(snapshots).flatMap(([owner, { optionalDependencies = {} }]) => {
     const binaries = Object.entries(optionalDependencies)
       .map((entry) => entry.join('@'))
-      .filter((id) => packages[id]?.cpu !== undefined);
+      // A package for several processors is a helper that only one system needs, such as vite's for Windows.
+      .filter((id) => packages[id]?.cpu?.length === 1);
     if (binaries.length === 0) return [];
     return platforms.map((each) => ({
       owner,

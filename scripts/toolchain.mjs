@@ -17,7 +17,7 @@ import { isWindows, nodeFileName, ownPlatform, PLATFORMS } from './platforms.mjs
 
 /** On a platform without a binary of Node, this version appears only in stamps and messages. */
 export const NODE_VERSION = ownPlatform()?.nodeVersion ?? PLATFORMS[0].nodeVersion;
-export const PNPM_VERSION = '12.21.0';
+export const PNPM_VERSION = '12.31.0';
 
 export const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const toolchainDir = join(root, '.toolchain');
@@ -30,24 +30,17 @@ const fallbackStamp = `${pinnedStamp}replaced by ${process.version}\n`;
 export const nodeBin = join(modules, 'node', 'bin', nodeFileName());
 export const pnpmScript = join(modules, 'pnpm', 'bin', 'pnpm.mjs');
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-/** What the machine's Node must be where it replaces the pinned one. The tests and the other tools use newer APIs than the build. */
-const FLOORS = {
-  build: {
-    text: 'Node 22 from 22.19 on, or Node 24.6 or newer',
-    isMet: major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 19),
-  },
-  tools: { text: 'Node 24.6 or newer', isMet: major > 24 || (major === 24 && minor >= 6) },
-};
+/** What the machine's Node must be where it replaces the pinned one. */
+const MAJOR_MIN = 26;
 
 /** A Node that crashes may wait for a debugger or a dialog instead of exiting. */
 const PROBE_MS_MAX = 60_000;
 
-function checkFloor({ text, isMet }) {
-  if (isMet) return;
+function checkFloor() {
+  if (Number.parseInt(process.versions.node, 10) >= MAJOR_MIN) return;
   throw new Error(
     `The workspace's own Node does not run on this machine, and Node ${process.versions.node} is too old to replace it. ` +
-      `This command needs ${text}. Install it, put it first on the PATH, and run the command again.`,
+      `This command needs Node ${MAJOR_MIN} or newer. Install it, put it first on the PATH, and run the command again.`,
   );
 }
 
@@ -67,7 +60,7 @@ function installPinnedNode() {
 /** Puts the machine's Node in the place of the pinned one, where the launchers look for it. */
 function adoptMachineNode() {
   rmSync(join(modules, 'node'), { recursive: true, force: true });
-  checkFloor(FLOORS.build);
+  checkFloor();
   process.stderr.write(`Using this machine's Node ${process.versions.node} instead.\n`);
   mkdirSync(dirname(nodeBin), { recursive: true });
   // An ordinary user of Windows may not create symbolic links. Elsewhere, a copy might not find its shared libraries.
@@ -93,13 +86,9 @@ function install() {
 const readStamp = () =>
   [stampFile, nodeBin].every((path) => existsSync(path)) ? readFileSync(stampFile, 'utf8') : '';
 
-/**
- * Installs the toolchain unless the stamp says that it is there, which takes about ten seconds. Throws if no Node here suits the purpose.
- * @param {'build' | 'tools'} purpose
- */
-export function ensureToolchain(purpose = 'tools') {
+/** Installs the toolchain unless the stamp says that it is there, which takes about ten seconds. Throws if no suitable Node runs here. */
+export function ensureToolchain() {
   if (![pinnedStamp, fallbackStamp].includes(readStamp())) install();
-  if (readStamp() === fallbackStamp) checkFloor(FLOORS[purpose]);
 }
 
 /** The environment in which everything of the workspace runs: our Node first on PATH. */

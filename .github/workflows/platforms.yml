@@ -25,7 +25,7 @@ jobs:
           path: my clöne
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - run: npm run build
       - run: bin/kvctl version
       - run: ${{ matrix.command }}

@@ -2,7 +2,7 @@
  * Goal: decode ∘ encode is the identity for every message. Method: messages are drawn from the listing of the real packages, not from
  * our generated code, so that a field that is missing or of the wrong kind fails.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeMessage, encodeMessage } from '../src/codec.js';
 import { messageType, messageTypes, referenceLines } from './reference.js';
@@ -87,9 +87,9 @@ function messageOf(name: string, depth: number): fc.Arbitrary<unknown> {
 }
 
 describe('decode ∘ encode is the identity', () => {
-  it.each([...messageTypes.keys()])('%s', (name) => {
+  it.each([...messageTypes.keys()])('%s', async (name) => {
     const type = messageType(name);
-    fc.assert(
+    await fc.assert(
       fc.property(messageOf(name, 3), (message) => {
         expect(decodeMessage(type, encodeMessage(type, message))).toEqual(message);
       }),
@@ -99,9 +99,9 @@ describe('decode ∘ encode is the identity', () => {
 });
 
 describe('decoding never fails in another way than by its typed error', () => {
-  it('for arbitrary bytes, as every message', () => {
+  it('for arbitrary bytes, as every message', async () => {
     const names = fc.constantFrom(...messageTypes.keys());
-    fc.assert(
+    await fc.assert(
       fc.property(names, fc.uint8Array({ maxLength: 200 }), (name, input) => {
         const type = messageType(name);
         try {

@@ -20,8 +20,8 @@ function run(program, args) {
 
 /** A git install is built on the machine that uses it. If that machine's Node cannot run the programs, they get the Node that built them. */
 async function addNodeIfTooOld() {
-  const { nodeProblem } = await import('../../apps/etcd/dist/node-version.js');
-  if (nodeProblem(process.versions.node, process.execPath) === undefined) return;
+  const { nodeProblem } = await import('../../packages/base/dist/node-version.js');
+  if (nodeProblem(process.versions.node) === undefined) return;
   copyFileSync(nodeBin, join(lib, 'node'));
   const { bin } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   for (const path of Object.values(bin).map((main) => join(root, main))) {

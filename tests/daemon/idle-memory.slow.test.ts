@@ -7,18 +7,14 @@ import { DaemonProcess, memberArgs, need, needs } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { closeAfterTest, testFolder } from '../support/per-test.js';
 
-const needsNode26 = need.that(
-  Number.parseInt(process.versions.node, 10) >= 26,
-  'Node is older than version 26',
-);
 /** An idle member uses 57 MiB here, and 75 to 95 MiB without the idle collection. */
 const OWN_MIB_MAX = 66;
 /** Beside other tests the member may count as starved, and would then postpone the collection. A process with a whole core never does. */
 const NEVER_STARVED = `--import=data:text/javascript,process.cpuUsage=()=>({user:1000*performance.now(),system:0})`;
 
 it(
-  'an idle member gives back what its start has left (needs Linux and Node 26)',
-  { ...needs(need.linux(), needsNode26), timeout: 60_000 },
+  'an idle member gives back what its start has left (needs Linux)',
+  { ...needs(need.linux()), timeout: 60_000 },
   async () => {
     const daemon = new DaemonProcess({
       args: memberArgs(testFolder()),

@@ -1,5 +1,5 @@
 /**
- * Goal: the packed packages work on the versions of Node that most users have. Method: an ordinary user runs smoke.mjs in a folder whose
+ * Goal: the packed packages work on the oldest Node that they accept, and refuse an older one. Method: an ordinary user runs smoke.mjs in a folder whose
  * name has a space and an umlaut. The jobs for macOS and Windows run this file too.
  */
 import { execFile } from 'node:child_process';
@@ -29,7 +29,7 @@ afterAll(() => {
   rmSync(work, { recursive: true, force: true, maxRetries: 5 });
 }, timeout);
 
-test.for(['22.19.0', '24.23.0'])(
+test.for(['26.0.0'])(
   'the smoke test passes on Node %s',
   { timeout },
   async (version, { signal, skip }) => {
@@ -39,6 +39,25 @@ test.for(['22.19.0', '24.23.0'])(
     const options = { ...user, cwd: project, env: { HOME: project }, signal };
     const { stdout } = await promisify(execFile)(node, ['smoke.mjs'], options);
     expect(stdout).toContain(`passed on ${process.platform} with Node ${version}`);
+  },
+);
+
+test.for([
+  ['etcd', 'etcd'],
+  ['kvutl', 'etcdutl'],
+] as const)(
+  '%s says what to do on a Node that is too old',
+  { timeout },
+  async ([program, name], { skip }) => {
+    const node =
+      installNode(join(work, `old ${name}`), '20.20.2') ??
+      skip('npm has no Node for this platform');
+    const started = promisify(execFile)(node, [`node_modules/@kv/${name}/dist/main.js`], {
+      cwd: project,
+    });
+    await expect(started).rejects.toThrow(
+      new RegExp(`Node 20.20.2 is too old: 26 or newer .* "npx --no -- ${program}"`),
+    );
   },
 );
 

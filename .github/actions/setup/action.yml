@@ -1,10 +1,10 @@
 name: Set up
-description: Installs Node 20, with which the workspace installs its own toolchain, and builds the workspace.
+description: Installs Node 26, with which the workspace installs its own toolchain, and builds the workspace.
 runs:
   using: composite
   steps:
     - uses: actions/setup-node@v4
       with:
-        node-version: 20
+        node-version: 26
     - run: npm run build
       shell: bash

@@ -12,6 +12,10 @@ runs:
       with:
         go-version: '1.26'
         cache: false
+    - uses: actions/setup-java@v4
+      with:
+        distribution: temurin
+        java-version: 25
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none

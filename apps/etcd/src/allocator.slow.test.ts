@@ -6,10 +6,6 @@ import { findAllocator, limitFreedMemory, returnFreedMemory } from './allocator.
 
 const MIB = 1024 * 1024;
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
-const needsFfi = need.that(
-  Number.parseInt(process.versions.node, 10) >= 26,
-  'Node is older than version 26',
-);
 const needsGlibc = need.that(
   header.glibcVersionRuntime !== undefined,
   'the C library is not glibc',
@@ -62,7 +58,7 @@ it('trims once a second while resident memory stays above the threshold', () => 
 
 it(
   'returns the memory of freed buffers that lie between live ones',
-  needs(needsFfi, needsGlibc),
+  needs(needsGlibc),
   async () => {
     const allocator = await findAllocator();
     const buffers = Array.from({ length: 1024 }, () => Buffer.alloc(64 * 1024, 1));
@@ -76,7 +72,7 @@ it(
 
 it(
   'lets large responses reuse the memory of those before them, unless the operator has set a threshold',
-  needs(needsFfi, needsGlibc),
+  needs(needsGlibc),
   () => {
     // The setting lasts as long as the process, so each case starts one.
     const faults = (env: NodeJS.ProcessEnv, isBusy = true): number => {

@@ -5,7 +5,6 @@ import { checkNamedFiles, settingsAsVariables } from '@kv/server/daemon';
 import { redactUrls } from '@kv/wire';
 import { ExitCode } from './exits.js';
 import { readFile } from './files.js';
-import { nodeProblem } from './node-version.js';
 
 type Checked = Extract<ParsedConfig, { type: 'run' | 'problems' }>;
 
@@ -55,8 +54,6 @@ export async function exitAfterFullCheck(parsed: Checked): Promise<never> {
           withHint(error.message, 'hint' in error ? error.hint : undefined),
         );
   if (parsed.type === 'run' && parsed.member.forceNewCluster) errors.push(FORCE_FLAG_ERROR);
-  const ofNode = nodeProblem(process.versions.node, process.execPath);
-  if (ofNode !== undefined) errors.push(ofNode.trim());
   if (errors.length === 0) writeSync(1, 'The configuration is valid.\n');
   exitWith(
     errors.map((text) => `Error: ${text}`),

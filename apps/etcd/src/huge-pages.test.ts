@@ -4,10 +4,6 @@ import { need, needs } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { adviseHugePages, codeRangesOf } from './huge-pages.js';
 
-const needsFfi = need.that(
-  Number.parseInt(process.versions.node, 10) >= 26,
-  'Node is older than version 26',
-);
 const needsHugePages = need.that(
   existsSync('/sys/kernel/mm/transparent_hugepage'),
   'the kernel has no transparent huge pages',
@@ -23,7 +19,7 @@ it('finds only the executable mappings of the file, also if its path has a space
   expect(codeRangesOf(maps, '/opt/my kv/node')).toEqual([{ start: 0x82e000n, bytes: 0x2c5b000n }]);
 });
 
-it('marks the code of this process', needs(needsFfi, needsHugePages), async () => {
+it('marks the code of this process', needs(needsHugePages), async () => {
   await adviseHugePages();
   const marked = readFileSync('/proc/self/smaps', 'utf8')
     .split(/^(?=\w+-\w+ )/m)

@@ -3,9 +3,11 @@
  * The entry point of `etcd`. It runs a member, runs a proxy, or prints the version, and loads only the modules that
  * this needs.
  */
+import { exitOnOldNode } from '@kv/base/node-version';
 import { nameProcess } from '@kv/base/process-title';
 import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
 
+exitOnOldNode('etcd');
 ignoreStraySignals();
 await exitOnSignalsAsProcessOne(0);
 await nameProcess('etcd');

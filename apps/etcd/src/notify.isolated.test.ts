@@ -12,11 +12,7 @@ import type { Logger } from '@kv/server';
 import { notifyServiceManager } from './notify.js';
 
 const [AF_UNIX, SOCK_DGRAM, SOL_SOCKET, SO_PASSCRED, MSG_DONTWAIT] = [1, 2, 1, 16, 0x40];
-const ffi = await import('node:ffi').catch(() => undefined);
-const needsFfi = need.that(
-  Number.parseInt(process.versions.node, 10) >= 26,
-  'Node is older than version 26',
-);
+const ffi = await import('node:ffi');
 interface Line {
   readonly level: string;
   readonly message: string;
@@ -47,7 +43,6 @@ afterEach(() => {
  * reports it.
  */
 function serviceManager(name: string): { receive(): { text: string; pid: number } } {
-  if (ffi === undefined) throw new Error('no node:ffi');
   const int = { return: 'i32' } as const;
   const { functions: libc } = ffi.dlopen(null, {
     socket: { ...int, arguments: ['i32', 'i32', 'i32'] },
@@ -79,7 +74,7 @@ function serviceManager(name: string): { receive(): { text: string; pid: number 
   };
 }
 
-describe('a ready daemon', needs(needsFfi, need.linux()), () => {
+describe('a ready daemon', needs(need.linux()), () => {
   it.each([
     ['a socket of the file system', () => join(directory, 's'), (name: string) => name],
     [

@@ -70,7 +70,7 @@ function notifyByHelper(socketPath: string, logger: Logger): void {
     if (process.getuid?.() !== 0) {
       logger.log('warn', 'systemd may ignore that the daemon is ready', {
         why: `Node ${process.versions.node} cannot notify it without a helper process`,
-        hint: 'set NotifyAccess=all in the unit, or use Node 26',
+        hint: 'set NotifyAccess=all in the unit, or use the Node of the release archive',
       });
     }
     logger.log('info', 'successfully notified init daemon');

@@ -3,14 +3,10 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { holdCode, originalOf } from './held-code/hold.js';
 import { hasChanged } from './held-code/loader.js';
-import { nodeProblem } from './node-version.js';
 import type * as Serve from './serve.js';
 
 const ARCHIVE = new URL('bundle/held-code.bin', import.meta.url);
 const BUNDLE = new URL('bundle/serve.js', import.meta.url);
-
-/** In older versions of Node, registering a hook changes how CommonJS packages are loaded. */
-const NODE_WITH_HOOKS = 26;
 
 /**
  * While `load` runs, each relative import is treated as the exact path of an ES module: no symbolic link is followed,
@@ -18,7 +14,6 @@ const NODE_WITH_HOOKS = 26;
  * has relative imports.
  */
 export async function loadOwnModules<T>(load: () => Promise<T>): Promise<T> {
-  if (Number.parseInt(process.versions.node, 10) < NODE_WITH_HOOKS) return load();
   const hooks = process.getBuiltinModule('node:module').registerHooks({
     resolve(specifier, context, next) {
       const { parentURL, conditions } = context;
@@ -43,7 +38,7 @@ export async function runMember(env: NodeJS.ProcessEnv): Promise<void> {
     const { serveMember } = await loadOwnModules(() => import('./serve.js'));
     return serveMember({ hasInstallationChanged });
   }
-  const held = holdCode(archive, node, nodeProblem(process.versions.node, node.path) === undefined);
+  const held = holdCode(archive, node);
   const { serveMember } = (await import(BUNDLE.href)) as typeof Serve;
   if (hasChanged(archive)) {
     process.stderr.write(

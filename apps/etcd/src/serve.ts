@@ -26,7 +26,6 @@ import { HAS_LITTLE_MEMORY, postponeReducer, restoreReducerDelaysLater } from '.
 import { adviseHugePages } from './huge-pages.js';
 import { warnOfLowMemory } from './memory-limit.js';
 import { memoryGauge } from './memory.js';
-import { nodeProblem } from './node-version.js';
 import { notifyServiceManager } from './notify.js';
 import { loadConfig } from './relative-paths.js';
 import { paceCompilers } from './starvation.js';
@@ -86,8 +85,6 @@ async function run(
   { member, daemon: config, notes }: Extract<ParsedConfig, { type: 'run' }>,
   installation: Installation,
 ): Promise<never> {
-  const problem = nodeProblem(process.versions.node, process.execPath);
-  if (problem !== undefined) exitWith(ExitCode.failure, problem);
   const logger = openLoggerOrExit(config.logging, notes);
   process.on('uncaughtException', (error) => crash(logger, error));
   const arch = goArchOf(process.arch);

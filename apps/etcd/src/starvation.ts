@@ -2,7 +2,7 @@
  * Holds V8's optimizing compilers back while the process has little to do, and further while it is starved of CPU time. At a low request
  * rate, they take a third of the CPU time of a member that is only minutes old, and that work pays off only much later.
  */
-import { mayTuneV8, setV8Flag, V8_FLAGS } from '@kv/base/v8-flags';
+import { mayTuneV8, setV8Flag } from '@kv/base/v8-flags';
 
 /** It is no multiple of 100 ms, the usual period of a CPU limit. Otherwise each sample would fall at the same point of that period. */
 export const SAMPLE_MS = 330;
@@ -68,7 +68,7 @@ export function paceCompilers(
   changed: (load: Load) => void,
   times: () => ProcessTimes = ownTimes,
 ): void {
-  if (!mayTuneV8(V8_FLAGS['battery-saver-mode'])) return;
+  if (!mayTuneV8()) return;
   const sample = loadMeter(times());
   let lastLoad: Load = 'quiet';
   let hadTurbofan = true;

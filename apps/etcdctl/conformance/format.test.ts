@@ -1,5 +1,5 @@
 /** A golden file must tell every byte apart: different answers never look the same in it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { entryOf, formatGolden, parseGolden, type Entry } from './golden.js';
 
@@ -16,12 +16,12 @@ const output = fc.string({
   maxLength: 8,
 });
 
-test('answers that differ in one byte are written differently', () => {
+test('answers that differ in one byte are written differently', async () => {
   expect(entry('OK\n')).not.toEqual(entry('OK'));
   expect(entry('OK\n')).not.toEqual(entry('OK \n'));
   expect(entry('OK\n')).not.toEqual(entry('', 'OK\n'));
   expect(entry('', '', 1)).not.toEqual(entry(''));
-  fc.assert(
+  await fc.assert(
     fc.property(output, output, (one, other) => {
       expect(entry(one).text === entry(other).text).toBe(one === other);
       expect(entry(one, other).text === entry(other, one).text).toBe(one === other);
@@ -29,8 +29,8 @@ test('answers that differ in one byte are written differently', () => {
   );
 });
 
-test('a file gives back what was written into it', () => {
-  fc.assert(
+test('a file gives back what was written into it', async () => {
+  await fc.assert(
     fc.property(fc.array(output), (outputs) => {
       const entries = outputs.map((text) => entry(text, text));
       expect(parseGolden(formatGolden(entries))).toEqual(entries.map(({ text }) => text));

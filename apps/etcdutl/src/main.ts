@@ -1,28 +1,25 @@
 #!/usr/bin/env node
 /** kvutl: connects the process to the commands. */
+import { exitOnOldNode } from '@kv/base/node-version';
 import { exitOnSignalsAsProcessOne, ignoreStraySignals } from '@kv/cli/signals';
 
+exitOnOldNode('kvutl');
 ignoreStraySignals();
 await exitOnSignalsAsProcessOne();
-
-/** On older versions of Node, a hook changes how CommonJS packages are loaded. */
-const NODE_WITH_HOOKS = 26;
 
 /** Matches a file of a package that is not ours. */
 const FOREIGN = /\/node_modules\/(?!@kv\/|kv\/)(?!.*\/node_modules\/)/;
 
 // A command loads several hundred modules. Our relative imports name their file exactly, so Node need not search for it.
-if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_HOOKS) {
-  process.getBuiltinModule('node:module').registerHooks({
-    resolve(specifier, context, next) {
-      const { parentURL = '', conditions } = context;
-      if (!specifier.startsWith('.') || !conditions.includes('import') || FOREIGN.test(parentURL)) {
-        return next(specifier, context);
-      }
-      return { url: new URL(specifier, parentURL).href, format: 'module', shortCircuit: true };
-    },
-  });
-}
+process.getBuiltinModule('node:module').registerHooks({
+  resolve(specifier, context, next) {
+    const { parentURL = '', conditions } = context;
+    if (!specifier.startsWith('.') || !conditions.includes('import') || FOREIGN.test(parentURL)) {
+      return next(specifier, context);
+    }
+    return { url: new URL(specifier, parentURL).href, format: 'module', shortCircuit: true };
+  },
+});
 
 // Only the container image sets this variable, so other installations do not load the module.
 if (process.env['KV_WORKING_DIRECTORIES'] !== undefined) {

@@ -1,6 +1,6 @@
 // Goal: any order of operations gives what a naive model gives. Method: the model keeps plain lists and decides about a range by trying
 // each key that can matter; after each operation both are asked the same questions, and a second state is loaded from the rows.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MemoryRows } from '../test/memory-rows.js';
 import { AuthState } from './auth-state.js';
@@ -166,14 +166,14 @@ const beginning: readonly AuthOperation[] = [
 it(
   'any order of operations gives the users, roles and permissions of the naive model, also after a restart',
   { timeout: 60_000 },
-  () => {
+  async () => {
     const steps = fc.array(
       fc.tuple(operation, fc.array(question, { minLength: 1, maxLength: 4 })),
       {
         maxLength: 30,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (some) => {
         const rows = new MemoryRows();
         const state = new AuthState();

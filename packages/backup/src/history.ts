@@ -18,7 +18,6 @@ import {
   type Moment,
   type Note,
 } from './file-name.js';
-import { groupBy } from './group-by.js';
 import { runsOf, type Run } from './runs.js';
 
 /**
@@ -204,8 +203,8 @@ export function historiesOf(
   files: readonly BackupFile[],
   notes: readonly AnyNote[],
 ): readonly BackupHistory[] {
-  const filesIn = groupBy(files, ({ chain }) => chain);
-  const notesIn = groupBy(notes, ({ chain }) => chain);
+  const filesIn = Map.groupBy(files, ({ chain }) => chain);
+  const notesIn = Map.groupBy(notes, ({ chain }) => chain);
   const histories: BackupHistory[] = [];
   for (const folder of [...new Set([...filesIn.keys(), ...notesIn.keys()])].sort()) {
     const history = new BackupHistory(folder, filesIn.get(folder) ?? [], notesIn.get(folder) ?? []);

@@ -10,7 +10,6 @@
  */
 import { bisect } from './bisect.js';
 import { isSameEntry, type BackupFile } from './file-name.js';
-import { groupBy } from './group-by.js';
 
 /**
  * A full backup, and the log files to apply to it, in order. `image` is the full backup, and `end` is the last file of
@@ -35,12 +34,12 @@ export interface Run {
  */
 export function runsOf(files: readonly BackupFile[]): readonly Run[] {
   const present = files.filter(({ encryption }) => encryption?.isMissing !== true);
-  const logs = groupBy(
+  const logs = Map.groupBy(
     present.filter(({ kind }) => kind === 'log'),
     ({ chain }) => chain,
   );
   const links = new Map(Array.from(logs, ([chain, each]) => [chain, new LinkedLogs(each)]));
-  const idle = groupBy(
+  const idle = Map.groupBy(
     files.filter(({ kind }) => kind === 'idle'),
     ({ index }) => index,
   );

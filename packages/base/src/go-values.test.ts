@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   editDistance,
@@ -83,8 +83,8 @@ describe('Go values', () => {
     expect(formatDuration(ns)).toBe(text);
   });
 
-  it('what is printed is read back', () => {
-    fc.assert(
+  it('what is printed is read back', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: -(2n ** 62n), max: 2n ** 62n }), (ns) => {
         expect(valueOf(parseDuration(formatDuration(ns)))).toBe(ns);
       }),

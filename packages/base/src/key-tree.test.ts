@@ -1,5 +1,5 @@
 /** Goal: a listing equals the grouped keys that the user may read, and asks for no others. Method: random keys and grants against a model. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { listTree, type KeySource, type TreeEntry } from './key-tree.js';
 import { ALL_KEYS, contains, covers, union, type Span } from '@kv/wire/spans';
@@ -54,7 +54,7 @@ test('lists what a model lists', async () => {
     pageKeys: fc.integer({ min: 1, max: 8 }),
   });
   await fc.assert(
-    fc.asyncProperty(cases, async ({ keys, grants, prefix, ...options }) => {
+    fc.property(cases, async ({ keys, grants, prefix, ...options }) => {
       const visible = keys.filter((each) => contains(grants, each));
       const entries = await listed(sourceOf(keys, grants), prefix, options);
       expect(entries).toMatchObject(model(visible, prefix, options.depth));

@@ -22,12 +22,11 @@ function flagsOn(node: string): string[] {
 
 it('the V8 of this Node has every flag', () => {
   const help = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
-  expect(Object.keys(V8_FLAGS).filter((name) => !help.includes(`  --${name} (`))).toEqual([]);
+  expect(V8_FLAGS.filter((name) => !help.includes(`  --${name} (`))).toEqual([]);
 });
 
-it('a tested version gets the flags that it has', () => {
+it('the tested version gets the flags', () => {
   expect(flagsOn('26.10.0')).toEqual(['--heap-growing-percent=25', '--no-battery-saver-mode']);
-  expect(flagsOn('22.14.0')).toEqual(['--heap-growing-percent=25']);
 });
 
 it.each(['25.0.0', '27.0.0'])('Node %s is not tested, and gets no flag', (node) => {

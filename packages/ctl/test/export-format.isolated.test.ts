@@ -1,6 +1,6 @@
 /** The format of exports, the forms of times, and that `changes/` can run in a browser. */
 import { readdirSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readExport, writeExport } from '../src/changes/export-format.js';
 import { readImport } from '../src/changes/foreign-formats.js';
@@ -24,7 +24,7 @@ test('any keys, values and leases come back from an export, which holds no contr
   const content = fc.record({ value: bytes, lease: fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n) });
   const entries = fc.array(fc.tuple(bytes.filter(Boolean), content));
   return fc.assert(
-    fc.asyncProperty(entries, async (list) => {
+    fc.property(entries, async (list) => {
       const text = await exported(new Map(list));
       expect(readExport(text.split('\n'))).toEqual(new Map(list));
       expect(Buffer.from(text, 'latin1').toString()).not.toMatch(/[^\P{C}\n]/u);

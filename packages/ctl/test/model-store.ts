@@ -1,5 +1,5 @@
 /** A model of the store with all its revisions, and seeded choices, for the tests of `undo`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Content, Pair, Span, Step, Store, WriteResult } from '../src/changes/store.js';
 
 export type Random = (below: number) => number;
@@ -106,6 +106,6 @@ export const forSeeds = (
   numRuns: number = 400,
 ): Promise<void> =>
   fc.assert(
-    fc.asyncProperty(fc.noBias(fc.integer()), (seed) => check(randomOf(seed))),
+    fc.property(fc.noBias(fc.integer()), (seed) => check(randomOf(seed))),
     { numRuns, endOnFailure: true },
   );

@@ -1,7 +1,7 @@
 /** Tests the printers against the golden files from etcdctl 3.7.1, and the cases that those files cannot cover. */
 import { fromText } from '@kv/cli';
 import { describe, expect, test } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { goldenAnswers } from './answers.js';
 import { FORMATS, optionsOf, readGolden } from './golden-file.js';
 import { JsonObject, always, unlessEmpty, writeJson } from '../src/print/json-value.js';
@@ -62,8 +62,8 @@ describe('JSON', () => {
     );
     expect(writeJson('\xff')).toBe('"\\ufffd"');
   });
-  test('any text parses to itself', () => {
-    fc.assert(
+  test('any text parses to itself', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         const json = Buffer.from(writeJson(fromText(text)), 'latin1').toString('utf8');
         expect(JSON.parse(json)).toBe(text);

@@ -2,6 +2,7 @@
  * Goal: no damage to a table aborts the process, and a damaged value or an unfinished table is no reason to refuse a database.
  * Method: damage copies of a real database, then read and compact all of it. An abort ends this test's process.
  */
+import { createHash } from 'node:crypto';
 import {
   cpSync,
   mkdirSync,
@@ -15,7 +16,7 @@ import { join } from 'node:path';
 import { openEngineBackend } from '@kv/engine';
 import { temporaryDirectory } from '@kv/harness';
 import { effort, runSeed, scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseManifest } from './files/manifest.js';
 import * as engine from './index.js';
@@ -25,9 +26,7 @@ const scratch = temporaryDirectory();
 const original = join(scratch.path, 'original');
 const keyOf = (n: number) => Buffer.from(`key/${String(n).padStart(5, '0')}`);
 const noise = (length: number, seed: number) =>
-  Buffer.from(
-    fc.sample(fc.uint8Array({ minLength: length, maxLength: length }), { seed })[0] ?? [],
-  );
+  createHash('shake256', { outputLength: length }).update(String(seed)).digest();
 const MARKED = Buffer.from('a value whose bytes can be found: 0123456789');
 
 const filesIn = (folder: string, pattern: RegExp) =>
@@ -119,7 +118,7 @@ it('refuses or survives every kind of damage', { timeout: 600_000 }, async () =>
     place: fc.noBias(fc.nat()),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(damage, { minLength: 1, maxLength: 4 }), async (damages) => {
+    fc.property(fc.array(damage, { minLength: 1, maxLength: 4 }), async (damages) => {
       const folder = copy();
       for (const { kind, table, place } of damages) {
         change(tablesIn(folder)[table], (bytes) => DAMAGE[kind](bytes, place % bytes.length));

@@ -8,6 +8,9 @@ import { inOrder } from './in-order.js';
 const TURN_BYTES_MAX = 1024 * 1024;
 const TURN_PAIRS_MAX = 256;
 
+/** Values from this size on go into blob files beside the tables, so that compaction need not rewrite them. */
+const BLOB_BYTES_MIN = 2048;
+
 /** See `EngineModule`. */
 export function open(path: string): Promise<StorageEngine> {
   // Each write is flushed into a table, so the engine's own log would only be written in vain.
@@ -15,6 +18,7 @@ export function open(path: string): Promise<StorageEngine> {
     encoding: 'binary',
     keyEncoder,
     disableWAL: true,
+    minBlobSize: BLOB_BYTES_MIN,
     // There is one writer: no conflicts are looked for, and tables that were flushed need not stay in memory for that.
     maxWriteBufferSizeToMaintain: 1,
   } as const;
@@ -47,7 +51,6 @@ const keyEncoder = {
 const FAMILY_NAMES = ['default', 'heads', 'tails'] as const;
 const KIND_AT = 4;
 
-/** The binding keeps values of 2 KiB or more in blob files beside the tables. */
 const SIZE_PROPERTIES = ['rocksdb.live-sst-files-size', 'rocksdb.live-blob-file-size'];
 
 class RocksEngine implements StorageEngine {

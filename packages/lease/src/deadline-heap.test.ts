@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Deadline, DeadlineHeap } from './deadline-heap.js';
 import { leaseId } from './lease.js';
 
-test('peek is the soonest after any adds, moves and removals, as in a sorted list', () => {
+test('peek is the soonest after any adds, moves and removals, as in a sorted list', async () => {
   const operation = fc.record({
     type: fc.constantFrom('add', 'add', 'move', 'remove', 'take'),
     pick: fc.nat(),
     atMs: fc.integer({ min: 0, max: 50 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
       const heap = new DeadlineHeap();
       const naive: Deadline[] = [];

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { disagreements, verdictsOf } from '@kv/wire/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LeaseError } from './errors.js';
 import { leaseId } from './lease.js';
@@ -24,9 +24,9 @@ describe('leasepb.Lease', () => {
     expect(decodeLeaseRecord(bytes(encoded))).toEqual(record);
   });
 
-  test('comes back unchanged for all identifiers and seconds', () => {
+  test('comes back unchanged for all identifiers and seconds', async () => {
     const seconds = fc.integer({ min: 0, max: 9_000_000_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
         seconds,
@@ -67,8 +67,8 @@ describe('leasepb.Lease', () => {
     expect(disagreements(verdicts, decodeLeaseRecord, isOutOfRange)).toEqual([]);
   });
 
-  test('any bytes are a record or a typed error', () => {
-    fc.assert(
+  test('any bytes are a record or a typed error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (data) => {
         try {
           decodeLeaseRecord(data);

@@ -2,7 +2,7 @@
  * Goal: members that apply the same entries have the same leases, and a lease that ends gives back its keys. Method: cases, and a naive model.
  * Promise: expiring
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LeaseError } from './errors.js';
 import { leaseId } from './lease.js';
@@ -183,7 +183,7 @@ test.each([
   },
 );
 
-test('any order of entries leaves the same leases and keys as the naive model', () => {
+test('any order of entries leaves the same leases and keys as the naive model', async () => {
   const ids = fc.integer({ min: 1, max: 4 });
   const keys = fc.constantFrom('a', 'b', 'c', 'd', '\xff');
   const operation = fc.oneof(
@@ -192,7 +192,7 @@ test('any order of entries leaves the same leases and keys as the naive model', 
     fc.record({ type: fc.constant('attach' as const), lease: ids, key: keys }),
     fc.record({ type: fc.constant('detach' as const), key: keys }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
       const lessor = newLessor();
       const leases = new Set<number>();

@@ -181,7 +181,8 @@ export class Lessor {
    * raised. Attachments follow from the keys: call {@link attach} for each stored key with a lease.
    */
   restore(records: Iterable<LeaseRecord>): void {
-    if (!(Symbol.iterator in Object(records))) throw wrongArgument('records', 'iterable', records);
+    if (!(Symbol.iterator in (Object(records) as object)))
+      throw wrongArgument('records', 'iterable', records);
     const leases = new Map<LeaseId, HeldLease>();
     for (const record of records) {
       checkRecord(record);

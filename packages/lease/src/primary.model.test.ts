@@ -4,7 +4,7 @@
  * Promises: lasting, expiring
  */
 import { fixedThenNewRuns } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { leaseId } from './lease.js';
 import type { Key, LeaseId } from './lease.js';
@@ -283,7 +283,7 @@ function act(cluster: Cluster, action: Action): void {
   }
 }
 
-test('(a, b, c, e): promised time is kept and everything ends, in any order of events', () => {
+test('(a, b, c, e): promised time is kept and everything ends, in any order of events', async () => {
   let expired = 0;
   const property = fc.property(
     fc.boolean(),
@@ -295,6 +295,6 @@ test('(a, b, c, e): promised time is kept and everything ends, in any order of e
       expired += cluster.expired;
     },
   );
-  for (const runs of fixedThenNewRuns(150, 400)) fc.assert(property, runs);
+  for (const runs of fixedThenNewRuns(150, 400)) await fc.assert(property, runs);
   expect(expired, 'leases that ended by expiry').toBeGreaterThan(100);
 });

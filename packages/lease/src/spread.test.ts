@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { spreadExpiries } from './spread.js';
 
@@ -6,8 +6,8 @@ const ascending = fc
   .array(fc.integer({ min: 0, max: 5_000 }), { maxLength: 200 })
   .map((times) => times.sort((a, b) => a - b));
 
-test('at most so many fall due in any second; none earlier, order kept', () => {
-  fc.assert(
+test('at most so many fall due in any second; none earlier, order kept', async () => {
+  await fc.assert(
     fc.property(ascending, fc.integer({ min: 1, max: 20 }), (expiries, perSecondMax) => {
       const spread = spreadExpiries(expiries, perSecondMax);
       expect(spread).toHaveLength(expiries.length);

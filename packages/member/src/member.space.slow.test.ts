@@ -5,7 +5,7 @@
 import { noMetrics, type LogFields, type Logger } from '@kv/base';
 import { newSeeds } from '@kv/harness/campaign';
 import { AlarmRequest_AlarmAction, AlarmType, kvService, maintenanceService } from '@kv/proto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { MemberConfig } from './ports/member-config.js';
 import { MemoryCluster, MemoryMember } from './testing/index.js';
@@ -151,7 +151,7 @@ it.each(newSeeds(1, 4))(
     const config = { ...SMALL, snapshotCount: 20, snapshotCatchupEntries: 5 };
     const cluster = await openCluster(config, seed);
     const raised = new Set<bigint>();
-    const steps = fc.sample(fc.tuple(fc.nat(6), fc.nat(2)), { seed, numRuns: 16 });
+    const steps = await fc.sample(fc.tuple(fc.nat(6), fc.nat(2)), { seed, numRuns: 16 });
     for (const [kind, at] of [[0, 0], ...steps] as const) {
       const leader = await cluster.leader();
       const member = cluster.members[at] ?? leader;

@@ -1,7 +1,7 @@
 // Any sequence of requests, compactions, reads and restarts gives what a naive model gives, on every backend.
 // Promises: monotonic, atomic, repeatable
 import { scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   EVERYTHING,
@@ -293,7 +293,7 @@ const { path } = scratch();
 describe('the store equals the naive model', () => {
   it('in memory', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(arbitraryStep, { maxLength: 25 }), (steps) =>
+      fc.property(fc.array(arbitraryStep, { maxLength: 25 }), (steps) =>
         runBoth(
           new MemoryBackend(),
           (from) => Promise.resolve(inMemory(from).crash(Infinity)),
@@ -312,7 +312,7 @@ describe('the store equals the naive model', () => {
     async (_name, settings) => {
       const open = (at: string): Promise<SqliteBackend> => SqliteBackend.open(at, settings);
       await fc.assert(
-        fc.asyncProperty(fc.array(arbitraryStep, { maxLength: 25 }), async (steps) =>
+        fc.property(fc.array(arbitraryStep, { maxLength: 25 }), async (steps) =>
           runBoth(await open(path()), (from) => open(from.name), steps),
         ),
         { numRuns: scaled(4, 25) },

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { WireError } from '@kv/wire';
 import { disagreements, verdictsOf } from '@kv/wire/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeConfChange,
@@ -324,7 +324,7 @@ describe('bytes that are no message', () => {
     malformed(() => decodeHardState(new Uint8Array(4), -1, 2));
   });
 
-  it('any bytes are either decoded or refused as malformed', () => {
+  it('any bytes are either decoded or refused as malformed', async () => {
     const decoders = [
       decodeMessage,
       decodeEntry,
@@ -332,7 +332,7 @@ describe('bytes that are no message', () => {
       decodeConfState,
       decodeConfChangeV2,
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 60 }),
         fc.constantFrom(...decoders),
@@ -379,8 +379,8 @@ describe('round trips', () => {
     })
     .map(({ term, index, type, data }) => entry(term, index, type, data));
 
-  it('entries, in the middle of other bytes', () => {
-    fc.assert(
+  it('entries, in the middle of other bytes', async () => {
+    await fc.assert(
       fc.property(anyEntry, fc.nat(20), (value, offset) => {
         const size = entrySize(value);
         const bytes = new Uint8Array(offset + size + 3).fill(0xff);
@@ -391,8 +391,8 @@ describe('round trips', () => {
     );
   });
 
-  it('appends of any size', () => {
-    fc.assert(
+  it('appends of any size', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyEntry, { maxLength: 20 }),
         counter,

@@ -1,5 +1,5 @@
 /** Goal: every text arrives as it was sent, in characters that a header may have. Method: examples, then random texts there and back. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeStatusMessage, encodeStatusMessage } from './errors.js';
 
@@ -12,8 +12,8 @@ it('leaves sequences alone that encode nothing', () => {
   expect(decodeStatusMessage('n%C3%A9 100%25 %zz')).toBe('né 100% %zz');
 });
 
-it('decodes what it encoded', () => {
-  fc.assert(
+it('decodes what it encoded', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const encoded = encodeStatusMessage(text);
       expect(encoded).toMatch(/^[ -~]*$/);

@@ -1,5 +1,5 @@
 // Goal: StableLog answers Raft as LogStorage says, and forgets what is compacted. Method: cases, and a naive model.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EMPTY_HARD_STATE, RaftError, toIndex, type Entry } from '@kv/raft';
 import { logStorageContract } from '@kv/raft/testing';
@@ -96,12 +96,12 @@ describe('StableLog', () => {
     expect(log.lastIndex()).toBe(41);
   });
 
-  it('equals a naive log under appends, overwrites and compactions', () => {
+  it('equals a naive log under appends, overwrites and compactions', async () => {
     const command = fc.record({
       kind: fc.constantFrom('append', 'overwrite', 'compact'),
       amount: fc.nat(700),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
         const log = StableLog.empty();
         let model: Entry[] = [];

@@ -1,6 +1,6 @@
 // Goal: packed entries come back as they were put in, whatever is truncated or released. Method: a naive array beside them.
 import { runSeed, scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toIndex, type Entry, type EntryType } from '@kv/raft';
 import { entry } from '../test/support.js';
@@ -16,9 +16,9 @@ const command = fc.record({
 });
 
 describe('packed entries', () => {
-  it('equal a naive array under pushes, truncations and releases', () => {
+  it('equal a naive array under pushes, truncations and releases', async () => {
     console.log(`packed entries: KV_SEED=${runSeed}`);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 30 }), (commands) => {
         const packed = new PackedEntries(toIndex(7));
         let model: Entry[] = [];

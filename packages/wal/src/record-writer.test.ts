@@ -1,5 +1,5 @@
 // Goal: what RecordWriter encodes, SegmentReader reads back, at every size and with short and long checksums.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeEntry } from '@kv/raft/codec';
 import { entry, makeDisk } from '../test/support.js';
@@ -7,8 +7,8 @@ import { RecordWriter } from './record-writer.js';
 import { SegmentReader } from './segment-reader.js';
 
 describe('RecordWriter', () => {
-  it('round-trips entries; the frame says their size and the chain their sum', () => {
-    fc.assert(
+  it('round-trips entries; the frame says their size and the chain their sum', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 300, size: 'max' }), { maxLength: 30 }),
         fc.nat(0xffff_ffff),

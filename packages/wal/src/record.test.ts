@@ -1,5 +1,5 @@
 // Goal: frames and records are etcd's, byte for byte, and nothing else passes as one.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeRecord, frameBytesOf, readFrameHeader, writeFrameHeader } from './record.js';
 
@@ -84,8 +84,8 @@ describe('record', () => {
     expect(decodeRecord(Uint8Array.from(bytes), 0, bytes.length, bounds())).toBe(false);
   });
 
-  it('never reaches beyond its bounds, whatever the bytes', () => {
-    fc.assert(
+  it('never reaches beyond its bounds, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(60), (bytes, from) => {
         const start = Math.min(from, bytes.length);
         const record = bounds();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { StoreEvent, StoredKeyValue } from '@kv/mvcc/model';
 import { describe, expect, test } from 'vitest';
 import { key, rev } from '../test/store.js';
@@ -33,9 +33,9 @@ describe('encoding', () => {
     expect(hex(batch.encode())).toBe(put + deleted);
   });
 
-  test('happens once: the same bytes object, of the size known before', () => {
+  test('happens once: the same bytes object, of the size known before', async () => {
     const sizes = fc.array(fc.integer({ min: 0, max: 20_000 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.boolean(), (lengths, hasPrevious) => {
         const events = lengths.map((n, i) => event(i % 2 === 0 ? 'put' : 'delete', bytes(n)));
         const previous = lengths.map((n) => (n % 3 === 0 ? undefined : kv(bytes(n))));
@@ -73,8 +73,8 @@ function etcdFragments(sizes: readonly number[], envelope: number, max: number):
 }
 
 describe('fragments', () => {
-  test('are etcd’s, for any sizes around the bound', () => {
-    fc.assert(
+  test('are etcd’s, for any sizes around the bound', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 60 }), { minLength: 1, maxLength: 30 }),
         fc.integer({ min: 1, max: 200 }),

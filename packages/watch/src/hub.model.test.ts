@@ -4,7 +4,7 @@
  * Promises: ordered, unique, reliable, resumable, bookmarkable
  */
 import { fixedThenNewRuns, scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { KeyRange, StoreEvent } from '@kv/mvcc/model';
 import { expect, test } from 'vitest';
 import { Client } from '../test/client.js';
@@ -202,8 +202,8 @@ class World {
   }
 }
 
-test('every promise of a watch, in any order of events', () => {
-  fc.assert(
+test('every promise of a watch, in any order of events', async () => {
+  await fc.assert(
     fc.property(
       limitsArb,
       fc.array(actionArb, { maxLength: 80, size: 'max' }),
@@ -218,7 +218,7 @@ test('every promise of a watch, in any order of events', () => {
   );
 });
 
-test('with long histories and many watchers; the model reaches every kind of answer', () => {
+test('with long histories and many watchers; the model reaches every kind of answer', async () => {
   const seen = new Map<string, number>();
   const count = (what: string, times: number): void => {
     seen.set(what, (seen.get(what) ?? 0) + times);
@@ -240,7 +240,7 @@ test('with long histories and many watchers; the model reaches every kind of ans
       count('fall back', world.hub.stats().fallBacks);
     },
   );
-  for (const runs of fixedThenNewRuns(40, 60)) fc.assert(property, runs);
+  for (const runs of fixedThenNewRuns(40, 60)) await fc.assert(property, runs);
   const kinds = ['created', 'canceled', 'compacted', 'events', 'fragment', 'fall back'];
   for (const kind of [...kinds, 'progress', 'stream progress'])
     expect(seen.get(kind) ?? 0, kind).toBeGreaterThan(20);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { IntervalTree } from './interval-tree.js';
 import type { Interval } from './interval.js';
@@ -13,9 +13,9 @@ const holds = ({ start, end }: Interval, key: string): boolean =>
 const heightMax = (size: number): number => 1.4405 * Math.log2(size + 2);
 
 describe('interval tree', () => {
-  test('finds what a list finds, in order, after any insertions and removals', () => {
+  test('finds what a list finds, in order, after any insertions and removals', async () => {
     const operation = fc.record({ isDelete: fc.boolean(), interval: intervalArb });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 120, size: 'max' }), (operations) => {
         const tree = new IntervalTree<Interval>();
         let naive: Interval[] = [];

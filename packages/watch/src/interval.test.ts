@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { KeyRange } from '@kv/mvcc/model';
 import { expect, test } from 'vitest';
 import { key } from '../test/store.js';
@@ -12,8 +12,8 @@ const rangeArb: fc.Arbitrary<KeyRange> = fc.oneof(
   fc.constant({ type: 'all' as const }),
 );
 
-test('a range is an interval and back', () => {
-  fc.assert(
+test('a range is an interval and back', async () => {
+  await fc.assert(
     fc.property(rangeArb, (range) => {
       expect(intervalOf(rangeOf(intervalOf(range)))).toEqual(intervalOf(range));
     }),
@@ -25,8 +25,8 @@ test('a range is an interval and back', () => {
   expect(rangeOf(intervalOf({ type: 'all' }))).toEqual({ type: 'all' });
 });
 
-test('the hull holds both and begins and ends with one of them', () => {
-  fc.assert(
+test('the hull holds both and begins and ends with one of them', async () => {
+  await fc.assert(
     fc.property(rangeArb, rangeArb, (a, b) => {
       const [x, y] = [intervalOf(a), intervalOf(b)];
       const both = hull(x, y);

@@ -1,5 +1,5 @@
 // Goal: the checksum is CRC-32C and can be computed in parts. Method: vectors of RFC 3720 §B.4, a bitwise model.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { crc32c, crc32cOfView } from './crc32c.js';
 
@@ -31,8 +31,8 @@ describe('crc32c', () => {
     expect(crc32c(Buffer.from('123456789'))).toBe(0xe306_9283);
   });
 
-  it('equals a bitwise computation at any offset, in one piece and in two', () => {
-    fc.assert(
+  it('equals a bitwise computation at any offset, in one piece and in two', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(9), fc.nat(100), (bytes, start, at) => {
         const from = Math.min(start, bytes.length);
         const cut = Math.min(Math.max(at, from), bytes.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Heap, NO_SLOT } from './heap.js';
 
@@ -7,13 +7,13 @@ interface Item {
   heapSlot: number;
 }
 
-test('items leave in order after any additions, changes and removals', () => {
+test('items leave in order after any additions, changes and removals', async () => {
   const operation = fc.record({
     type: fc.constantFrom('add', 'add', 'add', 'change', 'remove', 'refill'),
     pick: fc.nat(),
     key: fc.integer({ min: 0, max: 50 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 200, size: 'max' }), (operations) => {
       const heap = new Heap<Item>((a, b) => a.key < b.key);
       const model: Item[] = [];

@@ -1,11 +1,11 @@
 /** Goal: the list behaves like a Set, and a removed link keeps nothing alive. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LinkedList, type Link } from './linked-list.js';
 
-it('keeps the order of a Set through additions and repeated removals', () => {
+it('keeps the order of a Set through additions and repeated removals', async () => {
   const steps = fc.array(fc.option(fc.nat(20), { freq: 2 }), { maxLength: 100, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (removals) => {
       const list = new LinkedList<{ n: number }>();
       const model = new Set<number>();

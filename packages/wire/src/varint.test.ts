@@ -1,5 +1,5 @@
 // Goal: numbers come back as they were, from exactly as many bytes as were announced. Method: any numbers and the edges.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WireReader } from './reader.js';
 import {
@@ -34,8 +34,8 @@ function written(size: number, write: (into: Uint8Array, at: number) => number):
 }
 
 describe('varints', () => {
-  it('of counters', () => {
-    fc.assert(
+  it('of counters', async () => {
+    await fc.assert(
       fc.property(counters, (value) => {
         fc.pre(Number.isSafeInteger(value));
         const bytes = written(varintSize(value), (into, at) => writeVarint(into, at, value));
@@ -46,8 +46,8 @@ describe('varints', () => {
     );
   });
 
-  it('of identifiers, also given as halves', () => {
-    fc.assert(
+  it('of identifiers, also given as halves', async () => {
+    await fc.assert(
       fc.property(identifiers, (value) => {
         const bytes = written(varint64Size(value), (into, at) => writeVarint64(into, at, value));
         const reader = new WireReader(bytes);

@@ -19,7 +19,7 @@ const impure: readonly { readonly call: RegExp; readonly allowed: RegExp }[] = [
   {
     call: /^process\.exit$/,
     allowed:
-      /^apps\/|\/search\/worker\.ts$|\/main\.ts$|\/testing\/|^packages\/base\/src\/(signals|process-one)\.ts$/,
+      /^apps\/|\/search\/worker\.ts$|\/main\.ts$|\/testing\/|^packages\/base\/src\/(signals|process-one|node-version)\.ts$/,
   },
 ];
 

@@ -41,15 +41,10 @@ describe(
       rmSync(clone, { recursive: true });
     });
 
-    function ensure(
-      version: string,
-      purpose: string,
-      PINNED: string,
-      prelude = '',
-    ): Promise<Output> {
+    function ensure(version: string, PINNED: string, prelude = ''): Promise<Output> {
       const code = `${prelude}
       Object.defineProperty(process.versions, 'node', { value: '${version}' });
-      (await import('./scripts/toolchain.mjs')).ensureToolchain('${purpose}');`;
+      (await import('./scripts/toolchain.mjs')).ensureToolchain();`;
       const PATH = [join(clone, 'bin'), process.env['PATH']].join(delimiter);
       return run(process.execPath, ['--input-type=module', '--eval', code], {
         cwd: clone,
@@ -58,27 +53,24 @@ describe(
     }
 
     it('keeps a pinned Node that runs, and installs it only once', async () => {
-      expect(await ensure('20.0.0', 'tools', 'exit 0')).toMatchObject({ code: 0 });
+      expect(await ensure('20.0.0', 'exit 0')).toMatchObject({ code: 0 });
       expect(nodeOfClone()).toContain(clone);
-      expect(await ensure('20.0.0', 'tools', BROKEN)).toMatchObject({ code: 0, stderr: '' });
+      expect(await ensure('20.0.0', BROKEN)).toMatchObject({ code: 0, stderr: '' });
     });
 
-    it("builds on the machine's Node if the pinned one fails, and says what the tests need", async () => {
-      expect((await ensure('22.19.0', 'build', BROKEN)).stderr).toContain(
+    it("builds on the machine's Node if the pinned one fails", async () => {
+      expect((await ensure('26.0.0', BROKEN)).stderr).toContain(
         'does not run here: libatomic.so.1 is missing',
       );
       expect(nodeOfClone()).toBe(realpathSync(process.execPath));
-      expect(await ensure('22.19.0', 'build', BROKEN)).toMatchObject({ code: 0, stderr: '' });
-      expect((await ensure('22.19.0', 'tools', BROKEN)).stderr).toContain(
-        'needs Node 24.6 or newer',
-      );
+      expect(await ensure('26.0.0', BROKEN)).toMatchObject({ code: 0, stderr: '' });
     });
 
     it('refuses an old Node on Alpine, and accepts a newer one afterwards', async () => {
-      const refused = await ensure('22.13.1', 'build', 'exit 0', ON_ALPINE);
-      expect(refused.stderr).toContain('needs Node 22 from 22.19 on');
+      const refused = await ensure('24.23.0', 'exit 0', ON_ALPINE);
+      expect(refused.stderr).toContain('needs Node 26 or newer');
       expect(refused.code).toBe(1);
-      expect(await ensure('24.6.0', 'tools', 'exit 0', ON_ALPINE)).toMatchObject({ code: 0 });
+      expect(await ensure('26.0.0', 'exit 0', ON_ALPINE)).toMatchObject({ code: 0 });
       expect(nodeOfClone()).toBe(realpathSync(process.execPath));
     });
   },

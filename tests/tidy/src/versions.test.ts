@@ -104,7 +104,7 @@ const LOADED_ON_DEMAND = [
   '@opentelemetry/api',
   '@opentelemetry/otlp-transformer',
   '@opentelemetry/resources',
-  '@opentelemetry/sdk-trace-node',
+  '@opentelemetry/sdk-trace',
 ];
 
 it('depends on what the packed packages take from others, also for backups in S3 and for tracing', () => {

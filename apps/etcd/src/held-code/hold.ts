@@ -59,8 +59,8 @@ function holdLibraries(etcd: string): readonly number[] {
   return readdirSync(folder).map((name) => openSync(join(folder, name), 'r'));
 }
 
-/** The descriptors stay open until the process exits. `canLoadAddons` is false on a Node that they would crash. */
-export function holdCode(archive: Original, node: Original, canLoadAddons: boolean): HeldCode {
+/** The descriptors stay open until the process exits. */
+export function holdCode(archive: Original, node: Original): HeldCode {
   const descriptor = openSync(archive.path, 'r');
   const header = Buffer.alloc(HEADER_BYTES);
   readSync(descriptor, header, 0, HEADER_BYTES, 0);
@@ -71,15 +71,13 @@ export function holdCode(archive: Original, node: Original, canLoadAddons: boole
     index: JSON.parse(header.toString()) as Extent,
     base: new URL('.', pathToFileURL(archive.path)).href,
     packages,
-    addons: canLoadAddons
-      ? {
-          'better-sqlite3': sqliteAddon(packages.mvcc),
-          // The users of this one also work without it.
-          'fs-native-extensions': optional(() =>
-            loadedAddon(bindingOf('fs-native-extensions', packages.mvcc)),
-          ),
-        }
-      : {},
+    addons: {
+      'better-sqlite3': sqliteAddon(packages.mvcc),
+      // The users of this one also work without it.
+      'fs-native-extensions': optional(() =>
+        loadedAddon(bindingOf('fs-native-extensions', packages.mvcc)),
+      ),
+    },
     node,
     libraries: holdLibraries(packages.etcd),
   });

@@ -91,7 +91,6 @@ export class HeldCode {
     try {
       return (await import(url)) as unknown;
     } finally {
-      // Before Node 26, a hook changes how CommonJS packages are loaded.
       hooks.deregister();
     }
   }

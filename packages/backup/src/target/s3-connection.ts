@@ -134,8 +134,7 @@ function trimmed(credentials: S3Credentials): S3Credentials {
 
 /** One set serves all connections, because parsing a few hundred authorities for each would block the thread. */
 function agentOptions(): Pick<VerifiedOptions, 'authorities'> {
-  const ca = trustedAuthorities(process.env);
-  return ca === undefined ? {} : { authorities: new TrustedAuthorities(...ca) };
+  return { authorities: new TrustedAuthorities(...trustedAuthorities(process.env)) };
 }
 
 function regionNamedBy(error: unknown): string | undefined {

@@ -4,9 +4,9 @@ import * as tls from 'node:tls';
 
 /**
  * `AWS_CA_BUNDLE` replaces all others. Otherwise the machine's authorities, which `SSL_CERT_FILE` and `SSL_CERT_DIR` can name, count beside
- * Node's. Returns undefined for the agent's default, on a Node that cannot list the machine's. Throws if the bundle cannot be read.
+ * Node's. Throws if the bundle cannot be read.
  */
-export function trustedAuthorities(env: NodeJS.ProcessEnv): string[] | undefined {
+export function trustedAuthorities(env: NodeJS.ProcessEnv): string[] {
   const bundle = env['AWS_CA_BUNDLE'] ?? '';
   if (bundle !== '') {
     try {
@@ -15,7 +15,5 @@ export function trustedAuthorities(env: NodeJS.ProcessEnv): string[] | undefined
       throw new Error(`cannot read the file in AWS_CA_BUNDLE: ${String(error)}`, { cause: error });
     }
   }
-  // Since Node 22.15.
-  if (!('getCACertificates' in tls)) return undefined;
   return [...new Set([...tls.getCACertificates('default'), ...tls.getCACertificates('system')])];
 }

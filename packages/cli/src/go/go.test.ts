@@ -1,5 +1,5 @@
 /** Go's text rules. Expected values of the examples were printed by Go itself; properties compare with the inverse. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromText, toText } from '../bytes.js';
 import {
@@ -34,8 +34,8 @@ describe('%q', () => {
     );
   });
 
-  test('unquote reads what quote writes, for any bytes', () => {
-    fc.assert(fc.property(anyBytes, (bytes) => unquote(quote(bytes)) === bytes));
+  test('unquote reads what quote writes, for any bytes', async () => {
+    await fc.assert(fc.property(anyBytes, (bytes) => unquote(quote(bytes)) === bytes));
   });
 
   test('unquote: octal, hex and Unicode escapes', () => {
@@ -109,8 +109,8 @@ describe('durations', () => {
     expect(formatDuration(nanoseconds)).toBe(text);
     expect(parseDuration(text)).toBe(nanoseconds);
   });
-  test('parse reads what format writes', () => {
-    fc.assert(
+  test('parse reads what format writes', async () => {
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: -(2n ** 62n), max: 2n ** 62n }),
         (ns) => parseDuration(formatDuration(ns)) === ns,

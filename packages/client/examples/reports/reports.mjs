@@ -1,5 +1,5 @@
 // A small service that produces reports. Start it several times: each tick of the schedule gives one job, and all instances work on the jobs.
-// Usage: node reports.mjs NAME [ENDPOINTS]. It needs Node 24, for `await using`.
+// Usage: node reports.mjs NAME [ENDPOINTS].
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, json, prefix, text } from '@kv/client';

@@ -13,7 +13,7 @@ import { parseEndpoint } from './endpoint.js';
 import { KvError } from './errors.js';
 import { checkOptions } from './options.js';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 describe('endpoints', () => {
   test.each([
@@ -77,8 +77,8 @@ describe('data', () => {
     expect(counterFromWire('revision', 2n ** 53n - 1n)).toBe(Number.MAX_SAFE_INTEGER);
     expect(() => counterFromWire('revision', 2n ** 53n)).toThrow(KvError);
   });
-  test('the end of a prefix is the first key that does not begin with it', () => {
-    fc.assert(
+  test('the end of a prefix is the first key that does not begin with it', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1 }), fc.uint8Array(), (prefix, rest) => {
         const end = Buffer.from(prefixEnd(prefix));
         if (end.equals(Buffer.from([0]))) {

@@ -59,7 +59,7 @@ function isVerdict(result: unknown, parsed: unknown): boolean {
   if (result === undefined) return parsed !== null;
   if (typeof result === 'boolean') return typeof parsed !== 'boolean';
   const failure = Object(result) as { readonly success?: unknown; readonly error?: unknown };
-  return failure.success === false && !('success' in Object(parsed)) && 'issues' in Object(failure.error ?? failure);
+  return failure.success === false && !('success' in (Object(parsed) as object)) && 'issues' in (Object(failure.error ?? failure) as object);
 }
 
 /** Nobody awaits such a promise, so its rejection would end the process unless it is handled here. */

@@ -6,11 +6,11 @@ import { isIP } from 'node:net';
 import * as tls from 'node:tls';
 import { TrustedAuthorities, connectVerified, systemAuthorities } from '@kv/rpc/tls';
 
-/** Includes the CAs that grpc-js would use by itself. Node can list its own since 22.15. */
+/** Includes the CAs that grpc-js would use by itself. */
 function defaultAuthorities(): TrustedAuthorities {
   const file = process.env['GRPC_DEFAULT_SSL_ROOTS_FILE_PATH'];
   if (file) return new TrustedAuthorities(readFileSync(file));
-  const ofNode = 'getCACertificates' in tls ? tls.getCACertificates('default') : [];
+  const ofNode = tls.getCACertificates('default');
   return new TrustedAuthorities(...new Set([...systemAuthorities(), ...ofNode]));
 }
 

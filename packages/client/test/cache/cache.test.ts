@@ -2,7 +2,7 @@
  * Goal: a cache stays equal to the store. Method: a store in memory whose feeds are cut and whose history is compacted; after every change
  * the cache must be the range as it was at the cache's revision.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Cache, KvError, type CacheChange } from '../../src/index.js';
 import { ModelStore } from './model-store.js';
@@ -31,7 +31,7 @@ const step = fc.oneof(
 describe('a cache', () => {
   test('is the store at its revision, whatever is cut or compacted', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const store = new ModelStore();
         await using cache = new Cache(store, 'all keys');
         let revision = 0;

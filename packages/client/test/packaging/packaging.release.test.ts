@@ -1,6 +1,6 @@
 /**
  * Goal: a new, empty project can use the published package. Method: the packed tarball is installed by npm beside Node
- * 22.12, the oldest that is promised, and the documents' examples run there as modules and by `require`; their types
+ * 26.0, the oldest that is promised, and the documents' examples run there as modules and by `require`; their types
  * are checked by the last TypeScript releases.
  *
  * It needs the package registry.
@@ -16,7 +16,7 @@ import { allKeys, Client } from '../../src/index.js';
 import { at, packageDir, readExamples } from '../docs/examples.js';
 import { closeExpectingNoCrash } from '../no-crash.js';
 
-const nodeFloor = '22.12.0';
+const nodeFloor = '26.0.0';
 const managers = ['pnpm@10', 'yarn@1', 'yarn4@npm:@yarnpkg/cli-dist@4'];
 const entries = ['@kv/client', '@kv/client/raw', '@kv/client/grpc-js'];
 /** Minor releases, newest last. */
@@ -60,7 +60,7 @@ describe('the packed client', { timeout: 300_000 }, () => {
     const compilers = typescripts.map((version) => `ts${version}@npm:typescript@~${version}.0`);
     await outputOf(
       'npm',
-      [...quiet, `node@${nodeFloor}`, ...compilers, '@types/node@22', ...managers],
+      [...quiet, `node@${nodeFloor}`, ...compilers, '@types/node@26', ...managers],
       tools,
     );
   }, 600_000);

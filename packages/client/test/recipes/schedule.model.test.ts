@@ -4,13 +4,13 @@
  * `@kv/testing` runs a similar model on a cluster.
  */
 import { fixedThenNewSeeds } from '@kv/harness/campaign';
-import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KvError } from '../../src/calls/errors.js';
 import type { NestedOperation, PutOperation, Transaction } from '../../src/operations/operation.js';
 import type { RecipeClient } from '../../src/recipes/recipe-client.js';
 import { startSchedule, type Schedule } from '../../src/recipes/schedule/schedule.js';
 import { ambientOf } from '../ambient.js';
+import { seeded } from '../faulty-proxy.js';
 import { ManualClock } from '../manual-clock.js';
 
 const EVERY_MS = 3_000;
@@ -37,11 +37,7 @@ class Run {
   readonly random: () => number;
 
   constructor(seed: number) {
-    const [numbers] = fc.sample(fc.infiniteStream(fc.noBias(fc.nat(2 ** 30 - 1))), {
-      seed,
-      numRuns: 1,
-    });
-    this.random = () => (numbers?.next().value as number) / 2 ** 30;
+    this.random = seeded(seed);
     this.clock.nowMs = 10 * YEAR_MS + Math.floor(this.random() * EVERY_MS);
   }
 

@@ -2,7 +2,7 @@
  * Goal: a cache over a real server is equal to the store at its revision, through cut connections and compaction. Method: random writes
  * (seeded) past a proxy that the test cuts; after each round the cache is compared with a read at its own revision.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { json } from '../../src/data/codec.js';
 import { prefix } from '../../src/data/data.js';
@@ -30,7 +30,7 @@ export function cachesSuite(context: SuiteContext): void {
       await cache.ready;
       let writes = 0;
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 30 }), async (steps) => {
+        fc.property(fc.array(step, { minLength: 5, maxLength: 30 }), async (steps) => {
           let revision = 0;
           for (const each of steps) {
             const name = `cached/${each.key}`;

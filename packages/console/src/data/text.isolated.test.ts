@@ -1,6 +1,6 @@
 /** Goal: no conversion for display or editing loses or confuses a byte. Method: round trips of random input, and other parsers as oracles. */
 import { parsePoint } from '@kv/ctl/browser';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
 import { escaped, escapedKey, fromText, percentDecoded, percentEncoded, unescaped } from './bytes.js';
@@ -29,8 +29,8 @@ const anyBytes = fc.oneof(
   fc.uint8Array().map((array) => String.fromCharCode(...array)),
 );
 
-it('shows any key as visible text that leads back to it', () => {
-  fc.assert(
+it('shows any key as visible text that leads back to it', async () => {
+  await fc.assert(
     fc.property(anyBytes, (key) => {
       expect(escaped(key)).not.toMatch(/\p{C}(?<!\p{Cn}|\p{Co})/u);
       expect(unescaped(escaped(key))).toBe(key);
@@ -40,8 +40,8 @@ it('shows any key as visible text that leads back to it', () => {
   expect(escaped(`${fromText('grün')}\xff\\`)).toBe(String.raw`grün\xff\\`);
 });
 
-it('saves an untouched value unchanged, although a text area rewrites line ends', () => {
-  fc.assert(
+it('saves an untouched value unchanged, although a text area rewrites line ends', async () => {
+  await fc.assert(
     fc.property(anyBytes, (value) => {
       const draft = draftOf(value);
       expect(bytesOf({ ...draft, text: draft.text.replace(/\r\n?/g, '\n') })).toBe(value);
@@ -52,7 +52,7 @@ it('saves an untouched value unchanged, although a text area rewrites line ends'
   expect(bytesOf({ text: 'abc', encoding: 'hex' })).toBeUndefined();
 });
 
-it('writes JSON and YAML that other parsers read as the same value', () => {
+it('writes JSON and YAML that other parsers read as the same value', async () => {
   const words = fc.string({
     unit: fc.constantFrom('a', 'no', ': ', ' #', '\n', ' ', '-', '1', '"', ',', '/', ':', '_'),
   });
@@ -65,7 +65,7 @@ it('writes JSON and YAML that other parsers read as the same value', () => {
       fc.dictionary(words, tie('value')),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (made) => {
       const text = JSON.stringify([made]);
       const tree = parseJson(text) ?? '';
@@ -85,9 +85,9 @@ it('keeps the digits of numbers, and takes JSON that is broken or nested too dee
   expect(inspect('['.repeat(50_000) + ']'.repeat(50_000)).type).toBe('Text');
 });
 
-it('has both texts in a difference', () => {
+it('has both texts in a difference', async () => {
   const lines = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(lines, lines, (before, after) => {
       const without = (left: string): string[] =>
         diffLines(before, after)
@@ -102,8 +102,8 @@ it('has both texts in a difference', () => {
   expect(marks.join('')).toBe('-   2   -');
 });
 
-it('shows a difference for any two values that differ', () => {
-  fc.assert(
+it('shows a difference for any two values that differ', async () => {
+  await fc.assert(
     fc.property(anyBytes, anyBytes, (before, after) => {
       expect(diffValues(before, after).lines.length > 0).toBe(before !== after);
     }),
@@ -112,10 +112,10 @@ it('shows a difference for any two values that differ', () => {
   expect(diffValues('a', 'a\n').format).toBe('Hex');
 });
 
-it('shows a space in a key as an escape where it would not be noticed', () => {
+it('shows a space in a key as an escape where it would not be noticed', async () => {
   expect(escapedKey(` a b /c  d${fromText('\u00a0')} `)).toBe(String.raw`\x20a b\x20/c\x20\x20d\xc2\xa0\x20`);
   expect(escapedKey('a b', 0, 2)).toBe('a ');
-  fc.assert(fc.property(anyBytes, anyBytes, (a, b) => unescaped(escapedKey(`${a} ${b}`)) === `${a} ${b}`));
+  await fc.assert(fc.property(anyBytes, anyBytes, (a, b) => unescaped(escapedKey(`${a} ${b}`)) === `${a} ${b}`));
 });
 
 it('keeps the rest of a large value while one part is edited in hexadecimal', () => {
@@ -145,9 +145,9 @@ it('reads a time to live', () => {
   for (const text of ['', '0', '-1', '1.5', '1h30', 'm']) expect(parseSeconds(text)).toBeUndefined();
 });
 
-it('highlights any text without changing it', () => {
+it('highlights any text without changing it', async () => {
   const unit = fc.constantFrom('{', '}', '[', '"', 'a', ': ', '- ', '\n', ' ', '1', '#', '|', ',', '\t');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), fc.constantFrom('JSON', 'YAML'), (text, language) => {
       const lines = highlight(text.split('\n'), language, Infinity);
       expect(lines.map((tokens) => tokens.map((token) => token.text).join('')).join('\n')).toBe(text);

@@ -1,6 +1,6 @@
 /** Goal: Kubernetes' values are shown by their fields, and no view of a Secret shows its contents unasked. Method: recorded objects. */
 import * as decoder from '@kv/ctl/kubernetes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { compressed, READABLE, unreadableFrames } from '../../../ctl/test/kubernetes/frames.js';
 import { OBJECTS, stored } from '../../../ctl/test/kubernetes/values.js';
@@ -50,8 +50,8 @@ it.each(SECRETS)('marks a new password of the same length as changed (%#)', (bas
   expect(diffText(before, after, { decoder, showsSecrets: true })).toContain(btoa('hunter-2'));
 });
 
-it('shows a damaged object in some form', () => {
-  fc.assert(
+it('shows a damaged object in some form', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...OBJECTS), fc.nat(), fc.nat(255), ({ value }, position, byte) => {
       const at = position % value.length;
       const bytes = value.slice(0, at) + String.fromCharCode(byte) + value.slice(at + 1);

@@ -1,6 +1,6 @@
 /** Goal: a listing equals the grouped keys that the user may read, and asks for no others. Method: random keys and grants against a model. */
 import { ALL_KEYS, contains, covers, union, type Span } from '@kv/ctl/browser';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { listChildren, type Child, type CountingSource } from './listing.js';
 
@@ -35,7 +35,7 @@ it('lists what a model lists', async () => {
   );
   const keys = fc.uniqueArray(key, { maxLength: 300, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       keys,
       grants,
       fc.constantFrom('', '/', 'a/'),

@@ -11,10 +11,7 @@ export async function chooseMember(
   { config, connect }: Pick<Configuration, 'config' | 'connect'>,
   io: Io,
 ): Promise<ByteString> {
-  let onLeader: (endpoint: ByteString) => void;
-  const leader = new Promise<ByteString>((resolve) => {
-    onLeader = resolve;
-  });
+  const { promise: leader, resolve: onLeader } = Promise.withResolvers<ByteString>();
   let newest: { readonly endpoint: ByteString; readonly index: bigint } | undefined;
   const failures: ByteString[] = [];
   const ask = async (endpoint: ByteString): Promise<void> => {

@@ -1,5 +1,5 @@
 /** Goal: values are decoded as the API server decodes them, and damaged ones do no harm. Method: objects that it has stored, and built ones. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { KINDS, MESSAGES } from '../../src/kubernetes/generated-schema.js';
 import { decode, encodingOf, fieldAt, removeField, setField } from '../../src/kubernetes/index.js';
@@ -60,8 +60,8 @@ it('treats a name such as __proto__ like any other', () => {
   expect(fieldAt(decode(value)?.object, ['data', 'toString'])).toBeUndefined();
 });
 
-it('never throws for a value that is damaged, cut off or nested without end', () => {
-  fc.assert(
+it('never throws for a value that is damaged, cut off or nested without end', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...OBJECTS), fc.nat(), fc.nat(255), ({ value }, position, byte) => {
       const at = position % value.length;
       const damaged = value.slice(0, at) + String.fromCharCode(byte) + value.slice(at + 1);

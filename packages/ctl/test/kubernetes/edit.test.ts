@@ -1,5 +1,5 @@
 /** Goal: an edit changes one field and keeps every other byte. Method: round trips on recorded objects, and a model for JSON. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decode, fieldAt, isObject, removeField, setField } from '../../src/kubernetes/index.js';
 import type { Json, Path } from '../../src/kubernetes/index.js';
@@ -75,9 +75,9 @@ it('keeps the layout, the escapes and the digits of JSON', () => {
   );
 });
 
-it('edits any field of JSON as an assignment or a deletion would', () => {
+it('edits any field of JSON as an assignment or a deletion would', async () => {
   const anyJson = fc.json({ maxDepth: 3 }).map((text) => JSON.parse(text) as Json);
-  fc.assert(
+  await fc.assert(
     fc.property(anyJson, anyJson, fc.nat(), fc.nat(2), (spec, json, choice, indent) => {
       const text = JSON.stringify({ apiVersion: 'a/v1', kind: 'B', spec }, undefined, indent);
       const paths = [...pathsIn({ spec })].map(([path]) => path);

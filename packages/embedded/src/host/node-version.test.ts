@@ -7,13 +7,12 @@ it('declares the versions that it accepts', () => {
   const manifest: unknown = JSON.parse(
     readFileSync(new URL('../../package.json', import.meta.url), 'utf8'),
   );
-  expect(manifest).toMatchObject({ engines: { node: '^22.19 || >=24.6' } });
-  for (const version of ['22.19.0', '22.20.1', '24.6.0', '25.0.0', '26.10.0'])
-    checkNodeVersion(version);
+  expect(manifest).toMatchObject({ engines: { node: '>=26' } });
+  for (const version of ['26.0.0', '27.1.0']) checkNodeVersion(version);
 });
 
-it.each(['18.20.0', '20.20.2', '22.18.1', '23.11.0', '24.5.0'])('refuses Node %s', (version) => {
+it.each(['20.20.2', '24.23.0', '25.9.0'])('refuses Node %s', (version) => {
   expect(() => {
     checkNodeVersion(version);
-  }).toThrow(`needs Node 22.19 or a later 22, or 24.6 or newer, but this is Node ${version}`);
+  }).toThrow(`needs Node 26 or newer, but this is Node ${version}`);
 });

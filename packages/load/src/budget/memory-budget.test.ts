@@ -1,5 +1,5 @@
 /** Goal: the budget keeps its limit, and floods pay for it instead of polite clients. Method: scenarios, and random operations against a model. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MemoryBudget } from './memory-budget.js';
 import type { BudgetAccount } from './memory-budget.js';
@@ -215,7 +215,7 @@ it('always equals the sum of its open accounts, keeps its limits, and returns to
     bytes: fc.oneof(fc.nat(64 * KIB), fc.nat(24 * MIB)),
   });
   const clients = ['a:1', 'a:1', 'a:2', 'a:3', 'b:1', '[::1]:1', 'unix', 'unix'];
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(operation, { minLength: 30, maxLength: 150 }),
     async (operations) => {
       const budget = new MemoryBudget({ limitBytes: LIMIT });

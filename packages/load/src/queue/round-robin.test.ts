@@ -1,5 +1,5 @@
 /** Goal: the fair queue without costs is exactly a round robin, also when clients leave. Method: seeded operations against a list of lists. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RoundRobin } from './round-robin.js';
 
@@ -47,7 +47,7 @@ const operation = fc.record({
 
 it('serves hosts and their connections in turn, and a host keeps its position when one of its connections leaves', async () => {
   const operations = fc.array(operation, { minLength: 100, maxLength: 300 });
-  const property = fc.asyncProperty(operations, async (all) => {
+  const property = fc.property(operations, async (all) => {
     const [queue, model] = [new RoundRobin(), new Model()];
     const turns = new Map<Step | undefined, Promise<unknown>>();
     const served: Step[] = [];

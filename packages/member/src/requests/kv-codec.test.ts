@@ -7,7 +7,7 @@ import { runSeed, scaled } from '@kv/harness/campaign';
 import type { Key, LeaseId } from '@kv/mvcc';
 import { Compare, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
 import type { RequestOp } from '@kv/proto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Compare as CompareCommand, CompareOperand, TxnCommand, TxnOp } from './command.js';
 import { decodeDeleteRange, decodeRange, decodeTxn, keyRangeOf } from './kv-codec.js';
@@ -218,8 +218,8 @@ it('takes a range end that is present but empty for a single key', () => {
 });
 
 describe('a transaction', () => {
-  it('is read as the generated decoder reads it, with members that come twice and strange fields', () => {
-    fc.assert(
+  it('is read as the generated decoder reads it, with members that come twice and strange fields', async () => {
+    await fc.assert(
       fc.property(txn, (wire) => {
         const command = decodeTxn(bufferOver(wire), 0, wire.length);
         expect(plain(command)).toEqual(plain(expectedTxn(TxnRequest.decode(wire))));

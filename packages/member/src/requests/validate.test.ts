@@ -2,7 +2,7 @@
  * Compares the check for conflicting keys in a Txn with a naive implementation of the same rules, and checks its cost.
  */
 import type { Key, KeyRange, LeaseId } from '@kv/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { TxnCommand, TxnOp } from './command.js';
 import { checkTxn } from './validate.js';
@@ -78,8 +78,8 @@ function naive(ops: readonly TxnOp[]): Naive | undefined {
 }
 
 describe('clashing keys of a transaction', () => {
-  it('are found exactly where the rules say', () => {
-    fc.assert(
+  it('are found exactly where the rules say', async () => {
+    await fc.assert(
       fc.property(txns(3), (txn) => {
         const clash = naive(txn.success) === undefined || naive(txn.failure) === undefined;
         expect(checkTxn(txn, 128)).toBe(clash ? 'duplicateKey' : undefined);
@@ -88,9 +88,9 @@ describe('clashing keys of a transaction', () => {
     );
   });
 
-  it('are found among few puts and among many, whichever two they are', () => {
+  it('are found among few puts and among many, whichever two they are', async () => {
     const puts = fc.uniqueArray(fc.string({ minLength: 1 }), { minLength: 2, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(puts, fc.nat(), (names, place) => {
         const list = names.map((name) => putOf(name));
         expect(checkTxn(txnOf(list), 128)).toBeUndefined();

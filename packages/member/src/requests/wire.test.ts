@@ -3,7 +3,7 @@ import { bufferOver, counterFromHalves, counterFromInt64, hexOf, signedFromHalve
 import { PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
 import { InternalRaftRequest } from '@kv/proto/internal';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeCommand, ownSequence, RequestField, spliceEntry } from './entry-codec.js';
 import { decodePut, decodeRange, decodeTxn } from './kv-codec.js';
@@ -37,7 +37,7 @@ describe('int64', () => {
 });
 
 describe('requests', () => {
-  it('a put is read as the generated decoder reads it', () => {
+  it('a put is read as the generated decoder reads it', async () => {
     const anyPut = fc.record({
       key: smallBytes,
       value: smallBytes,
@@ -46,7 +46,7 @@ describe('requests', () => {
       ignoreValue: fc.boolean(),
       ignoreLease: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anyPut, (message) => {
         const bytes = bufferOver(PutRequest.encode(message).finish());
         const command = decodePut(bytes, 0, bytes.length);
@@ -63,7 +63,7 @@ describe('requests', () => {
     );
   });
 
-  it('a range is read as the generated decoder reads it', () => {
+  it('a range is read as the generated decoder reads it', async () => {
     const anyRange = fc.record({
       key: fc.uint8Array({ minLength: 1, maxLength: 9 }),
       limit: anyInt64,
@@ -76,7 +76,7 @@ describe('requests', () => {
       minCreateRevision: anyInt64,
       maxCreateRevision: anyInt64,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anyRange, (fields) => {
         const message = RangeRequest.create(fields);
         const bytes = bufferOver(RangeRequest.encode(message).finish());
@@ -99,7 +99,7 @@ describe('requests', () => {
     );
   });
 
-  it('any bytes are read, or refused as the generated decoder refuses them', () => {
+  it('any bytes are read, or refused as the generated decoder refuses them', async () => {
     const codecs = [
       [decodePut, PutRequest],
       [decodeRange, RangeRequest],
@@ -116,7 +116,7 @@ describe('requests', () => {
     };
     // Favour bytes that are valid tags, lengths and group ends, so that many of the messages are nearly valid.
     const byte = fc.oneof(fc.nat({ max: 255 }), fc.nat({ max: 0x2f }), fc.constantFrom(0x80, 0xff));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(byte, { maxLength: 40 }), (garbage) => {
         const bytes = Buffer.from(garbage);
         for (const [decode, codec] of codecs) {
@@ -133,8 +133,8 @@ describe('requests', () => {
 describe('entries', () => {
   const ids = new RequestIds(0x8e9e05c52164694dn as MemberId, 1_700_000_000_000);
 
-  it('are what etcd reads: header with the id, and the request as it came', () => {
-    fc.assert(
+  it('are what etcd reads: header with the id, and the request as it came', async () => {
+    await fc.assert(
       fc.property(smallBytes, smallBytes, (key, value) => {
         const request = PutRequest.encode(PutRequest.create({ key, value })).finish();
         const sequence = ids.next();

@@ -20,7 +20,7 @@ import {
   WatchResponse,
 } from '@kv/proto';
 import { EventBatch, watchId } from '@kv/watch';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeDeleteRange, decodePut, decodeRange, keyRangeOf } from '../requests/kv-codec.js';
 import type { RangeOutcome, TxnOpOutcome, TxnOutcome } from '../requests/outcome.js';
@@ -135,8 +135,8 @@ const headerOf = (at: number, term: number): unknown => ({
 });
 
 describe('responses', () => {
-  it('of a put', () => {
-    fc.assert(
+  it('of a put', async () => {
+    await fc.assert(
       fc.property(revision, counter, maybePair, (at, term, previous) => {
         const written = encodePutResponse(headersAt(term), { type: 'put', revision: at, previous });
         const read = same(PutResponse, written);
@@ -147,8 +147,8 @@ describe('responses', () => {
     );
   });
 
-  it('of a range, whole and in chunks', () => {
-    fc.assert(
+  it('of a range, whole and in chunks', async () => {
+    await fc.assert(
       fc.property(range, counter, (answer, term) => {
         const headers = headersAt(term);
         const read = same(
@@ -174,8 +174,8 @@ describe('responses', () => {
     );
   });
 
-  it('of a deletion', () => {
-    fc.assert(
+  it('of a deletion', async () => {
+    await fc.assert(
       fc.property(revision, counter, counter, pairs, (at, term, deleted, previous) => {
         const headers = headersAt(term);
         const answer = { type: 'deleteRange', revision: at, deleted, previous } as const;
@@ -190,7 +190,7 @@ describe('responses', () => {
     );
   });
 
-  it('of a transaction, nested ones included', () => {
+  it('of a transaction, nested ones included', async () => {
     const types = {
       range: 'responseRange',
       put: 'responsePut',
@@ -212,7 +212,7 @@ describe('responses', () => {
         }
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(outcome, counter, (answer, term) => {
         const headers = headersAt(term);
         check(
@@ -224,9 +224,9 @@ describe('responses', () => {
     );
   });
 
-  it('of a watch, for every number of events and any watch id', () => {
+  it('of a watch, for every number of events and any watch id', async () => {
     const event = fc.record({ isDelete: fc.boolean(), kv: pair, previous: maybePair });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(event, { maxLength: 5 }),
         int64,
@@ -299,7 +299,7 @@ const text = (part: Uint8Array): Key => Buffer.from(part).toString('latin1') as 
 const flag = fc.boolean();
 
 describe('requests, with unknown fields and fields that come twice', () => {
-  it('to put', () => {
+  it('to put', async () => {
     const message = fc.record({
       key: bytes,
       value: bytes,
@@ -308,7 +308,7 @@ describe('requests, with unknown fields and fields that come twice', () => {
       ignoreValue: flag,
       ignoreLease: flag,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(between(message, PutRequest), (wire) => {
         const read = PutRequest.decode(wire);
         const command = decodePut(bufferOver(wire), 0, wire.length);
@@ -323,9 +323,9 @@ describe('requests, with unknown fields and fields that come twice', () => {
     );
   });
 
-  it('to delete', () => {
+  it('to delete', async () => {
     const message = fc.record({ key: bytes, rangeEnd: bytes, prevKv: flag });
-    fc.assert(
+    await fc.assert(
       fc.property(between(message, DeleteRangeRequest), (wire) => {
         const read = DeleteRangeRequest.decode(wire);
         expect(decodeDeleteRange(bufferOver(wire), 0, wire.length)).toEqual({
@@ -338,7 +338,7 @@ describe('requests, with unknown fields and fields that come twice', () => {
     );
   });
 
-  it('to read', () => {
+  it('to read', async () => {
     const message = fc
       .record({
         key: bytes,
@@ -354,7 +354,7 @@ describe('requests, with unknown fields and fields that come twice', () => {
         maxCreateRevision: int64,
       })
       .map((fields) => RangeRequest.create(fields));
-    fc.assert(
+    await fc.assert(
       fc.property(between(message, RangeRequest), (wire) => {
         const read = RangeRequest.decode(wire);
         expect(decodeRange(bufferOver(wire), 0, wire.length)).toMatchObject({

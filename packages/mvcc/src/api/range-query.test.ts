@@ -1,7 +1,7 @@
 // Tests the filters, sorting and limit of a RangeRequest, and etcd's two quirks, against a direct implementation of
 // etcd's rules.
 import { scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bytes, EVERYTHING, finish, key, NO_LEASE, rev, textOf } from '../../test/scratch.js';
 import type { LeaseId, StoredKeyValue } from '../model.js';
@@ -115,7 +115,7 @@ describe('a range query', () => {
     const store = await sample();
     const all = runRangeQuery(store.readNewest(), plain).kvs;
     expect(all).toHaveLength(8);
-    fc.assert(
+    await fc.assert(
       fc.property(queries, (query) => {
         const found = runRangeQuery(store.readNewest(), query);
         expect({ ...found, kvs: found.kvs.map(describePair) }).toEqual(byTheBook(all, query));
@@ -159,7 +159,7 @@ describe('a range query', () => {
     const order = fc.constantFrom<RangeQuery['sortOrder']>('none', 'ascend', 'descend');
     const target = fc.constantFrom<RangeQuery['sortTarget']>('key', 'mod', 'value');
     const filter = fc.constantFrom(0, 6);
-    fc.assert(
+    await fc.assert(
       fc.property(order, target, fc.nat(9), fc.boolean(), filter, (...choices) => {
         const [sortOrder, sortTarget, limit, keysOnly, minModRevision] = choices;
         const query = { ...plain, sortOrder, sortTarget, limit, keysOnly, minModRevision };

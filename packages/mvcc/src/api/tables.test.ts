@@ -1,5 +1,5 @@
 // Tests that a write which waits for the commit is stored with its batch, or lost with it.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { featureSetFormat } from '../formats/formats.js';
 import { MvccStore } from '../store.js';
@@ -22,7 +22,7 @@ function applyBatch(store: MvccStore, index: number, write: () => void = () => u
 it('has after any crash the row of the last batch that survived', async () => {
   const checkpoints = fc.array(fc.boolean(), { minLength: 1, maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       checkpoints,
       fc.integer({ min: 1, max: 5 }),
       fc.nat(3),

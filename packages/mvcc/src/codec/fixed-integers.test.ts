@@ -1,5 +1,5 @@
 // Goal: 64-bit numbers survive a round trip, at and around every boundary. Method: write and read them.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readInt64, readUint53, writeInt64, writeUint53 } from './fixed-integers.js';
 
@@ -13,9 +13,9 @@ const identifiers = fc.oneof(
 );
 
 describe('fixed integers', () => {
-  it('round-trip', () => {
+  it('round-trip', async () => {
     const bytes = new Uint8Array(8);
-    fc.assert(
+    await fc.assert(
       fc.property(counters, identifiers, (counter, identifier) => {
         writeUint53(bytes, 0, counter);
         expect(readUint53(bytes, 0)).toBe(counter);

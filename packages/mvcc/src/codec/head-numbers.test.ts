@@ -1,7 +1,7 @@
 // Goal: varints are read back as they were written, and damaged bytes set `failed` instead of throwing. Method: random
 // and boundary values.
 import { varintSize, writeVarint } from '@kv/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { VarintReader } from './head-numbers.js';
 
@@ -16,8 +16,8 @@ function decode(bytes: Uint8Array): VarintReader & { readonly value: number } {
   return Object.assign(reader, { value: reader.read() });
 }
 
-it('round-trips every counter', () => {
-  fc.assert(
+it('round-trips every counter', async () => {
+  await fc.assert(
     fc.property(counters, (value) => {
       const bytes = new Uint8Array(varintSize(value));
       const size = writeVarint(bytes, 0, value);

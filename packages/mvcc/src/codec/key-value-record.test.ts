@@ -3,7 +3,7 @@
  * compare the two, for canonical messages and for equivalent ones in another encoding.
  */
 import { Buffer } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { key } from '../../test/scratch.js';
 import type { LeaseId } from '../model.js';
@@ -37,8 +37,8 @@ const name = fc
   .map((bytes) => key(Buffer.from(bytes).toString('latin1')));
 const lease = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
 
-it('a put is the same record, with or without value and lease', () => {
-  fc.assert(
+it('a put is the same record, with or without value and lease', async () => {
+  await fc.assert(
     fc.property(
       name,
       fc.uint8Array({ maxLength: 300 }),
@@ -59,8 +59,8 @@ it('a put is the same record, with or without value and lease', () => {
   );
 });
 
-it('a tombstone is the same record, whatever else the message says', () => {
-  fc.assert(
+it('a tombstone is the same record, whatever else the message says', async () => {
+  await fc.assert(
     fc.property(name, (of) => {
       const tombstone = encoder.tombstone(seq, of, main, sub);
       expect(made(tombstone.keyValue, true)).toEqual(expected(tombstone));

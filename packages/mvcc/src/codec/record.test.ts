@@ -1,6 +1,6 @@
 // Tests the encoding of records: the embedded KeyValue has the bytes that Go writes, and every flipped bit is detected.
 import { Buffer } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bytes, key, NO_LEASE } from '../../test/scratch.js';
 import type { LeaseId, Revision, StoredKeyValue } from '../model.js';
@@ -19,8 +19,8 @@ describe('a put record', () => {
     expect(hex(leased.keyValue)).toBe('0a016b1002180220013002');
   });
 
-  it('reads back', () => {
-    fc.assert(
+  it('reads back', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 1, maxLength: 300 }),
         fc.uint8Array({ maxLength: 20_000 }),

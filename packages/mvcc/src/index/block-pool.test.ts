@@ -1,6 +1,6 @@
 // Tests that blocks never overlap, whatever their sizes and the order of allocations and releases, and that released
 // memory is reused.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BlockPool, byteOf } from './block-pool.js';
 
@@ -18,12 +18,12 @@ function isFilled(pool: BlockPool, address: number, bytes: number, mark: number)
 }
 
 describe('BlockPool', () => {
-  it('gives out blocks that do not overlap', () => {
+  it('gives out blocks that do not overlap', async () => {
     const size = fc.oneof(
       fc.integer({ min: 1, max: 600 }),
       fc.constantFrom(513, 8192, 131_072, 131_073, 2_000_000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(size, fc.nat(9)), { maxLength: 200 }), (steps) => {
         const pool = new BlockPool();
         const held = new Map<number, { readonly bytes: number; readonly mark: number }>();

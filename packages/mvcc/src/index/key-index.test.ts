@@ -1,6 +1,6 @@
 // Compares the key index with a plain list of revisions per key under puts, deletions and compactions, including a key
 // with very many revisions.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { key } from '../../test/scratch.js';
 import type { Key } from '../model.js';
@@ -91,14 +91,14 @@ class Pair {
 }
 
 describe('KeyIndex', () => {
-  it('equals a list of revisions', () => {
+  it('equals a list of revisions', async () => {
     const names = ['a', 'b', 'ba', 'c'].map(key);
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.tuple(fc.constant('put' as const), fc.constantFrom(...names)) },
       { weight: 3, arbitrary: fc.tuple(fc.constant('remove' as const), fc.constantFrom(...names)) },
       { weight: 1, arbitrary: fc.tuple(fc.constant('compact' as const), fc.nat(40)) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
         const pair = new Pair();
         let compacted = 0;

@@ -1,6 +1,6 @@
 // Compares the counted B+tree with a sorted array under random insertions, removals and changes between live and
 // deleted, as it grows and shrinks.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { key } from '../../test/scratch.js';
 import type { Key } from '../model.js';
@@ -90,8 +90,8 @@ const names = fc.oneof(
 );
 
 describe('KeyTree', () => {
-  it('equals a sorted array', () => {
-    fc.assert(
+  it('equals a sorted array', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.boolean(), names), { maxLength: 900, size: 'max' }),
         fc.array(names, { minLength: 1, maxLength: 5 }),

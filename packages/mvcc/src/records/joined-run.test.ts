@@ -3,7 +3,7 @@
  * record. Method: damage each byte of a buffer in turn, and combine the checksums of random pieces.
  */
 import { crc32c } from '@kv/wire/crc32c';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HeadReader, RecordEncoder } from '../codec/record.js';
 import { joinChecksums } from './join-checksums.js';
@@ -11,8 +11,8 @@ import { JoinedRun } from './joined-run.js';
 import type { Key, LeaseId } from '../model.js';
 import { RecordRun } from './record-run.js';
 
-it('joins checksums to that of all pieces', () => {
-  fc.assert(
+it('joins checksums to that of all pieces', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), fc.nat(3000), (bytes, at) => {
       const cut = Math.min(at, bytes.length);
       const [first, second] = [crc32c(bytes, 0, cut), crc32c(bytes, cut)];

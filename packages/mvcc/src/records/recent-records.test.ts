@@ -2,7 +2,7 @@
 // of all records.
 import { runSeed } from '@kv/harness/campaign';
 import { markLogBlock } from '@kv/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RecentRecords } from './recent-records.js';
 
@@ -17,9 +17,9 @@ function recordOf(i: number, size: number) {
 }
 
 describe('recent records', () => {
-  it('are all found until the bound, then the newest', () => {
+  it('are all found until the bound, then the newest', async () => {
     console.log(`recent records: KV_SEED=${runSeed}`);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }),
         fc.integer({ min: 0, max: 300 }),
@@ -87,7 +87,7 @@ describe('recent records', () => {
     expect(read(recent, 1)?.[30]).toBe(isShared ? 8 : 7);
   });
 
-  it('are whole with shared values, and count the blocks of the log that they keep alive', () => {
+  it('are whole with shared values, and count the blocks of the log that they keep alive', async () => {
     const [logBlockBytes, bytesMax] = [8000, 100_000];
     const sizes = fc.array(fc.integer({ min: 0, max: 4000 }), {
       minLength: 1,
@@ -114,7 +114,7 @@ describe('recent records', () => {
       const kept = new Set(added.slice(dropped).flatMap(({ logBlock }) => logBlock ?? []));
       expect(kept.size * logBlockBytes).toBeLessThan(bytesMax);
     });
-    fc.assert(property, { seed: runSeed, numRuns: 40 });
+    await fc.assert(property, { seed: runSeed, numRuns: 40 });
   });
 
   it('must be added in order', () => {

@@ -1,5 +1,5 @@
 // Tests that replacing a row by its stamp leaves the same store as `put` and `delete`, which read the old row.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { WritableBucket } from './bucket.js';
 import { StoreState } from './store-state.js';
@@ -20,13 +20,13 @@ function open(): { table: WritableBucket; state: StoreState } {
   return { table, state };
 }
 
-it('keeps the rows and their digest right when it is given stamps', () => {
+it('keeps the rows and their digest right when it is given stamps', async () => {
   const change = fc.tuple(
     fc.nat(3),
     fc.option(fc.uint8Array(), { nil: undefined, freq: 3 }),
     fc.boolean(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const stamped = open();
       const stamps = new Map<number, RowStamp>();

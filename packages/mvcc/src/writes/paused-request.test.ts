@@ -5,7 +5,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { runSeed, scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   bytes,
@@ -44,7 +44,7 @@ const actions = fc.array(fc.constantFrom('read', 'maintain', 'checkpoint', 'copy
 });
 
 it(`a paused deletion is all or nothing for readers, copies and crashes (KV_SEED=${runSeed})`, async () => {
-  const property = fc.asyncProperty(actions, fc.boolean(), async (chosen, isAborted) => {
+  const property = fc.property(actions, fc.boolean(), async (chosen, isAborted) => {
     const file = path();
     await using store = await MvccStore.open(await SqliteBackend.open(file));
     fill(store);

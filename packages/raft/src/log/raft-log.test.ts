@@ -1,5 +1,5 @@
 /** Goal: the log's stable and unstable parts together behave like one plain array, and appends follow Raft's rules. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entriesSize } from '../codec/entry.js';
 import { InvariantViolation } from '../invariant.js';
@@ -28,12 +28,12 @@ function logOf(stable: readonly number[], unstable: readonly number[] = []): Raf
 }
 
 describe('RaftLog', () => {
-  it('reads the same, wherever the border between its parts is', () => {
+  it('reads the same, wherever the border between its parts is', async () => {
     const terms = fc.array(fc.nat(2), { minLength: 1, maxLength: 12 }).map((steps) => {
       let term = 1;
       return steps.map((step) => (term += step));
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         terms,
         fc.nat(12),

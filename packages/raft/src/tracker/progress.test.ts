@@ -1,5 +1,5 @@
 /** Tests the state transitions of one member's progress, and its window of messages in flight. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvariantViolation } from '../invariant.js';
 import { toIndex } from '../types.js';
@@ -114,13 +114,13 @@ describe('Progress', () => {
 });
 
 describe('Inflights', () => {
-  it('behave like a list of what is under way', () => {
+  it('behave like a list of what is under way', async () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant('add' as const), bytes: fc.nat(5) }),
       fc.record({ type: fc.constant('free' as const), upTo: fc.nat(40) }),
       fc.record({ type: fc.constant('clear' as const) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 9 }),
         fc.integer({ min: 1, max: 20 }),

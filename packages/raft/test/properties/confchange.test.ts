@@ -1,5 +1,5 @@
 /** Changes of membership against a naive model: roles of single members, changed one after the other. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ConfChangeSingle } from '../../src/conf-change.js';
 import { applyChange, enterJoint, leaveJoint, simple } from '../../src/confchange/changer.js';
@@ -62,8 +62,8 @@ const plain = fc
   });
 
 describe('configuration changes', () => {
-  it('entering and leaving a joint configuration makes all changes, whatever they are', () => {
-    fc.assert(
+  it('entering and leaving a joint configuration makes all changes, whatever they are', async () => {
+    await fc.assert(
       fc.property(plain, changes, fc.boolean(), (start, list, autoLeave) => {
         const joint = enterJoint(start, autoLeave, list);
         const expected = naive(rolesOf(start), list);
@@ -84,8 +84,8 @@ describe('configuration changes', () => {
     );
   });
 
-  it('a simple change keeps a majority in common with what was before, or is refused', () => {
-    fc.assert(
+  it('a simple change keeps a majority in common with what was before, or is refused', async () => {
+    await fc.assert(
       fc.property(plain, changes, (start, list) => {
         const result = simple(start, list);
         if (typeof result === 'string') return;
@@ -100,8 +100,8 @@ describe('configuration changes', () => {
     );
   });
 
-  it('a stored configuration comes back as it was', () => {
-    fc.assert(
+  it('a stored configuration comes back as it was', async () => {
+    await fc.assert(
       fc.property(plain, changes, (start, list) => {
         for (const config of [start, enterJoint(start, true, list)]) {
           if (typeof config !== 'string')

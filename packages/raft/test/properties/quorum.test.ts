@@ -1,5 +1,5 @@
 /** The fast decisions of a quorum against the definition, by brute force. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isVoter, jointCommitted, jointVote } from '../../src/quorum/joint.js';
 import { majorityCommitted, majorityOf, majorityVote } from '../../src/quorum/majority.js';
@@ -8,7 +8,7 @@ import { toIndex, toNodeId, type NodeId } from '../../src/types.js';
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 });
 const toSet = (numbers: readonly number[]): Set<NodeId> =>
   new Set(numbers.map((number) => toNodeId(BigInt(number))));
-const acks = fc.dictionary(
+const acks: fc.Arbitrary<Record<string, number>> = fc.dictionary(
   fc.constantFrom('1', '2', '3', '4', '5', '6', '7', '8', '9'),
   fc.nat(12),
 );
@@ -44,8 +44,8 @@ describe('quorum', () => {
     }
   });
 
-  it('committed index, of one set and of two', () => {
-    fc.assert(
+  it('committed index, of one set and of two', async () => {
+    await fc.assert(
       fc.property(ids, ids, acks, (one, two, acked) => {
         const voters = { incoming: toSet(one), outgoing: toSet(two) };
         const lookUp = (id: NodeId) => {
@@ -61,9 +61,9 @@ describe('quorum', () => {
     );
   });
 
-  it('votes, of one set and of two', () => {
+  it('votes, of one set and of two', async () => {
     const votes = fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.boolean()));
-    fc.assert(
+    await fc.assert(
       fc.property(ids, ids, votes, (one, two, cast) => {
         const voters = { incoming: toSet(one), outgoing: toSet(two) };
         const byId = new Map(cast.map(([id, vote]) => [toNodeId(BigInt(id)), vote]));

@@ -1,5 +1,5 @@
 /** Messages survive any cutting of the byte stream; limits hold. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { StatusError } from './status-error.js';
 import { MessageReader, frameMessage } from './message.js';
@@ -15,8 +15,8 @@ function cut(bytes: Uint8Array, places: readonly number[]): Uint8Array[] {
 
 const places = fc.array(fc.nat(), { maxLength: 8 });
 
-test('messages come out as they went in, wherever the stream is cut', () => {
-  fc.assert(
+test('messages come out as they went in, wherever the stream is cut', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }),
       places,

@@ -1,5 +1,5 @@
 /** Goal: header blocks mean what RFC 7541 says. Method: the RFC's own examples (appendix C), then blocks that must be refused. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HpackDecoder, HpackError } from './decoder.js';
 import { appendHeaders, encodeHeaders } from './encoder.js';
@@ -78,7 +78,7 @@ describe('the cache of blocks', () => {
 });
 
 describe('fields that a client spells out in every request', () => {
-  it('are decoded as they were sent, whatever came before', () => {
+  it('are decoded as they were sent, whatever came before', async () => {
     const name = fc.constantFrom(
       'te',
       'tf',
@@ -88,7 +88,7 @@ describe('fields that a client spells out in every request', () => {
       'grpc-timeout',
     );
     const value = fc.constantFrom('', 'a1', 'a2', 'b1', 'a', 'x'.repeat(40), 'x'.repeat(127));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(fc.tuple(name, value))), (blocks) => {
         const decoder = open();
         for (const fields of blocks) {
@@ -130,8 +130,8 @@ describe('blocks that are refused', () => {
     expect(decode(decoder, 'be')).toEqual(['a: b']);
   });
 
-  it('any bytes are decoded or refused, never anything else', () => {
-    fc.assert(
+  it('any bytes are decoded or refused, never anything else', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         const block = Buffer.from(bytes);
         try {

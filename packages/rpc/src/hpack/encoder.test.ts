@@ -1,15 +1,15 @@
 /** Goal: the decoder at the other end understands every block, whatever size it gives its table. Method: our own decoder, which holds the encoder to the size. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HpackDecoder } from './decoder.js';
 import { TableSize, encodeHeaders } from './encoder.js';
 
-it('encodes what the decoder reads', () => {
+it('encodes what the decoder reads', async () => {
   const text = fc.string({
     unit: fc.integer({ min: 0x20, max: 0x7e }).map((code) => String.fromCharCode(code)),
   });
   const field = fc.tuple(fc.constantFrom(':path', 'token', 'te', 'grpc-timeout', 'x'), text);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(field), (fields) => {
       const decoder = new HpackDecoder({ tableBytesMax: 4096, listBytesMax: 1 << 20 });
       const block = Buffer.from(encodeHeaders(fields));

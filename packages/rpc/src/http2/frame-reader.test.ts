@@ -1,5 +1,5 @@
 /** Goal: frames come out the same whatever pieces the bytes come in. Method: random frames cut at random places against the frames themselves. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ConnectionError, ErrorCode, CLIENT_PREFACE, FRAME_PAYLOAD_BYTES_MAX } from './frame.js';
 import { FrameReader } from './frame-reader.js';
@@ -42,8 +42,8 @@ const frames = fc.array(
   { maxLength: 6 },
 );
 
-it('hands on the same frames for every way to cut their bytes', () => {
-  fc.assert(
+it('hands on the same frames for every way to cut their bytes', async () => {
+  await fc.assert(
     fc.property(frames, fc.array(fc.integer({ min: 1, max: 40_000 })), (sent, cuts) => {
       const bytes = Buffer.concat([CLIENT_PREFACE, ...sent.map(encode)]);
       const seen: Seen[] = [];

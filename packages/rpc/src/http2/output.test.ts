@@ -1,5 +1,5 @@
 /** Goal: what is taken is what was appended, in few pieces. Method: random frames against a plain concatenation. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { frame } from '../testing/frame-socket.js';
 import { FrameType } from './frame.js';
@@ -10,8 +10,8 @@ const payload = fc.oneof(
   fc.nat(9000).map((n) => new Uint8Array(n)),
 );
 
-it('gives back every byte in order, turn by turn', () => {
-  fc.assert(
+it('gives back every byte in order, turn by turn', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(payload, { maxLength: 30 }), { maxLength: 6 }), (turns) => {
       const output = new Output();
       for (const payloads of turns) {
@@ -78,13 +78,13 @@ it('does not copy large payloads', () => {
   expect(output.take()).toContain(large);
 });
 
-it('messages of one stream in one turn share frames of DATA, as long as nothing is between them', () => {
+it('messages of one stream in one turn share frames of DATA, as long as nothing is between them', async () => {
   const input = fc.array(
     fc.array(fc.record({ streamId: fc.constantFrom(1, 3), bytes: payload }), { maxLength: 40 }),
     { maxLength: 6 },
   );
   const max = 9000;
-  fc.assert(
+  await fc.assert(
     fc.property(input, (turns) => {
       const output = new Output();
       for (const messages of turns) {

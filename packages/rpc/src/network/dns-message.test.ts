@@ -1,5 +1,5 @@
 /** Goal: only the response to our question counts, and a damaged one is an error with a code. Method: messages written in hexadecimal. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { codeOf, decodeResponse, encodeQuery, isResponseTo } from './dns-message.js';
 
@@ -35,9 +35,9 @@ it.each([
   expect(() => decodeResponse(question, changed(from, to))).toThrow('querySrv EBADRESP a.b');
 });
 
-it('returns records or a DNS error for any damage', () => {
+it('returns records or a DNS error for any damage', async () => {
   const edits = fc.array(fc.tuple(fc.nat(changed().length - 1), fc.nat(255)));
-  fc.assert(
+  await fc.assert(
     fc.property(edits, fc.nat(100), (each, length) => {
       const message = changed();
       for (const [at, byte] of each) message[at] = byte;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NumberTable } from './number-table.js';
 
@@ -15,9 +15,9 @@ const numbers = fc.oneof(
 );
 
 describe('NumberTable', () => {
-  it('does what a Map does', () => {
+  it('does what a Map does', async () => {
     const step = fc.tuple(fc.constantFrom('set', 'delete', 'clear', 'set', 'set'), numbers);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
         const table = new NumberTable<Value>();
         const model = new Map<number, Value>();

@@ -1,5 +1,5 @@
 /** Goal: a client understands our header blocks, whatever their order. Method: our own decoder at the other end, over all orders. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HpackDecoder } from '../hpack/decoder.js';
 import { ResponseHeaders } from './response-headers.js';
@@ -16,9 +16,9 @@ const head = ':status=200 content-type=application/grpc';
 const failure = 'grpc-status=5 grpc-message=not found';
 
 describe('response headers', () => {
-  it('any sequence of blocks decodes to what was meant, also when the table shrinks in between', () => {
+  it('any sequence of blocks decodes to what was meant, also when the table shrinks in between', async () => {
     const step = fc.constantFrom('head', 'ok', 'failure', 'refused', 'shrink');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const headers = new ResponseHeaders();
         const read = reader();

@@ -1,5 +1,5 @@
 /** Goal: DATA leaves under the windows, in order, fairly, and each byte once (RFC 9113 §5.2). Method: a sender with streams and windows that the test opens. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { defaultConnectionLimits } from './limits.js';
 import {
@@ -126,12 +126,12 @@ it('a window that would overflow is refused (RFC 9113 §6.9.1)', () => {
   expect(bench.reason?.code).toBe(ErrorCode.flowControlError);
 });
 
-it('every byte leaves once and in order, whatever the windows do', () => {
+it('every byte leaves once and in order, whatever the windows do', async () => {
   // Small messages are packed together while they wait.
   const size = fc.oneof(fc.nat(40_000), { arbitrary: fc.nat(1100), weight: 4 });
   const messages = fc.array(size, { minLength: 1, maxLength: 25, size: 'max' });
   const windows = fc.array(fc.integer({ min: 1, max: 30_000 }), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, windows, fc.nat(5000), (sizes, updates, windowBytes) => {
       const { bench, streams } = open(1, windowBytes);
       const { sender } = bench.connection;
@@ -163,8 +163,8 @@ it('every byte leaves once and in order, whatever the windows do', () => {
   );
 });
 
-it('a queue gives its bytes in pieces of any size', () => {
-  fc.assert(
+it('a queue gives its bytes in pieces of any size', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 20 })),
       fc.array(fc.nat(15)),

@@ -134,22 +134,3 @@ it('a server cannot renegotiate', async () => {
   server.write('x');
   expect(String(await once(client.resume(), 'error'))).toContain('no renegotiation');
 });
-
-it('where reading a chain leaks it, that happens once for each chain and up to a limit', async () => {
-  vi.resetModules();
-  const { presentedCertificates } = await import('./presented.js');
-  const { raw } = new X509Certificate(leaf.cert);
-  let leaks = 0;
-  const lengthOf = (fingerprint256: string): number => {
-    const socket = {
-      getPeerCertificate: () => ({ raw, fingerprint256 }),
-      getPeerX509Certificate: vi.fn().mockImplementationOnce(() => {
-        leaks += 1;
-        return { raw, issuerCertificate: { raw: Buffer.alloc(1 << 20) } };
-      }),
-    };
-    return presentedCertificates(socket as unknown as TLSSocket).length;
-  };
-  expect(['a', 'a', 'a', 'a', 'b', 'c', 'd', 'a'].map(lengthOf)).toEqual([2, 2, 2, 2, 2, 2, 1, 2]);
-  expect(leaks).toBe(4);
-});

@@ -56,11 +56,9 @@ function readDirectory(path: string): string {
   }
 }
 
-/** Returns the CAs in the keychains of macOS or the certificate store of Windows, which Node can read from 22.15 and 23.10 on. */
-function storeText(): string {
-  const { getCACertificates } = process.getBuiltinModule('node:tls') as Partial<typeof tls>;
-  return getCACertificates?.('system').join('\n') ?? '';
-}
+/** Returns the CAs in the keychains of macOS or the certificate store of Windows. */
+const storeText = (): string =>
+  process.getBuiltinModule('node:tls').getCACertificates('system').join('\n');
 
 /** As in Go, the first bundle that exists and all the directories count. Each variable replaces only its own default. */
 function systemText({ SSL_CERT_FILE: file, SSL_CERT_DIR: listed }: AuthorityPlaces): string {

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { etcdPath, need, needs } from '@kv/harness';
 import { afterAll, describe, expect, it } from 'vitest';
 import { fileKeyOf, type FlagSpec } from './flags/flag-spec.js';
@@ -104,8 +104,8 @@ const urls = fc
 const OVERLOOKED = /invalid host:|invalid URL escape "%[0-7][0-9a-f]"/;
 
 describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () => {
-  it('random flags with random values are refused with the same text', () => {
-    fc.assert(
+  it('random flags with random values are refused with the same text', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(names.filter(harmless), values, fc.constantFrom('-', '--')), {
           minLength: 1,
@@ -122,8 +122,8 @@ describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () =>
     );
   });
 
-  it('random URLs are refused with the same text', () => {
-    fc.assert(
+  it('random URLs are refused with the same text', async () => {
+    await fc.assert(
       fc.property(urls, (url) => {
         const words = [`--listen-client-urls=${url}`, 'stray'];
         const said = reference(words);
@@ -134,8 +134,8 @@ describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () =>
     );
   });
 
-  it('random variables are refused with the same text', () => {
-    fc.assert(
+  it('random variables are refused with the same text', async () => {
+    await fc.assert(
       fc.property(names.filter(harmless), values, (name, value) => {
         const variable = `ETCD_${name.toUpperCase().replaceAll('-', '_')}`;
         fc.pre(!value.includes('\0') && !/[-=]/.test(variable));
@@ -154,14 +154,14 @@ describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () =>
     );
   });
 
-  it('random types in a configuration file are refused with the same text', () => {
+  it('random types in a configuration file are refused with the same text', async () => {
     const keys = ofEtcd(ALL_FLAGS)
       .map(fileKeyOf)
       .filter((key) => key !== '');
     const yamlValues = fc.constantFrom(
       ...['5', '-1', '1.5', 'true', '"x"', '[a]', '[1]', '{a: 1}', '99999999999', '"5m"', '""'],
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...keys), yamlValues, (key, value) => {
         fc.pre(!key.startsWith('log') && key !== 'heartbeat-interval');
         const parts = key.split('.');

@@ -96,10 +96,7 @@ export class Following {
 
   /** Wraps the peer routes. `failed` resolves if the follower turns out to be in the place of a member. */
   guard(member: Member, routes: RequestListener): FoundingGuard {
-    let fail: (error: Error) => void = () => undefined;
-    const failed = new Promise<Error>((resolve) => {
-      fail = resolve;
-    });
+    const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
     const isFollower = (): boolean => member.isFollowing();
     return { listener: this.#place.guard(routes, isFollower, fail), failed };
   }

@@ -50,10 +50,7 @@ export function guardFounding(
 ): FoundingGuard {
   const id = hexOf(memberId);
   let state: LoneFounderState = 'alone';
-  let fail: (error: Error) => void = () => undefined;
-  const failed = new Promise<Error>((resolve) => {
-    fail = resolve;
-  });
+  const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
   const isRemoved = (other: MemberId): boolean => api.isRemoved(other);
   const view = { memberId, memberCount: () => api.members().length, isRemoved };
   const senderOf = ({ url = '', headers }: IncomingMessage): MemberId | undefined =>

@@ -55,10 +55,7 @@ export async function refuseCluster(member: Member, dataDir: string): Promise<vo
  * The member applies its whole WAL before it is ready, so the last check sees every such entry.
  */
 export async function readyAlone(member: Member, dataDir: string): Promise<void> {
-  let found: (problem: StartError) => void = () => undefined;
-  const appeared = new Promise<StartError>((resolve) => {
-    found = resolve;
-  });
+  const { promise: appeared, resolve: found } = Promise.withResolvers<StartError>();
   const timer = systemClock.every(POLL_MS, () => {
     const problem = clusterProblem(member, dataDir);
     if (problem !== undefined) found(problem);

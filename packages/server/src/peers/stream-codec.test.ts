@@ -4,7 +4,7 @@
  * random messages, plus fixed bytes derived from etcd's format.
  */
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toIndex, toTerm } from '@kv/raft';
 import type { Entry, Message, MsgApp, NodeId } from '@kv/raft';
 import { encodeEntry, encodeMessage } from '@kv/raft/codec';
@@ -79,8 +79,8 @@ const plain = (messages: readonly Message[]): readonly string[] =>
 const sizes = fc.array(fc.integer({ min: 1, max: 64 }), { minLength: 1, maxLength: 5 });
 
 describe('the stream of appends', () => {
-  it('decodes to what was encoded, however it is split', () => {
-    fc.assert(
+  it('decodes to what was encoded, however it is split', async () => {
+    await fc.assert(
       fc.property(appends, sizes, fc.nat(5), (messages, cuts, batch) => {
         const encoder = new AppendEncoder();
         const parts: Buffer[] = [];
@@ -160,8 +160,8 @@ describe('the stream of other messages', () => {
     transfer: false,
   };
 
-  it('decodes to what was encoded, however it is split, and omits link heartbeats', () => {
-    fc.assert(
+  it('decodes to what was encoded, however it is split, and omits link heartbeats', async () => {
+    await fc.assert(
       fc.property(sizes, (cuts) => {
         const encoder = new MessageEncoder();
         const bytes = Buffer.concat([
@@ -181,8 +181,8 @@ describe('the stream of other messages', () => {
     expect(new MessageEncoder().heartbeat().toString('hex')).toBe('00000000000000020808');
   });
 
-  it('any input gives messages or a PeerError', () => {
-    fc.assert(
+  it('any input gives messages or a PeerError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), sizes, (noise, cuts) => {
         for (const decoder of [new MessageDecoder(), new AppendDecoder(to, from)]) {
           try {

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { der, readDer } from '@kv/rpc';
 import { readRevocationLists } from '@kv/rpc/tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/base';
 import { selfSigned, signedBy } from '@kv/rpc/testing';
@@ -252,8 +252,8 @@ describe('DER', () => {
     }
   });
 
-  it('never throws on noise, nor do lists of revoked certificates', () => {
-    fc.assert(
+  it('never throws on noise, nor do lists of revoked certificates', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (noise) => {
         readDer(noise);
         readRevocationLists(der(0x30, der(0x30, noise), der(0x30), der(0x03)));

@@ -1,6 +1,6 @@
 /** Tests how the variables of OpenTelemetry are read. A real collector is in the daemon's e2e tests. */
 import { expect, it } from 'vitest';
-import { collectorSettings } from './collector-settings.js';
+import { batchSettings, collectorSettings } from './collector-settings.js';
 
 const file = import.meta.filename;
 
@@ -43,4 +43,14 @@ it.each([
   ['unix-abstract:otel', { kind: 'unix', path: '\0otel' }],
 ])('dials the gRPC target %s', (target, address) => {
   expect(collectorSettings(target, {}).endpoint.address).toEqual(address);
+});
+
+it('reads the size and the delay of batches, and ignores what is no positive integer', () => {
+  const env = {
+    OTEL_BSP_SCHEDULE_DELAY: '50',
+    OTEL_BSP_MAX_QUEUE_SIZE: '9000',
+    OTEL_BSP_EXPORT_TIMEOUT: '',
+    OTEL_BSP_MAX_EXPORT_BATCH_SIZE: 'many',
+  };
+  expect(batchSettings(env)).toEqual({ scheduledDelayMillis: 50, maxQueueSize: 9000 });
 });

@@ -41,6 +41,23 @@ export function collectorSettings(address: string, env: NodeJS.ProcessEnv): Coll
   };
 }
 
+/** The variable for each option of the SDK's `BatchSpanProcessor`. Unlike etcd's SDK, ours does not read them itself. */
+const BATCH_VARIABLES = {
+  scheduledDelayMillis: 'OTEL_BSP_SCHEDULE_DELAY',
+  exportTimeoutMillis: 'OTEL_BSP_EXPORT_TIMEOUT',
+  maxQueueSize: 'OTEL_BSP_MAX_QUEUE_SIZE',
+  maxExportBatchSize: 'OTEL_BSP_MAX_EXPORT_BATCH_SIZE',
+} as const;
+
+/** Returns the options that are set to a positive integer. The others keep the SDK's defaults. */
+export function batchSettings(env: NodeJS.ProcessEnv): Readonly<Record<string, number>> {
+  return Object.fromEntries(
+    Object.entries(BATCH_VARIABLES)
+      .map(([option, variable]) => [option, Number(env[variable])] as const)
+      .filter(([, value]) => Number.isInteger(value) && value > 0),
+  );
+}
+
 /** Parses a gRPC target name. The name server in `dns://server/host` is not used. */
 function targetOf(address: string): Pick<Endpoint, 'address' | 'authority'> {
   // As in grpc-go, `unix:4317` is a socket and not a port.

@@ -39,7 +39,7 @@ interface Provider {
 type Constructor<T> = new (...args: readonly unknown[]) => T;
 
 interface Sdk {
-  readonly NodeTracerProvider: Constructor<Provider>;
+  readonly TracerProvider: Constructor<Provider>;
   readonly BatchSpanProcessor: Constructor<object>;
   readonly ParentBasedSampler: Constructor<object>;
   readonly TraceIdRatioBasedSampler: Constructor<object>;
@@ -65,12 +65,12 @@ export interface OpenTelemetry {
   readonly transformer: Transformer;
 }
 
-/** The OpenTelemetry packages, in versions that work together. The latest versions of all of them do not. */
+/** The OpenTelemetry packages, in versions that work together. */
 const PACKAGES: Readonly<Record<keyof OpenTelemetry, readonly [name: string, version: string]>> = {
-  api: ['@opentelemetry/api', '1.9'],
-  sdk: ['@opentelemetry/sdk-trace-node', '2.12'],
-  resources: ['@opentelemetry/resources', '2.12'],
-  transformer: ['@opentelemetry/otlp-transformer', '0.223'],
+  api: ['@opentelemetry/api', '1.10'],
+  sdk: ['@opentelemetry/sdk-trace', '3.2'],
+  resources: ['@opentelemetry/resources', '3.2'],
+  transformer: ['@opentelemetry/otlp-transformer', '0.303'],
 };
 
 export type LoadPackage = (name: string) => Promise<unknown>;

@@ -25,7 +25,7 @@ function telemetry() {
         made.push([name, ...args]);
       }
     };
-  class NodeTracerProvider extends part('provider') {
+  class TracerProvider extends part('provider') {
     getTracer = () => ({
       startSpan: (name: string, options: { attributes: object }, parent: unknown) => {
         const span: Kept = { name, parent, attributes: { ...options.attributes }, ended: 0 };
@@ -42,7 +42,7 @@ function telemetry() {
   const parts = ['BatchSpanProcessor', 'ParentBasedSampler', 'TraceIdRatioBasedSampler'];
   const all = {
     ...Object.fromEntries([...parts, 'AlwaysOffSampler'].map((name) => [name, part(name)])),
-    NodeTracerProvider,
+    TracerProvider,
     resourceFromAttributes: (attributes: object) => attributes,
     ROOT_CONTEXT: 'root',
     trace: { setSpanContext: (_: unknown, span: unknown) => span },
@@ -126,6 +126,6 @@ it('each call has a span with its name, its parent and how it ended', async () =
 it('packages that are not installed are named, with the command that installs them', async () => {
   const load = () => Promise.reject(new Error('Cannot find package'));
   await expect(openTracing(settings, load)).rejects.toThrow(
-    /not installed: npm install @opentelemetry\/api@\S+ @opentelemetry\/sdk-trace-node@/,
+    /not installed: npm install @opentelemetry\/api@\S+ @opentelemetry\/sdk-trace@/,
   );
 });

@@ -5,7 +5,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Service } from '@kv/rpc';
 import { CollectorExporter } from './collector-exporter.js';
-import { collectorSettings } from './collector-settings.js';
+import { batchSettings, collectorSettings } from './collector-settings.js';
 import { importPackage } from './import-package.js';
 import { loadOpenTelemetry } from './opentelemetry.js';
 import type { LoadPackage, OpenTelemetry, Span, TraceContext } from './opentelemetry.js';
@@ -72,18 +72,18 @@ function makeProvider(
   { sdk, resources }: OpenTelemetry,
   { serviceName, instanceId, samplesPerMillion }: TracingSettings,
   exporter: CollectorExporter,
-): InstanceType<OpenTelemetry['sdk']['NodeTracerProvider']> {
+): InstanceType<OpenTelemetry['sdk']['TracerProvider']> {
   const root =
     samplesPerMillion === 0
       ? new sdk.AlwaysOffSampler()
       : new sdk.TraceIdRatioBasedSampler(samplesPerMillion / 1_000_000);
-  return new sdk.NodeTracerProvider({
+  return new sdk.TracerProvider({
     resource: resources.resourceFromAttributes({
       'service.name': serviceName,
       ...(instanceId === '' ? {} : { 'service.instance.id': instanceId }),
     }),
     sampler: new sdk.ParentBasedSampler({ root }),
-    spanProcessors: [new sdk.BatchSpanProcessor(exporter)],
+    spanProcessors: [new sdk.BatchSpanProcessor({ exporter, ...batchSettings(process.env) })],
   });
 }
 

@@ -105,6 +105,7 @@ export class Consumer {
     this.context = context;
     this.options = options;
     this.#host = host;
+    // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- A caller in JavaScript may pass null.
     const value = options.value ?? undefined;
     this.#holder = value === undefined ? value : new TextDecoder().decode(bytesOf('value', value));
     const lease = (): string => leaseText(this.#term?.lease.id ?? 0n);

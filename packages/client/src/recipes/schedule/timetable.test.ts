@@ -1,5 +1,5 @@
 /** Goal: the ticks of a timetable are those that the manual states. Method: the days on which clocks change, and a plain walk as the model. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { plan } from './plan.js';
 import { lastTicks, timetableOf, type Timetable } from './timetable.js';
@@ -76,7 +76,7 @@ test('the last ticks are those of a walk through all of them, also when the cloc
   const offsetMs = fc.integer({ min: 0, max: 6 * 3_600_000 });
   const count = fc.integer({ min: 1, max: 4 });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       change,
       cron,
       offsetMs,

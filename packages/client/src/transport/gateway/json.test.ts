@@ -1,7 +1,7 @@
 /** Goal: no value changes on its way through the gateway's JSON. Method: random messages go there and back, and malformed JSON is refused. */
 import { KeyValue, TxnRequest } from '@kv/proto/kv';
 import { WatchResponse } from '@kv/proto/watch';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fromJson, toJson } from './json.js';
 import { responseBytes } from './messages.js';
@@ -9,9 +9,9 @@ import { ROUTES } from './routes.js';
 
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 
-test('bytes and 64-bit numbers survive the round trip', () => {
+test('bytes and 64-bit numbers survive the round trip', async () => {
   const pair = fc.record({ key: fc.uint8Array(), value: fc.uint8Array(), lease: int64 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pair), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (pairs, memberId) => {
       const events = pairs.map((kv) => ({ type: 1 as const, kv: KeyValue.create(kv) }));
       const message = WatchResponse.create({ header: { memberId }, watchId: -1n, events });

@@ -2,7 +2,7 @@
  * Goal: autopilot never removes protected history, and no write is refused while the live data and the protected history fit the quota.
  * Method: seeded workloads on a model of a store that knows the exact age of every version, and whose compactions take time.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ALLOWANCE_PART_MAX, CompactionPolicy } from './compaction-policy.js';
 
@@ -94,9 +94,9 @@ const percent = (min: number, max: number): fc.Arbitrary<number> => fc.integer({
 
 it.each([true, false])(
   'overwrites of ten times the quota are never refused while live data and protected history fit, early: %s',
-  (isEarly) => {
+  async (isEarly) => {
     const workload = fc.tuple(percent(1, 80), percent(30, 98), fc.integer({ min: 0, max: 500 }));
-    fc.assert(
+    await fc.assert(
       fc.property(workload, ([livePercent, restPercent, compactionMs]) => {
         const model = new Model(compactionMs, isEarly);
         const liveBytes = (QUOTA * livePercent) / 100;
@@ -115,10 +115,10 @@ it.each([true, false])(
 
 it.each([true, false])(
   'protected history survives bursts, restarts, stalls and the compactions of others, early: %s',
-  (isEarly) => {
+  async (isEarly) => {
     const step = fc.tuple(percent(0, 99), fc.nat(30), fc.nat(200_000));
     let compactions = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1500, maxLength: 1500 }), (steps) => {
         const model = new Model(300, isEarly);
         for (const [kind, key, bytes] of steps) {

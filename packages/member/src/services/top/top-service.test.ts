@@ -14,7 +14,7 @@ import {
 } from '@kv/proto';
 import { topService } from '@kv/proto/top';
 import type { KeyGrouping, SpaceResponse, TrafficResponse } from '@kv/proto/top';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MemoryMember } from '../../testing/index.js';
 import { bytes, compare, deletion, put, putOp, range, rangeOp } from '../../testing/requests.js';
@@ -206,7 +206,7 @@ describe('space', () => {
     let stored: { key: string; bytes: number; isDeletion: boolean }[] = [];
     const isCurrent = (record: (typeof stored)[number]): boolean =>
       !record.isDeletion && stored.findLast(({ key }) => key === record.key) === record;
-    for (const [kind, key, length] of fc.sample(step, { seed: 1, numRuns: 200 })) {
+    for (const [kind, key, length] of await fc.sample(step, { seed: 1, numRuns: 200 })) {
       if (kind >= 7 && kind < 9) {
         const { deleted } = await call(kvService.deleteRange, deletion(key));
         if (deleted > 0n) stored.push({ key, bytes: 2 + key.length, isDeletion: true });

@@ -1,4 +1,5 @@
-/** Refuses versions of SQLite with known corruption bugs, and versions of Node that cannot read every store. */
+/** Refuses versions of SQLite with known corruption bugs, and versions of Node that we do not support. */
+import { nodeProblem } from '@kv/base/node-version';
 import { MvccError } from '../../errors.js';
 
 /**
@@ -7,16 +8,12 @@ import { MvccError } from '../../errors.js';
  */
 const ENGINE_VERSION_MIN: readonly [number, number, number] = [3, 51, 3];
 
-/** Matches the versions of Node whose zstd ignores a dictionary: those below 22.19, and 23.0 to 24.5. On some, the SQLite driver also crashes. */
-const TOO_OLD = /^(\d|1\d|2[013]|22\.(\d|1[0-8])|24\.[0-5])\./;
-
 /**
  * Throws MvccError `old-engine` if Node is too old. Call it before the driver is loaded, with `process.versions.node`.
  */
 export function checkNodeVersion(version: string): void {
-  if (!TOO_OLD.test(version)) return;
-  const why = 'it cannot read compressed values; 22.19, 24.6 or newer is needed';
-  throw new MvccError('old-engine', `Node ${version} is too old: ${why}`);
+  const problem = nodeProblem(version);
+  if (problem !== undefined) throw new MvccError('old-engine', problem);
 }
 
 /** Throws MvccError `old-engine` if SQLite is too old. `version` is the result of `sqlite_version()`. */

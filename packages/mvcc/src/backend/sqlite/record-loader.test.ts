@@ -3,7 +3,7 @@
  * equal those written by INSERT, and deletions, vacuum and further inserts work afterwards.
  */
 import { scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { scratch } from '../../../test/scratch.js';
 import { PointerMap } from './pages/pointer-map.js';
@@ -92,7 +92,7 @@ it('sizes around what fits into a leaf, and into the pages behind it, are all so
         .map(([pages, rest]) => Math.max(0, pageBytes + pages * (pageBytes - 4) + rest)),
     );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc
         .constantFrom(512, 1024, 4096)
         .chain((pageBytes) =>

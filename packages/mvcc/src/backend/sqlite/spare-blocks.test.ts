@@ -1,5 +1,5 @@
 // Tests that a steady load of records of any size stops allocating shared memory, and that no block is used twice at a time.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { RecordBlock } from './record-block.js';
 import { SpareBlocks } from './spare-blocks.js';
@@ -26,10 +26,10 @@ it('keeps no more than its limit, and no block of a size that it never asks for'
   expect(taken).toEqual([3, 2, 1, -1]);
 });
 
-it('hands out only empty blocks that have room and that nobody else holds', () => {
+it('hands out only empty blocks that have room and that nobody else holds', async () => {
   const steps = fc.array(fc.option(fc.integer({ min: 1, max: 3 * MIB })), { maxLength: 30 });
   const value = new Uint8Array(3 * MIB);
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (sizes) => {
       const spare = new SpareBlocks(3 * MIB);
       const inUse: RecordBlock[] = [];

@@ -121,13 +121,13 @@ describe('settings', () => {
 });
 
 describe('refusals', () => {
-  it('of a Node whose zstd lacks dictionaries', () => {
-    for (const bad of ['20.20.2', '22.18.1', '23.0.0', '23.11.0', '24.5.0', '9.1.0']) {
+  it('of a Node that is too old', () => {
+    for (const bad of ['20.20.2', '25.9.0']) {
       expect(() => {
         checkNodeVersion(bad);
       }).toThrow(expect.objectContaining({ code: 'old-engine' }) as Error);
     }
-    for (const good of ['22.19.0', '22.20.1', '24.6.0', '25.0.0', '26.10.0', '100.0.0']) {
+    for (const good of ['26.0.0', '100.0.0']) {
       checkNodeVersion(good);
     }
   });

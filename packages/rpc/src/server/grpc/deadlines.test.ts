@@ -1,5 +1,5 @@
 /** Goal: a deadline fires once, never early, and not after it was removed. Method: random schedules against a list. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Deadlines } from './deadlines.js';
 import type { DeadlineNode } from './deadlines.js';
@@ -13,9 +13,9 @@ class Node implements DeadlineNode {
   }
 }
 
-it('fires each node that is due and was not removed, once, and none early', () => {
+it('fires each node that is due and was not removed, once, and none early', async () => {
   const plan = fc.array(fc.record({ atMs: fc.nat(1000), removed: fc.boolean() }));
-  fc.assert(
+  await fc.assert(
     fc.property(plan, fc.array(fc.nat(1100)), (nodes, instants) => {
       const deadlines = new Deadlines(() => undefined);
       const all = nodes.map(({ atMs, removed }) => {

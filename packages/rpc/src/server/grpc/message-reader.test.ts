@@ -1,5 +1,5 @@
 /** Goal: the same messages whatever pieces they come in, and no memory for bytes that have not come. Method: random messages cut at random places. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RpcCode } from '../../errors.js';
 import type { RpcError } from '../../errors.js';
@@ -20,9 +20,9 @@ class Collector implements MessageSink {
   }
 }
 
-it('reads the same messages for every way to cut their bytes', () => {
+it('reads the same messages for every way to cut their bytes', async () => {
   const bodies = fc.array(fc.string({ unit: 'binary-ascii', maxLength: 2000 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, fc.array(fc.integer({ min: 1, max: 700 })), (texts, cuts) => {
       const bytes = Buffer.concat(texts.map((text) => grpcMessage(Buffer.from(text, 'latin1'))));
       const reader = new MessageReader(1 << 20);

@@ -1,5 +1,5 @@
 /** Goal: a head that is taken from an earlier block is the one that parsing gives. Method: blocks that differ in a field or two, both ways. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { HeaderField } from '../../hpack/tables.js';
 import { parseRequestHead } from './request-head.js';
@@ -35,7 +35,7 @@ it('a block with another timeout is known, and has its own timeout', () => {
   expect(head?.metadata.get('grpc-timeout')).toBe('4999m');
 });
 
-it('whatever is known is what parsing gives', () => {
+it('whatever is known is what parsing gives', async () => {
   const changes = fc.record(
     {
       ':path': fc.constantFrom('/s/A', '/s/B', '/s/none'),
@@ -59,7 +59,7 @@ it('whatever is known is what parsing gives', () => {
       }
     }
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
   expect(found).toBeGreaterThan(20);
 });
 

@@ -1,14 +1,14 @@
 /** Goal: bytes come out once and in order, and cost about what they are. Method: random operations against a list. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { UnreadBytes } from './unread-bytes.js';
 
-it('gives back what was pushed, whatever is put back meanwhile', () => {
+it('gives back what was pushed, whatever is put back meanwhile', async () => {
   const operation = fc.oneof(
     fc.record({ push: fc.uint8Array({ maxLength: 9000 }) }),
     fc.record({ putBack: fc.nat(10_000) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation), (operations) => {
       const unread = new UnreadBytes();
       const pushed: Uint8Array[] = [];

@@ -3,7 +3,7 @@
  * requests, whose bytes the generated codecs must read; random texts, which must be JSON exactly when `JSON.parse` says so.
  */
 import { scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { methodsByPath } from '@kv/proto';
 import { enumNumbers, messageFields } from '@kv/proto/descriptors';
@@ -187,11 +187,11 @@ describe('every message of the API', () => {
     served.flatMap(({ request, response }) => [request, response]).map((c) => [c.name, c]),
   );
 
-  it('has the bytes that its JSON says, and the JSON that its bytes say', () => {
+  it('has the bytes that its JSON says, and the JSON that its bytes say', async () => {
     const any = fc
       .constantFrom(...codecs.values())
       .chain((codec) => objectOf(codec.name).map((json) => ({ codec, json })));
-    fc.assert(
+    await fc.assert(
       fc.property(any, ({ codec, json }) => {
         const table = messageTable(codec.name);
         const bytes = messageOfJson(table, Buffer.from(JSON.stringify(json)));
@@ -206,7 +206,7 @@ describe('every message of the API', () => {
     );
   });
 
-  it('has the same JSON when its bytes arrive in parts that end anywhere', () => {
+  it('has the same JSON when its bytes arrive in parts that end anywhere', async () => {
     const large = ['RangeResponse', 'TxnResponse', 'WatchResponse'].map(
       (name) => `etcdserverpb.${name}`,
     );
@@ -219,7 +219,7 @@ describe('every message of the API', () => {
       'f80701' + 'f9070102030405060708' + 'fa0705ffffffffff' + 'fd07ffffffff',
       'hex',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(any, lengths, fc.boolean(), ({ table, json }, cuts, hasUnknown) => {
         const known = messageOfJson(table, Buffer.from(JSON.stringify(json)));
         const bytes = hasUnknown ? Buffer.concat([unknown, known, unknown]) : known;
@@ -267,14 +267,14 @@ describe('the scanner', () => {
     return scanner.scan(text.slice(0, cut)) ?? scanner.scan(text, cut);
   };
 
-  it('finds an object in exactly the texts that are one, however they are cut', () => {
+  it('finds an object in exactly the texts that are one, however they are cut', async () => {
     const edits = fc.array(
       fc.tuple(fc.nat(), fc.constantFrom(...Array.from('{}[]",:\\u0e1.-tn \n'))),
       {
         maxLength: 2,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.json(), edits, fc.nat(), (json, changes, cut) => {
         let text = `{"a":${json}}`;
         for (const [place, char] of changes) {

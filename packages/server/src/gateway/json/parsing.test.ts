@@ -3,7 +3,7 @@
  * texts and the worst shapes that we know; work is counted as the characters that the cursor and the scanner look at.
  */
 import { scaled } from '@kv/harness/campaign';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { RpcError } from '@kv/rpc';
 import { Pacer } from '../../http/pacer.js';
@@ -125,8 +125,8 @@ const damaged = fc
     }, VALID),
   );
 
-it('any text gives a message or a typed error, in linear work', () => {
-  fc.assert(
+it('any text gives a message or a typed error, in linear work', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(damaged, damaged, fc.json(), fc.string({ unit: 'binary-ascii' })),
       (text) => {
@@ -214,7 +214,7 @@ async function streamed(
 it('a stream gives the same messages however it is cut', async () => {
   const values = fc.array(fc.constantFrom(VALID, '{}', ' {"x":"}{"}\n'), { maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       values,
       fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1 }),
       async (texts, lengths) => {

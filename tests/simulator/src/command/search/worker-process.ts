@@ -38,8 +38,7 @@ export class WorkerProcess {
 
   /** Runs one seed. Resolves with undefined if the search is interrupted first. */
   async run(job: Job, timeoutMs: number, signal: AbortSignal): Promise<Report | undefined> {
-    let resolve: (report: Report | undefined) => void = () => undefined;
-    const promise = new Promise<Report | undefined>((settle) => (resolve = settle));
+    const { promise, resolve } = Promise.withResolvers<Report | undefined>();
     const fail = (kind: ViolationKind, message: string): void => {
       resolve({ failure: { kind, message }, counts: {}, cpuMs: 0 });
     };
