@@ -10,7 +10,7 @@ runs:
     - uses: ./.github/actions/setup
     - uses: actions/setup-go@v5
       with:
-        go-version: '1.26'
+        go-version: '1.27'
         cache: false
     - uses: actions/setup-java@v4
       with:
