@@ -11,6 +11,7 @@ import io.etcd.jetcd.options.PutOption;
 import io.etcd.jetcd.options.WatchOption;
 import io.etcd.jetcd.watch.WatchEvent;
 import java.io.File;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
@@ -49,16 +50,22 @@ public final class Client {
   }
 
   private static void walk(io.etcd.jetcd.Client client) throws Exception {
+    var created = new CountDownLatch(1);
     var events = new LinkedBlockingQueue<WatchEvent>();
     var key = bytes("clients/java/a");
-    try (var watcher = client.getWatchClient().watch(
+    try (var _ = client.getWatchClient().watch(
         bytes("clients/java/"),
         WatchOption.builder().isPrefix(true).withCreateNotify(true).build(),
-        Watch.listener(response -> events.addAll(response.getEvents())))) {
+        Watch.listener(response -> {
+          if (response.isCreatedNotify()) created.countDown();
+          events.addAll(response.getEvents());
+        }))) {
+      // jetcd returns before the server has created the watch, and the watch would miss a put that arrives first.
+      check(created.await(10, TimeUnit.SECONDS), "watch created");
       var put = client.getKVClient().put(key, bytes("1")).get(10, TimeUnit.SECONDS);
       var get = client.getKVClient().get(key).get(10, TimeUnit.SECONDS);
-      check(get.getKvs().get(0).getValue().toString(UTF_8).equals("1"), "get", get);
-      check(get.getKvs().get(0).getModRevision() == put.getHeader().getRevision(), "revision", get);
+      check(get.getKvs().getFirst().getValue().toString(UTF_8).equals("1"), "get", get);
+      check(get.getKvs().getFirst().getModRevision() == put.getHeader().getRevision(), "revision", get);
       var event = events.poll(10, TimeUnit.SECONDS);
       check(event != null && event.getKeyValue().getKey().equals(key), "watch", event);
     }
@@ -81,11 +88,11 @@ public final class Client {
         .Else(Op.get(key, GetOption.DEFAULT))
         .commit().get(10, TimeUnit.SECONDS);
     check(txn.isSucceeded(), "txn", txn);
-    check(txn.getGetResponses().get(0).getKvs().get(0).getValue().toString(UTF_8).equals("2"), "txn get", txn);
+    check(txn.getGetResponses().getFirst().getKvs().getFirst().getValue().toString(UTF_8).equals("2"), "txn get", txn);
 
     var large = ByteSequence.from(new byte[LARGE_BYTES]);
     client.getKVClient().put(bytes("clients/java/large"), large).get(20, TimeUnit.SECONDS);
     var read = client.getKVClient().get(bytes("clients/java/large")).get(20, TimeUnit.SECONDS);
-    check(read.getKvs().get(0).getValue().equals(large), "10 MB come back as they went");
+    check(read.getKvs().getFirst().getValue().equals(large), "10 MB come back as they went");
   }
 }

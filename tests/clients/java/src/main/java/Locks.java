@@ -4,8 +4,6 @@ import io.etcd.jetcd.election.LeaderResponse;
 import io.etcd.jetcd.election.NoLeaderException;
 import io.etcd.jetcd.election.NotLeaderException;
 import io.etcd.jetcd.support.Observers;
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
 import java.net.URLClassLoader;
 import java.util.Arrays;
 import java.util.concurrent.ExecutionException;
@@ -29,7 +27,7 @@ public final class Locks {
   public static void main(String[] args) throws Exception {
     var client = io.etcd.jetcd.Client.builder().endpoints("http://" + args[0]).build();
     var lease = lease(client, SHORT_TTL);
-    client.getLeaseClient().keepAlive(lease, Observers.observer(response -> {}));
+    client.getLeaseClient().keepAlive(lease, Observers.observer(_ -> {}));
     client.getLockClient().lock(LOCK, lease).get();
     System.out.println("held");
     System.in.read();
@@ -38,7 +36,7 @@ public final class Locks {
 
   static void walk(io.etcd.jetcd.Client client, String address) throws Exception {
     var holder = startHolder(address);
-    var held = new BufferedReader(new InputStreamReader(holder.getInputStream())).readLine();
+    var held = holder.inputReader().readLine();
     Client.check("held".equals(held), "the holder has the lock", held);
     holder.destroyForcibly();
 
