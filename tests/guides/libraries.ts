@@ -34,12 +34,15 @@ export async function installLibraries(
 ): Promise<{ readonly env: Record<string, string>; readonly script: string }> {
   const folder = mkdtempSync(join(parent, 'libraries-'));
   await installNpm(folder);
-  await succeed('python3', ['-m', 'venv', join(folder, 'python')], { timeoutMs: INSTALL_MS_MAX });
+  await succeed('python3', ['-m', 'venv', join(folder, 'python')], {
+    cwd: join(DRIVERS, 'python'),
+    timeoutMs: INSTALL_MS_MAX,
+  });
   const requirements = `--requirement=${join(DRIVERS, 'python/requirements.txt')}`;
   await succeed(join(folder, 'python/bin/pip'), ['install', '--quiet', requirements], {
     timeoutMs: INSTALL_MS_MAX,
   });
-  const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+  const goal = 'dependency:copy-dependencies';
   await succeed('mvn', ['-q', '-B', goal, `-DoutputDirectory=${join(folder, 'java')}`], {
     cwd: join(DRIVERS, 'java'),
     timeoutMs: INSTALL_MS_MAX,

@@ -49,7 +49,7 @@ public class Driver {
 
   public static void main(String[] arguments) throws Exception {
     job = JSON.fromJson(arguments[0], Job.class);
-    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
+    Thread.setDefaultUncaughtExceptionHandler((_, error) -> {
       error.printStackTrace();
       System.exit(1);
     });
@@ -84,8 +84,8 @@ public class Driver {
     List<Long> members = new ArrayList<>();
     for (int count = session.urls.size(); ; ) {
       members.add(client.getKVClient().get(ByteSequence.from(job.watchKey, UTF_8)).get().getHeader().getMemberId());
-      if (members.size() > count) members.remove(0);
-      if (Set.copyOf(members).size() == count && session.accepts(members.get(0))) return;
+      if (members.size() > count) members.removeFirst();
+      if (Set.copyOf(members).size() == count && session.accepts(members.getFirst())) return;
     }
   }
 
@@ -144,7 +144,7 @@ public class Driver {
     for (var request : requests) {
       Runnable send = () -> {
         long sentMs = System.currentTimeMillis();
-        request.get().orTimeout(job.limitMs, MILLISECONDS).whenComplete((response, error) -> reporter.print("request", sentMs, error));
+        request.get().orTimeout(job.limitMs, MILLISECONDS).whenComplete((_, error) -> reporter.print("request", sentMs, error));
       };
       Runnable sendSoon = () -> TIMER.schedule(send, ThreadLocalRandom.current().nextLong(instance.intervalMs), MILLISECONDS);
       TIMER.scheduleAtFixedRate(sendSoon, 0, instance.intervalMs, MILLISECONDS);

@@ -1,5 +1,6 @@
 """The driver of the package etcd3gw, which uses the JSON gateway. The library cannot log in, so the application adds a token to its session."""
 
+import ssl
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -7,13 +8,24 @@ from application import JOB, LIMIT_SECONDS, TLS_FILES, insist, run
 from etcd3gw.client import Etcd3Client
 from etcd3gw.exceptions import Etcd3Exception
 from etcd3gw.lease import Lease
+from requests.adapters import HTTPAdapter
 
 token = ""
+
+
+class HarnessAdapter(HTTPAdapter):
+    """Verifies the chain and the name without urllib3's VERIFY_X509_STRICT, because the harness's certificates have no key identifiers."""
+
+    def init_poolmanager(self, *args: Any, **options: Any) -> None:
+        super().init_poolmanager(*args, ssl_context=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), **options)
 
 
 class Client:
     def __init__(self, host: str, port: int) -> None:
         self._client = Etcd3Client(host, port, "https", timeout=LIMIT_SECONDS, api_path="/v3/", **TLS_FILES)
+        self._client.session.mount("https://", HarnessAdapter())
+        # Otherwise REQUESTS_CA_BUNDLE and CURL_CA_BUNDLE would take precedence over ca_cert.
+        self._client.session.trust_env = False
 
     def log_in(self) -> None:
         global token

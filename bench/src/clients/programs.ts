@@ -44,9 +44,11 @@ async function cached(
 const installJava = (): Promise<void> =>
   cached('java', ['pom.xml', 'Driver.java'], async (folder) => {
     const cwd = join(DRIVERS, 'java');
-    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+    const goal = 'dependency:copy-dependencies';
     await succeed('mvn', ['-q', '-B', goal, `-DoutputDirectory=${folder}`], { cwd });
-    await succeed('javac', ['-cp', `${folder}/*`, '-d', folder, 'Driver.java'], { cwd });
+    await succeed('javac', ['--release=25', '-cp', `${folder}/*`, '-d', folder, 'Driver.java'], {
+      cwd,
+    });
   });
 
 const installNpm = (): Promise<void> =>
@@ -61,8 +63,8 @@ const python = (script: string): Library => ({
   // The cluster's name is in /etc/hosts, of which gRPC's own resolver takes only the first line. A name server would give it all addresses.
   env: { GRPC_DNS_RESOLVER: 'native' },
   install: () =>
-    cached('python', ['requirements.txt'], async (folder) => {
-      await succeed('python3', ['-m', 'venv', folder]);
+    cached('python', ['.python-version', 'requirements.txt'], async (folder) => {
+      await succeed('python3', ['-m', 'venv', folder], { cwd: join(DRIVERS, 'python') });
       const requirements = join(DRIVERS, 'python/requirements.txt');
       await succeed(join(folder, 'bin/pip'), ['install', '--quiet', '-r', requirements]);
     }),
