@@ -10,8 +10,8 @@ export interface Installation {
 export function findZooKeeper(jarsDir: string, hasJava: boolean): Installation | string {
   if (!hasJava) return 'Java is not installed';
   const version = (existsSync(jarsDir) ? readdirSync(jarsDir) : [])
-    .map((name) => /^zookeeper-(3\.9\.\d+)\.jar$/.exec(name)?.[1])
+    .map((name) => /^zookeeper-(3\.10\.\d+)\.jar$/.exec(name)?.[1])
     .find((found) => found !== undefined);
   if (version !== undefined) return { jarsDir, version };
-  return `the jars of ZooKeeper 3.9 are not in ${jarsDir}; \`mvn -f bench/zookeeper/pom.xml dependency:copy-dependencies -DoutputDirectory=${jarsDir}\` fetches them`;
+  return `the jars of ZooKeeper 3.10 are not in ${jarsDir}; \`mvn -f bench/zookeeper/pom.xml dependency:copy-dependencies -DoutputDirectory=${jarsDir}\` fetches them`;
 }

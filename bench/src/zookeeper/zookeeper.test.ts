@@ -16,14 +16,14 @@ test('what is missing is named in one line', () => {
   onTestFinished(() => {
     rmSync(dir, { recursive: true });
   });
-  writeFileSync(join(dir, 'zookeeper-3.8.4.jar'), '');
+  writeFileSync(join(dir, 'zookeeper-3.9.3.jar'), '');
   expect(findZooKeeper(join(dir, 'absent'), true)).toMatch(
     /^the jars .* are not in .*absent; `mvn .*$/,
   );
   expect(findZooKeeper(dir, true)).toContain('are not in');
-  writeFileSync(join(dir, 'zookeeper-3.9.3.jar'), '');
+  writeFileSync(join(dir, 'zookeeper-3.10.0.jar'), '');
   expect(findZooKeeper(dir, false)).toBe('Java is not installed');
-  expect(findZooKeeper(dir, true)).toEqual({ jarsDir: dir, version: '3.9.3' });
+  expect(findZooKeeper(dir, true)).toEqual({ jarsDir: dir, version: '3.10.0' });
 });
 
 const [GET_DATA, SET_DATA, CLOSE_SESSION] = [4, 5, -11];
