@@ -12,7 +12,7 @@ export function driftOf(observation: Observation, member: MemberObservation): Dr
   if (member.machine.state !== 'seen') return undefined;
   const installed = installedOf(observation, member);
   if (installed === undefined) return occupantOf(member) ? 'other-member' : 'not-installed';
-  const { lastChange, contents, isEdited, isRestartDue } = installed;
+  const { lastChange, contents, isEdited, isRestartDue, isInMaintenance, isRunning } = installed;
   const isForgotten =
     ancestry.length === ANCESTRY_MAX && version - installed.version >= ANCESTRY_MAX;
   const descends =
@@ -26,7 +26,9 @@ export function driftOf(observation: Observation, member: MemberObservation): Dr
     contents !== undefined &&
     contents === member.intent.contents &&
     installed.dataId === member.intent.dataId;
-  return isSame && !isEdited && !isRestartDue ? 'current' : 'behind';
+  // `apply` does not start a member in maintenance, and the start that ends it takes the place of the restart.
+  const awaitsApply = isRestartDue && (isRunning || !isInMaintenance);
+  return isSame && !isEdited && !awaitsApply ? 'current' : 'behind';
 }
 
 /** Finds the revocations that the machines of `members` have and the folder lacks, and the members that have them. */

@@ -108,6 +108,17 @@ it('mentions the end of a maintenance only if the quorum depends on it', async (
   expect(await statusText(world)).toContain('Ask the operator who has stopped m3');
 });
 
+it('does not advise `apply` again for a member that has got its change during maintenance', async () => {
+  const world = await applied();
+  await world.run(world.operate({ type: 'stop', isMaintenance: true }, ['m3']));
+  await world.run((draft) => set(draft, { ETCD_SNAPSHOT_COUNT: '7' }));
+  expect(await statusText(world)).toContain('have not reached m1, m2, m3');
+  await world.run(world.apply({ names: ['m3'] }));
+  expect((await world.status()).problems).toMatchObject([
+    { text: 'the folder has changes that have not reached m1, m2' },
+  ]);
+});
+
 it('does not take the successor of a replaced member for the one in an outdated folder', async () => {
   const world = await applied();
   const files = new Map(world.state.files);
