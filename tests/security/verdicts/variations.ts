@@ -105,11 +105,6 @@ export const ODDITIES: Variations = {
   'wildcard on one label': (c) => named(c, '*.test', 'etcd-0.test'),
   wildcard: (c) => named(c, '*.etcd.test', 'etcd_0.etcd.test'),
   'upper case': (c) => named(c, 'ETCD-0.Etcd.test', 'etcd-0.etcd.test'),
-  'IPv4-mapped address': (c) =>
-    Object.assign(c, {
-      host: '127.0.0.1',
-      names: [ip(...Buffer.alloc(10), 255, 255, 127, 0, 0, 1)],
-    }),
   'URI and email address': (c) =>
     c.names.push(text(0x86, 'spiffe://etcd.test/a'), text(0x81, 'a@etcd.test')),
   'permitted names': (c) => {
@@ -243,6 +238,11 @@ export const DIFFERENCES: Variations = {
   },
   'partial wildcard': (c) => named(c, 'etcd-*.etcd.test', 'etcd-0.etcd.test'),
   'trailing dot': (c) => named(c, 'a.etcd.test.', 'a.etcd.test'),
+  'IPv4-mapped address': (c) =>
+    Object.assign(c, {
+      host: '127.0.0.1',
+      names: [ip(...Buffer.alloc(10), 255, 255, 127, 0, 0, 1)],
+    }),
   'negative serial number': (c) => (c.leaf.serial = Uint8Array.of(0x85)),
   'malformed URI': (c) => c.names.push(text(0x86, 'https://a..test/')),
   'case, spacing or string type': (c) =>

@@ -8,7 +8,7 @@ const HOST_NAME = /^\w[\w-]*(\.\w[\w-]*)*\.?$/;
 const namesOf = ({ names = [] }: Certificate, kind: number): Uint8Array[] =>
   names.filter(({ tag }) => tag === kind).map(({ content }) => content);
 
-/** Returns an IPv4-mapped address as IPv4, because Go regards the two as equal. */
+/** Returns an IPv4-mapped address as IPv4, because etcd's releases, which are built with Go 1.26, regard the two as equal. */
 export function addressText(bytes: Uint8Array): string {
   const digits = hex(bytes);
   if (bytes.length === 4 || /^0{20}ffff/.test(digits)) return bytes.subarray(-4).join('.');

@@ -49,6 +49,16 @@ function ours(words: readonly string[], env: Record<string, string> = {}): strin
   return first.type === 'fatal' ? first.message : first.text;
 }
 
+/**
+ * We print a field as etcd's releases do, which are built with Go 1.26. From Go 1.27 on, etcd leaves out the names of the structs, and adds
+ * the position in a list. This leaves only the path of keys. parse-config.test.ts checks the whole text.
+ */
+const withoutStructs = (text: string): string =>
+  text.replace(
+    /into (?:Go struct field )?\w*(?:\.Config|\.configJSON)*(\.\S+?)(?:\.\d+)? of type/,
+    'into $1 of type',
+  );
+
 const values = fc.oneof(
   fc.constantFrom(
     ...['', '0', '1', '-1', '+7', '1_0', '0x1F', '0b2', '08', '1.5', '1e3', 'true', 'F', 'tRuE'],
@@ -176,7 +186,7 @@ describe('beside etcd 3.7.1', { ...needs(need.etcd()), timeout: 120_000 }, () =>
         const said = reference(words);
         // Type errors come before validation. Without a type error, this test does not care which check fails first.
         if (said.includes('unmarshal') || said.startsWith('unexpected error')) {
-          expect(ours(words)).toBe(said);
+          expect(withoutStructs(ours(words))).toBe(withoutStructs(said));
         } else {
           expect(ours(words)).not.toContain('unmarshal');
         }
