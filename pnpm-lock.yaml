@@ -276,6 +276,9 @@ importers:
 
   apps/etcdctl:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../../packages/base
       '@kv/cli':
         specifier: workspace:*
         version: link:../../packages/cli

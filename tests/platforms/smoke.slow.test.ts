@@ -44,6 +44,7 @@ test.for(['26.0.0'])(
 
 test.for([
   ['etcd', 'etcd'],
+  ['kvctl', 'etcdctl'],
   ['kvutl', 'etcdutl'],
 ] as const)(
   '%s says what to do on a Node that is too old',

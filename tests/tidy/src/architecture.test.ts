@@ -169,6 +169,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/proxy',
   ],
   '@kv/etcdctl': [
+    '@kv/base/node-version',
     '@kv/cli/signals',
     '@kv/cli/working-directory',
     '@kv/console',
