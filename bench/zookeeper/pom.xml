@@ -1,4 +1,4 @@
-<!-- Names the jars that the benchmark needs to run ZooKeeper. docs/benchmarks.md has the command that fetches them. -->
+<!-- Names the jars that the benchmark needs to run ZooKeeper. bench/README.md has the command that fetches them. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>kv.bench</groupId>
