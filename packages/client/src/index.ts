@@ -118,7 +118,7 @@ export type { TakeOptions } from './recipes/queue/take.js';
 export type { Worker, WorkOptions } from './recipes/queue/worker.js';
 export type { Namespace } from './recipes/namespace.js';
 export type { ReadWriteLock } from './recipes/read-write-lock.js';
-export type { HeldLease, RecipeClient } from './recipes/recipe-client.js';
+export type { ClientParts, HeldLease, RecipeClient } from './recipes/recipe-client.js';
 export type { Schedule, ScheduleOptions } from './recipes/schedule/schedule.js';
 export type { PermitOptions } from './recipes/semaphore.js';
 export type { RegisterOptions, ServiceEndpoint } from './recipes/service.js';

@@ -33,6 +33,6 @@ export class CacheableKeys<Value = Uint8Array, Input = Bytes> extends KvClient<V
 
   /** Creates an in-memory copy of the selected keys, which a watch keeps up to date. See `Client.cache`. */
   cache(keys: KeySelector, options: CacheOptions = {}): Cache<Value> {
-    return cacheOf<Value, Input>({ kv: this, raw: this.#raw }, keys, options);
+    return cacheOf<Value, Input>({ kv: this }, keys, options);
   }
 }

@@ -2,14 +2,12 @@
 import { checked } from '../calls/call-options.js';
 import { rangeOf, type KeySelector } from '../data/data.js';
 import type { KvClient } from '../kv/kv.js';
-import type { Ambient } from '../calls/wait.js';
 import { Cache, type CacheOptions } from './cache.js';
 import { cacheSource } from './source.js';
 
-/** The parts of a client that a cache uses. `kv` may be a namespace, and may have a codec. */
+/** The part of a client that a cache uses. `kv` may be a namespace, and may have a codec. */
 export interface CacheClient<Value, Input> {
   readonly kv: KvClient<Value, Input>;
-  readonly raw: Ambient;
 }
 
 /**
@@ -22,7 +20,7 @@ export function cacheOf<Value, Input>(
 ): Cache<Value> {
   rangeOf(keys);
   checked(options, 'cache', keys);
-  return new Cache(cacheSource(client.kv, client.raw, keys), nameOf(keys), options);
+  return new Cache(cacheSource(client.kv, keys), nameOf(keys), options);
 }
 
 /** Describes the selected keys for error messages. */

@@ -52,9 +52,9 @@ export interface CacheSource<Value> {
 /** Returns the source for the selected keys. */
 export function cacheSource<Value, Input>(
   kv: KvClient<Value, Input>,
-  ambient: Ambient,
   keys: KeySelector,
 ): CacheSource<Value> {
+  const { ambient } = kv;
   return {
     ambient,
     list: async (keysMax, signal) => {

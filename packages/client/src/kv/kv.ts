@@ -3,6 +3,7 @@ import { CompactionRequest, kvService } from '@kv/proto/kv';
 import { checkFunction } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
+import type { Ambient } from '../calls/wait.js';
 import { checkCodec, type Codec } from '../data/codec.js';
 import { KvError } from '../calls/errors.js';
 import { lessened, probesOf, withoutRepeats } from '../operations/amended.js';
@@ -94,6 +95,15 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
       [],
       scope.prefix,
     );
+  }
+
+  /**
+   * The clock and the state of the client that these keys belong to.
+   *
+   * @internal
+   */
+  get ambient(): Ambient {
+    return this.#raw;
   }
 
   /**

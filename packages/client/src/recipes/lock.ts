@@ -11,7 +11,7 @@ import { namingHolder } from './holder.js';
 import { underLease, type LeaseOptions } from './lease-scope.js';
 import type { Attempt } from './owner-key.js';
 import { joinEmptyQueue, waitInLine } from './queue-position.js';
-import type { RecipeClient } from './recipe-client.js';
+import { recipeClientOf, type ClientParts } from './recipe-client.js';
 
 /** Options for acquiring a lock. `timeoutMs` limits the wait, and defaults to Infinity. */
 export interface LockOptions extends LeaseOptions, WaitLimits {
@@ -24,10 +24,11 @@ export class Lock extends Held {}
 
 /** Waits for the lock with this name. `Client.lock` is the shorter form, and describes it. */
 export async function acquireLock(
-  client: RecipeClient,
+  parts: ClientParts,
   name: string,
   options: LockOptions = {},
 ): Promise<Lock> {
+  const client = recipeClientOf(parts);
   const lockName = checkName('the name of a lock', name);
   checkLockOptions(options);
   const what = `lock "${lockName}" was not acquired`;
@@ -43,10 +44,11 @@ export async function acquireLock(
  * `Client.tryLock` is the shorter form.
  */
 export async function tryAcquireLock(
-  client: RecipeClient,
+  parts: ClientParts,
   name: string,
   options: LockOptions = {},
 ): Promise<Lock | undefined> {
+  const client = recipeClientOf(parts);
   const lockName = checkName('the name of a lock', name);
   checkLockOptions(options);
   const what = `the attempt to acquire lock "${lockName}" did not finish`;

@@ -58,7 +58,7 @@ export class Namespace<Value = Uint8Array, Input = Bytes> extends KeySpace<Value
 
   /** Creates an in-memory copy of the selected keys of this namespace. See `Client.cache`. */
   cache(keys: KeySelector, options: CacheOptions = {}): Cache<Value> {
-    return cacheOf<Value, Input>({ kv: this, raw: this.#raw }, keys, options);
+    return cacheOf<Value, Input>({ kv: this }, keys, options);
   }
 
   /** Waits for a lock in this namespace. See `Client.lock`. */

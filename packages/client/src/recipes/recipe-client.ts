@@ -14,5 +14,12 @@ export interface RecipeClient {
   readonly raw: Ambient;
 }
 
+/** What an application passes to a recipe's function: a `Client`, or its `kv` and `lease`. */
+export type ClientParts = Pick<RecipeClient, 'kv' | 'lease'>;
+
+export function recipeClientOf({ kv, lease }: ClientParts): RecipeClient {
+  return { kv, lease, raw: kv.ambient };
+}
+
 /** A lease that is being kept alive, such as a `LeaseSession`. */
 export type HeldLease = Pick<LeaseSession, 'id' | 'signal' | 'close'>;

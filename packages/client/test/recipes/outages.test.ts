@@ -80,7 +80,8 @@ function clientOf(store: Store): RecipeClient {
       };
     },
   };
-  return { kv, lease, raw: ambientOf(clock) } as unknown as RecipeClient;
+  const raw = ambientOf(clock);
+  return { kv: { ...kv, ambient: raw }, lease, raw } as unknown as RecipeClient;
 }
 
 const held = (store: Store, lease = new FakeLease()): Held =>
