@@ -59,9 +59,10 @@ import type {
 } from './api/options.js';
 import {
   fitsBeside,
-  PreparedStore,
   recoverVerified,
+  VerifiedStore,
   verifyWithoutIndex,
+  type PreparedStore,
 } from './copies/prepared-store.js';
 import { NewestView, PastView, RevisionPin } from './reads/read-view.js';
 import { raiseFormat } from './writes/raise-format.js';
@@ -883,7 +884,7 @@ export class MvccStore {
       else await verifyWithoutIndex(core);
       const { consistentIndex: index, term } = core.state;
       const confState = new Bucket(core, 'meta').get(confStateKey);
-      return new PreparedStore(path, { index, term }, confState, core, leases);
+      return new VerifiedStore(path, { index, term }, confState, core, leases);
     } finally {
       await backend.close();
     }
@@ -895,7 +896,7 @@ export class MvccStore {
    * `takeRecoveredLeases` returns the leases of the new database's keys.
    */
   async install(prepared: PreparedStore): Promise<void> {
-    if (!(prepared instanceof PreparedStore))
+    if (!(prepared instanceof VerifiedStore))
       throw wrongArgument('prepared', 'the awaited result of prepare()', prepared);
     this.#core.guard();
     invariant(!this.#core.inTransaction, 'the store is replaced between batches');
@@ -910,7 +911,7 @@ export class MvccStore {
     }
   }
 
-  async #swapDatabase(prepared: PreparedStore): Promise<void> {
+  async #swapDatabase(prepared: VerifiedStore): Promise<void> {
     try {
       await this.#core.backend.prepareReplacement(prepared.path);
       this.#core.guard();
@@ -919,7 +920,7 @@ export class MvccStore {
       core.work = this.#core.work;
       this.#core.markReplaced();
       this.#core = core;
-      this.#leases = prepared.lacksIndex === true ? restoreIndexNow(core) : leases;
+      this.#leases = prepared.lacksIndex ? restoreIndexNow(core) : leases;
       this.#batch = undefined;
       this.#newest = new NewestView(core);
       this.#compactor = new Compactor(core);

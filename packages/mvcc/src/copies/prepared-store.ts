@@ -51,11 +51,19 @@ export function fitsBeside(own: StoreCore, received: StoreCore, spareBytes: numb
   return !hasRecords(received, (own.state.records.count * spareBytes) / byteLength);
 }
 
-export class PreparedStore {
+/** What `MvccStore.prepare` returns, and `install` takes. */
+export interface PreparedStore {
   /** The path of the database file. */
   readonly path: string;
   readonly consistentIndex: ConsistentIndex;
   /** Raft's configuration as of the consistent index, in the JSON that etcd writes. */
+  readonly confState: Uint8Array | undefined;
+}
+
+/** A `PreparedStore` with the parts that only the store uses. */
+export class VerifiedStore implements PreparedStore {
+  readonly path: string;
+  readonly consistentIndex: ConsistentIndex;
   readonly confState: Uint8Array | undefined;
   /**
    * The key index and the in-memory state that the store adopts in `install`. Their backend stays closed until then.
@@ -63,7 +71,7 @@ export class PreparedStore {
   readonly core: StoreCore;
   readonly leases: ReadonlyMap<Key, LeaseId>;
   /** True if the key index and `leases` are still empty, so that `install` has to build them. */
-  readonly lacksIndex?: boolean;
+  readonly lacksIndex: boolean;
 
   constructor(
     path: string,

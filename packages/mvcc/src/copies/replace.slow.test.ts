@@ -14,7 +14,7 @@ import {
 } from '../../test/scratch.js';
 import { SqliteBackend } from '../backend/sqlite/sqlite-backend.js';
 import type { LeaseId, Revision } from '../model.js';
-import type { PreparedStore } from './prepared-store.js';
+import type { PreparedStore, VerifiedStore } from './prepared-store.js';
 import { MvccStore } from '../store.js';
 
 const { path } = scratch();
@@ -104,7 +104,7 @@ describe('a store that is replaced', () => {
     const { store, file } = await pair();
     expect((await prepare(store, file, 2 * store.indexBytes)).core.index.keys).toBe(9);
     const prepared = await prepare(store, file, 1.5 * store.indexBytes);
-    expect(prepared.core.index.keys).toBe(0);
+    expect((prepared as VerifiedStore).core.index.keys).toBe(0);
     await store.install(prepared);
     expect(summary(store.readNewest())).toContain('key-9=v@10');
     expect(store.takeRecoveredLeases().size).toBe(9);
