@@ -1,4 +1,4 @@
-# ts-proto, run locally. What each option is for is in DESIGN.md.
+# ts-proto, run locally. DESIGN.md describes the messages that these options give.
 version: v2
 clean: true
 plugins:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that a built checkout opens the data that released versions wrote. README.md describes the fixtures.
+# Checks that a built checkout opens the data that released versions wrote.
 #   data.sh make PROJECT FOLDER      writes each fixture to FOLDER/NAME.tgz, and its expected responses to FOLDER/NAME.txt
 #   data.sh check PROJECT [FOLDER…]  opens each fixture, compares the responses, writes a key, and opens it again
 set -uo pipefail

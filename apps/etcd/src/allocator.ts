@@ -106,7 +106,8 @@ export function limitFreedMemory(allocator: Allocator, thresholdBytes: number): 
 }
 
 /**
- * Returns freed memory from time to time, until the process exits. Otherwise the compilers' and a burst's peaks would stay resident for good.
+ * Returns freed memory from time to time, until the process exits. Otherwise the compilers' and a burst's peaks would stay resident for good,
+ * and an idle member would hold a quarter more memory.
  * The result brings the next trim forward. Call it after a full garbage collection.
  */
 export function returnFreedMemory(allocator: Pick<Allocator, 'trim'>): () => void {

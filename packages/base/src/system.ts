@@ -1,6 +1,6 @@
 /**
  * What differs between Linux, macOS and Windows. Other code asks for one of these properties, and never for the name of the system.
- * `files.ts`, `signals.ts` and `terminal.ts` have the operations that differ, and DESIGN.md names the source of each fact.
+ * `files.ts`, `signals.ts` and `terminal.ts` have the operations that differ, and README.md names the source of each fact.
  */
 
 export interface System {

@@ -4,7 +4,7 @@
  *
  * V8's `Map` regularly replaces its table as entries are deleted, and the old table refers to the new one. Once an old
  * table has been promoted to the old generation, the contents of all later tables survive every young collection. Calls
- * that ended long ago are then copied and kept, which doubles the heap. DESIGN.md has the figures.
+ * that ended long ago are then copied and kept, which doubles the heap and costs puts a sixth more CPU time.
  *
  * Invariant N1: at least half of the places are empty. N2: no place is empty between a number's home and its actual
  * place.

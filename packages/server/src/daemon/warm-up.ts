@@ -1,6 +1,7 @@
 /**
  * Runs synthetic requests before the daemon is ready, so that V8 has compiled the request path when the first clients
- * arrive. apps/etcd/DESIGN.md has the gain and the cost.
+ * arrive. That costs 0.3 s of CPU time and 5 MiB. Without it, the first 5,000 puts to three members have 1.6 times the p99.
+ * Warming up a whole cluster in memory would halve the p99 of the first five seconds, but more than double the time of a restart.
  */
 import { systemClock, type Logger } from '@kv/base';
 import type { Member } from '@kv/member';

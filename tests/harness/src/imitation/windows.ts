@@ -1,5 +1,5 @@
 /**
- * Makes `node:fs` refuse what Windows refuses. `packages/base/DESIGN.md` lists the rules and their sources. The open files are read from
+ * Makes `node:fs` refuse what Windows refuses. `packages/base/README.md` lists the rules and their sources. The open files are read from
  * `/proc`, so those of SQLite and of other threads count too. Those of other processes do not.
  */
 import fs from 'node:fs';

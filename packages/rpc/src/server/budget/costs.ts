@@ -1,4 +1,7 @@
-/** What calls and connections are charged, and the errors that clients get when the budget is full. DESIGN.md has the measurements. */
+/**
+ * What calls and connections are charged, and the errors that clients get when the budget is full. The charges follow the growth of a
+ * member after a full collection, on Node 26 for x86-64. For example, an empty watch stream took 3.0 kB of heap and 5.3 kB of resident memory.
+ */
 import { RpcCode, RpcError } from '../../errors.js';
 
 /** An open stream with the state of its handler, without its headers. */
