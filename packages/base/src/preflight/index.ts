@@ -11,6 +11,6 @@ export type { AccessFacts } from './rules.js';
 export { checkSameData } from './same-data.js';
 export { checkFreeSpace, checkQuota } from './space.js';
 export { checkPeerListeners, checkPeerUrls, isLocalUrl, isWildcard, urlOf } from './urls.js';
-export { checkDirectoryUsers, checkTakeover } from './takeover.js';
+export { checkDirectoryUsers, checkForcedTakeover, checkTakeover } from './takeover.js';
 export type { MemberFacts } from './takeover.js';
 export { checkPeerVersions } from './versions.js';

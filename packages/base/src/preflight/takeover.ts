@@ -117,3 +117,21 @@ export function checkDirectoryUsers(dataDir: string, isAccepted: boolean): reado
         ),
   ];
 }
+
+/**
+ * For a takeover with `--force-new-cluster`. etcd's data do not show whether its last start had the flag too, so a flag that was left in
+ * place looks like a recovery. `others` are the members that it would remove, and `isAccepted` says that the operator has given
+ * `--strict-reconfig-check=false`.
+ */
+export function checkForcedTakeover(
+  others: readonly Pick<MemberFacts, 'label'>[],
+  isAccepted: boolean,
+): readonly CheckResult[] {
+  if (others.length === 0 || isAccepted) return [];
+  return [
+    resultsOf('force-new-cluster').refused(
+      `--force-new-cluster is set, so this member would remove ${others.map(({ label }) => label).join(', ')} from the cluster`,
+      'remove that flag. If the quorum is lost for good, keep it, and add --strict-reconfig-check=false for one start',
+    ),
+  ];
+}

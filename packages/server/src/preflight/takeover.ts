@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { hexOf, systemClock } from '@kv/base';
 import {
   checkDirectoryUsers,
+  checkForcedTakeover,
   checkPeerListeners,
   checkSameData,
   checkTakeover,
@@ -18,7 +19,7 @@ import { factsOf, surveyPeers, type Network } from './survey.js';
 export async function examineTakeover(
   { memberId, members, clusterVersion, alarms }: StoredCluster,
   { isAuthEnabled, restrictedUsers, compared, doubtfulIndexes }: ConvertedData,
-  { dataDir, walDir, forceNewCluster }: MemberConfig,
+  { dataDir, walDir, forceNewCluster, strictReconfigCheck }: MemberConfig,
   daemon: DaemonConfig,
   network: Network,
 ): Promise<readonly CheckResult[]> {
@@ -30,7 +31,8 @@ export async function examineTakeover(
     peerUrls: [],
     clientUrls: [],
   };
-  const others = forceNewCluster ? [] : members.filter((member) => member !== own);
+  const listed = members.filter((member) => member !== own);
+  const [others, removed] = forceNewCluster ? [[], listed] : [listed, []];
   const dialled = others.length === 0 ? [] : own.peerUrls;
   const verdicts = ownCertificateVerdicts(daemon, dialled, systemClock.wallMs());
   const [survey, releases] = await Promise.all([
@@ -50,6 +52,10 @@ export async function examineTakeover(
       space: { place, freeBytes: freeBytesAt(place), neededBytes: 0, advisedBytes: WAL_ROOM_BYTES },
     }),
     ...releases,
+    ...checkForcedTakeover(
+      removed.map((member) => factsOf(member)),
+      !strictReconfigCheck,
+    ),
     ...checkSameData({
       compared: survey.others.flatMap(({ id, label }) =>
         compared
