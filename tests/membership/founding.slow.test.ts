@@ -3,8 +3,20 @@
  * Method: real processes with default flags.
  * Promise: founded
  */
-import { writeFileSync } from 'node:fs';
-import { Cluster, etcdPath, eventually, need, needs, READY, type Member } from '@kv/harness';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  Cluster,
+  DAEMON,
+  etcdPath,
+  eventually,
+  KVUTL,
+  Member,
+  need,
+  needs,
+  READY,
+  succeed,
+} from '@kv/harness';
 import { expect, it } from 'vitest';
 
 const SETTINGS = { timeout: 180_000 };
@@ -99,5 +111,57 @@ it(
     expect(refusal).toMatch(/has a leader and a quorum.*--strict-reconfig-check=false/);
     await ours.start();
     expect(await ours.client.members()).toHaveLength(3);
+  },
+);
+
+it(
+  'refuses a takeover with --force-new-cluster before it converts anything, unless the operator insists',
+  { ...SETTINGS, ...needs(need.etcd()) },
+  async () => {
+    const program = etcdPath();
+    await using cluster = await Cluster.start({ members: [{ program }, { program }] });
+    const [member] = cluster.members as [Member];
+    await member.client.put('k', 'v');
+    await Promise.all(cluster.members.map((each) => each.kill()));
+
+    member.program = DAEMON;
+    const refusal = await member.launch('--force-new-cluster').refusal();
+    expect(refusal).toMatch(/would remove member b .*before it changed anything/);
+    expect(readdirSync(member.dataDir)).not.toContain('member.etcd');
+
+    await member.start('--force-new-cluster', '--strict-reconfig-check=false');
+    expect(await member.client.members()).toHaveLength(1);
+    expect(await member.client.get('k')).toBe('v');
+  },
+);
+
+it(
+  'forms a cluster of members that etcdutl and kvutl have restored only if they skip equally',
+  { ...SETTINGS, ...needs(need.etcd()) },
+  async () => {
+    await using source = await Member.start({ program: etcdPath() });
+    await source.client.put('k', 'v');
+    const file = join(source.dataDir, 'snapshot.db');
+    await source.kvctl('snapshot', 'save', file);
+    await using cluster = await Cluster.create();
+    const [a, b, c] = cluster.three;
+    const restore = (tool: string, member: Member, ...flags: string[]) =>
+      succeed(tool, ['snapshot', 'restore', file, ...member.identityArgs, ...flags]);
+    await Promise.all([
+      restore(etcdPath('etcdutl'), a),
+      restore(KVUTL, b),
+      restore(KVUTL, c, '--bump-revision=0'),
+    ]);
+
+    // The takeover comes first, so that it finds no member to compare its data with.
+    await a.launch().line('opened the data directory');
+    const refused = await b.launch().line('refused a peer that started from another state');
+    expect(refused['hint']).toMatch(/restored at revision 1000000002 .*restored at revision 2 /);
+
+    await c.start();
+    expect(await b.process.refusal()).toContain('another state than the majority');
+    await a.ready();
+    await a.client.put('after', 'the restore');
+    expect(await c.client.get('after')).toBe('the restore');
   },
 );

@@ -24,6 +24,7 @@ import { LOCK_NAME, lockLog, noLock } from './startup/log-lock.js';
 import { recordPlace } from './startup/log-place.js';
 import { logStartOf } from './startup/log-start.js';
 import { rehearse } from './startup/replay.js';
+import { changesIfJustRestored } from './startup/restored-by-etcd.js';
 import { assertNoV2Keys } from './startup/v2-leftovers.js';
 import { confStateToJson } from './state/conf-state.js';
 import {
@@ -74,10 +75,12 @@ export function takeOver(
   config: MemberConfig,
   options: TakeOverOptions = {},
 ): Promise<AdoptedMember | undefined> {
-  return adoptMember(config.dataDir, config.walDir, {
-    ...options,
-    verify: (staged) => verify(config, staged, options),
-  });
+  return adoptMember(
+    config.dataDir,
+    config.walDir,
+    { ...options, verify: (staged) => verify(config, staged, options) },
+    changesIfJustRestored,
+  );
 }
 
 /**

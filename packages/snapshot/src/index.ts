@@ -4,7 +4,13 @@ export { databaseImage } from './to-etcd/database-image.js';
 export { importedBytes, measureDatabase } from './from-etcd/measure-database.js';
 export { importDatabase } from './from-etcd/import-database.js';
 export { liveKeys } from './from-etcd/live-keys.js';
-export { readDatabase, readRows, readRowsOfFile, readTable } from './from-etcd/read-database.js';
+export {
+  readConsistentIndex,
+  readDatabase,
+  readRows,
+  readRowsOfFile,
+  readTable,
+} from './from-etcd/read-database.js';
 export type { Row, StoreChanges } from './from-etcd/read-database.js';
 export { streamContents } from './to-etcd/stream-database.js';
 export { writeDatabase } from './to-etcd/write-database.js';

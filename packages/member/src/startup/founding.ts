@@ -6,7 +6,7 @@
 import { hexOf, utf8 } from '@kv/base';
 import { Metadata } from '@kv/proto/internal';
 import { toIndex, toTerm, NONE } from '@kv/raft';
-import type { Entry, HardState } from '@kv/raft';
+import type { Entry, HardState, Term } from '@kv/raft';
 import { encodeConfChange } from '@kv/raft/codec';
 import { MemberError } from '../ports/errors.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
@@ -29,7 +29,7 @@ export interface Founding extends Identity {
   readonly hardState: HardState;
 }
 
-const FIRST_TERM = toTerm(1);
+export const FIRST_TERM: Term = toTerm(1);
 
 /**
  * Computes the member id, the cluster id and the first log entries from the configuration. Throws MemberError

@@ -5,6 +5,7 @@ import { runTakeover } from '@kv/mvcc/offline';
 import type { AdoptedMember, AdoptOptions } from '@kv/mvcc/offline';
 import { importDatabase } from './import-database.js';
 import { importedBytes } from './measure-database.js';
+import type { StoreChanges } from './read-database.js';
 
 /** bbolt's magic number, which follows the 16-byte header of the first page. */
 const MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
@@ -15,13 +16,18 @@ const MAGIC_AT = 16;
  *
  * Throws MvccError `in-use` while etcd runs there, `not-a-store`, `disk-full`, `io`, or what the callbacks in `options` throw. Nothing has
  * changed then, unless the message says that the result is committed.
+ *
+ * `changesOf` gets the path of etcd's database, and returns what is to be different in the store.
  */
 export function adoptMember(
   dataDir: string,
   walDir: string,
   options: AdoptOptions = {},
+  changesOf: (database: string) => StoreChanges = () => ({}),
 ): Promise<AdoptedMember | undefined> {
-  return runTakeover(dataDir, walDir, { isDatabase, storeBytes, convert: importDatabase }, options);
+  const convert = (path: string, target: string): Promise<void> =>
+    importDatabase(path, target, changesOf(path));
+  return runTakeover(dataDir, walDir, { isDatabase, storeBytes, convert }, options);
 }
 
 /** Whether the file is a database in etcd's format. */

@@ -42,6 +42,11 @@ export interface StoreChanges {
   /** The result is the starting state of a new cluster: the store records its fingerprint, which members compare. */
   readonly isStartingState?: boolean;
   /**
+   * Whether the store remembers the empty record of etcdutl's bump, which counts in etcd's hashes. By default a starting state does not,
+   * because the founders that kvutl restores must agree with each other, whichever release has restored them.
+   */
+  readonly keepsBumpRecord?: boolean;
+  /**
    * Set this to restore a backup: the store gets the replicated tables, and their features stay enabled. Leave it unset for a database
    * that comes from a member of etcd. That cluster cannot use the features, and etcd has not kept the tables up to date.
    */
@@ -77,6 +82,7 @@ export function readDatabase(
   const { records, position, bumpedAt } = openRecords(database, source.name, changes);
   const isNewCluster = changes.consistentIndex !== undefined;
   const { keepsTables = false, omittedFeatures, onlyFeature } = changes;
+  const { isStartingState = false, keepsBumpRecord = !isStartingState } = changes;
   const featureRow = bucketOf('meta').get(featureSetKey);
   const features = onlyFeature
     ? encodeFeatureSet({ enabled: [onlyFeature.name], disabled: [], purgeIndex: 0 })
@@ -90,10 +96,9 @@ export function readDatabase(
       (keepsTables && features !== undefined ? keptRows(database, source.name, changes) : []),
     records,
     position,
-    // A new cluster has no member of etcd to agree with. Its founders must agree with each other, whichever release has restored them.
-    ...(changes.isStartingState !== true && { bumpedAt }),
+    ...(keepsBumpRecord && { bumpedAt }),
     hash,
-    isStartingState: changes.isStartingState === true,
+    isStartingState,
   }).catch((cause: unknown) => {
     if (!(cause instanceof WireError)) throw cause;
     const problem = `${source.name}: a record or row cannot be decoded: ${cause.message}`;
@@ -119,6 +124,13 @@ export function readTable(source: ByteSource, name: TableName): readonly Row[] {
 export function readRowsOfFile(path: string, name: BucketName): readonly Row[] {
   using source = new FileSource(path);
   return readRows(source, name);
+}
+
+/** Returns the index of the last entry that the database in the file `path` has applied. Throws BoltError. */
+export function readConsistentIndex(path: string): number {
+  using source = new FileSource(path);
+  const meta = new MetaRows(requireBucket(new BoltReader(source), source.name, 'meta'));
+  return meta.number(META_KEYS.consistentIndex);
 }
 
 function* featureRows(
