@@ -94,6 +94,20 @@ describe('one member', { ...needs(need.etcd()), timeout: 120_000 }, () => {
     expect({ code: await ended, errors }).toEqual({ code: 1, errors: 'Error: session expired\n' });
   });
 
+  test('a leader whose key is deleted does not go on leading', async () => {
+    const args = [KVCTL, `--endpoints=${server.endpoint}`, 'elect', 'led', 'me'];
+    const child = spawn(process.execPath, args);
+    let errors = '';
+    child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
+    const ended = new Promise((resolve) => child.on('close', resolve));
+    await new Promise((resolve) => child.stdout.once('data', resolve));
+    await kvctl('del led/ --prefix');
+    expect({ code: await ended, errors }).toEqual({
+      code: 1,
+      errors: 'Error: elect: session expired\n',
+    });
+  });
+
   test(
     'passwords are asked for on a terminal without echo, which comes back',
     needs(need.programs('/usr/bin/script')),

@@ -13,6 +13,7 @@ import {
   openLeaseSession,
   firstPlace,
   leavePlace,
+  placeDeleted,
   queuePrefix,
   readPlace,
   takePlace,
@@ -55,12 +56,19 @@ async function campaign(
     if (signal.aborted) await leavePlace(client, place, signal);
     throw error;
   }
-  const { answer } = await readPlace(client, place, signal);
+  const { answer, kv } = await readPlace(client, place, signal);
+  if (kv === undefined) throw new ExitError(ExitCode.error, 'elect: session expired');
   printer.get(answer, false);
+  const watching = new AbortController();
   const why = await Promise.race([
     aborted(signal).then(() => 'stopped' as const),
     lease.ended.then(() => 'expired' as const),
+    // The next candidate leads as soon as the key is gone, even if the lease lives on.
+    placeDeleted(client, place, answer.header?.revision ?? 0n, watching.signal).then(
+      () => 'expired' as const,
+    ),
   ]);
+  watching.abort();
   if (why === 'expired') throw new ExitError(ExitCode.error, 'elect: session expired');
   await leavePlace(client, place, signal);
   return ExitCode.success;
