@@ -57,17 +57,24 @@ const PROTECTIONS: ReadonlyMap<string, Protection> = new Map([
   ],
 ]);
 
-/** The names of etcd 3.3 and older, and short forms that are too far from their flag to count as a misspelling. */
+/** The names of etcd 3.3 and older, and shorter or longer forms that are too far from their flag to count as a misspelling. */
 const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
   ['ca-file', 'trusted-ca-file'],
   ['trusted-ca', 'trusted-ca-file'],
+  ['client-trusted-ca-file', 'trusted-ca-file'],
   ['crl-file', 'client-crl-file'],
   ['cert-auth', 'client-cert-auth'],
+  ['client-auth', 'client-cert-auth'],
+  ['client-cert-authentication', 'client-cert-auth'],
+  ['client-certificate-auth', 'client-cert-auth'],
   ['allowed-cn', 'client-cert-allowed-cn'],
   ['allowed-hostname', 'client-cert-allowed-hostname'],
   ['peer-ca-file', 'peer-trusted-ca-file'],
   ['peer-trusted-ca', 'peer-trusted-ca-file'],
   ['peer-cert-auth', 'peer-client-cert-auth'],
+  ['peer-client-auth', 'peer-client-cert-auth'],
+  ['peer-client-cert-authentication', 'peer-client-cert-auth'],
+  ['peer-client-certificate-auth', 'peer-client-cert-auth'],
   ['peer-allowed-cn', 'peer-cert-allowed-cn'],
   ['peer-allowed-hostname', 'peer-cert-allowed-hostname'],
 ]);

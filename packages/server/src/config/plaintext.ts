@@ -41,7 +41,9 @@ const listed = (urls: readonly EtcdUrl[]): string => urls.map(({ text }) => text
 const bypassed = (error: string): Problem => ({
   type: 'invalid',
   error,
-  fields: { hint: 'write https:// in that URL, or set --allow-plaintext if this is intended' },
+  fields: {
+    hint: 'write https:// in that URL, or set --allow-plaintext if this is intended (in a configuration file, allow-plaintext: true)',
+  },
 });
 
 export function checkPlaintext(settings: Settings, problems: Problem[]): void {

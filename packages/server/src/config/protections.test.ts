@@ -42,6 +42,13 @@ describe('a URL without TLS', () => {
     expect(verdict(line, { ETCD_ALLOW_PLAINTEXT: 'true' })).toBe('starts');
   });
 
+  it('names a way to insist that counts beside a configuration file', () => {
+    const file = 'client-transport-security: { client-cert-auth: true }\n';
+    const line = '--config-file=f --allow-plaintext';
+    expect(verdict(line, {}, file)).toContain('allow-plaintext: true');
+    expect(verdict(line, {}, `${file}allow-plaintext: true`)).toBe('starts');
+  });
+
   it.each([
     `${DEMAND} ${clients('https://10.0.0.1:2379,http://127.0.0.1:2379,unix://socket')}`,
     `${DEMAND} ${HTTPS} --listen-metrics-urls=http://0.0.0.0:2381`,
@@ -124,6 +131,9 @@ describe('a setting that does not count', () => {
     ['ETCD_CLIENT_CERTS_AUTH', 'ETCD_CLIENT_CERT_AUTH'],
     ['etcd_client_cert_auth', 'ETCD_CLIENT_CERT_AUTH'],
     ['ETCD_TRUSTED_CA', 'ETCD_TRUSTED_CA_FILE'],
+    ['ETCD_CLIENT_TRUSTED_CA_FILE', 'ETCD_TRUSTED_CA_FILE'],
+    ['ETCD_CLIENT_AUTH', 'ETCD_CLIENT_CERT_AUTH'],
+    ['ETCD_PEER_CLIENT_CERT_AUTHENTICATION', 'ETCD_PEER_CLIENT_CERT_AUTH'],
     ['ETCD_PEER_CA_FILE', 'ETCD_PEER_TRUSTED_CA_FILE'],
   ])('is refused as the variable %s', (name, right) => {
     expect(verdict(`${PAIR} ${HTTPS}`, { [name]: 'true' })).toContain(
