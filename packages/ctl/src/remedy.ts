@@ -34,7 +34,7 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
   permissionDenied:
     "None of the user's roles covers this key: see `kvctl user get NAME --detail`; root may grant with `kvctl role grant-permission`.",
   noSpace:
-    'The store has reached its quota, or a member its memory limit: free space with `kvctl compaction REVISION` and `kvctl defrag`, then `kvctl alarm disarm`. `kvctl endpoint status -w json` shows the current revision.',
+    'The store has reached its quota, or a member its memory limit. By default a member compacts old history and clears the alarm by itself, and `kvctl doctor` says whether that will be enough. To give up the recent history too, free space with `kvctl compaction REVISION` and `kvctl defrag`, then `kvctl alarm disarm`. `kvctl endpoint status -w json` shows the current revision.',
   requestTooLarge: 'Split the request, or raise --max-request-bytes of the members.',
   noLeader:
     'The member has no leader: it is cut off from the others, or the cluster has lost its quorum. `kvctl endpoint status`, with all members in --endpoints, shows which still have a leader.',

@@ -40,7 +40,8 @@ export interface DivergenceReport {
 
 const REMEDY: string =
   'Do not remove a member or delete a data directory, and take over no further member: each side may hold acknowledged writes that the ' +
-  'other lacks. Save a snapshot from each member, and follow "If members differ" in the guide "Migrate from etcd and back"';
+  'other lacks. Save a snapshot from each member, and follow "If members differ" in the guide "Migrate from etcd and back". ' +
+  'Members also differ if kvutl has restored some and etcdutl others, because only kvutl skips revisions by default';
 
 /** A hash holds up the writes of an etcd member. With a pause of a second for each MiB of the store, that is a small part of its time. */
 const PAUSE_MS_PER_BYTE: number = 1000 / (1024 * 1024);
