@@ -220,6 +220,25 @@ test.each([{ keys: 40 }, { bytes: 4_000 }])(
   },
 );
 
+test('no refusal at a full quota advises deleting the keys of the jobs', async () => {
+  await queue.add('', { id: 'a' });
+  await setQuota(cluster, 'q/', { bytes: 1_000 });
+  const value = 'x'.repeat(2_000);
+  const errors: unknown[] = [];
+  const note = (error: unknown): unknown => errors.push(error);
+  await queue.add(value).catch(note);
+  await queue.replace({ id: 'a' }, value).catch(note);
+  await using _schedule = await queue.schedule('s', { everySeconds: 1, value, onError: note });
+  await cluster.advance('2s');
+  expect(errors.length).toBeGreaterThan(2);
+  for (const error of errors) {
+    expect(error).toMatchObject({
+      message: expect.stringMatching(/"q\/" is limited to 1000 bytes; wait until the workers/) as unknown,
+      remedy: expect.stringContaining('workers') as unknown,
+    });
+  }
+});
+
 test('a store that is full accepts completions, and the worker goes on when the alarm is gone', async () => {
   await queue.addMany(jobs(12));
   const errors: unknown[] = [];

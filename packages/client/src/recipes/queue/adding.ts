@@ -1,5 +1,4 @@
 /** The transactions that add jobs. */
-import { changed } from '../../calls/errors.js';
 import type { CallSettings } from '../../calls/raw.js';
 import { withLesser, withProbes, withSubject } from '../../operations/amended.js';
 import {
@@ -10,7 +9,7 @@ import {
   type Operation,
   type Operations,
 } from '../../operations/operation.js';
-import { BATCH_BYTES, fullName, isFull, sendAll, wallMs, type QueueContext } from './context.js';
+import { BATCH_BYTES, fullName, sendAll, wallMs, type QueueContext } from './context.js';
 import { nextId } from './ids.js';
 import { jobName, Lane, type Part, type QueueKeys } from './keys.js';
 import { delaying, enqueuing } from './records.js';
@@ -114,12 +113,7 @@ export async function addAll(
       .slice(added.length, added.length + ADDITIONS_MAX)
       .filter((each, at) => (byteCount += each.byteCount) <= BATCH_BYTES || at === 0)
       .map(({ operation }) => operation);
-    const results = await sendAll(context, batch, settings).catch((error: unknown) => {
-      // The usual advice is to delete keys, but here those are jobs.
-      const remedy =
-        'Wait until the workers have made room, discard failed jobs, or raise the quota.';
-      throw isFull(error) ? changed(error, { remedy }) : error;
-    });
+    const results = await sendAll(context, batch, settings);
     added.push(...results.map(({ succeeded }) => succeeded));
   }
   return added;

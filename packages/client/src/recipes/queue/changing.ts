@@ -3,7 +3,7 @@ import type { CallSettings } from '../../calls/raw.js';
 import type { KeyValue } from '../../data/key-value.js';
 import { del, put, type Condition, type Operations } from '../../operations/operation.js';
 import { ballast } from './adding.js';
-import { findAll, unchanged, wallMs, type Found, type QueueContext } from './context.js';
+import { findAll, sendAll, unchanged, wallMs, type Found, type QueueContext } from './context.js';
 import { readAbandoned, readClaims, recover } from './holders.js';
 import { Lane } from './keys.js';
 import {
@@ -123,8 +123,9 @@ async function rewrite(
       kv === undefined || written.has(kv.keyText()) ? [] : [del(kv.key)],
     );
     const conditions = [...found.conditions, ...(change.if ?? [])];
-    const transaction = { if: conditions, then: [...obsolete, ...puts] };
-    if ((await context.client.kv.transact(transaction, settings)).succeeded) return true;
+    const step = { type: 'txn', if: conditions, then: [...obsolete, ...puts] } as const;
+    const [result] = await sendAll(context, [step], settings);
+    if (result?.succeeded === true) return true;
   }
 }
 

@@ -1,5 +1,5 @@
 /** What all parts of a queue work with, and how they send many small transactions. */
-import { isQuotaExceeded } from '@kv/proto/quota-errors';
+import { isQuotaExceeded, parseQuotaError } from '@kv/proto/quota-errors';
 import { KvError } from '../../calls/errors.js';
 import type { CallSettings } from '../../calls/raw.js';
 import type { KeyValue } from '../../data/key-value.js';
@@ -54,6 +54,15 @@ export function isFull(error: unknown): error is KvError {
   return isRefusal(error, 'unrecognized') && isQuotaExceeded(error.details);
 }
 
+/** The server's advice at a full quota is to delete keys, but here those are jobs. Any other error is returned unchanged. */
+export function withQueueAdvice(error: unknown): unknown {
+  if (!isFull(error)) return error;
+  const { code, outcome, details, grpcCode = 0, methodPath = '' } = error;
+  const advice = 'until the workers have made room, discard failed jobs, or raise the quota';
+  const options = { outcome, details, grpcCode, methodPath, remedy: `Wait ${advice}.` };
+  return new KvError(code, `${parseQuotaError(details).fact}; wait ${advice}`, options);
+}
+
 /** Whether a transaction was refused that might be accepted in parts, or in a smaller form. */
 export function doesNotFit(error: unknown): error is KvError {
   return isRefusal(error, 'tooManyOps', 'requestTooLarge') || isFull(error);
@@ -80,14 +89,12 @@ export async function sendAll(
 ): Promise<StepResult[]> {
   const [first] = steps;
   if (first === undefined) return results;
-  if (steps.length === 1) {
-    results.push({ type: 'txn', ...(await context.client.kv.transact(first, settings)) });
-    return results;
-  }
+  const { kv } = context.client;
   try {
-    results.push(...(await context.client.kv.transact({ then: steps }, settings)).results);
+    if (steps.length === 1) results.push({ type: 'txn', ...(await kv.transact(first, settings)) });
+    else results.push(...(await kv.transact({ then: steps }, settings)).results);
   } catch (error) {
-    if (!doesNotFit(error)) throw error;
+    if (steps.length === 1 || !doesNotFit(error)) throw withQueueAdvice(error);
     const half = Math.ceil(steps.length / 2);
     await sendAll(context, steps.slice(0, half), settings, results);
     await sendAll(context, steps.slice(half), settings, results);

@@ -17,7 +17,7 @@ import type { Codec } from '../../data/codec.js';
 import { openLease } from '../lease-scope.js';
 import type { HeldLease } from '../recipe-client.js';
 import { Consumer } from './consumer.js';
-import type { QueueContext } from './context.js';
+import { withQueueAdvice, type QueueContext } from './context.js';
 import type { Claimed } from './ending.js';
 import { Job } from './job.js';
 import { reasonText } from './reason.js';
@@ -241,7 +241,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     const kind = error instanceof KvError ? error.code : error;
     if (kind === this.#reportedTrouble) return;
     this.#reportedTrouble = kind;
-    if (error !== undefined && !this.#context.client.raw.isClosed) this.#report(error, undefined);
+    if (error !== undefined && !this.#context.client.raw.isClosed) this.#report(withQueueAdvice(error), undefined);
   }
 
   #report(error: unknown, job: Job<Value> | undefined): void {
