@@ -6,7 +6,7 @@ import type { CallSettings, RawClient } from '../calls/raw.js';
 import type { Ambient } from '../calls/wait.js';
 import { checkCodec, type Codec } from '../data/codec.js';
 import { KvError } from '../calls/errors.js';
-import { lessened, probesOf, withoutRepeats } from '../operations/amended.js';
+import { isMarked, lessened, probesOf, withoutRepeats } from '../operations/amended.js';
 import {
   bytesOf,
   counterFromWire,
@@ -318,9 +318,10 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     settings: CallSettings = {},
   ): Promise<TransactionResult<Then, Else, Value>> {
     const request = txnRequest(this.#scope, transaction);
-    const distinct = withoutRepeats(transaction);
+    const hasMarks = isMarked(transaction);
+    const distinct = hasMarks ? withoutRepeats(transaction) : transaction;
     if (distinct !== transaction) return this.transact(distinct, settings);
-    const probes = probesOf(transaction);
+    const probes = hasMarks ? probesOf(transaction) : [];
     for (const key of probes) {
       const value = { key, rangeEnd: new Uint8Array(0), prevKv: false };
       request.failure.push({ request: { $case: 'requestDeleteRange', value } });

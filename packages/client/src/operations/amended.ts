@@ -32,6 +32,15 @@ export function withProbes(operation: NestedOperation, keys: readonly string[]):
   return { ...mark, ...operation };
 }
 
+/** Whether an operation at any depth has probes or a subject. Most transactions have none, and this check allocates nothing. */
+export function isMarked({ then, else: otherwise }: Transaction<unknown>): boolean {
+  return then?.some(hasMark) === true || otherwise?.some(hasMark) === true;
+}
+
+function hasMark(each: Marked): boolean {
+  return (each[SUBJECT] ?? each[PROBES]) !== undefined || (each.type === 'txn' && isMarked(each));
+}
+
 /** The probes of the operations in a transaction, at any depth. */
 export function probesOf(transaction: Transaction<unknown>): Uint8Array[] {
   const keys = new Set<string>();
