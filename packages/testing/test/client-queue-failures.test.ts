@@ -233,7 +233,9 @@ test('no refusal at a full quota advises deleting the keys of the jobs', async (
   expect(errors.length).toBeGreaterThan(2);
   for (const error of errors) {
     expect(error).toMatchObject({
-      message: expect.stringMatching(/"q\/" is limited to 1000 bytes; wait until the workers/) as unknown,
+      message: expect.stringMatching(
+        /"q\/" is limited to 1000 bytes; wait until the workers/,
+      ) as unknown,
       remedy: expect.stringContaining('workers') as unknown,
     });
   }

@@ -11,7 +11,7 @@ import { get, type GetOperation, type GetResult } from '../../operations/operati
 import { BATCH_JOBS, findAll, isFull, POLL_MS, wallMs, type QueueContext } from './context.js';
 import { claimsOf, readAbandoned, readingClaims, recover, type Claims } from './holders.js';
 import { digits, Lane, priorityText, type TimedJob } from './keys.js';
-import { adopt, adoptAsSingleKey, promote, type Moved, type Waiting } from './moving.js';
+import { adopt, byAge, promote, type Stuck, type Waiting } from './moving.js';
 import { parseNotes, parseTicket, type Ticket } from './records.js';
 import { Shares } from './shares.js';
 
@@ -234,16 +234,14 @@ export class Backlog {
     if (!timed.some(({ dueMs }) => dueMs <= wallMs(context))) return left.length > 0;
     const then = this.#readingTimed(0, 4 * BATCH_JOBS);
     const due = this.#timedOf((await context.client.kv.transact({ then })).results);
-    this.#skipUnmoved(due, await promote(context, due));
+    this.#skipAll(await promote(context, due));
     return true;
   }
 
-  #skipUnmoved(jobs: readonly { readonly kv: KeyValue }[], { hasLeft, refusal }: Moved): void {
-    for (const [at, { kv }] of jobs.entries()) {
-      if (hasLeft[at] === false) this.#skip(kv, POLL_MS);
-      if (at !== hasLeft.length || refusal === undefined) continue;
-      this.#skip(kv, isFull(refusal) ? POLL_MS : HORIZON_MS);
-      this.#context.client.raw.onTrouble?.(refusal);
+  #skipAll(jobs: readonly Stuck[]): void {
+    for (const { kv, refusal } of jobs) {
+      this.#skip(kv, refusal === undefined || isFull(refusal) ? POLL_MS : HORIZON_MS);
+      if (refusal !== undefined) this.#context.client.raw.onTrouble?.(refusal);
     }
   }
 
@@ -358,7 +356,8 @@ export class Backlog {
     const itemAt = all.findIndex(({ part }) => part === 'items');
     if (itemAt >= 0 && all[0]?.rank.endsWith(Lane.back) === true) {
       const count = all.findLastIndex(({ part }) => part === 'items') + 1;
-      await this.#adopt(all.slice(0, count).filter(({ rank }) => rank.endsWith(Lane.back)));
+      const oldest = all.slice(0, count).filter(({ rank }) => rank.endsWith(Lane.back));
+      this.#skipAll(await adopt(this.#context, oldest));
       return undefined;
     }
     let candidates: readonly Candidate[] = itemAt < 0 ? all : all.slice(0, itemAt);
@@ -377,30 +376,6 @@ export class Backlog {
 
   #isSharing(claims: Claims): boolean {
     return this.hasRivals && this.#workers(claims).length > 1;
-  }
-
-  async #adopt(oldest: Waiting[]): Promise<void> {
-    const { client, keys } = this.#context;
-    const revisions = oldest.map(({ kv }) => kv.createRevision).sort((a, b) => a - b);
-    if (new Set(revisions).size < revisions.length) {
-      // The items of one transaction are ordered by their notes, or else by their ids.
-      const filter = {
-        minModRevision: revisions[0] ?? 0,
-        maxCreateRevision: revisions.at(-1) ?? 0,
-      };
-      const { kvs } = await client.kv.get(keys.range('notes'), filter);
-      const notes = new Map(kvs.map((kv) => [keys.restOf('notes', kv), kv]));
-      const orderOf = ({ job, kv }: Waiting): string => {
-        const { sortKey } = parseNotes(kv, notes.get(job));
-        return typeof sortKey === 'string' ? `${priorityText(job)}/${sortKey}` : job;
-      };
-      const byNote = (a: Waiting, b: Waiting): number => (orderOf(a) < orderOf(b) ? -1 : 1);
-      oldest.sort((a, b) => byAge(a, b) || (a.part === 'items' ? byNote(a, b) : 0));
-    }
-    const moved = await adopt(this.#context, oldest);
-    if (!isFull(moved.refusal)) this.#skipUnmoved(oldest, moved);
-    else if (moved.hasLeft.length === 0)
-      await adoptAsSingleKey(this.#context, oldest[0]?.job ?? '');
   }
 
   /** The keys of single claims are longer. */
@@ -425,9 +400,4 @@ export class Backlog {
 
 function lastIfCut(result: GetResult | undefined): KeyValue | undefined {
   return result?.more === true ? result.kvs.at(-1) : undefined;
-}
-
-function byAge(a: Waiting, b: Waiting): number {
-  if (a.rank !== b.rank) return a.rank < b.rank ? -1 : 1;
-  return a.kv.createRevision - b.kv.createRevision;
 }

@@ -155,8 +155,7 @@ export class Claim {
         const stored = single?.kv ?? found[at++];
         // An operator may have deleted the value. After a repeat, another consumer may also have taken the job back.
         if (stored === undefined || stored.modRevision > revision) continue;
-        const key = single ? batch.key : this.#context.keys.key('values', entry.job);
-        const { createRevision, bytes: value } = stored;
+        const { key, createRevision, bytes: value } = stored;
         const modRevision = single ? revision : stored.modRevision;
         batch.open.add({ ...entry, batch, key, value, modRevision, createRevision });
       }

@@ -63,6 +63,13 @@ interface Pending extends Ending {
   readonly onEnded: (wasHeld: boolean) => void;
 }
 
+/** The ends of one batch in an exchange. `isClosing` says that they are its last, so that its key goes with them. */
+interface Group {
+  readonly batch: Batch;
+  readonly group: readonly Pending[];
+  readonly isClosing: boolean;
+}
+
 /** One call of `run`. */
 interface Term extends Attempt {
   readonly idle: IdleConsumer;
@@ -85,9 +92,8 @@ export class Consumer {
   readonly #batches = new Map<string, Batch | undefined>();
   /** The keys of the batches when the last read began. That read may show them although they have ended since. */
   #ownKeys = new Set<string>();
-  readonly #endings: Pending[] = [];
-  /** Batches without open jobs, whose keys may still exist. */
-  readonly #spent: Batch[] = [];
+  /** The ends that are not sent yet. A batch without any has no open job left, but its key may still exist. */
+  readonly #unsent = new Map<Batch, Pending[]>();
   #term: Term | undefined;
   #watching: { readonly lease: HeldLease; readonly stop: AbortController } | undefined;
   #jobsMax = BATCH_JOBS;
@@ -131,7 +137,7 @@ export class Consumer {
 
   /** Stores the outcome of an attempt, however long that takes. It calls `onEnded` earlier if the outcome has to wait for room in a quota. */
   end(claimed: Claimed, outcome: Outcome, onEnded: Pending['onEnded'] = () => undefined): void {
-    this.#endings.push({ claimed, outcome, onEnded });
+    this.#unsentOf(claimed.batch).push({ claimed, outcome, onEnded });
     this.wake();
   }
 
@@ -142,9 +148,16 @@ export class Consumer {
     this.#busyCount -= 1;
     if (batch.open.size === 0) {
       if (isClosed) this.#batches.delete(batch.key);
-      else this.#spent.push(batch);
+      else this.#unsentOf(batch);
     }
     this.wake();
+  }
+
+  /** Makes the batch a part of one of the next exchanges. */
+  #unsentOf(batch: Batch): Pending[] {
+    const endings = this.#unsent.get(batch) ?? [];
+    this.#unsent.set(batch, endings);
+    return endings;
   }
 
   /** Call it when a slot has become free. */
@@ -248,7 +261,8 @@ export class Consumer {
       const candidate = this.#nextCandidate(term);
       if (candidate === undefined) break;
       byteCount += candidate.size;
-      if (count > 0 && byteCount > BATCH_BYTES) break;
+      // The key of each group takes an operation too, so many groups would exceed the limit on those.
+      if (count > 0 && (byteCount > BATCH_BYTES || 2 * groups.length > this.#jobsMax)) break;
       if (isSuspect(candidate, attemptsMax)) {
         if (count > 0 || room < concurrency) break;
         isAlone = true;
@@ -278,63 +292,60 @@ export class Consumer {
   #pump(): void {
     const term = this.#term;
     while (term !== undefined && this.#inFlightCount < IN_FLIGHT_MAX) {
-      const endings = this.#endings.splice(0, this.#jobsMax);
-      const spent = this.#spent.splice(0, this.#jobsMax - endings.length);
+      // The ends of one batch stay together, or another request would have to delete its key.
+      const groups: Group[] = [];
+      const endings: Pending[] = [];
+      for (const [batch, group] of this.#unsent) {
+        const count = Math.max(groups.length + 1, endings.length + group.length);
+        if (groups.length > 0 && count > this.#jobsMax) break;
+        this.#unsent.delete(batch);
+        groups.push({ batch, group, isClosing: group.length === batch.open.size });
+        endings.push(...group);
+      }
       // A job that returns at once may come before the candidates.
       if (endings.some(({ outcome }) => outcome.type === 'returned' && outcome.dueMs === undefined))
         term.next = Infinity;
       const claim = this.#nextClaim(term, endings.length);
-      if (endings.length + spent.length === 0 && claim === undefined) break;
+      if (groups.length === 0 && claim === undefined) break;
       for (const key of claim?.keys ?? []) this.#batches.set(key, undefined);
       this.#claimingCount += claim?.candidates.length ?? 0;
-      void this.#exchange(term, endings, spent, claim).then(() => {
-        this.wake();
-      });
+      void this.#exchange(term, groups, claim);
     }
     for (const resolve of this.#waiters.splice(0)) resolve();
   }
 
   /** If the request fails, its parts are sent one by one: a store that is full still accepts completions. It never rejects. */
-  async #exchange(
-    term: Term,
-    endings: readonly Pending[],
-    spent: readonly Batch[],
-    claim?: Claim,
-  ): Promise<void> {
-    const groups = new Map<Batch, Pending[]>(spent.map((batch) => [batch, []]));
-    for (const each of endings) {
-      const group = groups.get(each.claimed.batch) ?? [];
-      groups.set(each.claimed.batch, group);
-      group.push(each);
-    }
-    const parts = [...groups].map(([batch, group]) => {
-      const forms = group.map((each) => formOf(this.context, each));
-      const jobs = group.map(({ claimed }) => claimed);
-      const step = endingStep(batch, jobs, forms);
-      return { batch, group, step, isClosing: group.length === batch.open.size };
-    });
-    const then = [...parts.map(({ step }) => step), ...(claim ? [claim.step(false)] : [])];
+  async #exchange(term: Term, groups: readonly Group[], claim?: Claim): Promise<void> {
+    const { kv, raw } = this.context.client;
+    const then = groups.map(({ batch, group }) =>
+      endingStep(
+        batch,
+        group.map((each) => formOf(this.context, each)),
+      ),
+    );
+    if (claim !== undefined) then.push(claim.step(false));
     let answer: { readonly revision: number; readonly results: readonly StepResult[] } | undefined;
     let isUnsure = false;
     this.#inFlightCount += 1;
     try {
-      answer = await this.context.client.kv.transact({ then });
-      this.context.client.raw.onTrouble?.(undefined);
+      answer = await kv.transact({ then });
+      raw.onTrouble?.(undefined);
     } catch (error) {
       isUnsure = mayApply(error);
+      const endingCount = groups.reduce((sum, { group }) => sum + group.length, 0);
       if (isRefusal(error, 'tooManyOps'))
-        this.#lowerJobsMax(Math.max(endings.length, claim?.candidates.length ?? 0));
+        this.#lowerJobsMax(Math.max(endingCount, claim?.candidates.length ?? 0));
     }
     // Repeats do not count, or claims that a full store refuses would hold up the completions.
     this.#inFlightCount -= 1;
     this.wake();
     const repeats: Promise<unknown>[] = [];
-    for (const [at, { batch, group, step, isClosing }] of parts.entries()) {
+    for (const [at, { batch, group, isClosing }] of groups.entries()) {
       const result = answer?.results[at];
       if (group.length === 0) {
         const forget = (): unknown => this.#batches.delete(batch.key);
         if (result !== undefined) forget();
-        else repeats.push(this.#persist(() => this.context.client.kv.transact(step)).then(forget));
+        else repeats.push(this.#persist(() => kv.transact(endingStep(batch, []))).then(forget));
       }
       for (const each of group) {
         if (result?.succeeded !== true) repeats.push(this.#endAlone(each, isUnsure));
@@ -345,13 +356,12 @@ export class Consumer {
       }
     }
     if (repeats.length > 0) await Promise.all(repeats);
-    if (claim === undefined) return;
-    const last = answer?.results.at(-1);
-    const result =
-      answer && last
-        ? claim.batches(last, answer.revision)
-        : await this.#repeat(term, claim, isUnsure);
-    this.#claimEnded(term, claim, result);
+    if (claim !== undefined) {
+      const last = answer?.results.at(-1);
+      const result = answer && last && claim.batches(last, answer.revision);
+      this.#claimEnded(term, claim, result ?? (await this.#repeat(term, claim, isUnsure)));
+    }
+    this.wake();
   }
 
   #lowerJobsMax(refusedCount: number): void {
@@ -455,7 +465,7 @@ export class Consumer {
     for (const batch of result) {
       this.#batches.set(batch.key, batch);
       this.#busyCount += batch.open.size;
-      if (batch.open.size === 0) this.#spent.push(batch);
+      if (batch.open.size === 0) this.#unsentOf(batch);
       for (const claimed of batch.open) {
         if (signal.aborted || lease.signal.aborted) this.end(claimed, givenBack(claimed));
         else if (claimed.attempts + 1 > attemptsMaxOf(this.options))

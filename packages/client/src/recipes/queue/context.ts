@@ -2,6 +2,7 @@
 import { isQuotaExceeded, parseQuotaError } from '@kv/proto/quota-errors';
 import { KvError } from '../../calls/errors.js';
 import type { CallSettings } from '../../calls/raw.js';
+import type { Bytes } from '../../data/data.js';
 import type { KeyValue } from '../../data/key-value.js';
 import { KvClient } from '../../kv/kv.js';
 import {
@@ -34,7 +35,7 @@ export function fullName({ client, keys }: QueueContext): string {
 }
 
 /** A request that completes this many jobs and claims as many is within the default `--max-txn-ops`. */
-export const BATCH_JOBS = 30;
+export const BATCH_JOBS = 32;
 /** A request or a response carries about this much of the jobs' values. */
 export const BATCH_BYTES: number = 512 * 1024;
 /** How soon a consumer looks again if it waits for something that causes no event. */
@@ -72,7 +73,7 @@ export type StepResult = ResultOf<NestedOperation, Uint8Array>;
 
 /** Holds while the key is as it was read, or still missing. */
 export function unchanged(
-  key: string,
+  key: Bytes,
   kv: { readonly modRevision: number } | undefined,
 ): Condition<never> {
   return when.modRevision(key, '=', kv?.modRevision ?? 0);

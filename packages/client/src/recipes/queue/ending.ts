@@ -29,7 +29,7 @@ export interface Batch {
 export interface Claimed extends Entry {
   readonly batch: Batch;
   /** The key of the value, which has this mod revision for as long as the job is held. */
-  readonly key: string;
+  readonly key: Uint8Array;
   readonly modRevision: number;
   readonly createRevision: number;
   readonly value: Uint8Array;
@@ -67,29 +67,26 @@ export function leaving(keys: QueueKeys, { key, job, isAnonymous }: Claimed): Op
   return [del(key), del(keys.key('items', job)), del(keys.key('notes', job))];
 }
 
-/** One way to store an outcome. */
+/** One way to store the outcome of one attempt. */
 interface Form {
-  readonly if?: readonly Condition[];
+  readonly if: readonly Condition[];
   readonly then: Operations;
 }
 
-/** Applies the forms if all these jobs of the batch are still held. If they are its last ones, it deletes the batch too. */
-export function endingStep(
-  batch: Batch,
-  jobs: readonly Claimed[],
-  forms: readonly Form[],
-): NestedOperation {
-  const closing = jobs.length < batch.open.size ? [] : [batch.key, batch.leaseKey];
+/** Applies the forms if the conditions of all hold. If they are for the batch's last jobs, it deletes the batch too. */
+export function endingStep(batch: Batch, forms: readonly Form[]): NestedOperation {
   // This condition fails if the store was restored to a time before the claim.
-  const isClaimed = when.modRevision(batch.key, '=', batch.revision);
-  return {
-    type: 'txn',
-    if: [isClaimed, ...jobs.map(stillHeld), ...forms.flatMap((form) => form.if ?? [])],
-    then: [
-      ...forms.flatMap(({ then }) => then),
-      ...closing.flatMap((key) => (key === undefined ? [] : [del(key)])),
-    ],
-  };
+  const conditions: Condition[] = [when.modRevision(batch.key, '=', batch.revision)];
+  const then: Operation[] = [];
+  for (const form of forms) {
+    conditions.push(...form.if);
+    then.push(...form.then);
+  }
+  if (forms.length >= batch.open.size) {
+    then.push(del(batch.key));
+    if (batch.leaseKey !== undefined) then.push(del(batch.leaseKey));
+  }
+  return { type: 'txn', if: conditions, then };
 }
 
 /** With `isSuffixed`, a failed job is stored beside an earlier one with its id. */
@@ -100,11 +97,12 @@ export function formOf(
 ): Form {
   const { keys } = context;
   const { job, value, batch, trace } = claimed;
-  if (outcome.type === 'done') return { then: leaving(keys, claimed) };
+  const held = [stillHeld(claimed)];
+  if (outcome.type === 'done') return { if: held, then: leaving(keys, claimed) };
   if (outcome.type === 'returned') {
     const [progress, { dueMs }] = [{ ...outcome, trace }, outcome];
-    if (dueMs !== undefined) return { then: retrying(keys, job, value, dueMs, progress) };
-    return { then: enqueuing(keys, job, value, Lane.front, progress) };
+    if (dueMs !== undefined) return { if: held, then: retrying(keys, job, value, dueMs, progress) };
+    return { if: held, then: enqueuing(keys, job, value, Lane.front, progress) };
   }
   const suffix = isSuffixed ? `/~${digits(batch.revision)}` : undefined;
   const name = job + (suffix ?? '');
@@ -113,7 +111,7 @@ export function formOf(
   const failed = keys.key('failed', name);
   const then = [...leaving(keys, claimed), put(failed, value)];
   if (hasReason) then.push(put(keys.key('failures', name), record));
-  return { if: [when.missing(failed)], then };
+  return { if: [...held, when.missing(failed)], then };
 }
 
 /**
@@ -127,10 +125,8 @@ export async function endOne(
   settings: CallSettings = {},
 ): Promise<boolean> {
   const { claimed, outcome } = ending;
-  const send = async (form: Form): Promise<boolean> => {
-    const step = endingStep(claimed.batch, [claimed], [form]);
-    return (await context.client.kv.transact(step, settings)).succeeded;
-  };
+  const send = async (form: Form): Promise<boolean> =>
+    (await context.client.kv.transact(endingStep(claimed.batch, [form]), settings)).succeeded;
   const store = async (hasReason: boolean): Promise<boolean> =>
     (await send(formOf(context, ending, { hasReason }))) ||
     (outcome.type === 'failed' && send(formOf(context, ending, { hasReason, isSuffixed: true })));
@@ -142,6 +138,6 @@ export async function endOne(
   } catch (error) {
     if (!isUrgent || outcome.type === 'done' || !doesNotFit(error)) throw error;
     const item = put(context.keys.key('items', claimed.job), claimed.value);
-    return send({ then: [del(claimed.key), item] });
+    return send({ if: [stillHeld(claimed)], then: [del(claimed.key), item] });
   }
 }

@@ -79,10 +79,17 @@ export async function readBatch(
   for (const [at, entry] of entries.entries()) {
     const stored = found[at]?.[0];
     if (stored === undefined || stored.modRevision > batch.revision) continue;
-    const { modRevision, createRevision } = stored;
-    const place = { key: stored.keyText(), modRevision, createRevision };
+    const { key, modRevision, createRevision } = stored;
     const value = stored.bytes.subarray(skipped);
-    batch.open.add({ ...entry, ...place, batch, value, isAnonymous: false });
+    batch.open.add({
+      ...entry,
+      batch,
+      key,
+      value,
+      modRevision,
+      createRevision,
+      isAnonymous: false,
+    });
   }
   return batch;
 }
@@ -127,7 +134,7 @@ export async function recover(
 ): Promise<void> {
   const batch = await readBatch(context, key, { revision, hasValues: true }, settings);
   if (batch === undefined) return;
-  if (batch.open.size === 0) await context.client.kv.transact(endingStep(batch, [], []), settings);
+  if (batch.open.size === 0) await context.client.kv.transact(endingStep(batch, []), settings);
   for (const claimed of batch.open) {
     if (!(await endOne(context, { claimed, outcome: abandoned(claimed) }, true, settings))) return;
     batch.open.delete(claimed);

@@ -143,7 +143,7 @@ export class QueueInspector<Value = Uint8Array> {
       for (const batch of [...alive, ...abandoned]) {
         const claimed = [...batch.open].find((each) => each.job === name);
         if (claimed === undefined) continue;
-        const value = claimed.key === batch.key ? claimed.value : stored.bytes;
+        const value = stored.keyText() === batch.key ? claimed.value : stored.bytes;
         const attempts = claimed.attempts + 1;
         if (alive.includes(batch))
           return this.#listed(name, value, { state, attempts, holder: holderOf(batch) });

@@ -241,7 +241,8 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     const kind = error instanceof KvError ? error.code : error;
     if (kind === this.#reportedTrouble) return;
     this.#reportedTrouble = kind;
-    if (error !== undefined && !this.#context.client.raw.isClosed) this.#report(withQueueAdvice(error), undefined);
+    if (error !== undefined && !this.#context.client.raw.isClosed)
+      this.#report(withQueueAdvice(error), undefined);
   }
 
   #report(error: unknown, job: Job<Value> | undefined): void {

@@ -316,7 +316,8 @@ class RunningSchedule<Input> implements Schedule {
 
   #backOff(error: unknown, failures: number, signal: AbortSignal): Promise<void> {
     const isWorthAWarning = failures === (isPassing(error) ? QUIET_FAILURES : 1);
-    if (this.#options.onError !== undefined || isWorthAWarning) this.#report(withQueueAdvice(error));
+    if (this.#options.onError !== undefined || isWorthAWarning)
+      this.#report(withQueueAdvice(error));
     const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_FIRST * 2 ** (failures - 1));
     return this.#pause(delayMs * (0.8 + 0.4 * this.#client.raw.random()), signal);
   }
