@@ -41,6 +41,12 @@ it('reports a --force-new-cluster that was left in the settings', async () => {
   expect(stderr).toMatch(/^Error: --force-new-cluster is set.*remove the flag/m);
 });
 
+it('warns of a --strict-founding=false that was left in the settings', async () => {
+  const { code, stderr } = await run(DAEMON, ['--check-config', '--strict-founding=false']);
+  expect(code).toBe(0);
+  expect(stderr).toMatch(/^Warning: --strict-founding=false .*remove it/m);
+});
+
 it('checks the password file of a follower', async () => {
   const file = join(testFolder(), 'password');
   const check = (encoding: BufferEncoding): ReturnType<typeof run> => {

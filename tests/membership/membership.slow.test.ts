@@ -88,6 +88,9 @@ describe('a cluster of ours', () => {
       const survivor = first();
       for (const member of cluster.members) await member.kill();
       await survivor.start('--force-new-cluster');
+      const evicted = cluster.three[1].launch();
+      await evicted.exit;
+      expect(evicted.lines.at(-1)?.['hint']).toContain('the only copy of acknowledged writes');
       cluster.members = [survivor];
       expect((await survivor.client.members()).map(({ ID }) => ID)).toEqual([survivor.id]);
       expect((await survivor.client.hash()).revision).toBe(revision);

@@ -487,6 +487,7 @@ export class Member implements MemberHandle, RevisionSource {
       logger.log('warn', 'server error', { error });
       logger.log('warn', 'data-dir used by this member must be removed', {
         'data-dir': this.#config.dataDir,
+        hint: 'do not delete it if another member was started with --force-new-cluster: it may hold the only copy of acknowledged writes',
       });
     } else if (isRepairable(this.#config, error)) {
       logger.log('error', 'the member stops serving until autopilot has repaired it', { error });

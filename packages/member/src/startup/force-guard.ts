@@ -64,7 +64,8 @@ export const forceGuard = {
     }
     if (!config.strictReconfigCheck) return true;
     const hint =
-      'remove the flag, and this member rejoins its cluster. To split it off all the same, add --strict-reconfig-check=false for one start';
+      'remove the flag, and this member rejoins its cluster. To force it all the same, add --strict-reconfig-check=false for one start. ' +
+      'The other members then exit as soon as they reach it, and the writes that only they have are no longer served';
     // A service manager restarts a refused member again and again. One of those starts would find the others without a leader.
     if (previous === REFUSED) {
       const message =

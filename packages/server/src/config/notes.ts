@@ -29,7 +29,8 @@ export function noteDeprecations(settings: Settings, notes: Note[]): void {
 }
 
 /**
- * Warns about flags and feature gates that were set but are ignored, either always or because a URL does not use TLS.
+ * Warns about flags and feature gates that were set but are ignored, either always or because a URL does not use TLS, and about
+ * values that are probably not meant as they act.
  */
 export function noteIneffective(settings: Settings, notes: Note[]): void {
   const without = (flag: string, reason: string): void => {
@@ -46,6 +47,14 @@ export function noteIneffective(settings: Settings, notes: Note[]): void {
   const { warning } = judgeCiphers(settings.list('cipher-suites'));
   if (warning !== undefined) notes.push(warn(warning.message, warning.fields));
   noteRetention(settings, notes);
+  // Once the member has lost its data, nothing shows that this flag was meant for an earlier start.
+  if (!settings.isOn('strict-founding')) {
+    notes.push(
+      warn('--strict-founding=false is safe only for the first start of a cluster', {
+        hint: 'remove it once the cluster runs. With it, a member that has lost its data can help to elect a leader that lacks acknowledged writes',
+      }),
+    );
+  }
 }
 
 function noteRetention(settings: Settings, notes: Note[]): void {

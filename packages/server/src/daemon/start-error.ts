@@ -93,7 +93,8 @@ const HINTS: Readonly<Record<string, string>> = {
   'MemberError.damaged_data': 'keep a copy of the data directory before you change anything in it',
   'MemberError.unsupported_data': 'start the version that wrote this data directory',
   'MemberError.removed':
-    'to let it return, move its data directory away, and follow "Add a member" in the manual',
+    'to let it return, move its data directory away, and follow "Add a member" in the manual. Keep that directory if another member was ' +
+    'started with --force-new-cluster, because it may hold the only copy of acknowledged writes',
   'MemberError.bootstrap_failed':
     '--initial-cluster must name this member with its peer URLs, and all other members. With --initial-cluster-state=existing, ' +
     'it must name exactly the members that "kvctl member list" shows. If that list lacks this member, run "kvctl member add" for it first',
