@@ -31,6 +31,8 @@ export interface Candidate extends Ticket {
   readonly kv: KeyValue;
   readonly isSingleKey?: boolean;
   state: 'free' | 'claiming' | 'claimed';
+  /** As in `Entry`. Each claim decides it anew. */
+  isSpared?: boolean;
 }
 
 /** What a consumer has read of the queue, at one revision. */
@@ -105,7 +107,8 @@ export class Backlog {
     return this.#nowMs() < this.#rivalryEndsMs;
   }
 
-  claiming(candidate: Candidate): void {
+  claiming(candidate: Candidate, isSpared: boolean): void {
+    candidate.isSpared = isSpared;
     candidate.state = 'claiming';
     this.#taken.add(candidate);
   }

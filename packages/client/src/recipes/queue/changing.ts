@@ -95,16 +95,19 @@ export async function locate(
   }
 }
 
-/** Deletes the keys of a job, except those that `puts` writes. False if the job is held or does not exist. */
-async function rewrite(
+/**
+ * Deletes the keys of a job, except those that `puts` writes. False if the job is held or does not exist. With `isDelayed`, it changes only a job that
+ * has not entered the queue yet.
+ */
+export async function rewrite(
   context: QueueContext,
   job: string,
   settings: CallSettings,
   change: {
-    puts(found: Located): Operations;
+    readonly puts?: (found: Located) => Operations;
     readonly if?: readonly Condition[];
     readonly isDelayed?: boolean;
-  },
+  } = {},
 ): Promise<boolean> {
   for (;;) {
     const found = await locate(context, job, settings, change.isDelayed);
@@ -117,7 +120,7 @@ async function rewrite(
       await recover(context, batch.key, claims.revision, settings);
       continue;
     }
-    const puts = change.puts(found);
+    const puts = change.puts?.(found) ?? [];
     const written = new Set(puts.map((each) => (each.type === 'put' ? each.key : '')));
     const obsolete = [found.stored, ...found.others].flatMap((kv) =>
       kv === undefined || written.has(kv.keyText()) ? [] : [del(kv.key)],
@@ -127,16 +130,6 @@ async function rewrite(
     const [result] = await sendAll(context, [step], settings);
     if (result?.succeeded === true) return true;
   }
-}
-
-/** With `isDelayed`, it removes only a job that has not entered the queue yet. */
-export function removeJob(
-  context: QueueContext,
-  job: string,
-  settings: CallSettings,
-  isDelayed = false,
-): Promise<boolean> {
-  return rewrite(context, job, settings, { puts: () => [], isDelayed });
 }
 
 /** Without `newDueMs`, the job keeps its position, or its time if it is delayed. */

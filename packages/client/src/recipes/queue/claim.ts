@@ -15,7 +15,7 @@ import type { Candidate, View } from './backlog.js';
 import type { QueueContext, StepResult } from './context.js';
 import type { Batch, Claimed } from './ending.js';
 import { leaseText, priorityText } from './keys.js';
-import { claimText, type Entry } from './records.js';
+import { claimText } from './records.js';
 
 export interface ClaimPlan {
   readonly view: View;
@@ -25,7 +25,6 @@ export interface ClaimPlan {
   readonly holder: string | undefined;
   /** Whether the lease has its key below `leases/`, is to get it, or gets one that ends with this claim. */
   readonly leaseKey: 'exists' | 'missing' | 'own';
-  isSpared(candidate: Candidate): boolean;
   /** Operations that go with a claim that succeeds. */
   readonly also: Operations;
 }
@@ -45,19 +44,12 @@ export class Claim {
   readonly #context: QueueContext;
   readonly #plan: ClaimPlan;
   readonly #name: string;
-  readonly #entries: readonly (readonly (Entry & Pick<Claimed, 'isAnonymous'>)[])[];
 
   constructor(context: QueueContext, plan: ClaimPlan) {
     const { client, keys } = context;
     this.#context = context;
     this.#plan = plan;
     this.candidates = plan.groups.flat();
-    this.#entries = plan.groups.map((group) =>
-      group.map((each) => {
-        const { job, attempts, crashes, trace, isAnonymous } = each;
-        return { job, attempts, crashes, trace, isAnonymous, isSpared: plan.isSpared(each) };
-      }),
-    );
     const lease = leaseText(plan.lease);
     const names = plan.groups.map(() => {
       const nonce =
@@ -82,9 +74,9 @@ export class Claim {
    */
   step(isRepeat: boolean): NestedOperation {
     const { keys } = this.#context;
-    const { lease, leaseKey, also } = this.#plan;
+    const { groups, lease, leaseKey, also } = this.#plan;
     const holder = this.isLean ? undefined : this.#plan.holder;
-    const records = this.#entries.map((entries) => claimText(entries, holder));
+    const records = groups.map((group) => claimText(group, holder));
     const single = this.#single;
     const reads = single ? [] : this.candidates.map(({ job }) => find(keys.key('values', job)));
     const conditions = this.candidates.map(({ kv }) =>
@@ -140,24 +132,19 @@ export class Claim {
       if (earlier === undefined || isOwn !== true) return 'lost';
       revision = earlier.modRevision;
     }
-    const { lease } = this.#plan;
+    const { groups, lease } = this.#plan;
     const leaseKey = this.#plan.leaseKey === 'own' ? this.leaseKey : undefined;
     let at = 0;
-    return this.#entries.map((entries, group) => {
-      const batch = {
-        key: this.keys[group] ?? '',
-        revision,
-        lease,
-        leaseKey,
-        open: new Set<Claimed>(),
-      };
-      for (const entry of entries) {
+    return groups.map((group, number) => {
+      const open = new Set<Claimed>();
+      const batch = { key: this.keys[number] ?? '', revision, lease, leaseKey, open };
+      for (const entry of group) {
         const stored = single?.kv ?? found[at++];
         // An operator may have deleted the value. After a repeat, another consumer may also have taken the job back.
         if (stored === undefined || stored.modRevision > revision) continue;
         const { key, createRevision, bytes: value } = stored;
         const modRevision = single ? revision : stored.modRevision;
-        batch.open.add({ ...entry, batch, key, value, modRevision, createRevision });
+        open.add({ ...entry, batch, key, value, modRevision, createRevision });
       }
       return batch;
     });

@@ -10,6 +10,7 @@ import { KvError } from '../../calls/errors.js';
 import { mayPass } from '../../calls/troubles.js';
 import { backoff, patiently, unlessAborted } from '../../calls/wait.js';
 import { bytesOf } from '../../data/data.js';
+import type { Held } from '../held.js';
 import type { Attempt } from '../owner-key.js';
 import { watchForLoss } from '../queue-position.js';
 import type { HeldLease } from '../recipe-client.js';
@@ -53,9 +54,7 @@ export interface Host {
   readonly signal: AbortSignal;
   /** How many more jobs it can run now. */
   room(): number;
-  start(claimed: Claimed, lease: HeldLease): void;
-  /** The job has lost its lease or its claim. */
-  lose(claimed: Claimed, cause: unknown): void;
+  start(claimed: Claimed, lease: HeldLease): Held;
 }
 
 interface Pending extends Ending {
@@ -267,7 +266,8 @@ export class Consumer {
         if (count > 0 || room < concurrency) break;
         isAlone = true;
       }
-      this.#backlog.claiming(candidate);
+      const isSpared = concurrency > 1 && !isAlone && isSparedAmongOthers(candidate, attemptsMax);
+      this.#backlog.claiming(candidate, isSpared);
       // A job with a key of its own can always take that key's room in a quota. So only first attempts share a key, and only while there is room.
       const shares = (each: Candidate | undefined): boolean =>
         each?.attempts === 0 && each.crashes === 0;
@@ -284,7 +284,6 @@ export class Consumer {
       lease: lease.id,
       holder: this.#holder,
       leaseKey: shared !== undefined ? 'own' : isAnnounced ? 'exists' : 'missing',
-      isSpared: (each) => concurrency > 1 && !isAlone && isSparedAmongOthers(each, attemptsMax),
       also: idle.leaving(view),
     });
   }
@@ -475,7 +474,7 @@ export class Consumer {
           });
         else {
           this.#watch(lease, claim.leaseKey, batch.revision);
-          this.#host.start(claimed, lease);
+          claimed.started = this.#host.start(claimed, lease);
         }
       }
     }
@@ -491,7 +490,7 @@ export class Consumer {
     const batches = (): Batch[] =>
       [...this.#batches.values()].flatMap((each) => (each?.lease === lease.id ? [each] : []));
     const lose = (lost: readonly Batch[], cause?: unknown): void => {
-      for (const { open } of lost) for (const claimed of open) this.#host.lose(claimed, cause);
+      for (const { open } of lost) for (const { started } of open) started?.lose(cause);
     };
     const onLeaseLost = (): void => {
       lose(batches(), lease.signal.reason);

@@ -9,6 +9,7 @@ import {
   type Operation,
   type Operations,
 } from '../../operations/operation.js';
+import type { Held } from '../held.js';
 import { doesNotFit, wallMs, type QueueContext } from './context.js';
 import { digits, Lane, type QueueKeys } from './keys.js';
 import { enqueuing, retrying, type Entry, type Progress } from './records.js';
@@ -34,6 +35,8 @@ export interface Claimed extends Entry {
   readonly createRevision: number;
   readonly value: Uint8Array;
   readonly isAnonymous: boolean;
+  /** What the handler has, and is notified if the job loses its lease or its claim. */
+  started?: Held;
 }
 
 export type Outcome =
@@ -53,7 +56,7 @@ export function givenBack({ attempts, crashes }: Claimed): Outcome {
 }
 
 /** For a job whose consumer has stopped or lost its lease. */
-export function abandoned({ attempts, crashes, isSpared }: Claimed): Outcome {
+export function abandoned({ attempts, crashes, isSpared = false }: Claimed): Outcome & Progress {
   return { type: 'returned', attempts: attempts + (isSpared ? 0 : 1), crashes: crashes + 1 };
 }
 

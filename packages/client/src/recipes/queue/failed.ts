@@ -6,14 +6,18 @@ import { del, when, type NestedOperation } from '../../operations/operation.js';
 import { notQueued } from './adding.js';
 import { BATCH_JOBS, sendAll, type QueueContext } from './context.js';
 import { Lane } from './keys.js';
-import { enqueuing, fieldsOf, NO_PROGRESS } from './records.js';
+import { dateOf, enqueuing, fieldsOf, NO_PROGRESS } from './records.js';
 
 export interface StoredFailure {
   /** The name of the job, without a suffix. */
   readonly job: string;
   readonly kv: KeyValue;
-  /** The time is the consumer's wall clock, in milliseconds since 1970. */
-  readonly record: { readonly reason: string; readonly atMs: number } | undefined;
+  /** Without its record, a job has only the revision. */
+  readonly details: {
+    readonly revision: number;
+    readonly reason?: string;
+    readonly failedAt?: Date;
+  };
 }
 
 /** The failed jobs whose keys lie in `[from, end)`, which are relative to `failed/`, in the order of those keys. */
@@ -39,11 +43,11 @@ export async function listFailed(
     const { atMs, reason, suffix } = fieldsOf(
       stored?.modRevision === kv.modRevision ? stored.text() : '',
     );
-    const record =
-      typeof atMs === 'number' && typeof reason === 'string' ? { atMs, reason } : undefined;
+    const failedAt = dateOf(atMs);
+    const record = failedAt !== undefined && typeof reason === 'string' && { reason, failedAt };
     // The record decides if there is one, because an id may look as if it had a suffix.
-    const isPlain = record !== undefined && suffix === undefined;
-    return { job: isPlain ? name : name.replace(/\/~\d{16}$/, ''), kv, record };
+    const job = record && suffix === undefined ? name : name.replace(/\/~\d{16}$/, '');
+    return { job, kv, details: { revision: kv.modRevision, ...record } };
   });
 }
 

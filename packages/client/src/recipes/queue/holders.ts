@@ -94,35 +94,32 @@ export async function readBatch(
   return batch;
 }
 
-/** Reads these claims, and tells those of living consumers from those whose lease has ended. */
+/** Reads these claims, and whether their leases are alive. */
 export async function readBatches(
   context: QueueContext,
-  { announced, doubtful, revision }: Pick<Claims, 'announced' | 'doubtful' | 'revision'>,
+  { announced, doubtful, revision }: Claims,
   settings: CallSettings,
-): Promise<{ readonly alive: StoredBatch[]; readonly abandoned: StoredBatch[] }> {
-  const read = async (keys: readonly string[]): Promise<StoredBatch[]> => {
-    const all = keys.map((key) =>
-      readBatch(context, key, { revision, hasValues: false }, settings),
-    );
-    return (await Promise.all(all)).filter((batch) => batch !== undefined);
-  };
-  const result = { alive: await read(announced), abandoned: [] as StoredBatch[] };
-  const isAlive = new Map<bigint, boolean>();
-  for (const batch of await read(doubtful)) {
-    const { lease } = batch;
-    if (!isAlive.has(lease))
-      isAlive.set(lease, (await context.client.lease.find(lease, settings)) !== undefined);
-    result[isAlive.get(lease) === true ? 'alive' : 'abandoned'].push(batch);
-  }
-  return result;
+): Promise<(StoredBatch & { readonly isAlive: boolean })[]> {
+  const options = { revision, hasValues: false };
+  const reads = [...announced, ...doubtful].map((key) =>
+    readBatch(context, key, options, settings),
+  );
+  const batches = (await Promise.all(reads)).filter((batch) => batch !== undefined);
+  const unsure = batches.filter(({ key }) => doubtful.includes(key)).map(({ lease }) => lease);
+  const ended = new Set<bigint>();
+  for (const lease of new Set(unsure))
+    if ((await context.client.lease.find(lease, settings)) === undefined) ended.add(lease);
+  return batches.map((batch) => ({ ...batch, isAlive: !ended.has(batch.lease) }));
 }
 
+/** The claims whose lease has ended. */
 export async function readAbandoned(
   context: QueueContext,
   claims: Claims,
   settings: CallSettings,
 ): Promise<StoredBatch[]> {
-  return (await readBatches(context, { ...claims, announced: [] }, settings)).abandoned;
+  const batches = await readBatches(context, { ...claims, announced: [] }, settings);
+  return batches.filter(({ isAlive }) => !isAlive);
 }
 
 /** Returns the jobs of a claim to the queue, in their order, and deletes it. It stops if another consumer is doing the same. */

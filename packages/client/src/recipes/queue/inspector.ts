@@ -7,13 +7,15 @@ import { get } from '../../operations/operation.js';
 import { withPayload } from '../payload.js';
 import type { RecipeClient } from '../recipe-client.js';
 import { parseState } from '../schedule/state.js';
-import { locate, removeJob } from './changing.js';
+import { locate, rewrite } from './changing.js';
 import { isRefusal, type QueueContext } from './context.js';
+import { abandoned } from './ending.js';
 import { findFailed, listFailed, settleAllFailed, settleFailed } from './failed.js';
 import type { StoredFailure } from './failed.js';
 import { claimsOf, readAbandoned, readBatches, readClaims, readingClaims } from './holders.js';
 import type { StoredBatch } from './holders.js';
 import { jobName, parseJobName, QueueKeys, type Part } from './keys.js';
+import { dateOf } from './records.js';
 
 /** The number of jobs in each state, at one revision. */
 export interface JobCounts {
@@ -130,8 +132,7 @@ export class QueueInspector<Value = Uint8Array> {
       if (found === undefined) {
         const failure = (await findFailed(context, name, settings)).at(-1);
         return (
-          failure &&
-          this.#listed(name, failure.kv.bytes, { state: 'failed' as const, ...detailsOf(failure) })
+          failure && this.#listed(name, failure.kv.bytes, { state: 'failed', ...failure.details })
         );
       }
       const { state, stored, progress, dueMs, place } = found;
@@ -139,16 +140,14 @@ export class QueueInspector<Value = Uint8Array> {
       if (state !== 'active' || place === 'inbox')
         return this.#listed(name, stored.bytes, { state, attempts: progress.attempts, ...timing });
       const claims = await readClaims(context, settings);
-      const { alive, abandoned } = await readBatches(context, claims, settings);
-      for (const batch of [...alive, ...abandoned]) {
+      for (const batch of await readBatches(context, claims, settings)) {
         const claimed = [...batch.open].find((each) => each.job === name);
         if (claimed === undefined) continue;
         const value = stored.keyText() === batch.key ? claimed.value : stored.bytes;
-        const attempts = claimed.attempts + 1;
-        if (alive.includes(batch))
-          return this.#listed(name, value, { state, attempts, holder: holderOf(batch) });
-        const counted = claimed.isSpared ? claimed.attempts : attempts;
-        return this.#listed(name, value, { state: 'waiting' as const, attempts: counted });
+        const details = batch.isAlive
+          ? { state, attempts: claimed.attempts + 1, holder: holderOf(batch) }
+          : { state: 'waiting' as const, attempts: abandoned(claimed).attempts };
+        return this.#listed(name, value, details);
       }
       // A value that has neither a ticket nor a claim is not a job.
       if ((await context.client.kv.transact({ if: found.conditions }, settings)).succeeded)
@@ -161,7 +160,7 @@ export class QueueInspector<Value = Uint8Array> {
     job: { readonly id: string; readonly priority?: number },
     settings: CallSettings = {},
   ): Promise<boolean> {
-    return removeJob(this.#context, jobName(job), checked(settings, 'call'));
+    return rewrite(this.#context, jobName(job), checked(settings, 'call'));
   }
 
   /** The delayed items that have not entered the queue yet, the earliest first: all of them, or the first `limit`. */
@@ -182,7 +181,7 @@ export class QueueInspector<Value = Uint8Array> {
     delayed: { readonly id: string; readonly priority?: number },
     settings: CallSettings = {},
   ): Promise<boolean> {
-    return removeJob(this.#context, jobName(delayed), checked(settings, 'call'), true);
+    return rewrite(this.#context, jobName(delayed), checked(settings, 'call'), { isDelayed: true });
   }
 
   /** The number of items that are not done yet, including those that are worked on or wait for a retry, but not those that are delayed or set aside. */
@@ -217,8 +216,8 @@ export class QueueInspector<Value = Uint8Array> {
     const count = (part: (typeof parts)[number]): number =>
       results[parts.indexOf(part)]?.count ?? 0;
     const claims = claimsOf(context, results.slice(parts.length));
-    const abandoned = await readAbandoned(context, claims, settings);
-    const unheld = abandoned.reduce((sum, { open }) => sum + open.size, claims.unclaimed.length);
+    const batches = await readAbandoned(context, claims, settings);
+    const unheld = batches.reduce((sum, { open }) => sum + open.size, claims.unclaimed.length);
     const waiting = count('ready') + unheld;
     return {
       waiting: waiting + Math.max(0, count('items') - count('claims') - count('delays')),
@@ -234,8 +233,8 @@ export class QueueInspector<Value = Uint8Array> {
   async active(settings: CallSettings = {}): Promise<readonly ActiveJob[]> {
     const { client, keys } = this.#context;
     const claims = await readClaims(this.#context, checked(settings, 'call'));
-    const { alive } = await readBatches(this.#context, claims, settings);
-    const all = alive.flatMap((batch) => {
+    const all = (await readBatches(this.#context, claims, settings)).flatMap((batch) => {
+      if (!batch.isAlive) return [];
       const held = { holder: holderOf(batch), lease: batch.lease };
       return [...batch.open].map(({ job, attempts }) => ({ job, attempt: attempts + 1, ...held }));
     });
@@ -335,10 +334,10 @@ export class QueueInspector<Value = Uint8Array> {
   }
 
   #failedJob(failure: StoredFailure): FailedJob<Value> {
-    return this.#listed(failure.job, failure.kv.bytes, detailsOf(failure));
+    return this.#listed(failure.job, failure.kv.bytes, failure.details);
   }
 
-  #listed<More extends object>(
+  #listed<const More extends object>(
     job: string,
     stored: Uint8Array,
     more: More,
@@ -350,20 +349,4 @@ export class QueueInspector<Value = Uint8Array> {
 
 function holderOf({ holder, lease }: StoredBatch): string {
   return holder ?? lease.toString(16);
-}
-
-function detailsOf({
-  kv,
-  record,
-}: StoredFailure): Pick<FailedJob, 'revision' | 'reason' | 'failedAt'> {
-  const failedAt = dateOf(record?.atMs);
-  return {
-    revision: kv.modRevision,
-    ...(record && failedAt && { reason: record.reason, failedAt }),
-  };
-}
-
-/** Any program can write these keys, so a time may be no date. */
-function dateOf(ms: unknown): Date | undefined {
-  return typeof ms === 'number' && !Number.isNaN(new Date(ms).getTime()) ? new Date(ms) : undefined;
 }

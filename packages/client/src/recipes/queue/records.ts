@@ -34,7 +34,7 @@ export interface Ticket extends Progress {
 export interface Entry extends Progress {
   readonly job: string;
   /** Whether the attempt is not to be counted if the consumer disappears. */
-  readonly isSpared: boolean;
+  readonly isSpared?: boolean;
 }
 
 /** The lengths at which the keys and records of each state add up to the same size. */
@@ -61,6 +61,11 @@ function objectOf(value: unknown): Trace | undefined {
 
 function countOf(value: unknown): number {
   return Number.isSafeInteger(value) ? (value as number) : 0;
+}
+
+/** Any program can write these keys, so a time may be no date. */
+export function dateOf(ms: unknown): Date | undefined {
+  return typeof ms === 'number' && !Number.isNaN(new Date(ms).getTime()) ? new Date(ms) : undefined;
 }
 
 function progressOf(fields: Readonly<Record<number, unknown>>, traceAt: number): Progress {
@@ -144,7 +149,7 @@ export function delaying(
 export function claimText(entries: readonly Entry[], holder: string | undefined): string {
   const width = entries.length === 1 ? WIDTH.claim - 2 : 0;
   const parts = entries.map(({ attempts, crashes, job, isSpared, trace }) =>
-    padded([attempts, crashes, job.length, isSpared ? 1 : 0], trace, width),
+    padded([attempts, crashes, job.length, isSpared === true ? 1 : 0], trace, width),
   );
   if (holder !== undefined) parts.push(JSON.stringify(holder));
   return `[${parts.join()}]\n${entries.map(({ job }) => job).join('')}`;

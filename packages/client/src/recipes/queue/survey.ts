@@ -6,6 +6,7 @@ import { lockNameOf } from '../lock-inspector.js';
 import type { RecipeClient } from '../recipe-client.js';
 import { parseState } from '../schedule/state.js';
 import { findAll, type QueueContext } from './context.js';
+import { abandoned } from './ending.js';
 import { findFailed, listFailed, type StoredFailure } from './failed.js';
 import { readAbandoned, readClaims } from './holders.js';
 import { QueueInspector, type JobCounts } from './inspector.js';
@@ -170,31 +171,23 @@ export class QueueSurvey {
       case 'retrying':
         return this.#retrying(limit, settings);
       case 'delayed':
-        return (await this.#inspector.delayed(options)).map(({ id, priority, value, runAt }) => ({
-          id,
-          priority,
+        return (await this.#inspector.delayed(options)).map((job) => ({ ...job, state }));
+      case 'active': {
+        const jobs = await this.#inspector.active(settings);
+        return jobs.map(({ attempt, lease, ...job }) => ({
+          ...job,
           state,
-          value,
-          runAt,
+          attempts: attempt,
+          lease,
         }));
-      case 'active':
-        return (await this.#inspector.active(settings)).map(
-          ({ id, priority, attempt, holder, lease }) => ({
-            id,
-            priority,
-            state,
-            attempts: attempt,
-            holder,
-            lease,
-          }),
-        );
+      }
     }
   }
 
   async #waiting(limit: number, settings: CallSettings): Promise<SurveyedJob[]> {
     const { keys } = this.#context;
     const claims = await readClaims(this.#context, settings);
-    const abandoned = await readAbandoned(this.#context, claims, settings);
+    const batches = await readAbandoned(this.#context, claims, settings);
     const tickets = await this.#read('ready', { ...settings, limit });
     // Consumers of version 0.7 leave a job in the inbox while they hold it, and while it waits for a retry.
     const taken = new Set([
@@ -207,13 +200,13 @@ export class QueueSurvey {
       keysOnly: true,
     });
     const places = [
-      ...abandoned.flatMap(({ open }) =>
-        [...open].map(({ job, attempts, isSpared }) => ({
-          job,
+      ...batches
+        .flatMap(({ open }) => [...open])
+        .map((each) => ({
+          job: each.job,
           part: 'values' as const,
-          attempts: attempts + (isSpared ? 0 : 1),
+          attempts: abandoned(each).attempts,
         })),
-      ),
       ...claims.unclaimed.map((kv) => ({ job: keys.restOf('held', kv), part: 'held' as const })),
       ...tickets.map((kv) => ({
         job: keys.parseWaiting('ready', kv).job,
@@ -285,13 +278,12 @@ export class QueueSurvey {
 
 /** Only a queue writes the record together with the job. A key without one may be an application's own. */
 function recorded(failures: readonly StoredFailure[]): SurveyedJob[] {
-  return failures.flatMap(({ job, kv, record }): SurveyedJob[] => {
-    if (record === undefined) return [];
-    const details = {
-      reason: record.reason,
-      failedAt: new Date(record.atMs),
-      revision: kv.modRevision,
-    };
-    return [{ ...parseJobName(job), ...details, state: 'failed', value: kv.bytes }];
-  });
+  return failures
+    .filter(({ details }) => details.reason !== undefined)
+    .map(({ job, kv, details }) => ({
+      ...parseJobName(job),
+      ...details,
+      state: 'failed',
+      value: kv.bytes,
+    }));
 }

@@ -51,18 +51,14 @@ export function take<Value>(
   };
   const run = async (attempt: Attempt): Promise<Job<Value>> => {
     const { lease, ownsLease, client } = attempt;
-    const taken: Job<Value>[] = [];
+    const kind = ownsLease ? 'ownLease' : 'sharedLease';
+    let taken: Job<Value> | undefined;
     const consumer: Consumer = new Consumer({ ...context, client }, options, {
       concurrency: 1,
       shared: sharedBacklog(context),
       signal: lease.signal,
-      room: () => 1 - taken.length,
-      start: (claimed) => {
-        taken.push(
-          new Job(consumer, claimed, lease, ownsLease ? 'ownLease' : 'sharedLease', codec),
-        );
-      },
-      lose: (_claimed, cause) => taken[0]?.lose(cause),
+      room: () => (taken === undefined ? 1 : 0),
+      start: (claimed) => (taken = new Job(consumer, claimed, lease, kind, codec)),
     });
     const { timeoutMs = Infinity } = options;
     const timer =
@@ -73,8 +69,8 @@ export function take<Value>(
             () => void noteHolders(consumer).catch(() => undefined),
           );
     try {
-      await consumer.run(attempt, () => taken.length > 0);
-      return taken[0] as Job<Value>;
+      await consumer.run(attempt, () => taken !== undefined);
+      return taken as Job<Value>;
     } catch (error) {
       // A claim that is on its way gives its job back when it is decided.
       await atMost(

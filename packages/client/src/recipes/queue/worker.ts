@@ -43,11 +43,6 @@ export interface WorkOptions<Value = Uint8Array> extends ClaimOptions {
   readonly onError?: (error: unknown, job: Job<Value> | undefined) => void;
 }
 
-interface Running<Value> {
-  readonly job: Job<Value>;
-  readonly limit: Timer | undefined;
-}
-
 /**
  * Runs jobs until it or its client is closed. Create it with `queue.work`. Close it, or declare it with `await using`.
  *
@@ -62,7 +57,8 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
   readonly #codec: Codec<Value, never>;
   readonly #handler: (job: Job<Value>) => unknown;
   readonly #options: WorkOptions<Value>;
-  readonly #running = new Map<Claimed, Running<Value>>();
+  /** The jobs whose handlers are running, and their time limits. */
+  readonly #running = new Map<Job<Value>, Timer | undefined>();
   readonly #consumer: Consumer;
   /** The first aborts when the worker stops claiming, and the second when it stops waiting for its jobs. */
   readonly #draining = new AbortController();
@@ -101,7 +97,6 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
       signal: this.#over.signal,
       room: () => concurrency - this.#running.size,
       start: this.#start.bind(this),
-      lose: (claimed, cause) => this.#running.get(claimed)?.job.lose(cause),
     });
     this.#drained = this.#run();
     this.closed = this.#drained.then(() => undefined);
@@ -192,27 +187,27 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     const isDrained = (): boolean => this.#running.size === 0 && consumer.isSettled;
     await unlessAborted(consumer.until(isDrained), signal).catch(() => undefined);
     if (isDrained()) return true;
-    const returning = [...this.#running].map(([claimed, { job }]) => {
-      this.#stop(claimed);
+    const returning = [...this.#running.keys()].map((job) => {
+      this.#stop(job);
       return job.giveBack(signal.reason);
     });
     await atMost(GIVE_UP_MS_MAX, Promise.allSettled(returning), this.#context.client.raw);
     return false;
   }
 
-  #start(claimed: Claimed, lease: HeldLease): void {
+  #start(claimed: Claimed, lease: HeldLease): Job<Value> {
     const { client, keys } = this.#context;
     const job = new Job(this.#consumer, claimed, lease, 'worker', this.#codec);
     const report = (error: unknown): void => {
       this.#report(error, job);
     };
     const fail = (error: unknown): void => {
-      if (!this.#stop(claimed)) return;
+      if (!this.#stop(job)) return;
       void job.fail(error);
       report(error);
     };
     const complete = (): void => {
-      if (this.#stop(claimed)) job.complete(report);
+      if (this.#stop(job)) job.complete(report);
     };
     const timeoutMs = this.#options.timeoutMs ?? Infinity;
     const timeOut = (): void => {
@@ -222,18 +217,19 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
       fail(error);
     };
     const limit = timeoutMs === Infinity ? undefined : client.raw.clock.after(timeoutMs, timeOut);
-    this.#running.set(claimed, { job, limit });
+    this.#running.set(job, limit);
     const run = async (): Promise<unknown> => await this.#handler(job);
     const { id, attempt, traceContext } = job;
     const info = { queue: keys.name, id, attempt, traceContext };
     client.raw.hookRunner.runJob(info, run).then(complete, fail);
+    return job;
   }
 
   /** Frees the job's slot. False for a job that has been dealt with: its handler has outlived a time limit. */
-  #stop(claimed: Claimed): boolean {
-    this.#running.get(claimed)?.limit?.cancel();
+  #stop(job: Job<Value>): boolean {
+    this.#running.get(job)?.cancel();
     this.#consumer.wake();
-    return this.#running.delete(claimed);
+    return this.#running.delete(job);
   }
 
   /** Reports an error once for as long as it repeats. */
