@@ -68,7 +68,8 @@ export function checkRecord(name: string, value: unknown): void {
 export function isMisspelling(given: string, name: string): boolean {
   const a = given.toLowerCase().replace(/[-_]/g, '');
   const b = name.toLowerCase();
-  if (a === b) return true;
+  // Most libraries write `maxKeys` for our `keysMax`.
+  if (a === b || a.replace(/^max(.+)/, '$1max') === b) return true;
   // Short names are too close to unrelated words: `ip` is not a misspelling of `id`.
   if (b.length < 6) return false;
   let at = 0;

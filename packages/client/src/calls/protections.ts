@@ -16,6 +16,7 @@ const ASKING_VALUES: ReadonlyMap<string, readonly unknown[]> = new Map<string, r
   ['protocol', ['https', 'https:']],
   ['scheme', ['https']],
   ['overwrite', [false]],
+  ['upsert', [false]],
   ['prevexist', [true, false]],
 ]);
 
@@ -23,7 +24,7 @@ function isAsking(plain: string, value: unknown): boolean {
   return ASKING_VALUES.get(plain)?.includes(value) ?? ((value ?? false) !== false && value !== '');
 }
 
-const PREFIX = /^(namespace|(key)?prefix)$/;
+const PREFIX = /^(namespace|chroot|(key)?prefix)$/;
 const USE_NAMESPACE = 'write `client.namespace(prefix)`';
 
 /**
@@ -104,37 +105,49 @@ const READS =
 
 const OF_WRITES: readonly (readonly [name: RegExp, advice: string])[] = [
   [
-    /^(if|when|cas|dryrun|if(none)?match|if(not)?exists|(if|prev|expected)(value|version|index|revision))$/,
+    /^(if|when|cas|dryrun|etag|if(none)?match|if(not)?exists|(if|prev|expected)(value|version|index|revision))$/,
     'for a conditional write use create, replace, remove or a transaction',
   ],
   [
-    /^((only)?if(absent|present|missing)|onlyif((not)?exists)?|createonly|prevexist|overwrite|nx|xx)$/,
+    /^((only)?if(absent|present|missing)|onlyif((not)?exists)?|createonly|prevexist|overwrite|upsert|nx|xx)$/,
     'for a conditional write use create, replace, remove or a transaction',
   ],
   [
-    /^guard$/,
+    /^(guard|lock|fenc(e|ingtoken))$/,
     'write through the lock, as in `lock.put`, or put `lock.guard` into the `if` of a transaction',
   ],
   [/^idempotencykey$/, "write `metadata: [['idempotency-key', key]]`, or give a job an `id`"],
-  [/^(exat|pxat|expiresat)$/, 'a put takes `ttlSeconds`'],
+  [/^(exat|pxat|expires?at)$/, 'a put takes `ttlSeconds`'],
+  [/^(codec|schema|encrypt(ed|ion)?)$/, 'convert and check values with `withCodec`'],
 ];
 
-/** These calls create something that the caller may expect to expire, or to run only so often. */
-const OF_KINDS: Readonly<Record<string, readonly [name: RegExp, advice: string]>> = {
-  stm: [/^(ttl(seconds)?|lease)$/, 'pass a `lease` to `stm.put`'],
-  'barrier.hold': [/^ttl(seconds)?$/, 'pass a `lease`'],
-  'counter.add': [/^lease$/, 'use `ttlSeconds`'],
-  'queue.add': [/^((max)?attempts(max)?|retrylimit)$/, 'pass `attemptsMax` to `work` or `take`'],
-  'queue.work': [/^limiter$/, 'use `concurrency`, or limit the rate in the handler'],
-};
+/** The expiries, limits and selections that a caller may expect of one kind of call. */
+const OF_KINDS: readonly (readonly [kind: string, name: RegExp, advice: string])[] = [
+  ['stm', /^(ttl(seconds)?|lease)$/, 'pass a `lease` to `stm.put`'],
+  [
+    'delete',
+    /^(filter|where|match|pattern|exclude|except)$/,
+    'list the keys, and delete those that you mean',
+  ],
+  ['cache', /^(max(size|entries)?|limit)$/, 'use `keysMax` or `bytesMax`'],
+  ['barrier.hold', /^ttl(seconds)?$/, 'pass a `lease`'],
+  ['counter.add', /^lease$/, 'use `ttlSeconds`'],
+  ['counter.add', /^((min|max)(imum)?|limit)$/, 'compare the result, or use `update`'],
+  ['publish', /^ttl(seconds)?$/, 'messages do not expire, so put a time into the message'],
+  ['publish', /^(msg|message|deduplication)id$/, "write `metadata: [['idempotency-key', key]]`"],
+  ['subscribe', /^(group|consumer(name)?)$/, 'name a durable subscription with `subscriber`'],
+  ['subscribe', /^frombeginning$/, 'use `fromRevision`'],
+  ['queue.add', /^((max)?attempts(max)?|retrylimit)$/, 'pass `attemptsMax` to `work` or `take`'],
+  ['queue.work', /^limiter$/, 'use `concurrency`, or limit the rate in the handler'],
+];
 
 /** Throws `TypeError` for such an option of a call. `kind` is an `OptionsKind`, and the call does not have the option. */
 export function refuseIgnoredProtection(name: string, value: unknown, kind: string): void {
   const plain = plainName(name);
   if (!isAsking(plain, value)) return;
-  const rules = [OF_KINDS[kind], ...(READS.test(kind) ? [] : OF_WRITES)];
   const advice = PREFIX.test(plain)
     ? USE_NAMESPACE
-    : rules.find((rule) => rule?.[0].test(plain))?.[1];
+    : (OF_KINDS.find(([of, pattern]) => of === kind && pattern.test(plain))?.[2] ??
+      (READS.test(kind) ? [] : OF_WRITES).find(([pattern]) => pattern.test(plain))?.[1]);
   if (advice !== undefined) throw new TypeError(`there is no option \`${name}\`: ${advice}`);
 }
