@@ -2,7 +2,14 @@
  * Goal: `update` and `stm` store what the caller has not changed as it was, or fail and write nothing. Method: seeded documents with
  * schemas of zod, valibot and ArkType, against a model that applies the same change to the stored text; then the cases at the edges.
  */
-import { json, text, type Codec, type Namespace, type StandardSchema } from '@kv/client';
+import {
+  json,
+  text,
+  type Codec,
+  type KvError,
+  type Namespace,
+  type StandardSchema,
+} from '@kv/client';
 import { newSeeds } from '@kv/harness/campaign';
 import { seededRandom } from '@kv/member/testing';
 import { type } from 'arktype';
@@ -421,6 +428,17 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
     else expect(result).toMatch(expected);
   });
 
+  test('a schema that refuses its own output leads to the stored value, and an invalid change does not', async () => {
+    await client.kv.put('k', '{"a":1}');
+    const remedyFor = (schema: unknown, change: (old: Doc) => Doc): Promise<unknown> =>
+      write(view(json(schema as StandardSchema)), change).catch(
+        (error: unknown) => (error as KvError).remedy,
+      );
+    const renaming = z.object({ a: n }).transform(({ a }) => ({ b: a }));
+    expect(await remedyFor(renaming, (old) => old)).toContain('`kv.json()`');
+    expect(await remedyFor(z.object({ a: n.max(1) }), setA)).toContain('Pass a value');
+  });
+
   test('bytes do not turn into text by accident', async () => {
     await client.kv.put('k', '41');
     const addOne = (old: unknown): never => ((old as number) + 1) as never;
@@ -464,6 +482,17 @@ test('an update whose function only changes its argument fails', async () => {
   );
   for (const kv of [view(json), view(text), client.kv])
     expect(await kv.update('k', () => undefined)).toBeUndefined();
+});
+
+test('a write that stm would lose, because its function has not waited for it, throws', async () => {
+  let late: Promise<void> | undefined;
+  await view(text).stm((stm) => {
+    late = stm.get('k').then(() => {
+      stm.put('k', 'late' as never);
+    });
+    return Promise.resolve();
+  });
+  await expect(late).rejects.toThrow('await everything');
 });
 
 test('stm stays exact when it reads its own writes or moves a value, and a delete starts afresh', async () => {

@@ -101,7 +101,7 @@ test('a value that would not survive JSON is refused', async () => {
 test('an asynchronous schema, or something else, is refused before anything is stored', async () => {
   const slow = client.withCodec(json(z.string().refine(() => Promise.resolve(true))));
   await expect(slow.put('word', 'a')).rejects.toThrow(/asynchronous/);
-  expect(() => json({} as never)).toThrow(/a Standard Schema or a function/);
+  expect(() => json({} as never)).toThrow(/a Standard Schema, a function or/);
   expect(() => client.withCodec(v.string() as never)).toThrow(/json\(schema\)/);
 });
 

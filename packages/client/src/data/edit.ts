@@ -16,6 +16,9 @@ type Change<Value, Input> = (
   kv: KeyValue<Value> | undefined,
 ) => Input | undefined | Promise<Input | undefined>;
 
+const START_FROM_STORED =
+  'Start from the stored value, which `kv.json()` returns: `kv` is the second argument in `update`, and the result of `stm.find`.';
+
 /** Wraps the function of `update`. The result of the wrapper must be encoded by `Scope.valueToWire`. */
 export function exactly<Value, Input>(
   codec: Codec<Value, Input>,
@@ -41,6 +44,8 @@ export class Edit<Value, Input> {
   readonly #seen: string | undefined;
   /** Undefined unless the value differs from the stored JSON, because otherwise there is nothing to keep. */
   readonly #layout: Layout | undefined;
+  /** The stored JSON. It is empty with another codec. */
+  readonly #storedText: string;
 
   /** Call this before the caller gets the pair, because it may change the value in place. */
   constructor(codec: Codec<Value, Input>, kv: KeyValue<Value>) {
@@ -48,7 +53,8 @@ export class Edit<Value, Input> {
     this.#kv = kv;
     this.#bytes = codec === (bytes as unknown) ? (withoutText(kv.bytes) as Value) : undefined;
     this.#seen = this.#snapshot();
-    const differs = isJson(codec) && this.#seen !== undefined && this.#seen !== kv.text();
+    this.#storedText = isJson(codec) ? kv.text() : '';
+    const differs = isJson(codec) && this.#seen !== undefined && this.#seen !== this.#storedText;
     this.#layout = differs ? layoutOf(this.value) : undefined;
   }
 
@@ -80,13 +86,25 @@ export class Edit<Value, Input> {
       return new Encoded(this.#merged(result)) as Input;
     } catch (cause) {
       if (cause instanceof KvError) throw cause;
-      throw codecError(this.#codec.name, 'encode', `key "${this.#kv.keyText()}"`, cause);
+      const error = codecError(this.#codec.name, 'encode', `key "${this.#kv.keyText()}"`, cause);
+      if (this.#takesItsOutput()) throw error;
+      throw new KvError('codec', error.message, { outcome: 'definite', cause, remedy: START_FROM_STORED });
+    }
+  }
+
+  /** A schema that renames a field, or makes a `Set` of it, refuses what it has handed out, whatever the caller has changed. */
+  #takesItsOutput(): boolean {
+    try {
+      this.#codec.encode(this.#codec.decode(this.#kv.bytes) as unknown as Input);
+      return true;
+    } catch {
+      return false;
     }
   }
 
   #merged(result: Input): Uint8Array {
     const codec = this.#codec;
-    const storedText = this.#kv.text();
+    const storedText = this.#storedText;
     const returnedText = codec.encode(result) as string;
     // Nothing was stripped, added, converted or rounded, which is the usual case without a schema.
     if (storedText === this.#seen) return bytesOf('value', returnedText);
@@ -99,8 +117,7 @@ export class Edit<Value, Input> {
       const field = path.length === 0 ? 'the value' : `"${path.join('.')}"`;
       throw new KvError('codec', `key "${this.#kv.keyText()}" was not changed: ${field} ${problem}`, {
         outcome: 'definite',
-        remedy:
-          'Start from the stored value, which `kv.json()` returns: `kv` is the second argument in `update`, and the result of `stm.find`.',
+        remedy: START_FROM_STORED,
       });
     };
     const knowsStored = wasParsed(this.#kv);

@@ -44,7 +44,7 @@ export function validatorOf(check: unknown): Validator {
   if (typeof check === 'function' && 'ast' in check)
     throw new TypeError('convert a schema of Effect to a Standard Schema first');
   if (typeof check !== 'function')
-    throw wrongArgument('the argument of `json`', 'a Standard Schema or a function', check);
+    throw wrongArgument('the argument of `json`', 'a Standard Schema, a function or `{ bigints }`', check);
   return (parsed, isWrite) => {
     const result = (check as (parsed: unknown) => unknown)(parsed);
     if (isDiscardedPromise(result)) throw asynchronousError();

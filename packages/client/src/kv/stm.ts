@@ -63,7 +63,7 @@ export interface StmResult<Result> {
 
 /**
  * The reads and writes of one attempt of `stm`. The server's `--max-txn-ops` (default 128) limits the number of keys
- * that it reads and writes.
+ * that it reads and writes. A write after the body has returned throws a `TypeError`.
  */
 export interface Stm<Value = Uint8Array, Input = Bytes> {
   /**
@@ -110,6 +110,8 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   readonly #prefetched: ReadonlyMap<string, Read<Value>>;
   /** The revision of the first read, or 0 before it. */
   revision: number;
+  /** Set when the body has returned. The attempt is then committed, so a later write would be lost. */
+  hasReturned = false;
 
   constructor(
     kv: KvClient<Value, Input>,
@@ -176,6 +178,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   }
 
   put(key: Bytes, value: Input, options: WriteOptions = {}): void {
+    this.#refuseLate('put');
     const edit = this.#origins.get(value) ?? this.#edits.get(nameOf(key));
     this.writes.set(nameOf(key), {
       type: 'put',
@@ -186,15 +189,24 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   }
 
   delete(key: Bytes): void {
+    this.#refuseLate('delete');
     this.writes.set(nameOf(key), { type: 'delete', key });
     this.#deleted.add(nameOf(key));
     this.#edits.delete(nameOf(key));
   }
 
   addJob(operation: NestedOperation<never>): void {
+    this.#refuseLate('addJob');
     if ((operation as { type?: unknown } | undefined)?.type !== 'txn')
       throw new TypeError('stm.addJob takes the result of `queue.addOperation`');
     this.added.push(operation);
+  }
+
+  #refuseLate(method: string): void {
+    if (!this.hasReturned) return;
+    throw new TypeError(
+      `stm.${method} was called after the function of the transaction had returned, so it has no effect: await everything that the function starts`,
+    );
   }
 
   /** The pair that a put modifies, if it has a lease. A put after a delete creates a new key, and a put without a read is a plain put. */
@@ -303,6 +315,7 @@ async function tryOnce<Value, Input, Result>(
   let value: Result;
   try {
     value = await body(attempt);
+    attempt.hasReturned = true;
   } catch (error) {
     // The revision of the snapshot is gone, after a compaction or a restore: start again at the current one.
     const isGone = error instanceof KvError && ['compacted', 'futureRevision'].includes(error.code);
