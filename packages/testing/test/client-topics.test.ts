@@ -5,8 +5,10 @@
 import { prefix, type Client, type ClientOptions, type SubscribeOptions } from '@kv/client';
 import { newSeeds } from '@kv/harness/campaign';
 import { seededRandom } from '@kv/member/testing';
-import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { maintenanceService } from '@kv/proto';
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createTestCluster } from '../src/index.js';
+import { setQuota } from './client-faults.js';
 
 const cluster = await createTestCluster({ config: { idempotencyRetentionMs: 60_000 } });
 let client: Client;
@@ -158,6 +160,32 @@ describe('the limit of the backlog', () => {
     await publish();
     await compact();
     await expect(drain('a')).rejects.toMatchObject({ code: 'compacted' });
+  });
+});
+
+describe('a store without room', () => {
+  test('lets the subscribers empty a backlog that has filled the quota of its prefix', async () => {
+    const topic = client.topic('t');
+    for (const name of ['a', 'b']) await register(name);
+    for (const text of numbers(12)) await topic.publish(text);
+    await setQuota(cluster, 't/', { bytes: 1 });
+    await expect(topic.publish('refused')).rejects.toThrow('quota');
+    expect([await drain('a'), await drain('b')]).toEqual([numbers(12), numbers(12)]);
+    expect(await copies()).toBe(0);
+  });
+
+  test('makes a subscriber say why it waits, and it goes on when the alarm is gone', async () => {
+    await register('a');
+    await client.topic('t').publish('0');
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    await client.raw.call(maintenanceService.alarm, { action: 1, memberID: 1n, alarm: 1 });
+    const first = client.topic('t').subscribe({ subscriber: 'a' }).next();
+    await cluster.advance('5s');
+    const warnings = warn.mock.calls.map(([text]) => text);
+    warn.mockRestore();
+    expect(warnings).toEqual([expect.stringContaining('database space exceeded')]);
+    await client.raw.call(maintenanceService.alarm, { action: 2, memberID: 1n, alarm: 1 });
+    expect((await cluster.waitFor(first)).value?.text()).toBe('0');
   });
 });
 

@@ -1,5 +1,6 @@
 /** Decides which errors are transient. Every loop that may repeat its request uses these functions. */
 import { hasWireText, type WireErrorKey } from '@kv/proto/errors';
+import { isQuotaExceeded } from '@kv/proto/quota-errors';
 import { RpcCode, isLasting } from '@kv/rpc/port';
 import { KvError, type ClientErrorCode } from './errors.js';
 
@@ -65,6 +66,11 @@ export function isPassing(error: unknown): boolean {
  */
 export function mayPass(error: unknown, client: { readonly wasConnected: boolean }): boolean {
   return isPassing(error) || (client.wasConnected && isMistakenSetting(error));
+}
+
+/** Returns whether the store or a prefix is full. That passes only when room is made, which usually takes an operator. */
+export function isOutOfRoom(error: unknown): error is KvError {
+  return error instanceof KvError && (error.code === 'noSpace' || isQuotaExceeded(error.details));
 }
 
 /** Returns whether connecting has failed for a reason that needs a change of configuration. */

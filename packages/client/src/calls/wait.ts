@@ -1,12 +1,13 @@
 /** Waits with time limits, and retries after transient errors. */
 import { offAbort, onAbort } from './abort-listeners.js';
+import { warnOnce } from './call-options.js';
 import { pause, type Clock, type Timer } from './clock.js';
 import { KvError, type ErrorReason } from './errors.js';
 import type { Farewell } from './farewells.js';
 import type { Freshness } from './freshness.js';
 import type { Hooks } from './hooks.js';
 import { checkTimeout } from './options.js';
-import { mayPass } from './troubles.js';
+import { isOutOfRoom, mayPass } from './troubles.js';
 
 /** The clock, randomness and client state that waits and retries use. A `RawClient` implements it. */
 export interface Ambient {
@@ -109,6 +110,9 @@ export async function patiently<T>(
       signal.throwIfAborted();
       if (!mayPass(error, ambient)) throw error;
       if (error instanceof KvError) ambient.onTrouble?.(error);
+      // The store responds, so `freshness` does not show why the recipe waits.
+      if (isOutOfRoom(error))
+        warnOnce(`a recipe waits until the store accepts its write: ${error.message}`);
     }
   }
 }

@@ -44,6 +44,14 @@ export function isDenied(error: unknown): boolean {
   );
 }
 
+/**
+ * Pads a number with zeros, so that storing a later one takes no more room. Otherwise a backlog that has filled the quota of a prefix
+ * could stop its subscribers, which are the only ones that can empty it.
+ */
+export function fixedWidth(number: number): string {
+  return String(number).padStart(String(Number.MAX_SAFE_INTEGER).length, '0');
+}
+
 export function nextOf(position: KeyValue): number {
   const next = Number(position.text());
   return Number.isSafeInteger(next) && next > 0 ? next : position.modRevision + 1;
@@ -86,7 +94,7 @@ export class TopicBacklog {
   }
 
   putCount(subscriber: string, next: number, version: number): PutOperation {
-    return put(this.countKey(subscriber), `${next} ${version}`);
+    return put(this.countKey(subscriber), `${fixedWidth(next)} ${fixedWidth(version)}`);
   }
 
   positionsIn(kvs: readonly KeyValue[]): readonly Position[] {

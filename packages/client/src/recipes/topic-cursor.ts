@@ -6,6 +6,7 @@ import { find, put, when, type Condition } from '../operations/operation.js';
 import { restoredError } from '../watch/restored.js';
 import type { RecipeClient } from './recipe-client.js';
 import {
+  fixedWidth,
   isDenied,
   KEYS_PER_TRANSACTION,
   nextOf,
@@ -52,7 +53,7 @@ export class TopicCursor {
     const [key, signal] = [this.#key, this.#signal];
     const attempt = async (): Promise<number> => {
       const { succeeded, revision, results } = await kv.transact(
-        { if: [when.missing(key)], then: [put(key, String(fromRevision))], else: [find(key)] },
+        { if: [when.missing(key)], then: [put(key, fixedWidth(fromRevision))], else: [find(key)] },
         { signal },
       );
       const stored = succeeded ? undefined : results[0];
@@ -108,7 +109,7 @@ export class TopicCursor {
         : [];
     const transaction = {
       if: conditions,
-      then: [put(this.#key, String(next)), ...count],
+      then: [put(this.#key, fixedWidth(next)), ...count],
       else: [find(backlog.topic, { keysOnly: true })],
     } as const;
     try {
