@@ -22,10 +22,13 @@ const BACKOFF_SHARE = 0.25;
 /** Each further conflict counts as a millisecond at least, so that a crowd also backs off on a virtual clock that stands still. */
 const CONFLICTS_WITHOUT_TIME = 20;
 /**
- * A client whose calls have more conflicts than this on average is one of a large crowd, and each further one adds its delay once more. The
- * number of changes by others would not do as a sign: it grows with the client's own delay, which would then stay long in a small group too.
+ * A client whose calls have more conflicts than this on average is one of a large crowd. Among 16 clients a call has four or five, so the limit must lie
+ * well above that: a client that is taken for part of a crowd after a few unlucky calls loses its share. The number of changes by others would not do
+ * as a sign: it grows with the client's own delay, which would then stay long in a small group too.
  */
-const CROWD_CONFLICTS = 5.5;
+const CROWD_CONFLICTS = 8;
+/** Each further conflict adds the client's delay this many times. */
+const CROWD_WEIGHT = 3;
 /** The weight of the latest call in that average. */
 const LATEST_SHARE = 0.2;
 /** A client remembers its write to a key, and that others have changed the key, for this long. */
@@ -88,9 +91,9 @@ export class Turn {
     if (last === undefined || this.#conflicts > 0) return undefined;
     const nowMs = this.#raw.clock.monotonicMs();
     let delayMs = Math.max(0, last.restsUntilMs - nowMs);
-    if (this.#follows(last) && last.atMs - last.loopsSinceMs >= LOOP_MS) {
-      delayMs += Math.max(0, QUIET_MS - ((this.#wallMs() + delayMs) % CYCLE_MS));
-    }
+    const isLooping = this.#follows(last) && last.atMs - last.loopsSinceMs >= LOOP_MS;
+    // All clients add the same time, and so keep their distances. If they waited for the end of the period, they would collide there.
+    if (isLooping && (this.#wallMs() + delayMs) % CYCLE_MS < QUIET_MS) delayMs += QUIET_MS;
     if (delayMs === 0) return undefined;
     return this.#raw.pause(delayMs, this.#signal).then(() => {
       this.restart();
@@ -134,7 +137,7 @@ export class Turn {
     const tookMs = nowMs - this.#attemptAtMs;
     const attemptMs = Math.min(tookMs, 2 * (last?.tookMs ?? Infinity));
     const conflicts = LATEST_SHARE * this.#conflicts + (1 - LATEST_SHARE) * (last?.conflicts ?? 0);
-    const factor = 1 + Math.max(0, conflicts - CROWD_CONFLICTS);
+    const factor = 1 + CROWD_WEIGHT * Math.max(0, conflicts - CROWD_CONFLICTS);
     const weight =
       nowMs - contendedAtMs < MEMORY_MS ? factor * attemptsToRest(Math.max(1, changes)) : 0;
     this.#writes.delete(name);
