@@ -21,8 +21,11 @@ export interface Platform {
 
 export const platform: Platform = {
   transport: wireTransport,
-  // The first use of `performance` would load a dozen of Node's modules, which takes 3 ms.
-  monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,
+  // The first use of `performance` would load a dozen of Node's modules, which takes 3 ms, and `hrtime.bigint` allocates a bigint for each reading.
+  monotonicMs: () => {
+    const time = process.hrtime();
+    return time[0] * 1e3 + time[1] / 1e6;
+  },
   warn: (text) => {
     process.emitWarning(text, 'KvClientWarning');
   },
@@ -30,6 +33,9 @@ export const platform: Platform = {
   unref: (timer) => {
     timer.unref();
   },
+  // V8 keeps a short array on its heap, and has to move it out when its `buffer` is read.
   latin1: (bytes) =>
-    Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1'),
+    bytes.length <= 64
+      ? (Reflect.apply(String.fromCharCode, undefined, bytes) as string)
+      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1'),
 };

@@ -8,6 +8,7 @@ import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import type { AuthenticateRequest, AuthenticateResponse } from '@kv/proto/auth';
 import type { ChannelState, Endpoint } from '@kv/rpc/client';
 import { RpcCode, StatusError } from '@kv/rpc/port';
+import { onAbort } from './abort-listeners.js';
 import { Beginnings } from './beginnings.js';
 import { Caller, callOptions, metadataOf, type Call } from './caller.js';
 import { pause, type Clock } from './clock.js';
@@ -98,6 +99,8 @@ export class RawClient implements AsyncDisposable {
   private constructor(options: CheckedOptions) {
     this.#options = options;
     this.hookRunner = new Hooks(options.hooks);
+    // Every call listens to this signal. With a listener that stays, a lone call does not have to add and remove Node's event listener.
+    onAbort(this.#closing.signal, () => undefined);
     const channel = {
       tls: options.tls,
       keepAliveMs: options.keepAliveMs,
