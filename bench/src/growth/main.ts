@@ -26,13 +26,21 @@ const options = new Command('pnpm --filter @kv/bench growth')
     '--rounds <number>',
     'rounds of each job at each size, of which the cheapest counts',
     positive,
-    3,
+    5,
+  )
+  .option(
+    '--scale <number>',
+    'multiplies both sizes, to tell a step in a cost from a curve',
+    positive,
+    1,
   )
   .option('--seconds <number>', 'the duration of each row with many clients', positive, 5)
   .option('--client <file>', 'measures the client of another build, given by its dist/index.js')
   .option('--port <number>', 'the first of two', positive, 21_760)
   .parse()
-  .opts<Record<'rounds' | 'seconds' | 'port', number> & { only: string; client?: string }>();
+  .opts<
+    Record<'rounds' | 'scale' | 'seconds' | 'port', number> & { only: string; client?: string }
+  >();
 
 const { Client } = (await import(
   options.client === undefined ? '@kv/client' : pathToFileURL(resolve(options.client)).href
@@ -63,35 +71,33 @@ const store: Store = {
 };
 const FIGURES = ['requests', 'bytes', 'cpuMs'] as const;
 
-const costBy = (costs: readonly Cost[], combine: (values: number[]) => number): Cost => {
-  const of = (figure: keyof Cost): number => combine(costs.map((cost) => cost[figure]));
+/** Returns each figure of the cheapest round, because other work on the machine and code that is not compiled yet only add to a cost. */
+function cheapest(rounds: readonly Cost[]): Cost {
+  const of = (figure: keyof Cost): number => Math.min(...rounds.map((cost) => cost[figure]));
   return { requests: of('requests'), bytes: of('bytes'), cpuMs: of('cpuMs') };
-};
+}
 
-/** Returns the mean of `runCount` runs in the cheapest round, because other work on the machine and the compiler only add to a cost. */
-async function cheapest(job: Job, size: number, runCount: number): Promise<Cost> {
-  const rounds: Cost[] = [];
+/** The sizes alternate, so that neither has the advantage of warmer code or a quieter machine. A round does the same work at both. */
+async function costsOf(job: Job, size: number): Promise<Record<'usual' | 'large', Cost>> {
+  const [usual, large]: [Cost[], Cost[]] = [[], []];
   for (let round = 0; round < options.rounds; round++) {
-    const runs: Cost[] = [];
-    for (let run = 0; run < runCount; run++) runs.push(await costOf(store, job, size));
-    rounds.push(costBy(runs, (values) => values.reduce((sum, each) => sum + each) / runCount));
+    large.push(await costOf(store, job, 10 * size));
+    usual.push(await costOf(store, job, size, 10));
   }
-  return costBy(rounds, (values) => Math.min(...values));
+  return { usual: cheapest(usual), large: cheapest(large) };
 }
 
 const problems: string[] = [];
 const growthRows: string[][] = [];
 for (const [name, job] of Object.entries(jobs).filter(([name]) => isChosen(name))) {
-  // The large runs come first and warm the code up. Otherwise the compiler would make the usual size look expensive, and hide growth.
-  const large = await cheapest(job, 10 * job.usualSize, 1);
-  // A round does the same work at both sizes. A single small run mostly ends before its garbage is collected, and would not pay for that.
-  const usual = await cheapest(job, job.usualSize, 10);
+  const size = options.scale * job.usualSize;
+  const { usual, large } = await costsOf(job, size);
   const cells = FIGURES.flatMap((figure) => {
     const growth = large[figure] / usual[figure];
     if (growth > GROWTH_MAX) problems.push(`${name}: ${figure} grow ${growth.toFixed(1)} times`);
     return [usual[figure].toFixed(0), growth.toFixed(1)];
   });
-  growthRows.push([name, `${job.usualSize} ${job.unit}`, ...cells]);
+  growthRows.push([name, `${size} ${job.unit}`, ...cells]);
 }
 const rivalryRows: string[][] = [];
 for (const clientCount of [16, 64]) {

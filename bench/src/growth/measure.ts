@@ -14,7 +14,7 @@ export interface Store {
 export interface Cost {
   readonly requests: number;
   readonly bytes: number;
-  /** Of the whole process, so it includes the job's second client. */
+  /** Of the main thread, so it includes the job's second client. */
   readonly cpuMs: number;
 }
 
@@ -22,19 +22,36 @@ let nameCount = 0;
 /** All names have the same length, so that it does not count as growth. */
 const newName = (): string => `job${String(nameCount++).padStart(5, '0')}`;
 
-export async function costOf(store: Store, job: Job, size: number): Promise<Cost> {
+/** The CPU time of the main thread. That of the process would include the compiler's threads, which work on whatever became hot earlier. */
+function cpuMs(): number {
+  // Linux updates the time of a running thread only at a tick of the scheduler, and when the time of the process is read.
+  process.cpuUsage();
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1_000;
+}
+
+/** The mean cost of `runCount` runs. All are prepared first, so that they make one long sample, which pays for its own garbage and for no other. */
+export async function costOf(store: Store, job: Job, size: number, runCount = 1): Promise<Cost> {
   const traffic = new Traffic();
-  await using client = await store.connect(traffic);
-  const name = newName();
-  await store.drive(client.kv.get(name));
-  const work = await store.drive(
-    Promise.resolve(job.prepare({ client, admin: store.admin, name, size })),
-  );
+  await using clients = new AsyncDisposableStack();
+  const works = [];
+  for (let run = 0; run < runCount; run++) {
+    const client = clients.use(await store.connect(traffic));
+    const name = newName();
+    await store.drive(client.kv.get(name));
+    const stage = { client, admin: store.admin, name, size };
+    works.push(await store.drive(Promise.resolve(job.prepare(stage))));
+  }
+  // The second collection moves what has survived the first out of the young generation.
+  for (let pass = 0; pass < 2; pass++) globalThis.gc?.({ type: 'minor' });
   traffic.reset();
-  const before = process.cpuUsage();
-  await store.drive(work());
-  const { user, system } = process.cpuUsage(before);
-  return { requests: traffic.requests, bytes: traffic.bytes, cpuMs: (user + system) / 1_000 };
+  const beforeMs = cpuMs();
+  for (const work of works) await store.drive(work());
+  return {
+    requests: traffic.requests / runCount,
+    bytes: traffic.bytes / runCount,
+    cpuMs: (cpuMs() - beforeMs) / runCount,
+  };
 }
 
 /** With 64 clients, none of these may take more unary requests. */
