@@ -417,6 +417,7 @@ const REMARKS: readonly RegExp[] = [
   /^Run `?kvctl defrag`? on this member|^The rest of this advice applies/,
   // The operator verifies the backup with its key at the end of a seed.
   /^Run `?kvutl snapshot verify --identity/,
+  /^Keep that directory if|^remove it once the cluster runs|^With it, a member that has lost its data/,
   /^compare the flags with|^Too many stores are damaged|^Remove no member|^The cluster is repairing|^It holds the damaged data/,
   /^the two members were bootstrapped with different|^look for "rejected connection/,
   /^there is no leader: more than half|^members need release|^start them with release|^only the leader writes it|^the target is slow/,

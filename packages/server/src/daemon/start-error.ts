@@ -130,7 +130,8 @@ const HINTS_BY_REASON: Readonly<Record<Reason, string>> = {
   already_bootstrapped:
     'the others know this member, and its data directory is empty: check --data-dir, and that its disk is mounted. ' +
     'If the data is lost, run "kvctl member remove {id}" and "kvctl member add" with its peer URLs, ' +
-    'then start it with --initial-cluster-state=existing. If a majority has lost its data, see "Recover from a lost quorum" in the manual instead',
+    'then start it with --initial-cluster-state=existing. If a majority has lost its data, see "Recover from a lost quorum" in the manual instead. ' +
+    'If all members have lost their data, stop them, move the folder member out of each data directory, and restore a backup or found a new cluster',
   cluster_unreachable:
     'this member has no data, and no other member responded. If it should have data, check --data-dir and that its disk is mounted, and ' +
     'keep --initial-cluster-state=existing. If it is new, check that the other members of --initial-cluster are running. ' +
