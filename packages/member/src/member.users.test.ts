@@ -1,6 +1,6 @@
 /**
  * Tests users and roles on complete in-memory members. Goal: a change made through one member takes effect on all, also
- * when members restart, join or run an older release.
+ * when members restart or join.
  * Promise: private
  */
 import {
@@ -111,33 +111,21 @@ describe('a member that was away for longer than the log is kept', () => {
   });
 });
 
-describe('a member of an older release', () => {
-  it('keeps users from being changed, and is named; once they are, it is left out', async () => {
-    const cluster = await openCluster(3);
-    const [older, other] = cluster.members;
-    if (older === undefined || other === undefined) throw new Error('there are three');
-    older.newestFormat = 2;
-    await older.restart();
-    await cluster.leader();
-    const named = `a (${MemoryCluster.idOf(older).toString(16)})`;
-    await expect(turnOn(other)).rejects.toMatchObject({
-      code: 9,
-      message: expect.stringContaining(`start ${named} with release`) as string,
-    });
-    expect(cluster.members.map(({ backend }) => backend.formats.current)).toEqual([1, 1, 1]);
-    expect(await call(other, authService.authStatus, {})).toMatchObject({ enabled: false });
+it('the first user can be added while a member is away that has never announced its features', async () => {
+  const cluster = await openCluster(3);
+  const [away, ...others] = cluster.members;
+  if (away === undefined) throw new Error('there are three');
+  await away.stop();
+  for (const member of others) await member.restart();
+  await turnOn(await cluster.leader(others));
 
-    older.newestFormat = undefined;
-    await older.restart();
-    await cluster.leader();
-    await turnOn(other);
-    const isOn = (): boolean => cluster.members.every((m) => m.backend.formats.current === 3);
-    await cluster.until(isOn, 'all know the users');
-    older.newestFormat = 2;
-    await expect(older.restart()).rejects.toMatchObject({ code: 'newer-schema' });
-    older.newestFormat = undefined;
-    await older.start();
-  });
+  await away.start();
+  const isOn = (): boolean => cluster.members.every((m) => m.backend.formats.current === 3);
+  await cluster.until(isOn, 'all know the users');
+  away.newestFormat = 2;
+  await expect(away.restart()).rejects.toMatchObject({ code: 'newer-schema' });
+  away.newestFormat = undefined;
+  await away.start();
 });
 
 it('a lease that runs out is revoked with its keys, whoever may write them', async () => {

@@ -6,7 +6,6 @@ import { AUTH_RPCS } from '../src/services/auth/rpcs.js';
 import { declareService, type BoundService } from '../src/pipeline/declare-service.js';
 import type { PasswordHasher } from '../src/ports/passwords.js';
 import type { ClusterId, MemberId } from '../src/ports/ids.js';
-import type { MemberRecord } from '../src/ports/member-record.js';
 import type { Caller } from '../src/requests/caller.js';
 import { ResponseHeaders } from '../src/context/header.js';
 import { FakeUnaryCall } from '../src/testing/fake-calls.js';
@@ -16,8 +15,6 @@ import { DirectMember } from './direct-member.js';
 export class AuthBench {
   readonly member: DirectMember;
   readonly service: BoundService;
-  /** The members that the service should regard as running an older release. */
-  older: readonly MemberRecord[] = [];
   /** The passwords that the service has hashed or checked so far. */
   readonly hashed: string[] = [];
   /** A hook that runs before a password is checked against its hash. */
@@ -53,7 +50,6 @@ export class AuthBench {
           Promise.resolve(`${user}:${tokenPrefix}.${String(index)}`),
       },
       attempts: new LoginAttempts({ monotonicMs: () => 0 }),
-      lacking: () => this.older,
     });
     const declared = declareService({
       methods: authService,

@@ -91,9 +91,10 @@ export class Administrator implements Credentials {
 
   #change(): void {
     const { model, chance, fleet, connections, note } = this.#parts;
-    // An older release has no Auth service. The other members refuse changes until all members support users.
-    const asked = fleet.members.filter(({ isOlder }) => !isOlder);
-    if (this.#others.length === 0 || asked.length === 0) return;
+    // The stand-in for an older release has no users, unlike etcd and every release that members may run beside.
+    const asked = fleet.members;
+    if (this.#others.length === 0 || asked.length === 0 || asked.some(({ isOlder }) => isOlder))
+      return;
     const users = this.#others.map(({ name }) => userOf(name));
     // Occasionally, let a user without permission request the change.
     const actor = chance.happens(0.1) ? chance.pick(this.#others) : this.#actor;

@@ -7,7 +7,6 @@
 import { authService as api, Permission_Type as Type, type Permission } from '@kv/proto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { AuthBench } from '../../../test/auth-bench.js';
-import type { MemberId } from '../../ports/ids.js';
 
 let bench: AuthBench;
 beforeEach(async () => {
@@ -214,18 +213,4 @@ it('a name that does not fit into a backup is refused before it reaches the log'
   expect(bench.member.entries).toEqual([]);
   expect(await bench.call(api.roleAdd, { name })).toEqual(ok);
   expect(await bench.call(api.userAdd, { name, password: 'x' })).toEqual(ok);
-});
-
-it('while a member is of an older release, users are not changed, and the refusal names it', async () => {
-  const rest = { peerUrls: [], clientUrls: [], isLearner: false };
-  bench.older = [{ id: 0xabcn as MemberId, name: 'm1', ...rest }];
-  const refusal =
-    'etcdserver: the feature users-and-roles cannot be used until all members know it: start m1 (abc) with release 0.2.0 or newer';
-  expect(await bench.call(api.userAdd, { name: 'u', password: 'x' })).toBe(refusal);
-  expect(await bench.call(api.roleAdd, { name: 'r' })).toBe(refusal);
-  expect(bench.member.entries).toEqual([]);
-  expect(await bench.call(api.userList, {})).toMatchObject({ users: [] });
-  bench.older = [];
-  expect(await bench.call(api.roleAdd, { name: 'r' })).toEqual(ok);
-  expect(bench.member.store.format).toBe(3);
 });

@@ -20,21 +20,13 @@ import {
 } from '@kv/proto';
 import { REPORT_UNUSED_PASSWORD, withUnusedPassword } from '@kv/proto/unused-password';
 import type { UnaryCall, UnaryHandler } from '@kv/rpc';
-import type { MemberRecord } from '../../ports/member-record.js';
 import type { AuthField } from '../../requests/auth-codec.js';
 import type { Command } from '../../requests/command.js';
-import { usersAndRoles } from '../../requests/features.js';
 import type { Draft } from '../../replication/proposer.js';
 import { adminProblem } from '../../state/permissions.js';
 import { CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
-import {
-  failedWith,
-  membersLack,
-  nameTooLong,
-  rpcErrorOf,
-  type CallProblem,
-} from '../../pipeline/status.js';
+import { failedWith, nameTooLong, rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
 import type { Identifiable } from '../../pipeline/caller.js';
 import { Credentials } from '../../pipeline/access/credentials.js';
 import { logIn, PASSWORD_BYTES_MAX, type LoginParts } from './login.js';
@@ -42,9 +34,7 @@ import type { PasswordRequest } from './password-requests.js';
 
 export interface AuthServiceParts extends LoginParts {
   readonly auth: AuthState;
-  readonly store: Pick<MvccStore, 'format' | 'revision'>;
-  /** Returns the members that have not announced support for the feature "users and roles". */
-  readonly lacking: () => readonly MemberRecord[];
+  readonly store: Pick<MvccStore, 'revision'>;
 }
 
 type Call = UnaryCall & Identifiable;
@@ -124,19 +114,12 @@ export class AuthService {
     };
   }
 
-  /**
-   * Waits for a linearizable read, then calls `then` if the caller may change users and roles and every member supports
-   * them. Otherwise it fails the request.
-   */
+  /** Waits for a linearizable read, then calls `then` if the caller may change users and roles. Otherwise it fails the request. */
   #whenAllowed(call: Call, then: () => void): void {
-    const { store, lacking } = this.#parts;
     this.#afterReadIndex(call, () => {
       const problem = this.#adminProblem(call);
-      const isKnown = store.format >= usersAndRoles.storeFormat;
-      const older = isKnown || problem !== undefined ? [] : lacking();
-      if (problem !== undefined) call.fail(rpcErrorOf(problem));
-      else if (older.length > 0) call.fail(membersLack(usersAndRoles, older));
-      else then();
+      if (problem === undefined) then();
+      else call.fail(rpcErrorOf(problem));
     });
   }
 

@@ -13,7 +13,6 @@ import {
   AuthUserListRequest,
 } from '@kv/proto';
 import { AuthField } from '../../requests/auth-codec.js';
-import { usersAndRoles } from '../../requests/features.js';
 import type { MemberContext } from '../../context/context.js';
 import { declareService, type DeclaredService, type Rpcs } from '../../pipeline/declare-service.js';
 import type { FeatureParts } from '../../tasks/features/assemble.js';
@@ -43,7 +42,6 @@ function create(parts: Dependencies): AuthService {
     attempts: new LoginAttempts(ports.clock, ports.budget),
     budget: ports.budget,
     local: localLogins(parts),
-    lacking: () => parts.features.monitor.lacking(usersAndRoles),
   });
 }
 
