@@ -22,27 +22,18 @@ function makeTables(): readonly Int32Array[] {
   }
   const tables = [first];
   for (let last = first; tables.length < 16; tables.push(last)) {
-    last = last.map((crc) => at(first, crc & 0xff) ^ (crc >>> 8));
+    last = last.map((crc) => (first[crc & 0xff] as number) ^ (crc >>> 8));
   }
   return tables;
 }
 
-// Sixteen constants: to look each up in the list would cost more than what it is needed for.
+// The loops below index these tables and their input directly, within bounds by construction. With a helper function for that, they would
+// make 32 calls for each step until TurboFan has compiled them, which a tool, a new thread or a quiet member may never reach.
 const [T0, T1, T2, T3, T4, T5, T6, T7, T8, T9, T10, T11, T12, T13, T14, T15] =
   makeTables() as Sixteen<Int32Array>;
 
 type Four<T> = readonly [T, T, T, T];
 type Sixteen<T> = readonly [...Four<T>, ...Four<T>, ...Four<T>, ...Four<T>];
-
-/** Reads within bounds by construction; the cast spares a branch per byte. */
-function at(table: Int32Array, position: number): number {
-  return table[position] as number;
-}
-
-/** Apart from {@link at}, so that each sees one kind of array. */
-function byteAt(bytes: Uint8Array, position: number): number {
-  return bytes[position] as number;
-}
 
 /**
  * The checksum of `bytes` from `start` (inclusive) to `end` (exclusive), 0 to 2^32 - 1. `seed` is that of what came before:
@@ -76,29 +67,32 @@ export function crc32cOfView(view: DataView, start: number, end: number, seed = 
     const d = view.getInt32(i + 12, true);
     // What depends on the step before comes last, so that the processor begins the rest earlier.
     sum =
-      at(T0, d >>> 24) ^
-      at(T1, (d >>> 16) & 0xff) ^
-      at(T2, (d >>> 8) & 0xff) ^
-      at(T3, d & 0xff) ^
-      at(T4, c >>> 24) ^
-      at(T5, (c >>> 16) & 0xff) ^
-      at(T6, (c >>> 8) & 0xff) ^
-      at(T7, c & 0xff) ^
-      at(T8, b >>> 24) ^
-      at(T9, (b >>> 16) & 0xff) ^
-      at(T10, (b >>> 8) & 0xff) ^
-      at(T11, b & 0xff) ^
-      at(T12, a >>> 24) ^
-      at(T13, (a >>> 16) & 0xff) ^
-      at(T14, (a >>> 8) & 0xff) ^
-      at(T15, a & 0xff);
+      (T0[d >>> 24] as number) ^
+      (T1[(d >>> 16) & 0xff] as number) ^
+      (T2[(d >>> 8) & 0xff] as number) ^
+      (T3[d & 0xff] as number) ^
+      (T4[c >>> 24] as number) ^
+      (T5[(c >>> 16) & 0xff] as number) ^
+      (T6[(c >>> 8) & 0xff] as number) ^
+      (T7[c & 0xff] as number) ^
+      (T8[b >>> 24] as number) ^
+      (T9[(b >>> 16) & 0xff] as number) ^
+      (T10[(b >>> 8) & 0xff] as number) ^
+      (T11[b & 0xff] as number) ^
+      (T12[a >>> 24] as number) ^
+      (T13[(a >>> 16) & 0xff] as number) ^
+      (T14[(a >>> 8) & 0xff] as number) ^
+      (T15[a & 0xff] as number);
   }
   for (const last = end - 3; i < last; i += 4) {
     const a = view.getInt32(i, true) ^ sum;
     sum =
-      at(T0, a >>> 24) ^ at(T1, (a >>> 16) & 0xff) ^ at(T2, (a >>> 8) & 0xff) ^ at(T3, a & 0xff);
+      (T0[a >>> 24] as number) ^
+      (T1[(a >>> 16) & 0xff] as number) ^
+      (T2[(a >>> 8) & 0xff] as number) ^
+      (T3[a & 0xff] as number);
   }
-  for (; i < end; i++) sum = at(T0, (sum ^ view.getUint8(i)) & 0xff) ^ (sum >>> 8);
+  for (; i < end; i++) sum = (T0[(sum ^ view.getUint8(i)) & 0xff] as number) ^ (sum >>> 8);
   return ~sum >>> 0;
 }
 
@@ -107,23 +101,23 @@ function ofShort(bytes: Uint8Array, start: number, end: number, seed: number): n
   let i = start;
   for (const last = end - 15; i < last; i += 16) {
     sum =
-      at(T15, (sum ^ byteAt(bytes, i)) & 0xff) ^
-      at(T14, ((sum >>> 8) ^ byteAt(bytes, i + 1)) & 0xff) ^
-      at(T13, ((sum >>> 16) ^ byteAt(bytes, i + 2)) & 0xff) ^
-      at(T12, (sum >>> 24) ^ byteAt(bytes, i + 3)) ^
-      at(T11, byteAt(bytes, i + 4)) ^
-      at(T10, byteAt(bytes, i + 5)) ^
-      at(T9, byteAt(bytes, i + 6)) ^
-      at(T8, byteAt(bytes, i + 7)) ^
-      at(T7, byteAt(bytes, i + 8)) ^
-      at(T6, byteAt(bytes, i + 9)) ^
-      at(T5, byteAt(bytes, i + 10)) ^
-      at(T4, byteAt(bytes, i + 11)) ^
-      at(T3, byteAt(bytes, i + 12)) ^
-      at(T2, byteAt(bytes, i + 13)) ^
-      at(T1, byteAt(bytes, i + 14)) ^
-      at(T0, byteAt(bytes, i + 15));
+      (T15[(sum ^ (bytes[i] as number)) & 0xff] as number) ^
+      (T14[((sum >>> 8) ^ (bytes[i + 1] as number)) & 0xff] as number) ^
+      (T13[((sum >>> 16) ^ (bytes[i + 2] as number)) & 0xff] as number) ^
+      (T12[(sum >>> 24) ^ (bytes[i + 3] as number)] as number) ^
+      (T11[bytes[i + 4] as number] as number) ^
+      (T10[bytes[i + 5] as number] as number) ^
+      (T9[bytes[i + 6] as number] as number) ^
+      (T8[bytes[i + 7] as number] as number) ^
+      (T7[bytes[i + 8] as number] as number) ^
+      (T6[bytes[i + 9] as number] as number) ^
+      (T5[bytes[i + 10] as number] as number) ^
+      (T4[bytes[i + 11] as number] as number) ^
+      (T3[bytes[i + 12] as number] as number) ^
+      (T2[bytes[i + 13] as number] as number) ^
+      (T1[bytes[i + 14] as number] as number) ^
+      (T0[bytes[i + 15] as number] as number);
   }
-  for (; i < end; i++) sum = at(T0, (sum ^ byteAt(bytes, i)) & 0xff) ^ (sum >>> 8);
+  for (; i < end; i++) sum = (T0[(sum ^ (bytes[i] as number)) & 0xff] as number) ^ (sum >>> 8);
   return ~sum >>> 0;
 }

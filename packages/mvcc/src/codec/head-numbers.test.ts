@@ -7,6 +7,7 @@ import { VarintReader } from './head-numbers.js';
 
 const counters = fc.oneof(
   fc.constantFrom(0, 1, 127, 128, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1),
+  fc.constantFrom(2 ** 14, 2 ** 21, 2 ** 28 - 1, 2 ** 28),
   fc.maxSafeNat(),
 );
 

@@ -23,6 +23,21 @@ export class VarintReader {
   }
 
   read(): number {
+    // Nearly all numbers have at most 28 bits. They need no floating-point arithmetic, whose results V8 would allocate in unoptimized code.
+    const bytes = this.#bytes;
+    const end = Math.min(this.offset + 4, this.#end);
+    for (let at = this.offset, value = 0, shift = 0; at < end; shift += 7) {
+      const byte = bytes[at++] ?? 128;
+      value |= (byte & 127) << shift;
+      if (byte < 128) {
+        this.offset = at;
+        return value;
+      }
+    }
+    return this.#readLong();
+  }
+
+  #readLong(): number {
     let value = 0;
     let scale = 1;
     for (;;) {

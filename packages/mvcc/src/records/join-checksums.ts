@@ -39,8 +39,10 @@ function addStep(): Int32Array {
 /** Returns the checksum of `a` followed by `b`, when called as `joinChecksums(crc32c(a), crc32c(b), b.length)`. */
 export function joinChecksums(first: number, second: number, secondBytes: number): number {
   let sum = first;
-  for (let rest = secondBytes, k = 0; rest > 0; rest >>>= 1, k++) {
-    if ((rest & 1) === 1) sum = apply(steps[k] ?? stepAt(k), sum);
+  for (let rest = secondBytes | 0; rest !== 0;) {
+    const k = 31 - Math.clz32(rest);
+    sum = apply(steps[k] ?? stepAt(k), sum);
+    rest ^= 1 << k;
   }
   return (sum ^ second) >>> 0;
 }
