@@ -1,13 +1,17 @@
 // Tests reading the events of past revisions: every event is returned once and in order, and no revision is split
 // between batches.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { bytes, EVERYTHING, key, NO_LEASE, request, rev, textOf } from '../../test/scratch.js';
 import type { HistoryBatch, HistoryQuery } from '../api/api.js';
 import { MemoryBackend } from '../testing/memory-backend.js';
 import { MvccStore } from '../store.js';
 
-async function filled(requests: number, keysPerRequest: number): Promise<MvccStore> {
-  const store = await MvccStore.open(new MemoryBackend());
+async function filled(
+  requests: number,
+  keysPerRequest: number,
+  backend = new MemoryBackend(),
+): Promise<MvccStore> {
+  const store = await MvccStore.open(backend);
   const txn = store.begin();
   for (let i = 0; i < requests; i++) {
     txn.beginRequest();
@@ -30,6 +34,24 @@ function batches(store: MvccStore, query: HistoryQuery): HistoryBatch[] {
 }
 
 describe('history', () => {
+  it.each([
+    ['all revisions', 11],
+    ['only the first of the scanned revisions', 2],
+  ])('delivers no damaged event to a reader of %s', async (_name, to) => {
+    const backend = new MemoryBackend();
+    const store = await filled(10, 1, backend);
+    const intact = backend.scanRecords(1, 1000, Infinity);
+    const scan = vi.spyOn(backend, 'scanRecords');
+    const firstBytes = backend.readRecord(1)?.length ?? 0;
+    expect(firstBytes).toBeGreaterThan(0);
+    for (let at = 0; at < firstBytes; at++) {
+      scan.mockReturnValueOnce(intact.map((byte, i) => (i === at ? byte ^ 1 : byte)));
+      expect(() => batches(store, { range: EVERYTHING, from: rev(2), to: rev(to) })).toThrow(
+        expect.objectContaining({ code: 'corrupt' }),
+      );
+    }
+  });
+
   it.each([
     ['many small revisions', 3000, 1],
     ['revisions that do not divide the batch', 400, 7],

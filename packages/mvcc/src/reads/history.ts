@@ -3,7 +3,7 @@ import type { HistoryBatch, HistoryCursor, HistoryQuery } from '../api/api.js';
 import { deletedKeyValue } from '../codec/record.js';
 import { rangeContains } from '../key-range.js';
 import type { Revision, StoreEvent } from '../model.js';
-import type { RecordRun } from '../records/record-run.js';
+import { JoinedRun } from '../records/joined-run.js';
 import { keyOf } from '../core/store-core.js';
 import type { StoreCore } from '../core/store-core.js';
 
@@ -25,6 +25,13 @@ export function firstSeqOf(core: StoreCore, revision: number): number {
     else high = middle;
   }
   return low;
+}
+
+interface ScanProgress {
+  readonly completeThrough: number;
+  readonly ended: boolean;
+  readonly resumeSeq: number;
+  readonly main: number;
 }
 
 export class RecordHistory implements HistoryCursor {
@@ -80,24 +87,31 @@ export class RecordHistory implements HistoryCursor {
 
   /**
    * Scans the backend once, from sequence number `seq` on, and appends the matching events. `running` is the revision
-   * that earlier scans left incomplete, or 0. If the scan ends in the middle of a revision, that revision's events are
-   * removed again and left to the next batch, unless it is the only revision so far.
+   * that earlier scans left incomplete, or 0. If this throws, `events` may hold damaged ones.
    */
-  #read(
-    seq: number,
-    running: number,
-    events: StoreEvent[],
-  ): {
-    readonly completeThrough: number;
-    readonly ended: boolean;
-    readonly resumeSeq: number;
-    readonly main: number;
-  } {
+  #read(seq: number, running: number, events: StoreEvent[]): ScanProgress {
     const core = this.#core;
     const bytes = core.backend.scanRecords(seq, BATCH_RECORDS_MAX, core.limits.readBytesPerStepMax);
-    const run = core.records(bytes, seq - 1);
+    const run = new JoinedRun(core.headReader, bytes, true, seq - 1, core.backend.name);
+    const progress = this.#takeRevisions(bytes, run, running, events);
+    // The records are verified together, so this is needed even if only the first of them were taken.
+    run.finish();
+    return progress;
+  }
+
+  /**
+   * If the scan ends in the middle of a revision, that revision's events are removed again and left to the next batch,
+   * unless it is the only revision so far.
+   */
+  #takeRevisions(
+    bytes: Uint8Array,
+    run: JoinedRun,
+    running: number,
+    events: StoreEvent[],
+  ): ScanProgress {
+    const core = this.#core;
     let main = running;
-    let mainSeq = seq;
+    let mainSeq = run.seq + 1;
     let mainEvents = 0;
     let complete = 0;
     let previousBytes = 0;
@@ -133,7 +147,7 @@ export class RecordHistory implements HistoryCursor {
     return entry === 0 ? 0 : (large.bytesOf(index.seqAt(entry, event.kv.modRevision - 1)) ?? 0);
   }
 
-  #take(bytes: Uint8Array, run: RecordRun, events: StoreEvent[]): void {
+  #take(bytes: Uint8Array, run: JoinedRun, events: StoreEvent[]): void {
     const { head } = run;
     const key = keyOf(head, bytes);
     if (!rangeContains(this.#query.range, key)) return;

@@ -22,6 +22,7 @@ export class JoinedRun {
   readonly #where: string;
   /** The combined checksum of all records so far. */
   readonly #checksum = new JoinedChecksum();
+  #isVerified = false;
 
   /**
    * `bytes` is the result of the backend's `scanRecords` or, if `withTails` is false, of `scanHeads`. `where` names the
@@ -52,6 +53,7 @@ export class JoinedRun {
     const start = this.end;
     if (start >= bytes.length) {
       if (!this.#checksum.isOf(bytes)) throw this.#damage();
+      this.#isVerified = true;
       return false;
     }
     if (!head.parse(bytes, start, bytes.length) || head.seq <= this.seq) throw this.#damage();
@@ -60,6 +62,11 @@ export class JoinedRun {
     if (this.end > bytes.length) throw this.#damage();
     this.seq = head.seq;
     return true;
+  }
+
+  /** Skips the remaining records, and throws as `next` does. Call it before using the results of a run that may have been left early. */
+  finish(): void {
+    while (!this.#isVerified) this.next();
   }
 
   /**
