@@ -304,9 +304,8 @@ export class RangeReader {
   #beginsList({ seqs, slots }: IndexMatches): boolean {
     const { listBytesMin } = this.#memory;
     const { limit, keysOnly } = this.#query;
-    if (listBytesMin === undefined || this.done || this.#dropsValues || this.#isFiltered)
-      return false;
-    const pairs = Math.min(limit > 0 ? limit : Infinity, this.#count ?? Infinity);
+    if (listBytesMin === undefined || this.done || this.#dropsValues) return false;
+    const pairs = Math.min(limit > 0 ? limit : Infinity, this.#expectedMatches());
     if (keysOnly) return pairs * PAIR_OVERHEAD_BYTES > listBytesMin;
     let known = 0;
     let knownBytes = 0;
@@ -316,6 +315,16 @@ export class RangeReader {
       knownBytes += bytes;
     }
     return known > 0 && (pairs * knownBytes) / known > listBytesMin;
+  }
+
+  /**
+   * Estimates how many keys of the range pass the filters, from those that were visited so far. A wrong estimate only costs time. A list is
+   * walked twice, so a filtered range of unknown size is assumed to have no further match.
+   */
+  #expectedMatches(): number {
+    if (!this.#isFiltered) return this.#count ?? Infinity;
+    if (this.#count === undefined || this.#matched === 0) return this.#matched;
+    return (this.#count * this.#matched) / this.#walked;
   }
 
   #rewind(): void {

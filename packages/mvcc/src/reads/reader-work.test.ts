@@ -143,6 +143,36 @@ it('a list copies recent writes from their cache, without asking SQLite', async 
   expect(queries).not.toHaveBeenCalled();
 });
 
+it.each([
+  ['most', 0, false],
+  ['few', KEYS - 150, true],
+])(
+  'a range whose filter passes %s of its keys is kept only if the result is small',
+  async (_, skipped, isKept) => {
+    await using store = await MvccStore.open(new MemoryBackend(), NO_CACHES);
+    const txn = store.begin();
+    for (let n = 0; n < KEYS; n++)
+      request(txn, () => txn.put(name(n), Buffer.alloc(1000), NO_LEASE));
+    txn.end();
+    const memory = {
+      reserve: () => true,
+      keep: () => true,
+      drop: () => undefined,
+      listBytesMin: 400_000,
+    };
+    const query = { ...EVERYTHING, minCreateRevision: 2 + skipped };
+    const reader = new RangeReader(store.fixView(), query, memory);
+    finishSteps(reader.measure(new WorkMeter()));
+    expect(reader.keptPairs !== undefined).toBe(isKept);
+    const runs: PairRun[] = [];
+    while (!reader.done) runs.push(reader.planRun(new WorkMeter(), Infinity));
+    const { kvs } = runRangeQuery(store.readNewest(), query);
+    expect([kvs.length, reader.count]).toEqual([KEYS - skipped, KEYS]);
+    expect(encode(runs).equals(encode([runOfPairs(kvs)]))).toBe(true);
+    expect(reader.fieldBytes).toBe(runOfPairs(kvs).fieldBytes);
+  },
+);
+
 it('a visit of leases reads only the records that have one, or that were replaced', async () => {
   const path = folder.path();
   const options = {
