@@ -41,9 +41,7 @@ export async function withDatabase<T>(
   return withScratch(async (folder) => {
     const database = join(folder, 'database');
     const store = join(folder, 'store');
-    await convert(path, store, database, progress).catch((error: unknown) => {
-      throw explainUnreadable(error, path, store);
-    });
+    await withCopiedStore(path, store, (backend) => writeAsDatabase(backend, database, progress));
     rmSync(store, { recursive: true });
     return withSource(database, work, progress);
   }, place);
@@ -115,27 +113,32 @@ async function indexWithoutLog(path: string, copyPath: string): Promise<number> 
   }
 }
 
-/** Writes the store at `path` as a database of etcd. `store` is the place for a copy of it, which the caller removes. */
-async function convert(
+/** Runs `work` with a copy of the store at `path`. `store` is the place for that copy, which the caller removes. */
+export async function withCopiedStore<T>(
   path: string,
   store: string,
-  database: string,
-  progress?: Progress,
-): Promise<void> {
-  const log = `${followLinks(path)}-wal`;
-  const indexAlone = sizeOf(log) > 0 ? await indexWithoutLog(path, store) : 0;
-  await copyStore(path, store);
-  const backend = await openStore(store, { locked: false });
+  work: (backend: Backend) => Promise<T>,
+): Promise<T> {
   try {
-    // SQLite does not notice a log that is left from an earlier copy, and its pages can add up to a consistent, older store.
-    if (indexAlone > 0 && new StoreContents(backend).position.consistentIndex < indexAlone) {
-      throw failure(
-        `${log} is older than ${path}, and would undo its newest writes. It is left from an earlier copy: delete it`,
-      );
+    const log = `${followLinks(path)}-wal`;
+    const indexAlone = sizeOf(log) > 0 ? await indexWithoutLog(path, store) : 0;
+    await copyStore(path, store);
+    const backend = await openStore(store, { locked: false });
+    try {
+      // This also refuses a database without a state row, which `MvccStore.open` would take for a new store.
+      const { consistentIndex } = new StoreContents(backend).position;
+      // SQLite does not notice a log that is left from an earlier copy, and its pages can add up to a consistent, older store.
+      if (consistentIndex < indexAlone) {
+        throw failure(
+          `${log} is older than ${path}, and would undo its newest writes. It is left from an earlier copy: delete it`,
+        );
+      }
+      return await work(backend);
+    } finally {
+      await backend.close();
     }
-    await writeAsDatabase(backend, database, progress);
-  } finally {
-    await backend.close();
+  } catch (error) {
+    throw explainUnreadable(error, path, store);
   }
 }
 

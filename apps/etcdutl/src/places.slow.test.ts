@@ -9,6 +9,7 @@ import { findEngine, openStore } from '@kv/engine';
 import { need, needs } from '@kv/harness';
 import { MvccStore } from '@kv/mvcc';
 import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
+import { damageKinds, damageStore, fillStore } from '@kv/mvcc/testing';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   backup,
@@ -193,6 +194,21 @@ it.each(['log', 'member/log'])(
     expect(await stateOf(data, join(data, name))).toEqual(BACKUP_STATE);
   },
 );
+
+it.each(damageKinds)('hashkv refuses a store with %s', async (kind) => {
+  const path = join(root, 'db');
+  {
+    await using filled = await MvccStore.open(await openStore(path));
+    fillStore(filled);
+  }
+  await mustRun('hashkv', path);
+  const backend = await openStore(path);
+  damageStore(backend, kind, (bound) => bound >> 1);
+  await backend.close();
+  const { stdout, stderr } = await kvutl('hashkv', path);
+  expect(stdout).toBe('');
+  expect(stderr).toContain('Copy the store again');
+});
 
 it('no command needs the temporary folder', async () => {
   await makeMember(data);

@@ -1,10 +1,12 @@
 /** `hashkv`: the hash that a member would give for the history in a file. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ByteSource } from '@kv/bolt';
 import { ExitCode } from '@kv/ctl';
-import { MvccStore, SqliteBackend, type KeyValueHash } from '@kv/mvcc';
+import { MvccStore, SqliteBackend, type Backend, type KeyValueHash } from '@kv/mvcc';
 import { readDatabase } from '@kv/snapshot';
-import { withDatabase } from '../database-file.js';
+import { isStore, storeBytes, withCopiedStore, withDatabase } from '../database-file.js';
 import { outputOf } from '../output.js';
 import { withScratch } from '../scratch.js';
 import { placeToImport } from '../space.js';
@@ -21,7 +23,9 @@ export const hashkv: UtilityCommand = async (utility) => {
   const revision = Number(utility.flags.int('rev'));
   const output = outputOf(utility);
   const found = await withUnpacked(path, (file) =>
-    withDatabase(file, (database) => hashOfDatabase(database, revision)),
+    existsSync(file) && isStore(file)
+      ? hashOfStore(file, revision)
+      : withDatabase(file, (database) => hashOfDatabase(database, revision)),
   );
   output.print([
     { title: 'hash', key: 'hash', field: 'Hash', value: found.hash },
@@ -41,24 +45,34 @@ export const hashkv: UtilityCommand = async (utility) => {
   return ExitCode.success;
 };
 
+function hashOfStore(path: string, revision: number): Promise<KeyValueHash> {
+  return withScratch(
+    (folder) =>
+      withCopiedStore(path, join(folder, 'store'), (backend) => hashOf(backend, revision)),
+    { source: path, bytes: storeBytes(path) },
+  );
+}
+
 function hashOfDatabase(database: ByteSource, revision: number): Promise<KeyValueHash> {
   return withScratch(async (folder) => {
     const backend = await SqliteBackend.open(join(folder, 'db'), { locked: false, isDraft: true });
     try {
       await readDatabase(database, backend);
-      await using store = await MvccStore.open(backend);
-      return hashOf(store, revision);
+      return await hashOf(backend, revision);
     } finally {
       await backend.close();
     }
   }, placeToImport(database));
 }
 
-function hashOf(store: MvccStore, revision: number): KeyValueHash {
+async function hashOf(backend: Backend, revision: number): Promise<KeyValueHash> {
+  await using store = await MvccStore.open(backend);
   const task = store.hashKv(revision);
   if (!('step' in task)) throw failure(PROBLEMS[task.type]);
   for (;;) {
     const hash = task.step();
     if (hash !== undefined) return hash;
+    // A signal is handled only between iterations of the event loop.
+    await nextTurn();
   }
 }
