@@ -3,7 +3,7 @@ import type { TreePage } from './page.js';
 
 export class BoltCursor {
   /** What the page of the pair at hand was read into: it is never written again. */
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Buffer = Buffer.alloc(0);
   /** Where its key begins there. */
   keyStart = 0;
   /** Where the key ends, and the value begins. */

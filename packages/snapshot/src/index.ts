@@ -14,7 +14,7 @@ export {
 export type { Row, StoreChanges } from './from-etcd/read-database.js';
 export { streamContents } from './to-etcd/stream-database.js';
 export { writeDatabase } from './to-etcd/write-database.js';
-export { readRevisionKey } from './etcd-schema.js';
+export { RevisionReader } from './etcd-schema.js';
 export { adoptMember, isDatabase } from './from-etcd/adopt-member.js';
 // These belong to the offline operations. They are re-exported because programs import them from here.
 export { isKeptOriginal, logBytes } from '@kv/mvcc/offline';

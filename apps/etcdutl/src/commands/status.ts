@@ -1,11 +1,17 @@
 /** `snapshot status`: what is in a backup, after each page of it was checked. */
 import { existsSync } from 'node:fs';
 import { humanBytes } from '@kv/base';
-import { BoltReader, checkDatabase, type BoltBucket, type FileSource } from '@kv/bolt';
+import {
+  BoltReader,
+  checkDatabase,
+  type BoltBucket,
+  type BoltCursor,
+  type FileSource,
+} from '@kv/bolt';
 import { ExitCode } from '@kv/ctl';
 import { ExitError } from '@kv/ctl/internal';
-import { readRevisionKey } from '@kv/snapshot';
-import { utf8Encoder, WireReader } from '@kv/wire';
+import { RevisionReader } from '@kv/snapshot';
+import { utf8Encoder, WireReader, WireType } from '@kv/wire';
 import { crc32c } from '@kv/wire/crc32c';
 import { withDatabase } from '../database-file.js';
 import { outputOf } from '../output.js';
@@ -56,22 +62,19 @@ function statusOf(source: FileSource): BackupStatus {
     throw failure([head, ...problems].join('\n'));
   }
   const history = new History();
-  let hash = 0;
-  const add = (bytes: Uint8Array): void => {
-    hash = crc32c(bytes, 0, bytes.length, hash);
-  };
+  const hash = new SpanChecksum();
   for (const entry of database.root.entries()) {
     const name = Buffer.from(entry.key).toString('latin1');
     if (!entry.isBucket) throw failure(`nil bucket: ${JSON.stringify(name)}`);
-    add(entry.key);
-    for (const { key, value } of database.root.open(entry).entries()) {
-      add(key);
-      add(value);
-      if (name === 'key') history.add(key, value);
+    hash.add(entry.key, 0, entry.key.length);
+    const pairs = database.root.open(entry).cursor();
+    while (pairs.next()) {
+      hash.add(pairs.bytes, pairs.keyStart, pairs.valueEnd);
+      if (name === 'key') history.add(pairs);
     }
   }
   return {
-    hash,
+    hash: hash.value,
     revision: history.revision,
     totalKey: history.live.size,
     totalSize: database.bytes,
@@ -82,32 +85,53 @@ function statusOf(source: FileSource): BackupStatus {
 const versionOf = (meta: BoltBucket | undefined): string =>
   Buffer.from(meta?.get(utf8Encoder.encode('storageVersion')) ?? '').toString('latin1');
 
+/** A CRC-32C that joins adjacent spans, such as the pairs of a page, because long input is several times cheaper for each byte. */
+class SpanChecksum {
+  #before = 0;
+  #bytes: Uint8Array = new Uint8Array(0);
+  #start = 0;
+  #end = 0;
+
+  /** `bytes` must not change afterwards. */
+  add(bytes: Uint8Array, start: number, end: number): void {
+    if (bytes !== this.#bytes || start !== this.#end) {
+      this.#before = this.value;
+      this.#bytes = bytes;
+      this.#start = start;
+    }
+    this.#end = end;
+  }
+
+  get value(): number {
+    return crc32c(this.#bytes, this.#start, this.#end, this.#before);
+  }
+}
+
 class History {
   revision = 0;
   readonly live = new Set<string>();
+  readonly #key = new RevisionReader();
 
-  add(key: Uint8Array, value: Uint8Array): void {
-    const revision = readRevisionKey(key);
-    if (revision === undefined) {
+  add({ bytes, keyStart, valueStart, valueEnd }: BoltCursor): void {
+    if (!this.#key.read(bytes, keyStart, valueStart)) {
       const what = `error during bucket key iteration, name: "key" err: cannot parse revision key: `;
-      throw failure(what + Buffer.from(key).toString('hex'));
+      throw failure(what + bytes.toString('hex', keyStart, valueStart));
     }
-    this.revision = revision.main;
-    const name = keyOf(value);
-    if (revision.isTombstone) this.live.delete(name);
+    this.revision = this.#key.main;
+    const name = keyOf(bytes, valueStart, valueEnd);
+    if (this.#key.isTombstone) this.live.delete(name);
     else this.live.add(name);
   }
 }
 
-const KEY_FIELD = 0x0a;
+const KEY_FIELD = 1;
 
-/** The key of an encoded `mvccpb.KeyValue`, one character for each byte. */
-function keyOf(keyValue: Uint8Array): string {
-  const reader = new WireReader(keyValue);
-  while (!reader.done) {
-    const tag = reader.fieldTag();
-    if (tag === KEY_FIELD) return Buffer.from(reader.bytes()).toString('latin1');
-    reader.skip(tag);
+/** The key of the `mvccpb.KeyValue` in `bytes[start, end)`, one character for each byte. */
+function keyOf(bytes: Buffer, start: number, end: number): string {
+  const reader = new WireReader(bytes, start, end);
+  while (reader.next()) {
+    if (reader.is(KEY_FIELD, WireType.length))
+      return bytes.toString('latin1', reader.from, reader.to);
   }
   return '';
 }
