@@ -6,7 +6,8 @@ import { enforce, PreflightError, resultsOf, type CheckResult } from '@kv/base/p
 import { shellWord } from '@kv/base/shell';
 import type { ByteSource } from '@kv/bolt';
 import type { Io } from '@kv/ctl';
-import { foundingClusterId, type MemberConfig } from '@kv/member';
+import type { MemberConfig } from '@kv/member';
+import { foundingClusterId } from '@kv/member/offline';
 import { readRows } from '@kv/snapshot';
 import { failure, Hint, logTo } from './utility.js';
 

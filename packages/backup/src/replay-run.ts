@@ -7,7 +7,7 @@ import { open, readdir, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '@kv/base';
 import { BoltError, FileSource } from '@kv/bolt';
-import { Replay } from '@kv/member';
+import { Replay } from '@kv/member/offline';
 import { MvccError, SqliteBackend, type Backend } from '@kv/mvcc';
 import { readDatabase } from '@kv/snapshot';
 import { describeQuery, type RestoreQuery } from './choose-history.js';

@@ -1,7 +1,8 @@
 /** The checks before a restore, which `kvutl snapshot restore` and `--initial-restore-from` share. None of them asks a peer. */
 import { errorOf, textOf } from '@kv/base';
 import { checkFreeSpace, checkPeerUrls, resultsOf, type CheckResult } from '@kv/base/preflight';
-import { describeUserChange, FEATURE_VERSION, storedAlarmOf, type MemberConfig } from '@kv/member';
+import type { MemberConfig } from '@kv/member';
+import { describeUserChange, FEATURE_VERSION, storedAlarmOf } from '@kv/member/offline';
 import { freeSpace } from '@kv/mvcc/offline';
 import { readRows, type ByteSource } from '@kv/snapshot';
 import type { BackupHistory } from './history.js';

@@ -74,12 +74,10 @@ export { foundingClusterId } from './startup/founding.js';
 export { clusterIdOf, foundingMemberId } from './startup/identity.js';
 export { askCluster } from './startup/remote-cluster.js';
 export { checkVersion as checkClusterVersion } from './startup/version-window.js';
-export { findDifference } from './startup/same-urls.js';
-export { describeUserChange, Replay } from './startup/replay.js';
+export { Replay } from './startup/replay.js';
 export { storedAlarmOf } from './state/alarms.js';
 export { initialStateFolder, writeInitialState } from './startup/initial-state.js';
 export type { InitialState } from './startup/initial-state.js';
-export { restoreMember } from './startup/restore.js';
 export {
   bootstrapProblem,
   initialClusterText,

@@ -284,6 +284,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'member-services.ts',
     'member.ts',
     'follow',
+    'offline.ts',
     'scratch-member.ts',
     'take-over.ts',
     'testing',

@@ -4,13 +4,13 @@ import { parseUrlList, silentLogger, systemClock, type Parsed } from '@kv/base';
 import { ExitCode } from '@kv/ctl';
 import { ExitError } from '@kv/ctl/internal';
 import { Progress, toText } from '@kv/ctl/grammar';
+import type { MemberConfig } from '@kv/member';
 import {
   bootstrapProblem,
   defaultMemberConfig,
   findDifference,
   parseInitialCluster,
-  type MemberConfig,
-} from '@kv/member';
+} from '@kv/member/offline';
 import { runOperation } from '@kv/mvcc/offline';
 import { addressOf } from '@kv/rpc/network';
 import { assertContinuous, historyOf, parseRestoreQuery } from '../continuous-backup.js';

@@ -6,12 +6,8 @@ import { readIdentities } from '@kv/age';
 import { hexOf } from '@kv/base';
 import type { CheckResult } from '@kv/base/preflight';
 import { FileSink, FileSource } from '@kv/bolt';
-import {
-  foundingClusterId,
-  initialStateFolder,
-  writeInitialState,
-  type InitialState,
-} from '@kv/member';
+import type { InitialState } from '@kv/member';
+import { foundingClusterId, initialStateFolder, writeInitialState } from '@kv/member/offline';
 import { SqliteBackend, StoreContents } from '@kv/mvcc';
 import { writeDatabase } from '@kv/snapshot';
 import type { Catalogue } from '../catalogue.js';

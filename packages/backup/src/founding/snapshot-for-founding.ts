@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hexOf } from '@kv/base';
 import { FileSource } from '@kv/bolt';
-import { foundingClusterId, initialStateFolder, writeInitialState } from '@kv/member';
+import { foundingClusterId, initialStateFolder, writeInitialState } from '@kv/member/offline';
 import { describeHistories } from '../describe.js';
 import { BackupError } from '../errors.js';
 import { lineageOfRestore } from '../lineage.js';
