@@ -1,7 +1,7 @@
 /** Builds the table of members for etcd, whose members do not ask each other. kvctl asks each of its endpoints for the status instead. */
-import { services } from '@kv/client/browser-admin';
 import type { MemberListResponse } from '@kv/proto';
-import type { StatusResponse } from '@kv/proto/maintenance';
+import { clusterService } from '@kv/proto/cluster';
+import { maintenanceService, type StatusResponse } from '@kv/proto/maintenance';
 import {
   type MemberStatus,
   MemberStatus_Kind,
@@ -36,12 +36,12 @@ export async function surveyOf(
   const ask = async (endpoint: string): Promise<Asked> => {
     const metadata = [['kvctl-endpoint', endpoint]] as const;
     const status = await raw
-      .call(services.maintenance.status, {}, { signal, metadata, timeoutMs: TIMEOUT_MS })
+      .call(maintenanceService.status, {}, { signal, metadata, timeoutMs: TIMEOUT_MS })
       .catch(() => undefined);
     return { url: urlOf(endpoint, kvctl), status };
   };
   const [list, asked] = await Promise.all([
-    raw.call(services.cluster.memberList, { linearizable: false }, { signal }),
+    raw.call(clusterService.memberList, { linearizable: false }, { signal }),
     Promise.all(kvctl.endpoints.map(ask)),
   ]);
   return combined(list, asked);

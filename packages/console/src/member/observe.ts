@@ -1,5 +1,4 @@
 /** Gathers the facts of `kvctl doctor` from the one member that a page may ask. */
-import { services } from '@kv/client/browser-admin';
 import {
   backupOf,
   failed,
@@ -15,6 +14,7 @@ import {
   type Page,
   type Sample,
 } from '@kv/ctl/browser';
+import { clusterService } from '@kv/proto/cluster';
 import { nowMs } from '../data/clock.js';
 import { problemText } from './problems.js';
 import type { Session } from './session.js';
@@ -57,7 +57,7 @@ async function confirmQuorum(session: Session): Promise<Observed<true>> {
   // Unlike the read of a key, this needs no permission, so it adds no refusals to the audit log.
   const settings = { timeoutMs: TIMEOUT_MS };
   return session.client.raw
-    .call(services.cluster.memberList, { linearizable: true }, settings)
+    .call(clusterService.memberList, { linearizable: true }, settings)
     .then(
       () => ({ value: true }),
       () => failed('other', 'a linearizable read did not complete'),
@@ -74,7 +74,7 @@ export async function observe(
     getPage(session, '/metrics').then((result) => ({ result, timeMs: nowMs() })),
     observed(
       session.client.raw
-        .call(services.cluster.memberList, list, { timeoutMs: TIMEOUT_MS })
+        .call(clusterService.memberList, list, { timeoutMs: TIMEOUT_MS })
         .then(membersIn),
     ),
     confirmQuorum(session),

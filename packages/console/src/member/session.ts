@@ -1,6 +1,5 @@
 /** The connection to the member that served the page, or to the one that kvctl has chosen, for one user. A password is kept only in memory. */
 import { Client, type AuthOptions } from '@kv/client/browser';
-import { services } from '@kv/client/browser-admin';
 import {
   EVERYTHING,
   hasCode,
@@ -11,6 +10,8 @@ import {
   type Span,
   type Status,
 } from '@kv/ctl/browser';
+import { authService } from '@kv/proto/auth';
+import { maintenanceService } from '@kv/proto/maintenance';
 import { fromBytes, toBytes } from '../data/bytes.js';
 import { Cell } from '../data/cell.js';
 import { nowMs, pause, repeat } from '../data/clock.js';
@@ -138,7 +139,7 @@ export class Session {
     const password = typeof auth.password === 'string' ? auth.password : await auth.password();
     try {
       const login = { name: auth.user, password };
-      return (await this.client.raw.call(services.auth.authenticate, login, { signal })).token;
+      return (await this.client.raw.call(authService.authenticate, login, { signal })).token;
     } catch (error) {
       if (hasCode(error, 'authNotEnabled')) return undefined;
       throw error;
@@ -223,6 +224,6 @@ async function commonNameOfBrowser(): Promise<string | undefined> {
 
 async function readStatus({ raw }: Client): Promise<Status> {
   return statusOf(
-    await raw.call(services.maintenance.status, {}, { timeoutMs: HEARTBEAT_TIMEOUT_MS }),
+    await raw.call(maintenanceService.status, {}, { timeoutMs: HEARTBEAT_TIMEOUT_MS }),
   );
 }

@@ -1,5 +1,4 @@
 /** Asks the member which prefixes and clients cause its load, which take its space, and which have quotas. */
-import { services } from '@kv/client/browser-admin';
 import {
   fullestFirst,
   printable,
@@ -9,6 +8,7 @@ import {
   type QuotaRow,
   type SpaceView,
 } from '@kv/ctl/browser';
+import { clusterService } from '@kv/proto/cluster';
 import { quotasService } from '@kv/proto/quotas';
 import { topService, type KeyGrouping, type TrafficResponse } from '@kv/proto/top';
 import { toBytes } from '../data/bytes.js';
@@ -96,7 +96,7 @@ async function uncounted(
 ): Promise<Gap[]> {
   // A learner refuses this request, and is never the only member.
   const list = await session.client.raw
-    .call(services.cluster.memberList, { linearizable: false }, { signal })
+    .call(clusterService.memberList, { linearizable: false }, { signal })
     .catch(() => undefined);
   const names = list?.members
     .filter(
