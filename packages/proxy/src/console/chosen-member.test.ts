@@ -72,6 +72,40 @@ it('reaches a last survivor that has stepped aside, and only until a member acce
   expect(chosen.client).toBe(ordinary);
 });
 
+/** Its members respond only to a call with the long time limit. */
+function slowCallerOf(members: Members, limits: unknown[] = []): Caller {
+  const { endpoints, call } = callerOf(members);
+  return {
+    endpoints,
+    call: (method, request, settings) => {
+      limits.push(settings?.timeoutMs);
+      return settings?.timeoutMs === PATIENCE.timeoutMs
+        ? call(method, request, settings)
+        : Promise.reject(new Error('no response yet'));
+    },
+  };
+}
+
+it('does not wait out the long time limit before it takes a survivor without a leader', async () => {
+  const limits: unknown[] = [];
+  const ordinary = slowCallerOf({ a: new Error('frozen'), b: new Error('sent away') }, limits);
+  const alone = callerOf({ a: new Error('frozen'), b: NO_LEADER });
+  const chosen = await ChosenMember.open(ordinary, () => Promise.resolve(alone), PATIENCE);
+  expect(chosen.endpoint).toBe('b');
+  expect(limits).not.toContain(PATIENCE.timeoutMs);
+});
+
+it('keeps the ordinary client of a member that is merely slow', async () => {
+  const members = { a: statusWith(), b: new Error('down') };
+  const ordinary = slowCallerOf(members);
+  const chosen = await ChosenMember.open(
+    ordinary,
+    () => Promise.resolve(callerOf(members)),
+    PATIENCE,
+  );
+  expect(chosen.client).toBe(ordinary);
+});
+
 it('reports the error of the first endpoint if none responds', async () => {
   const members = { a: new Error('first'), b: new Error('second') };
   await expect(ChosenMember.open(callerOf(members), refuse, PATIENCE)).rejects.toThrow('first');

@@ -97,10 +97,7 @@ export class ChosenMember<Client extends Caller = RawClient> {
 
   /** Checks the chosen member, and moves to a better one if there is any. Rejects if no member responds. */
   async review(): Promise<void> {
-    const settings = { timeoutMs: this.#patience.suspectAfterMs };
-    const present = await this.#ask(this.#client, this.#endpoint, settings).catch(() => undefined);
-    const { client, endpoint, status } =
-      present !== undefined && canWrite(present.status) ? present : await this.#findBest();
+    const { client, endpoint, status } = (await this.#findQuickly()) ?? (await this.#findSlowly());
     this.#clusterId = status.header?.clusterId;
     if (endpoint === this.#endpoint && client === this.#chosenClient) return;
     this.#endpoint = endpoint;
@@ -110,12 +107,40 @@ export class ChosenMember<Client extends Caller = RawClient> {
     ended.abort(MOVED);
   }
 
+  /** Chooses among the members that respond promptly, so that those that are down do not delay the move to a survivor. */
+  async #findQuickly(): Promise<Candidate<Client> | undefined> {
+    const timeoutMs = this.#patience.suspectAfterMs;
+    const present = await this.#ask(this.#client, this.#endpoint, { timeoutMs }).catch(
+      () => undefined,
+    );
+    if (present !== undefined && canWrite(present.status)) return present;
+    const best = await this.#findBest(timeoutMs).catch(() => undefined);
+    if (best !== undefined) return best;
+    // A member that has a leader may only have been slow. Changing its client would end the page's calls for nothing.
+    const survivor = await this.#findSurvivor();
+    return survivor?.status.leader === 0n ? survivor : undefined;
+  }
+
+  async #findSlowly(): Promise<Candidate<Client>> {
+    try {
+      return await this.#findBest(this.#patience.timeoutMs);
+    } catch (error) {
+      const survivor = await this.#findSurvivor();
+      if (survivor === undefined) throw error;
+      return survivor;
+    }
+  }
+
+  /** The chosen one is the first. */
+  get #endpoints(): readonly string[] {
+    return [...new Set([this.#endpoint, ...this.#client.endpoints])];
+  }
+
   /** Returns the first member to respond that can write. Failing that, it returns one that can be read, preferably the chosen one. */
-  async #findBest(): Promise<Candidate<Client>> {
+  async #findBest(timeoutMs: number): Promise<Candidate<Client>> {
     const found = new AbortController();
-    const settings = { timeoutMs: this.#patience.timeoutMs, signal: found.signal };
-    const endpoints = new Set([this.#endpoint, ...this.#client.endpoints]);
-    const asked = [...endpoints].map((endpoint) => this.#ask(this.#client, endpoint, settings));
+    const settings = { timeoutMs, signal: found.signal };
+    const asked = this.#endpoints.map((endpoint) => this.#ask(this.#client, endpoint, settings));
     const ifWritable = async (each: Promise<Candidate<Client>>): Promise<Candidate<Client>> => {
       const candidate = await each;
       if (!canWrite(candidate.status)) throw new Error(`${candidate.endpoint} cannot write`);
@@ -126,9 +151,8 @@ export class ChosenMember<Client extends Caller = RawClient> {
     } catch (error) {
       const results = await Promise.allSettled(asked);
       const readable = results.find((result) => result.status === 'fulfilled');
-      const last = readable?.value ?? (await this.#findSurvivor([...endpoints]));
-      if (last === undefined) throw (error as AggregateError).errors[0];
-      return last;
+      if (readable === undefined) throw (error as AggregateError).errors[0];
+      return readable.value;
     } finally {
       found.abort();
     }
@@ -138,7 +162,8 @@ export class ChosenMember<Client extends Caller = RawClient> {
    * With `--step-aside`, a member that reaches no peer turns away a client of several endpoints, although it may be the last survivor. Asking each
    * member alone is the last resort, because such a client would also stay with a sick member while the others are healthy.
    */
-  async #findSurvivor(endpoints: readonly string[]): Promise<Candidate<Client> | undefined> {
+  async #findSurvivor(): Promise<Candidate<Client> | undefined> {
+    const endpoints = this.#endpoints;
     if (endpoints.length === 1) return undefined;
     const settings = { timeoutMs: this.#patience.suspectAfterMs };
     const askAlone = async (endpoint: string): Promise<Candidate<Client>> => {
