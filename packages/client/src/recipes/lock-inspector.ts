@@ -3,6 +3,7 @@ import type { CallSettings } from '../calls/raw.js';
 import type { KeyValue } from '../data/key-value.js';
 import { readWaiters, waiterTest } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
+import { isRegistration } from './service.js';
 
 /** A caller that holds a lock or waits for it. */
 export interface LockCaller {
@@ -53,7 +54,10 @@ export async function inspectLock(
   const read = async (folder: string): Promise<readonly KeyValue[]> =>
     (await readWaiters(client, folder, limit + 1, settings)).waiters;
   const own = await read(name);
-  if (!own.some((kv) => lockNameOf(kv.keyText(), kv.lease) !== undefined)) return undefined;
+  // A Go program may use its lease as the ID under which it registers with a service.
+  const isCaller = (kv: KeyValue): boolean =>
+    lockNameOf(kv.keyText(), kv.lease) !== undefined && !isRegistration(kv);
+  if (!own.some(isCaller)) return undefined;
   const mode = MODES.find((each) => name.endsWith(`/${each}`));
   if (mode !== undefined) {
     const parent = name.slice(0, name.lastIndexOf('/'));

@@ -314,6 +314,16 @@ function metadataOf(value: string): Json {
   return (JSON.parse(value) as { readonly Metadata?: Json }).Metadata ?? null;
 }
 
+/** Whether a value is one that this client or etcd's registers. An election may store an `Addr` too, but has no reason for an `Op`. */
+export function isRegistration(kv: KeyValue): boolean {
+  try {
+    const { Op, Addr } = JSON.parse(kv.text()) as Readonly<Record<string, unknown>>;
+    return Op === 0 && typeof Addr === 'string';
+  } catch {
+    return false;
+  }
+}
+
 /** Skips values that are not endpoints, as etcd's client does. */
 function endpointsOf(service: string, kvs: Iterable<KeyValue>): readonly ServiceEndpoint[] {
   const endpoints: ServiceEndpoint[] = [];
