@@ -1,6 +1,7 @@
 /** Makes the calls of the JSON gateway with kvctl's gRPC client, and so with its certificate and its user, at the chosen member. */
 import type { CallSettings, RawClient } from '@kv/client/raw';
 import type { MethodDescriptor, MethodKind } from '@kv/proto';
+import { clusterService } from '@kv/proto/cluster';
 import { maintenanceService } from '@kv/proto/maintenance';
 import { topService } from '@kv/proto/top';
 import { RpcCode, RpcError } from '@kv/rpc';
@@ -9,9 +10,13 @@ import { GATEWAY_METHODS, type GatewayOptions } from '@kv/server/gateway';
 import { callerMetadata, rawMethod, statusOf } from '../upstream.js';
 import { readStatus, type ChosenMember } from './chosen-member.js';
 
-/** With this metadata, a request for the status or the traffic goes to another of kvctl's endpoints. The page fills Top and its table of etcd's members that way. */
+/** With this metadata, a request for the status, the members or the traffic goes to another of kvctl's endpoints. The page fills Doctor, Top and its table of etcd's members that way. */
 const ENDPOINT_METADATA = 'kvctl-endpoint';
-const ADDRESSABLE: readonly string[] = [maintenanceService.status.path, topService.traffic.path];
+const ADDRESSABLE: readonly string[] = [
+  maintenanceService.status.path,
+  clusterService.memberList.path,
+  topService.traffic.path,
+];
 
 /** The page's credentials are only for kvctl, which has its own for the members. */
 const CREDENTIALS: readonly string[] = ['token', 'authorization'];

@@ -39,7 +39,7 @@ async function start() {
     return Promise.resolve(kvService.range.response.encode(RangeResponse.create({ kvs })));
   };
   const served = await serveConsole({
-    client: { endpoints: ['m1:2379'], call } as unknown as RawClient,
+    client: { endpoints: ['m1:2379', 'm2:2379'], call } as unknown as RawClient,
     connectAlone: () => Promise.reject(new Error('not needed')),
     port: 0,
     user: 'root',
@@ -157,5 +157,9 @@ it("passes none of the page's credentials on, and asks only its own endpoints", 
   const elsewhere = { authorization, 'grpc-metadata-kvctl-endpoint': 'elsewhere:2379' };
   expect(await send('POST', '/v3/_kv/top/traffic', elsewhere)).toMatchObject({ status: 400 });
   expect((await send('GET', '/_kv/backup', { authorization })).body).toBe('m1:2379/backup');
+  const metricsAt = (endpoint: string): Promise<unknown> =>
+    send('GET', `/metrics?endpoint=${encodeURIComponent(endpoint)}`, { authorization });
+  expect(await metricsAt('m2:2379')).toMatchObject({ body: 'm2:2379/metrics' });
+  expect(await metricsAt('elsewhere:2379')).toMatchObject({ status: 400 });
   expect((await send('GET', '/debug/vars', { authorization })).status).toBe(404);
 });

@@ -31,7 +31,7 @@ const SESSION_PATH = '/_kv/console/session';
 /** Tells the page that it needs the token. `console/src/member/kvctl.ts` looks for it. */
 const PAGE_MARK = '<meta name="served-by" content="kvctl" />';
 
-/** The page's paths for a member's HTTP pages, with the paths that all releases of a member serve them at. */
+/** The page's paths for a member's HTTP pages, with the paths that all releases of a member serve them at. The parameter `endpoint` can name the member. */
 const MEMBER_PAGES: ReadonlyMap<string, string> = new Map([
   ['/metrics', '/metrics'],
   ['/_kv/backup', '/backup'],
@@ -188,7 +188,13 @@ function privateRoutes(
     }
     const path = MEMBER_PAGES.get(request.path);
     if (path === undefined) return notFound(request, reply);
-    const { status, text, date } = await getPage(endpoint, path, request.signal).catch(
+    const asked = new URLSearchParams(request.query).get('endpoint') ?? endpoint;
+    // kvctl's certificate goes only to the endpoints that its user has named.
+    if (!client.endpoints.includes(asked)) {
+      replyText(reply, 400, 'that is not one of the endpoints of kvctl\n');
+      return;
+    }
+    const { status, text, date } = await getPage(asked, path, request.signal).catch(
       (error: unknown): MemberPage => ({ status: 502, text: `${String(error)}\n` }),
     );
     replyText(reply, status, text, date === undefined ? {} : { Date: date });
