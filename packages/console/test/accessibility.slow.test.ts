@@ -53,7 +53,7 @@ describe('axe-core', needs(needChromium()), () => {
       for (const name of controls) await tab.press(name);
       await tab.page.waitForSelector(complete, { timeout: 60_000 });
       for (const [scheme, width] of [
-        ['dark', 390],
+        ['dark', 360],
         ['light', 1280],
       ] as const) {
         await tab.page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
@@ -64,6 +64,12 @@ describe('axe-core', needs(needChromium()), () => {
         expect
           .soft(await tab.cutOff('main :is(a, button, input), dialog button'), where)
           .toEqual([]);
+        const overflowing = await tab.page.$$eval('.tile', (tiles) =>
+          tiles
+            .filter((tile) => tile.scrollWidth > tile.clientWidth)
+            .map((tile) => tile.textContent),
+        );
+        expect.soft(overflowing, where).toEqual([]);
         const pageWidth = (): Promise<number> =>
           tab.page.evaluate(() => document.documentElement.scrollWidth);
         await expect.poll(pageWidth, { message: where }).toBeLessThanOrEqual(width);

@@ -88,6 +88,37 @@ export class Tab {
     });
   }
 
+  /** Whether the browser would ask before a reload. */
+  asksBeforeLeaving(): Promise<boolean> {
+    return this.page.evaluate(
+      () => !dispatchEvent(new Event('beforeunload', { cancelable: true })),
+    );
+  }
+
+  /** Holds back the page's transactions that put a key. They go over WebSockets. */
+  async holdWrites(): Promise<void> {
+    await this.page.evaluate(() => {
+      const { prototype } = WebSocket;
+      const send = Reflect.get(prototype, 'send');
+      const held: (() => void)[] = [];
+      prototype.send = function (data): void {
+        const pass = (): void => {
+          send.call(this, data);
+        };
+        if (typeof data === 'string' && /request_?put/i.test(data)) held.push(pass);
+        else pass();
+      };
+      Reflect.set(globalThis, 'releaseWrites', () => {
+        prototype.send = send;
+        for (const each of held) each();
+      });
+    });
+  }
+
+  async releaseWrites(): Promise<void> {
+    await this.page.evaluate('releaseWrites()');
+  }
+
   /** The text in a field, or undefined while there is no such field. */
   value(selector: string): Promise<string | undefined> {
     return this.page.evaluate(

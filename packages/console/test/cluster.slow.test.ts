@@ -21,6 +21,19 @@ describe('the cluster in the console', needs(needChromium()), () => {
       .toMatch(/Writes [1-9].* Latency .*Writes [\d.]+ m?s .* On disk [\d.]+ [kM]B/);
   });
 
+  it('loads at most 775 kB of files for its first view', async () => {
+    const tab = await bench.open('');
+    await tab.sees('Checks:');
+    const sizes = await tab.page.evaluate(() =>
+      [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')]
+        .filter(({ name }) => name.includes('/console/'))
+        .map((entry) => (entry as PerformanceResourceTiming).decodedBodySize),
+    );
+    const bytes = sizes.reduce((sum, size) => sum + size, 0);
+    expect(bytes).toBeGreaterThan(100_000);
+    expect(bytes).toBeLessThanOrEqual(775_000);
+  });
+
   it('has its busiest prefixes, its clients and its space in top', async () => {
     const tab = await bench.open('');
     const whileWriting = (selector: string): Promise<string> =>
@@ -112,5 +125,15 @@ describe('the cluster in the console', needs(needChromium()), () => {
     await tab.go('keys?key=local');
     await tab.page.reload();
     await tab.sees('copy', '.code');
+    await tab.press('History');
+    await tab.sees(/Revision \d+ Current/);
+    for (const [view, what] of [
+      ['leases', 'Leases and locks'],
+      ['users', 'Users and roles'],
+      ['changes?until=1h-ago', 'The times of revisions'],
+    ] as const) {
+      await tab.go(view);
+      await tab.sees(`${what} cannot be read until this member knows a leader.`);
+    }
   });
 });

@@ -98,6 +98,14 @@ describe('the console in an incident', needs(needChromium()), () => {
     await tab.sees('escaped', 'a.row[href="#/keys?key=land/escaped"]');
     await tab.fill('[type=search]', 'österreich');
     await tab.lists('.matches mark', ['Österreich']);
+    for (const [typed, stored] of [
+      ['STRASSE', 'Straße'],
+      ['istanbul', 'İstanbul'],
+    ] as const) {
+      await write(`land/${stored}`);
+      await tab.fill('[type=search]', typed);
+      await tab.lists('.matches mark', [stored]);
+    }
     await tab.press('Values too');
     for (const shown of ['MÜNCHEN', '"size": 3']) {
       await tab.fill('[type=search]', 'no such text');
@@ -139,6 +147,11 @@ describe('the console in an incident', needs(needChromium()), () => {
       stack.use(await client.semaphore('pool', 2).acquire());
       stack.use(await client.readWriteLock('index').read());
     }
+    // A Go program registers under the ID of its lease. A leader that announces its address is no such registration.
+    const lease = stack.use(await client.lease.session(600));
+    const registration = '{"Op":0,"Addr":"10.0.0.1:443","Metadata":null}';
+    await client.kv.put(`payments/${lease.id.toString(16)}`, registration, { lease });
+    stack.use(await client.lock('leader', { value: '{"Addr":"10.0.0.1:443"}' }));
     const stop = new AbortController();
     const { signal } = stop;
     const waiting = Promise.allSettled([
@@ -161,9 +174,11 @@ describe('the console in an incident', needs(needChromium()), () => {
       'index 2 holders, 1 waiter',
       'jobs 1 holder, 0 waiters',
       'jobs/nightly 1 holder, 0 waiters',
+      'leader 1 holder, 0 waiters',
       'pool 2 permits: 2 holders, 1 waiter',
       'shell 1 holder, 0 waiters',
     ]);
+    await tab.sees('All callers have stored the number 2', '.queue');
     await tab.sees(/kvctl lock on \S+, pid \d+/, '.queue');
     stop.abort();
     await waiting;
@@ -205,9 +220,7 @@ describe('the console in an incident', needs(needChromium()), () => {
     await tab.fill('textarea', 'typed');
     await tab.back();
     await tab.sees('Leases', 'h1');
-    expect(
-      await tab.page.evaluate(() => dispatchEvent(new Event('beforeunload', { cancelable: true }))),
-    ).toBe(false);
+    expect(await tab.asksBeforeLeaving()).toBe(true);
     await tab.press('Log out');
     await tab.sees('You have unsaved text', 'dialog');
     await tab.press('Cancel');
@@ -216,6 +229,48 @@ describe('the console in an incident', needs(needChromium()), () => {
     await tab.press('Keys');
     await expect.poll(() => tab.value('dialog textarea')).toBe('typed');
     await bench.client.auth.users.changePassword('alice', 'alice');
+  });
+
+  it('shows no list of changes, and calls none live, before it has reached the newest one', async () => {
+    for (let batch = 0; batch < 4; batch++) {
+      const then = Array.from({ length: 2500 }, (_, at) => put(`/bulk/${batch}/${at}`, ''));
+      await bench.client.kv.transact({ then });
+    }
+    await write('/bulk/newest');
+    const tab = await openAs('root', 'missing');
+    await tab.page.evaluate(() => {
+      new MutationObserver(() => {
+        const isEarly =
+          document.querySelector('.feed li, .live .ok') !== null &&
+          !document.body.textContent.includes('/bulk/newest');
+        if (isEarly) Reflect.set(globalThis, 'wasEarly', true);
+      }).observe(document.body, { subtree: true, childList: true, attributes: true });
+    });
+    await tab.go('changes?prefix=/bulk/');
+    await tab.sees(/Live changes.*\/bulk\/newest/, 'main');
+    expect(await tab.page.evaluate(() => 'wasEarly' in globalThis)).toBe(false);
+    await bench.client.kv.delete({ prefix: '/bulk/' });
+  });
+
+  it('reports an undo that fails after Back, and asks before a reload or a logout until then', async () => {
+    await write('/app/late', 'old');
+    const revision = await write('/app/late', 'new');
+    const tab = await openAs('alice', 'leases');
+    await tab.go('changes?prefix=/app/late');
+    await tab.press(`Undo revision ${revision}`);
+    await tab.sees('Write 1 key', 'dialog');
+    await write('/app/late', 'newer');
+    await tab.holdWrites();
+    await tab.press('Write 1 key');
+    await tab.back();
+    await tab.sees('Leases', 'h1');
+    expect(await tab.asksBeforeLeaving()).toBe(true);
+    await tab.press('Log out');
+    await tab.sees('The console is still writing', 'dialog');
+    await tab.press('Cancel');
+    await tab.releaseWrites();
+    await tab.sees('The undo has failed. A key changed after the plan was made: /app/late.');
+    expect(await tab.asksBeforeLeaving()).toBe(false);
   });
 
   it('undoes a whole revision despite a filter, and is not blocked by a key without a tick', async () => {

@@ -77,6 +77,8 @@ describe('the console in an outage', needs(needChromium()), () => {
 
     const own = await bench.visit(`${first.clientUrl}/console/#/top`);
     await own.sees('The requests to m1, m2 are not counted.');
+    await own.go('');
+    await own.sees('The checks cover 1 of 3 members.');
     await own.go('missing');
 
     const kvctl = new DaemonProcess({
@@ -102,7 +104,9 @@ describe('the console in an outage', needs(needChromium()), () => {
     expect(await tab.text()).not.toContain('not counted');
 
     await tab.go('');
-    await tab.sees('Checks:');
+    await tab.sees(/Checks: \d\d passed/);
+    expect(await tab.text()).not.toContain('The checks cover');
+    expect(await tab.page.$eval('.checks', (list) => list.textContent)).not.toContain('examined');
     await tab.page.evaluate(() => {
       new MutationObserver(() => {
         if (document.body.textContent.includes('load balancer')) document.title = 'load balancer';
@@ -115,7 +119,8 @@ describe('the console in an outage', needs(needChromium()), () => {
     const other = moved === last ? loaded : last;
     if (moved === last) await cluster.lead(other);
     await tab.sees(/Follower This member/, '[aria-label=Members]');
-    await tab.sees(/Member m\d \(\w+\) does not respond/, '.finding summary');
+    await tab.sees('The checks cover 2 of 3 members.');
+    await tab.sees(/Member m\d \(\w+\) (does not respond|is down)/, '.finding summary');
 
     await other.kill();
     await tab.sees(/This member knows no leader.*Critical.*can reach a quorum/);

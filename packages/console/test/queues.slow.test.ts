@@ -50,12 +50,36 @@ describe('the view of queues', needs(needChromium()), () => {
 
     await tab.press('Discard x');
     await tab.press('Discard job');
-    await tab.sees(/first one \S+ Discarded x\./, '[aria-label="Failed jobs"]');
+    await tab.sees(/first one \S+ 50000 Discarded x\./, '[aria-label="Failed jobs"]');
     await tab.press('Retry x');
     const job = await queue.take();
     expect([job.id, job.text(), job.attempt]).toEqual(['x', 'second', 1]);
     await job.done();
     expect(await bench.client.kv.count({ prefix: 'twice/' })).toBe(0);
+  });
+
+  it('keeps the progress, the button Stop and the result of a run while another view is open', async () => {
+    const queue = bench.client.queue('left');
+    await fail(queue, 'x', 'first', 'one');
+    const tab = await bench.open('queues?name=left');
+    await tab.holdWrites();
+    await tab.press('Retry all');
+    await tab.press('Retry jobs');
+    await tab.sees('Retrying job 1 of 1.');
+    await tab.go('missing');
+    await tab.sees('Not found', 'h1');
+    expect(await tab.asksBeforeLeaving()).toBe(true);
+    await tab.back();
+    await tab.sees('Retrying job 1 of 1. Stop', '.notice');
+    await tab.lists('.card-about [aria-disabled=true]', ['Retry all', 'Discard all']);
+    await tab.go('missing');
+    await tab.sees('Not found', 'h1');
+    await tab.releaseWrites();
+    await tab.sees('Retried 1 failed job of left.');
+    expect(await tab.asksBeforeLeaving()).toBe(false);
+    await tab.back();
+    await tab.sees('Retried 1 failed job of left.', '.notice.ok');
+    await (await queue.take()).done();
   });
 
   it('retries all failed jobs, and offers no action for a key that no queue wrote', async () => {

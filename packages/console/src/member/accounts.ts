@@ -20,6 +20,7 @@ export async function readAccounts(
   wanted: number,
   signal: AbortSignal,
 ): Promise<Accounts> {
+  session.requireLeader('Users and roles');
   const { client, user = '' } = session;
   const { auth } = adminOf(client);
   const isEnabled = await isAuthEnabled(client, signal);

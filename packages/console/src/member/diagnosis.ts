@@ -1,4 +1,4 @@
-/** Runs the checks of `kvctl doctor` on what one member reports. */
+/** Runs the checks of `kvctl doctor` on what the members report. */
 import {
   diagnose,
   printable,
@@ -15,27 +15,35 @@ const LIMITS = { backupAgeMs: 600_000, verificationAgeMs: 172_800_000 };
 
 const NO_CERTIFICATES = 'a web page cannot read certificates';
 
-export function diagnosisOf(origin: string, before: Observation, now: Observation): Diagnosis {
-  const { members, read, backup } = now;
-  const isTls = origin.startsWith('https:');
-  const place = { url: origin, address: new URL(origin).host, isGiven: true, isTls };
-  const endpoint = { ...place, members, before: before.sample, now: now.sample, read, backup };
+/** Two observations of one endpoint. */
+export interface Examined {
+  readonly url: string;
+  readonly before: Observation;
+  readonly now: Observation;
+}
+
+export function diagnosisOf(examined: readonly Examined[]): Diagnosis {
+  const endpoints = examined.map(({ url, before, now: { sample, members, read, backup } }) => {
+    const address = url.replace(/^\w+:\/\//, '');
+    const place = { url, address, isGiven: true, isTls: url.startsWith('https:') };
+    return { ...place, members, before: before.sample, now: sample, read, backup };
+  });
   const facts = {
-    nowMs: now.timeMs,
-    endpoints: [endpoint],
+    nowMs: Math.max(...examined.map(({ now }) => now.timeMs)),
+    endpoints,
     peerCertificates: [],
     localCertificates: [],
   };
-  // The other members were not asked, so their silence is not a finding. The checks record it as a gap.
+  // A member may not have been asked, so its silence is not a finding. The checks record it as a gap.
   const diagnosis = diagnose(facts, LIMITS, ['member-unreachable']);
-  const urls = (members.value ?? []).flatMap(({ clientUrls, peerUrls }) => [
-    ...clientUrls,
-    ...peerUrls,
+  const urls = endpoints.flatMap(({ url, members }) => [
+    url,
+    ...(members.value ?? []).flatMap(({ clientUrls, peerUrls }) => [...clientUrls, ...peerUrls]),
   ]);
-  const hasTls = isTls || urls.some((url) => url.startsWith('https:'));
+  const hasTls = urls.some((url) => url.startsWith('https:'));
   const corrected = (check: CheckResult): CheckResult => {
     if (check.status === 'ignored') {
-      return { ...check, status: 'incomplete', notChecked: ['the other members were not asked'] };
+      return { ...check, status: 'incomplete', notChecked: ['not all members were examined'] };
     }
     if (check.name !== 'certificates' || !hasTls) return check;
     return { ...check, status: 'incomplete', notChecked: [NO_CERTIFICATES] };

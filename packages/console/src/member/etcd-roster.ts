@@ -7,7 +7,7 @@ import {
   MemberStatus_Kind,
   type MembersStatusResponse,
 } from '@kv/proto/members';
-import { urlOf, type Kvctl } from './kvctl.js';
+import { addressedTo, urlOf, type Kvctl } from './kvctl.js';
 import type { Session } from './session.js';
 
 const TIMEOUT_MS = 3000;
@@ -34,9 +34,12 @@ export async function surveyOf(
 ): Promise<Survey> {
   const { raw } = session.client;
   const ask = async (endpoint: string): Promise<Asked> => {
-    const metadata = [['kvctl-endpoint', endpoint]] as const;
     const status = await raw
-      .call(maintenanceService.status, {}, { signal, metadata, timeoutMs: TIMEOUT_MS })
+      .call(
+        maintenanceService.status,
+        {},
+        { signal, timeoutMs: TIMEOUT_MS, ...addressedTo(endpoint) },
+      )
       .catch(() => undefined);
     return { url: urlOf(endpoint, kvctl), status };
   };

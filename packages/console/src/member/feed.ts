@@ -35,25 +35,33 @@ interface Cursor {
 type Ending = 'flooded' | 'compacted' | 'expired' | 'broken' | 'unconfirmed';
 
 export class Feed {
-  /** Whether the member has confirmed the watches, and they have not broken since. */
-  isLive = false;
   /** Rises with every change of the list. */
   version = 0;
   #revisions = new Revisions(1);
   #hidden: readonly Gap[] = [];
   /** The last revision that was left out, because the store was written faster than the feed reads. */
   #skipped = 0;
-  /** Whether the member has shown that the feed has all earlier changes. */
+  /** Whether the member has confirmed the watches, and they have not broken since. */
+  #isWatching = false;
+  /** Whether the member has shown that the feed has all earlier changes, since its stream last broke. */
   #isConfirmed = false;
-  /** Set for a stream that cannot ask for that: when to show the list all the same. */
+  /** Set for a stream that cannot ask for that: when it will have been silent about the past for long enough to show the list all the same. */
   #shownAtMs = Infinity;
 
-  /** Newest first. Undefined until it is known whether there are recent changes. */
+  /** A watch delivers the oldest changes first. Until it has reached the present, the first row is not the newest change. */
+  get #hasCaughtUp(): boolean {
+    return this.#isConfirmed || performance.now() >= this.#shownAtMs;
+  }
+
+  get isLive(): boolean {
+    return this.#isWatching && this.#hasCaughtUp;
+  }
+
+  /** Newest first. Undefined while the feed is catching up. */
   get listed(): Listed<Revision> | undefined {
     const { rows: items, gaps: older, from } = this.#revisions;
     const isInDoubt = !this.#isConfirmed && this.#shownAtMs < Infinity;
-    if (items.length === 0 && !this.#isConfirmed && performance.now() < this.#shownAtMs)
-      return undefined;
+    if (!this.#hasCaughtUp) return undefined;
     const text = `Some revisions up to ${this.#skipped} are left out, because there were too many.`;
     const skipped: Gap[] =
       this.#skipped >= from ? [{ type: 'cutOff', text, next: this.#skipped }] : [];
@@ -88,7 +96,7 @@ export class Feed {
         behind = REVISIONS_BEHIND[level] ?? 0;
         await pause(WINDOW_MS, signal);
       } else if (ending !== 'compacted') {
-        this.isLive = false;
+        [this.#isWatching, this.#isConfirmed, this.#shownAtMs] = [false, false, Infinity];
         behind = FIRST_REVISIONS;
         if (ending === 'broken') await pause(WINDOW_MS, signal);
         else if (stream === overHttp) throw noStream(session);
@@ -146,17 +154,17 @@ export class Feed {
           return 'compacted';
         }
         if (canceled) break;
-        if (created && --unconfirmed === 0) {
-          this.isLive = true;
-          if (stream === overHttp)
-            this.#shownAtMs = Math.min(this.#shownAtMs, performance.now() + SILENCE_MS);
-        }
-        if (isProgress(response)) this.#confirm();
+        if (created && --unconfirmed === 0) this.#isWatching = true;
         const last = events.at(-1)?.kv;
+        const isAboutPast = (last?.modRevision ?? 0n) <= head;
+        if (stream === overHttp && unconfirmed === 0 && isAboutPast && !this.#hasCaughtUp)
+          this.#shownAtMs = performance.now() + SILENCE_MS;
+        if (isProgress(response)) this.#confirm();
         if (cursor === undefined || last === undefined) continue;
         silent.delete(cursor);
         cursor.next = Number(last.modRevision) + 1;
         this.#revisions.add(events, seenAt);
+        if (cursors.every(({ next }) => next > head)) this.#confirm();
         this.version++;
         if (performance.now() - window.startMs > WINDOW_MS)
           window = { startMs: performance.now(), events: 0, bytes: 0 };

@@ -39,10 +39,14 @@ interface HistoryRequest {
 
 /** Lists the changes without reading their values. */
 export async function historyOf(session: Session, request: HistoryRequest): Promise<History> {
-  const versions = await listed(session, request).catch((error: unknown) => {
-    if (!isAbsent(error)) throw error;
-    return walked(session, request);
-  });
+  // The member lists a history linearizably, which without a leader would only end in a timeout.
+  const { hasLeader } = session.status.value;
+  const versions = hasLeader
+    ? await listed(session, request).catch((error: unknown) => {
+        if (!isAbsent(error)) throw error;
+        return walked(session, request);
+      })
+    : await walked(session, request);
   const { changes, compactRevision, mayHaveEarlier = false } = versions;
   const more = versions.more || changes.length > request.wanted;
   return {
@@ -54,7 +58,7 @@ export async function historyOf(session: Session, request: HistoryRequest): Prom
       ...gapIf(
         mayHaveEarlier,
         'unavailable',
-        'Versions from before a deletion are absent, because etcd cannot list them.',
+        `Versions from before a deletion are absent, because ${hasLeader ? 'etcd cannot list them' : 'this member knows no leader'}.`,
       ),
       ...gapIf(
         !more && compactRevision > 0n,
@@ -65,7 +69,7 @@ export async function historyOf(session: Session, request: HistoryRequest): Prom
   };
 }
 
-/** For etcd. A read just before a version finds the version before it, but that does not lead across a deletion. */
+/** For etcd, and for a member without a leader. A read just before a version finds the version before it, but that does not lead across a deletion. */
 async function walked(
   session: Session,
   { key, wanted, signal }: HistoryRequest,

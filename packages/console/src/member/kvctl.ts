@@ -1,4 +1,5 @@
 /** What differs when `kvctl console` serves the page: kvctl logs in to the cluster, and the page proves to kvctl that it is its user's. */
+import type { CallSettings } from '@kv/client/browser';
 import { request } from './origin.js';
 import { withStorage } from './storage.js';
 
@@ -84,6 +85,10 @@ export async function describeKvctl(secret: string): Promise<Kvctl> {
   if (key === secret) key = undefined;
   throw new NotAdmitted();
 }
+
+/** The settings with which a request goes to one of kvctl's endpoints. Without an endpoint, it goes to the member that the page shows. */
+export const addressedTo = (endpoint: string | undefined): CallSettings =>
+  endpoint === undefined ? {} : { metadata: [['kvctl-endpoint', endpoint]] };
 
 /** Returns the endpoint with its scheme, which kvctl lets its user leave out. */
 export const urlOf = (endpoint: string, { isTls }: Kvctl): string =>

@@ -36,6 +36,7 @@ export async function listLeases(
   pages: number,
   signal: AbortSignal,
 ): Promise<LeaseList> {
+  session.requireLeader('Leases and locks', 'The view Keys shows its copy of their keys.');
   const grants = session.grants.value;
   try {
     if (!refused.has(grants))

@@ -76,11 +76,9 @@ export class Monitor {
     if (sample.metrics.failure?.kind === 'unreachable' && observation.members.failure) return;
     const hasRestarted = reading?.startedAt !== (this.#reading ?? reading)?.startedAt;
     this.#addPoint(reading === undefined ? gapAt(timeMs) : pointOf(this.#reading, reading));
-    const diagnosis = diagnosisOf(
-      this.#session.memberUrl,
-      this.#previous ?? observation,
-      observation,
-    );
+    const diagnosis = diagnosisOf([
+      { url: this.#session.memberUrl, before: this.#previous ?? observation, now: observation },
+    ]);
     this.#reading = reading;
     this.#previous = hasRestarted ? undefined : observation;
     const authRevision = families.get('etcd_debugging_auth_revision')?.[0]?.value;

@@ -105,7 +105,9 @@ it('describes each member by what is known of it, and links only to those that c
 
 it('blames a member that the leader misses, but none that was merely not asked', () => {
   const of = (leaderId: string): ReturnType<typeof diagnosisOf> =>
-    diagnosisOf('https://a:2379', observation(leaderId), observation(leaderId));
+    diagnosisOf([
+      { url: 'https://a:2379', before: observation(leaderId), now: observation(leaderId) },
+    ]);
   expect(of('a').findings.filter(({ check }) => check === 'members')).toMatchObject([
     { id: 'member-down', summary: 'Member c (c) is down.' },
   ]);

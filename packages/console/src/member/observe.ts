@@ -1,4 +1,5 @@
-/** Gathers the facts of `kvctl doctor` from the one member that a page may ask. */
+/** Gathers the facts of `kvctl doctor` from one member. */
+import type { CallSettings } from '@kv/client/browser';
 import {
   backupOf,
   failed,
@@ -6,6 +7,7 @@ import {
   metricsOf,
   offsetOf,
   parseMetrics,
+  statusOf,
   textOf,
   type Backup,
   type Families,
@@ -13,9 +15,12 @@ import {
   type Observed,
   type Page,
   type Sample,
+  type Status,
 } from '@kv/ctl/browser';
 import { clusterService } from '@kv/proto/cluster';
+import { maintenanceService } from '@kv/proto/maintenance';
 import { nowMs } from '../data/clock.js';
+import { addressedTo } from './kvctl.js';
 import { problemText } from './problems.js';
 import type { Session } from './session.js';
 
@@ -32,10 +37,10 @@ export interface Observation {
   readonly backup: Observed<Backup>;
 }
 
-async function getPage(session: Session, path: string): Promise<Observed<Page>> {
+async function getPage(session: Session, path: string, query: string): Promise<Observed<Page>> {
   const sentMs = nowMs();
   try {
-    const response = await session.getPage(path.slice(1), AbortSignal.timeout(TIMEOUT_MS));
+    const response = await session.getPage(path.slice(1) + query, AbortSignal.timeout(TIMEOUT_MS));
     if (response.status === BAD_GATEWAY) return failed('unreachable', `${path} did not respond`);
     const clock = offsetOf(response.headers.get('date') ?? undefined, sentMs, nowMs());
     return { value: { status: response.status, text: await response.text(), clock } };
@@ -50,42 +55,72 @@ const observed = <T>(work: Promise<T>): Promise<Observed<T>> =>
     (error: unknown) => failed('other', problemText(error)),
   );
 
-async function confirmQuorum(session: Session): Promise<Observed<true>> {
-  const { hasLeader, isLearner } = session.status.value;
-  if (!hasLeader) return failed('other', 'it knows no leader');
-  if (isLearner) return failed('absent', 'a learner serves no linearizable reads');
+/** The page asks the member that it shows, unless it names one of kvctl's endpoints. */
+const settingsFor = (endpoint: string | undefined): CallSettings => ({
+  timeoutMs: TIMEOUT_MS,
+  ...addressedTo(endpoint),
+});
+
+async function confirmQuorum(
+  session: Session,
+  { value: status, failure }: Observed<Status>,
+  endpoint: string | undefined,
+): Promise<Observed<true>> {
+  if (failure !== undefined) return { failure };
+  if (!status.hasLeader) return failed('other', 'it knows no leader');
+  if (status.isLearner) return failed('absent', 'a learner serves no linearizable reads');
   // Unlike the read of a key, this needs no permission, so it adds no refusals to the audit log.
-  const settings = { timeoutMs: TIMEOUT_MS };
   return session.client.raw
-    .call(clusterService.memberList, { linearizable: true }, settings)
+    .call(clusterService.memberList, { linearizable: true }, settingsFor(endpoint))
     .then(
       () => ({ value: true }),
       () => failed('other', 'a linearizable read did not complete'),
     );
 }
 
-/** Never rejects. A member that had no backup at the `previous` observation is not asked for one again. */
-export async function observe(
+/** Observes the member that the page shows. Never rejects. A member that had no backup at the `previous` observation is not asked for one again. */
+export const observe = (
   session: Session,
   previous: Observation | undefined,
+): Promise<Observation> =>
+  observeAt(session, undefined, previous, () => Promise.resolve({ value: session.status.value }));
+
+/** Like `observe`, for one of kvctl's endpoints. */
+export function observeEndpoint(
+  session: Session,
+  endpoint: string,
+  previous: Observation | undefined,
 ): Promise<Observation> {
-  const list = { linearizable: false };
+  const status = session.client.raw.call(maintenanceService.status, {}, settingsFor(endpoint)).then(
+    (response): Observed<Status> => ({ value: statusOf(response) }),
+    () => failed('unreachable', 'it did not report its status'),
+  );
+  return observeAt(session, endpoint, previous, () => status);
+}
+
+async function observeAt(
+  session: Session,
+  endpoint: string | undefined,
+  previous: Observation | undefined,
+  latestStatus: () => Promise<Observed<Status>>,
+): Promise<Observation> {
+  const query = endpoint === undefined ? '' : `?endpoint=${encodeURIComponent(endpoint)}`;
   const [page, members, read, backup] = await Promise.all([
-    getPage(session, '/metrics').then((result) => ({ result, timeMs: nowMs() })),
+    getPage(session, '/metrics', query).then((result) => ({ result, timeMs: nowMs() })),
     observed(
       session.client.raw
-        .call(clusterService.memberList, list, { timeoutMs: TIMEOUT_MS })
+        .call(clusterService.memberList, { linearizable: false }, settingsFor(endpoint))
         .then(membersIn),
     ),
-    confirmQuorum(session),
+    latestStatus().then((status) => confirmQuorum(session, status, endpoint)),
     previous?.backup.failure?.kind === 'absent'
       ? previous.backup
-      : getPage(session, '/_kv/backup').then(backupOf),
+      : getPage(session, '/_kv/backup', query).then(backupOf),
   ]);
   const text = textOf(page.result, '/metrics');
   const families = parseMetrics(text.value ?? '');
   const sample: Sample = {
-    status: { value: session.status.value },
+    status: await latestStatus(),
     metrics: text.failure === undefined ? metricsOf(families) : text,
     clock: page.result.failure === undefined ? page.result.value.clock : page.result,
   };

@@ -51,13 +51,9 @@ function nameText(name: Bytes): string {
 export const inspectorOf = ({ client }: Session, name: Bytes): QueueInspector =>
   new QueueInspector(client, nameText(name));
 
-/** A queue is read linearizably, which without a leader would only end in a timeout. */
-function surveyOf({ client, status }: Session, name: Bytes): QueueSurvey {
-  if (!status.value.hasLeader)
-    throw new Error(
-      'Queues cannot be read until this member knows a leader. The view Keys shows its copy of their keys.',
-    );
-  return new QueueSurvey(client, nameText(name));
+function surveyOf(session: Session, name: Bytes): QueueSurvey {
+  session.requireLeader('Queues', 'The view Keys shows its copy of their keys.');
+  return new QueueSurvey(session.client, nameText(name));
 }
 
 /** The counts of a queue that the user may read only in part would be wrong. */

@@ -95,6 +95,16 @@ async function layoutsOf({ key, value }: Pair): Promise<Bytes[]> {
 const literal = (bytes: Bytes): string =>
   bytes.replace(/[^]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
 
+const anyOf = (texts: readonly string[]): string =>
+  `(?:${[...new Set(texts)].map((each) => literal(fromText(each))).join('|')})`;
+
+/** The cases of one letter that `toUpperCase` and `toLowerCase` do not lead to from each other. */
+const IRREGULAR_CASES: readonly (readonly string[])[] = [
+  ['σ', 'ς', 'Σ'],
+  ['ß', 'ẞ'],
+  ['i', 'I', 'İ', 'ı'],
+];
+
 /**
  * Matches bytes, so that nothing has to be decoded. Each character stands for its UTF-8 in either case, composed or decomposed. The flag `i` would
  * fold bytes above 127 as if they were Latin-1.
@@ -104,6 +114,7 @@ export function patternOf(text: Bytes): RegExp {
   const spellings = (sequence: Bytes): string => {
     // JSON doubles a backslash, and the field takes two for one.
     if (sequence === '\\') return '\\\\{1,2}';
+    if (/^ss$/i.test(sequence)) return `(?:[sS]{2}|${anyOf(['ß', 'ẞ'])})`;
     const character = textOf(sequence);
     if (character === undefined) return literal(sequence);
     const upper = character.toUpperCase();
@@ -112,11 +123,10 @@ export function patternOf(text: Bytes): RegExp {
       upper,
       character.toLowerCase(),
       upper.toLowerCase(),
-      ...(upper === 'Σ' ? ['ς'] : []),
+      ...(IRREGULAR_CASES.find((each) => each.includes(character)) ?? []),
     ];
-    const forms = new Set(cases.flatMap((each) => [each, each.normalize('NFD')]));
-    return `(?:${[...forms].map((each) => literal(fromText(each))).join('|')})`;
+    return anyOf(cases.flatMap((each) => [each, each.normalize('NFD')]));
   };
   const source = composed === undefined ? text : fromText(composed);
-  return new RegExp(source.replace(/[\xc2-\xf4][\x80-\xbf]+|[^]/g, spellings));
+  return new RegExp(source.replace(/[sS]{2}|[\xc2-\xf4][\x80-\xbf]+|[^]/g, spellings));
 }

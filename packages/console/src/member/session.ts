@@ -163,6 +163,12 @@ export class Session {
     return within(this.grants.value.readable, span);
   }
 
+  /** Throws at once for a read that needs a leader, and without one would only end in a timeout. */
+  requireLeader(what: string, advice = ''): void {
+    if (!this.status.value.hasLeader)
+      throw new Error(`${what} cannot be read until this member knows a leader. ${advice}`.trim());
+  }
+
   refresh(): void {
     this.epoch.set(this.epoch.value + 1);
   }

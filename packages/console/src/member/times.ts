@@ -8,7 +8,7 @@ import type { Session } from './session.js';
 
 /** Returns the last revision that may have been written by a point that the user has typed. A time such as `14:05` includes its whole minute. */
 export async function lastRevisionAt(
-  { client }: Session,
+  session: Session,
   text: string,
   signal: AbortSignal,
 ): Promise<number> {
@@ -17,9 +17,10 @@ export async function lastRevisionAt(
   if ('revision' in point) return Number(point.revision);
   const endMs = point.timeMs + (/^[^:]*\d:\d\d(?![:\d])/.test(text) ? 59_999 : 0);
   if (point.timeMs <= nowMs() && nowMs() <= endMs) return Infinity;
+  session.requireLeader('The times of revisions', 'Give a revision instead.');
   const request = { timeMs: BigInt(endMs) };
   return Number(
-    (await client.raw.call(historyService.revisionAt, request, { signal })).revisionMax,
+    (await session.client.raw.call(historyService.revisionAt, request, { signal })).revisionMax,
   );
 }
 

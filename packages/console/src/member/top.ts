@@ -14,6 +14,7 @@ import { topService, type KeyGrouping, type TrafficResponse } from '@kv/proto/to
 import { toBytes } from '../data/bytes.js';
 import { pause } from '../data/clock.js';
 import { inTurns } from './in-turns.js';
+import { addressedTo } from './kvctl.js';
 import { forbiddenInPart, gapIf, hiddenIn, type Gap, type Listed } from './listed.js';
 import type { Session } from './session.js';
 
@@ -60,9 +61,7 @@ export async function sampleTraffic(
   const errors: unknown[] = [];
   const ask = (endpoint: string | undefined): Promise<TrafficResponse | undefined> => {
     const addressed =
-      endpoint === undefined
-        ? {}
-        : { metadata: [['kvctl-endpoint', endpoint]] as const, timeoutMs: SAMPLE_TIMEOUT_MS };
+      endpoint === undefined ? {} : { ...addressedTo(endpoint), timeoutMs: SAMPLE_TIMEOUT_MS };
     return raw
       .call(topService.traffic, request, { signal, ...addressed })
       .catch((error: unknown) => {

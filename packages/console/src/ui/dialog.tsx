@@ -49,7 +49,7 @@ export function Dialog({ title, onClose, children }: DialogProps): JSX.Element {
 export function Confirm(
   props: DialogProps & { readonly verb: string; readonly action: () => Promise<void> | void },
 ): JSX.Element {
-  const { isBusy, error, run } = useAction();
+  const { isBusy, error, run } = useAction(`"${props.verb}"`);
   // A request that was sent cannot be taken back, so closing would only hide its outcome.
   const close = isBusy ? () => undefined : props.onClose;
   return (

@@ -13,7 +13,10 @@ import {
 import type { Cell } from '../data/cell.js';
 import { nowMs, repeat } from '../data/clock.js';
 import type { Monitor, Report } from '../member/monitor.js';
+import { problemText } from '../member/problems.js';
 import type { Session } from '../member/session.js';
+import { toast } from './toast.js';
+import { holdingPage } from './unfinished.js';
 
 export const SessionContext = createContext<Session | undefined>(undefined);
 
@@ -116,6 +119,18 @@ export function useQuery<T>(
   return state?.identity === identity ? state : { result: undefined, error: undefined };
 }
 
+/** Lets work that outlives its component find out that it has. */
+export function useIsShown(): { readonly current: boolean } {
+  const isShown = useRef(true);
+  useLayoutEffect(
+    () => () => {
+      isShown.current = false;
+    },
+    [],
+  );
+  return isShown;
+}
+
 export interface Action {
   readonly isBusy: boolean;
   readonly error: unknown;
@@ -123,9 +138,14 @@ export interface Action {
   readonly run: (work: () => Promise<unknown>) => void;
 }
 
-export function useAction(): Action {
+/**
+ * `subject` names a write, as in "Saving a/b". A write goes on when its component leaves, for example on Back. The browser then still asks
+ * before a reload, and a failure is shown as a toast.
+ */
+export function useAction(subject?: string): Action {
   const [state, setState] = useState<Omit<Action, 'run'>>({ isBusy: false, error: undefined });
   const isRunning = useRef(false);
+  const isShown = useIsShown();
   const run: Action['run'] = (work) => {
     if (isRunning.current) return;
     isRunning.current = true;
@@ -133,8 +153,10 @@ export function useAction(): Action {
     const end = (error: unknown): void => {
       isRunning.current = false;
       setState({ isBusy: false, error });
+      if (error !== undefined && subject !== undefined && !isShown.current)
+        toast(`${subject} has failed. ${problemText(error)}`, 'critical');
     };
-    work().then(() => {
+    (subject === undefined ? work() : holdingPage(work())).then(() => {
       end(undefined);
     }, end);
   };
@@ -169,17 +191,4 @@ export function useSettled<T>(value: T, delayMs = 200): T {
     };
   }, [value]);
   return settled;
-}
-
-/** Makes the browser ask before the page is closed or reloaded. */
-export function useLeaveWarning(isWanted: boolean): void {
-  useEffect(() => {
-    const warn = (event: Event): void => {
-      if (isWanted) event.preventDefault();
-    };
-    addEventListener('beforeunload', warn);
-    return () => {
-      removeEventListener('beforeunload', warn);
-    };
-  }, [isWanted]);
 }

@@ -1,16 +1,14 @@
 /** Messages: errors, warnings, empty views, and the confirmation of a write. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { Cell } from '../data/cell.js';
 import { isAbsent, problemText, reasonText } from '../member/problems.js';
 import { useCell, type Query } from './hooks.js';
 import { Icon, type IconName } from './icons.js';
+import { toasts, type Tone } from './toast.js';
 
 const TOAST_MS = 6000;
 /** The least distance of a toast from the edge of the window, in pixels. */
 const MARGIN = 12;
-
-export type Tone = 'ok' | 'info' | 'warning' | 'critical' | 'unknown';
 
 interface WithChildren {
   readonly children?: ComponentChildren;
@@ -97,31 +95,6 @@ export function Loaded<T>(props: {
   );
 }
 
-interface Toast {
-  readonly text: string;
-  readonly tone: Tone;
-  /** The control that the user has used last. */
-  readonly place: DOMRect | undefined;
-}
-
-const toasts = new Cell<Toast | undefined>(undefined);
-let place: DOMRect | undefined;
-
-// The control is often gone when its result arrives, so its place is noted beforehand.
-const notePlace = ({ target }: Event): void => {
-  const button =
-    target instanceof Element
-      ? (target.closest('button') ?? target.closest('form')?.querySelector('[type=submit]'))
-      : undefined;
-  place = button?.getBoundingClientRect() ?? place;
-};
-for (const type of ['click', 'submit']) addEventListener(type, notePlace, { capture: true });
-
-/** Shows the result of an action whose control goes away, at the place of that control. The text must name the object. */
-export function toast(text: string, tone: Tone = 'ok'): void {
-  toasts.set({ text, tone, place });
-}
-
 /** The region is always present, because screen readers announce only changes within one. */
 export function Toasts(): JSX.Element {
   const current = useCell(toasts);
@@ -136,6 +109,8 @@ export function Toasts(): JSX.Element {
     element.style.top = within(top, innerHeight - element.offsetHeight);
   }, [current]);
   useEffect(() => {
+    // A failure stays until the next click, because the user may be looking elsewhere.
+    if (current?.tone === 'critical') return undefined;
     const timer = setTimeout(() => {
       toasts.set(undefined);
     }, TOAST_MS);

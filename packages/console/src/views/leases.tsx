@@ -11,7 +11,7 @@ import { Button, Meter, PageHeading } from '../ui/controls.js';
 import { Confirm } from '../ui/dialog.js';
 import { useGrants, useLimit, useQuery, useSession } from '../ui/hooks.js';
 import { List } from '../ui/list.js';
-import { toast } from '../ui/notices.js';
+import { toast } from '../ui/toast.js';
 import { hrefOf, keyHref } from '../ui/route.js';
 
 const PAGE_LEASES = 25;

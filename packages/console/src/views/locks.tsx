@@ -116,6 +116,12 @@ function WaitQueue(props: {
       {other !== undefined && (
         <p class="footnote">{other} If it is a lock, the first caller holds it.</p>
       )}
+      {kind === 'semaphore' && permits > 1 && (
+        <p class="footnote">
+          All callers have stored the number {permits}, as those of a semaphore do. If it is a lock
+          or an election, only the first holds it.
+        </p>
+      )}
       <Gaps
         gaps={gapIf(more, 'cutOff', `These are the first ${counted(callers.length, 'caller')}.`)}
         more={props.more}

@@ -11,6 +11,7 @@ import { Icon, type IconName } from '../ui/icons.js';
 import { Notice, Problem, Toasts } from '../ui/notices.js';
 import { hrefOf, route, type Route } from '../ui/route.js';
 import { isDark, toggleTheme } from '../ui/theme.js';
+import { hasUnfinishedWork } from '../ui/unfinished.js';
 import { Changes } from './changes/changes.js';
 import { hasEdits } from './keys/edits.js';
 import { Keys } from './keys/keys.js';
@@ -155,7 +156,7 @@ function Account({
             icon="exit"
             label="Log out"
             onClick={() => {
-              if (hasEdits()) setAsksToLogOut(true);
+              if (hasEdits() || hasUnfinishedWork()) setAsksToLogOut(true);
               else onLogOut();
             }}
           />
@@ -164,13 +165,16 @@ function Account({
       {asksToLogOut && (
         <Confirm
           title="Log out?"
-          verb="Discard text and log out"
+          verb={hasEdits() ? 'Discard text and log out' : 'Log out now'}
           action={onLogOut}
           onClose={() => {
             setAsksToLogOut(false);
           }}
         >
-          <p>You have unsaved text in the view of keys.</p>
+          {hasEdits() && <p>You have unsaved text in the view of keys.</p>}
+          {hasUnfinishedWork() && (
+            <p>The console is still writing, and logging out interrupts that.</p>
+          )}
         </Confirm>
       )}
     </div>

@@ -13,7 +13,8 @@ import { Key } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
 import { useCell, useGrants, useQuery, useSession, type Query } from '../../ui/hooks.js';
 import { List } from '../../ui/list.js';
-import { Badge, type Tone } from '../../ui/notices.js';
+import { Badge } from '../../ui/notices.js';
+import type { Tone } from '../../ui/toast.js';
 import { historyHref, hrefOf, navigate, route } from '../../ui/route.js';
 import { UndoDialog } from './undo-dialog.js';
 

@@ -27,9 +27,10 @@ import { Key, keyText } from '../../ui/code.js';
 import { Button, Checkbox, Meter } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
 import { download } from '../../ui/download.js';
-import { useAction, useGrants, useLeaveWarning, useQuery, useSession } from '../../ui/hooks.js';
+import { useAction, useGrants, useQuery, useSession } from '../../ui/hooks.js';
 import { Gaps } from '../../ui/list.js';
-import { Loading, Notice, Problem, toast } from '../../ui/notices.js';
+import { Loading, Notice, Problem } from '../../ui/notices.js';
+import { toast } from '../../ui/toast.js';
 import { PlanSteps, summaryOf } from './plan-steps.js';
 
 const LEFT_KEYS_SHOWN = 20;
@@ -58,7 +59,6 @@ export function UndoDialog(props: {
   const planAgain = (): void => {
     setAttempt(attempt + 1);
   };
-  useLeaveWarning(isWriting);
   return (
     <Dialog
       title={props.title}
@@ -106,7 +106,7 @@ function Review(props: {
   const [isSaved, setSaved] = useState(false);
   const [settled, setSettled] = useState(0);
   const [left, setLeft] = useState<readonly LeftStep[]>([]);
-  const { isBusy, error, run } = useAction();
+  const { isBusy, error, run } = useAction('The undo');
   const policy = detaches ? 'detach' : 'skip';
   const { steps, summary, outside, leased, orphans, later } = useMemo(() => {
     const made = stepsOf(plan, { policy, writesLiveLeases, leftOut });

@@ -11,7 +11,8 @@ import { Diff, Key, keyText } from '../../ui/code.js';
 import { Button, Form } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
 import { useAction, useQuery, useSession, useSettled } from '../../ui/hooks.js';
-import { Notice, Problem, toast } from '../../ui/notices.js';
+import { Notice, Problem } from '../../ui/notices.js';
+import { toast } from '../../ui/toast.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
 import type { Edit } from './edits.js';
 import { useJsonCheck } from './json-check.js';
@@ -31,7 +32,7 @@ interface EditorProps {
 export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): JSX.Element {
   const session = useSession();
   const { base, draft } = edit;
-  const { isBusy, error, run } = useAction();
+  const { isBusy, error, run } = useAction(`Saving ${keyText(name)}`);
   /** The version that a save has run into. It stays as it was shown, even if the key changes again. */
   const [conflict, setConflict] = useState<{ readonly theirs: Pair | undefined }>();
   const [asksToDiscard, setAsksToDiscard] = useState(false);

@@ -10,7 +10,8 @@ import { keyText } from '../../ui/code.js';
 import { Button, Checkbox, Field, Form } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
 import { useAction, useCell, useGrants, useSession } from '../../ui/hooks.js';
-import { Notice, Problem, toast } from '../../ui/notices.js';
+import { Notice, Problem } from '../../ui/notices.js';
+import { toast } from '../../ui/toast.js';
 import { keyHref, navigate } from '../../ui/route.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
 import { newKey, type NewKeyFields } from './edits.js';
@@ -36,7 +37,7 @@ export function NewKey({
   const [replaceable, setReplaceable] = useState<Bytes>();
   const json = useJsonCheck(draft, false);
   const [asksToDiscard, setAsksToDiscard] = useState(false);
-  const { isBusy, error, run } = useAction();
+  const { isBusy, error, run } = useAction(`Creating ${keyText(key)}`);
   const close = (): void => {
     newKey.set(undefined);
     onClose();

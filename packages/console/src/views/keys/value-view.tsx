@@ -16,7 +16,8 @@ import { Button, Choice } from '../../ui/controls.js';
 import { useDecoder } from '../../ui/decoder.js';
 import { downloadValue } from '../../ui/download.js';
 import { useAction } from '../../ui/hooks.js';
-import { Badge, Empty, Loaded, Problem, toast } from '../../ui/notices.js';
+import { Badge, Empty, Loaded, Problem } from '../../ui/notices.js';
+import { toast } from '../../ui/toast.js';
 
 export function ValueView({ pair }: { readonly pair: Pair }): JSX.Element {
   return (

@@ -7,7 +7,7 @@ import { Card } from '../../ui/controls.js';
 import { useCell, useSession } from '../../ui/hooks.js';
 import { Icon } from '../../ui/icons.js';
 import { Gaps } from '../../ui/list.js';
-import type { Tone } from '../../ui/notices.js';
+import type { Tone } from '../../ui/toast.js';
 
 const CHECK_TONES: Readonly<Record<CheckResult['status'], Tone>> = {
   passed: 'ok',
@@ -23,12 +23,12 @@ const withCode = (text: string): ComponentChildren =>
 export function Findings(props: {
   readonly diagnosis: Diagnosis;
   readonly timeMs: number;
+  readonly memberCount: number;
 }): JSX.Element {
-  const { findings, checks } = props.diagnosis;
+  const { findings, checks, examined } = props.diagnosis;
   const isLost = useCell(useSession().link) !== 'connected';
   const count = (status: CheckResult['status']): number =>
     checks.filter((check) => check.status === status).length;
-  const incomplete = count('incomplete');
   const tally = (['passed', 'failed', 'incomplete'] as const)
     .filter((each) => count(each) > 0)
     .map((each) => `${count(each)} ${each}`);
@@ -40,7 +40,7 @@ export function Findings(props: {
           <span class="toned ok">
             <Icon name="ok" />
           </span>
-          No findings on this member.
+          No findings on {examined.length > 1 ? `${examined.length} members` : 'this member'}.
         </p>
       )}
       {findings.map((finding) => (
@@ -88,9 +88,9 @@ export function Findings(props: {
       </details>
       <Gaps
         gaps={gapIf(
-          incomplete > 0,
+          examined.length < props.memberCount,
           'someMembers',
-          'A web page can examine only this member. kvctl doctor checks all of them.',
+          `The checks cover ${examined.length} of ${props.memberCount} members. kvctl console --cluster examines all that respond.`,
         )}
       />
     </Card>

@@ -7,7 +7,8 @@ import type { MemberState, Roster, RosterMember } from '../../member/roster.js';
 import { Card, Table } from '../../ui/controls.js';
 import { useCell, useQuery, useSession, type Query } from '../../ui/hooks.js';
 import { List } from '../../ui/list.js';
-import { Badge, type Tone } from '../../ui/notices.js';
+import { Badge } from '../../ui/notices.js';
+import type { Tone } from '../../ui/toast.js';
 
 const ADDRESSES_EVERY_MS = 60_000;
 

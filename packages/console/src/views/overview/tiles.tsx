@@ -8,7 +8,7 @@ import { isWell, type RosterMember } from '../../member/roster.js';
 import { Meter } from '../../ui/controls.js';
 import { useCell, useGrants, useQuery, useSession } from '../../ui/hooks.js';
 import { Icon } from '../../ui/icons.js';
-import type { Tone } from '../../ui/notices.js';
+import type { Tone } from '../../ui/toast.js';
 
 function Tile(props: {
   readonly name: string;

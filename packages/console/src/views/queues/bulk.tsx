@@ -1,15 +1,19 @@
 /** Retries or discards all failed jobs of a queue, and shows how far that has come. */
 import type { Bytes } from '@kv/ctl/browser';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { Cell } from '../../data/cell.js';
 import { counted, countText } from '../../data/format.js';
 import { settleAll, type Progress, type Verb } from '../../member/failed-jobs.js';
 import { reasonText } from '../../member/problems.js';
+import type { Session } from '../../member/session.js';
 import { Key, keyText } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
-import { useLeaveWarning, useSession } from '../../ui/hooks.js';
-import { Notice, toast, type Tone } from '../../ui/notices.js';
+import { useCell, useSession } from '../../ui/hooks.js';
+import { Notice } from '../../ui/notices.js';
+import { toast, type Tone } from '../../ui/toast.js';
+import { holdingPage } from '../../ui/unfinished.js';
 
 const WORDS = {
   retry: { verb: 'Retry', doing: 'Retrying', done: 'Retried' },
@@ -30,59 +34,77 @@ interface Bulk {
   readonly runs: number;
 }
 
+interface Run {
+  readonly running?: Order & Progress & { readonly stop: AbortController };
+  readonly result?: { readonly tone: Tone; readonly text: string };
+  /** The number of runs that have ended. */
+  readonly runs: number;
+}
+
+/** A run goes on while the user looks at other views, so its state is kept outside of the view: by user, cluster and queue. */
+const states = new Map<string, Cell<Run>>();
+/** Those whose view is on the screen. */
+const shown = new Set<Cell<Run>>();
+
+function stateOf({ identity }: Session, name: Bytes): Cell<Run> {
+  const state = states.get(identity + name) ?? new Cell<Run>({ runs: 0 });
+  states.set(identity + name, state);
+  return state;
+}
+
+async function run(session: Session, name: Bytes, order: Order): Promise<void> {
+  const state = stateOf(session, name);
+  const { verb } = order;
+  const { runs } = state.value;
+  const stop = new AbortController();
+  const report = (progress: Progress): void => {
+    state.set({ running: { ...order, ...progress, stop }, runs });
+  };
+  const end = (tone: Tone, text: string): void => {
+    state.set({ result: { tone, text }, runs: runs + 1 });
+    if (!shown.has(state) && !session.closed.aborted) toast(text, tone);
+    session.refresh();
+  };
+  report({ reached: 0, isWaiting: false });
+  try {
+    const { done, left } = await holdingPage(settleAll(session, name, verb, report, stop.signal));
+    const rest =
+      left === 0
+        ? ''
+        : ` ${counted(left, 'job')} could not be retried, because a job with the same ID is in the queue.`;
+    end(
+      left === 0 ? 'ok' : 'warning',
+      `${WORDS[verb].done} ${counted(done, 'failed job')} of ${keyText(name)}.${rest}`,
+    );
+  } catch (error) {
+    const reason = stop.signal.aborted
+      ? 'You have stopped it.'
+      : session.closed.aborted
+        ? 'Your session has ended.'
+        : reasonText(error);
+    end(
+      'critical',
+      `${WORDS[verb].doing} the failed jobs of ${keyText(name)} did not finish. ${reason} Those that are left are still listed.`,
+    );
+  }
+}
+
 export function useBulk(name: Bytes): Bulk {
   const session = useSession();
   const [asked, setAsked] = useState<Order>();
-  const [running, setRunning] = useState<Order & Progress & { readonly stop: AbortController }>();
-  const [result, setResult] = useState<{
-    readonly tone: Tone;
-    readonly text: string;
-    readonly runs: number;
-  }>();
-  const isShown = useRef(true);
-  useEffect(
-    () => () => {
-      isShown.current = false;
-    },
-    [],
-  );
-  useLeaveWarning(running !== undefined);
-
-  const run = async (order: Order): Promise<void> => {
-    const { verb } = order;
-    const stop = new AbortController();
-    const report = (progress: Progress): void => {
-      setRunning({ ...order, ...progress, stop });
+  const state = stateOf(session, name);
+  const { running, result, runs } = useCell(state);
+  useLayoutEffect(() => {
+    shown.add(state);
+    return () => {
+      shown.delete(state);
+      // The user has seen this result.
+      if (state.value.running === undefined) state.set({ runs: state.value.runs });
     };
-    const end = (tone: Tone, text: string): void => {
-      setRunning(undefined);
-      setResult((old) => ({ tone, text, runs: (old?.runs ?? 0) + 1 }));
-      // The run goes on if the user turns to another view.
-      if (!isShown.current) toast(text, tone);
-      session.refresh();
-    };
-    report({ reached: 0, isWaiting: false });
-    try {
-      const { done, left } = await settleAll(session, name, verb, report, stop.signal);
-      const rest =
-        left === 0
-          ? ''
-          : ` ${counted(left, 'job')} could not be retried, because a job with the same ID is in the queue.`;
-      end(
-        left === 0 ? 'ok' : 'warning',
-        `${WORDS[verb].done} ${counted(done, 'failed job')} of ${keyText(name)}.${rest}`,
-      );
-    } catch (error) {
-      const reason = stop.signal.aborted ? 'You have stopped it.' : reasonText(error);
-      end(
-        'critical',
-        `${WORDS[verb].doing} the failed jobs of ${keyText(name)} did not finish. ${reason} Those that are left are still listed.`,
-      );
-    }
-  };
+  }, [state]);
 
   return {
-    runs: result?.runs ?? 0,
+    runs,
     buttons: (count) => (
       <div class="actions">
         {(['retry', 'discard'] as const).map((verb) => (
@@ -125,7 +147,7 @@ export function useBulk(name: Bytes): Bulk {
           <Confirm
             title={`${WORDS[asked.verb].verb} all failed jobs?`}
             verb={`${WORDS[asked.verb].verb} jobs`}
-            action={() => void run(asked)}
+            action={() => void run(session, name, asked)}
             onClose={() => {
               setAsked(undefined);
             }}

@@ -12,8 +12,10 @@ import type { JobState } from '../../member/queues.js';
 import { Key, keyText } from '../../ui/code.js';
 import { Button, Table } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
-import { useSession } from '../../ui/hooks.js';
-import { Badge, type Tone } from '../../ui/notices.js';
+import { useIsShown, useSession } from '../../ui/hooks.js';
+import { Badge } from '../../ui/notices.js';
+import { toast, type Tone } from '../../ui/toast.js';
+import { holdingPage } from '../../ui/unfinished.js';
 import { hrefOf, hrefWith } from '../../ui/route.js';
 
 const PREVIEW_BYTES = 256;
@@ -46,14 +48,16 @@ const nameOf = ({ id }: SurveyedJob): string => keyText(fromText(id));
 export function useRowActions(queue: Bytes): RowActions {
   const session = useSession();
   const [outcomes, setOutcomes] = useState<ReadonlyMap<string, Outcome>>(new Map());
+  const isShown = useIsShown();
   const [doomed, setDoomed] = useState<SurveyedJob>();
   const settle = async (job: SurveyedJob, verb: Verb): Promise<void> => {
     const show = (tone: Tone, text: string, isOpen: boolean): void => {
       setOutcomes((old) => new Map(old).set(identityOf(job), { job, tone, text, isOpen }));
+      if (!isShown.current) toast(text, tone);
     };
     show('unknown', verb === 'retry' ? 'Retrying…' : 'Discarding…', false);
     try {
-      const settled = await settleJob(session, queue, job, verb);
+      const settled = await holdingPage(settleJob(session, queue, job, verb));
       if (settled === 'done')
         show('ok', `${verb === 'retry' ? 'Retried' : 'Discarded'} ${nameOf(job)}.`, false);
       else if (settled === 'gone')
@@ -176,7 +180,7 @@ const COLUMNS: readonly Column[] = [
   {
     heading: '#Priority',
     class: 'number',
-    states: ['waiting', 'active', 'retrying', 'delayed'],
+    states: ['waiting', 'active', 'retrying', 'delayed', 'failed'],
     cellOf: ({ priority }) => priority,
   },
 ];

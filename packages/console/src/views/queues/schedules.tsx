@@ -12,7 +12,8 @@ import { Button, Card, Table } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
 import { useGrants, useSession } from '../../ui/hooks.js';
 import { Gaps } from '../../ui/list.js';
-import { Badge, toast } from '../../ui/notices.js';
+import { Badge } from '../../ui/notices.js';
+import { toast } from '../../ui/toast.js';
 import { hrefOf, keyHref } from '../../ui/route.js';
 
 /** The browser's clock may differ from those of the replicas. */
