@@ -102,7 +102,8 @@ describe('a store that is replaced', () => {
 
   it('never has two key indexes if the memory is short', async () => {
     const { store, file } = await pair();
-    expect((await prepare(store, file, 2 * store.indexBytes)).core.index.keys).toBe(9);
+    const beside = await prepare(store, file, 2 * store.indexBytes);
+    expect((beside as VerifiedStore).core.index.keys).toBe(9);
     const prepared = await prepare(store, file, 1.5 * store.indexBytes);
     expect((prepared as VerifiedStore).core.index.keys).toBe(0);
     await store.install(prepared);
