@@ -1142,12 +1142,21 @@ importers:
       '@kv/harness':
         specifier: workspace:*
         version: link:../../tests/harness
+      '@peculiar/asn1-schema':
+        specifier: 'catalog:'
+        version: 3.3.1(asn1js@4.1.0)
+      '@peculiar/asn1-x509':
+        specifier: 'catalog:'
+        version: 3.3.1(@peculiar/asn1-schema@3.3.1(asn1js@4.1.0))(asn1js@4.1.0)
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.13
       '@typescript/native':
         specifier: 'catalog:'
         version: typescript@7.1.2
+      asn1js:
+        specifier: 'catalog:'
+        version: 4.1.0
       fast-check:
         specifier: 'catalog:'
         version: 5.0.1
@@ -1196,6 +1205,15 @@ importers:
       '@kv/wire':
         specifier: workspace:*
         version: link:../wire
+      '@peculiar/asn1-schema':
+        specifier: 'catalog:'
+        version: 3.3.1(asn1js@4.1.0)
+      '@peculiar/asn1-x509':
+        specifier: 'catalog:'
+        version: 3.3.1(@peculiar/asn1-schema@3.3.1(asn1js@4.1.0))(asn1js@4.1.0)
+      asn1js:
+        specifier: 'catalog:'
+        version: 4.1.0
       bcryptjs:
         specifier: 'catalog:'
         version: 3.0.3

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { etcdFolder, need, needs, ROOT } from '@kv/harness';
 import { fixedThenNewSeeds, isLong } from '@kv/harness/campaign';
-import { issueCertificate } from '@kv/rpc';
+import { issueCertificate } from '@kv/rpc/certificates';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { generate, type Case } from './cases.js';
 import { AGREEMENTS, DIFFERENCES } from './fixed-cases.js';
@@ -36,7 +36,7 @@ const needsNamespaces = need.that(
 function peerIdentity(): Job['peer'] {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const cert = issueCertificate({
-    serial: Uint8Array.of(1),
+    serial: '01',
     subject: { commonName: 'peer' },
     publicKey,
     issuer: { commonName: 'peer' },
@@ -44,7 +44,6 @@ function peerIdentity(): Job['peer'] {
     fromMs: Date.UTC(2020, 0),
     untilMs: Date.UTC(2049, 0),
     hosts: ['*.peers.test', 'peer.exact.test'],
-    isAuthority: true,
   });
   return { cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }) };
 }

@@ -32,7 +32,6 @@ export { warmUp } from './server/warm-up.js';
 export type { WarmUpMethod, WarmUpOptions } from './server/warm-up.js';
 export { systemAuthorities } from './tls/system-authorities.js';
 export { pemOf } from './tls/pem.js';
-export { issueCertificate } from './tls/certificate.js';
 export { der, readDer, Tag } from './tls/der.js';
 export { freeBytes, singleUse } from './http2/single-use.js';
 export { NumberTable } from './server/number-table.js';

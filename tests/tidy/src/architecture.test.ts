@@ -143,6 +143,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/member',
     '@kv/mvcc',
     '@kv/proto',
+    '@kv/rpc/certificates',
     '@kv/rpc/network',
     '@kv/rpc/port',
     '@kv/rpc/tls',
@@ -203,8 +204,8 @@ const outside: Readonly<Record<string, readonly string[]>> = {
   croner: ['@kv/client'],
   'prom-client': ['@kv/server'],
   'age-encryption': ['@kv/age'],
-  '@peculiar/asn1-schema': ['@kv/etcdutl'],
-  '@peculiar/asn1-x509': ['@kv/etcdutl'],
+  '@peculiar/asn1-schema': ['@kv/etcdutl', '@kv/rpc', '@kv/server'],
+  '@peculiar/asn1-x509': ['@kv/etcdutl', '@kv/rpc', '@kv/server'],
   jose: ['@kv/server'],
   bcryptjs: ['@kv/server', '@kv/member'],
   commander: ['@kv/simulator', '@kv/bench'],
@@ -251,6 +252,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   '@kv/rpc': [
     'errors.ts',
     'tls',
+    'certificates',
     'network',
     'http2',
     'hpack',
@@ -436,6 +438,7 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
 
   it('declares what it imports, and imports what it declares', () => {
     const declared = new Set(Object.keys(manifest.dependencies ?? {}));
+    const supplied = new Set([...declared, ...Object.keys(manifest.peerDependencies ?? {})]);
     const known = new Set([...declared, ...Object.keys(manifest.devDependencies ?? {})]);
     const external = (file: (typeof sources)[number]): string[] =>
       importsOf(file)
@@ -445,7 +448,7 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
     const undeclared = sources.flatMap((file) =>
       external(file)
         .filter(
-          (name) => !(file.isTest || BUNDLED.includes(manifest.name) ? known : declared).has(name),
+          (name) => !(file.isTest || BUNDLED.includes(manifest.name) ? known : supplied).has(name),
         )
         .filter((name) => !(file.path.includes('/src/gen/') || (file.isTest && name === 'vitest')))
         .map((name) => `${file.path} imports ${name}`),
@@ -456,6 +459,9 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
       [...text.matchAll(/\.resolve\('(@kv\/[\w-]+)/g)].map(([, name]) => name),
     );
     const used = new Set([...sources.flatMap(external), ...resolved]);
+    // The importer of this entry point supplies its optional peer dependencies.
+    if (shipped.some((file) => importsOf(file).includes('@kv/rpc/certificates')))
+      used.add('@peculiar/asn1-schema').add('@peculiar/asn1-x509');
     // This is a peer dependency, which Yarn does not install by itself.
     if (used.has('@peculiar/asn1-schema')) used.add('asn1js');
     expect([...declared].filter((name) => !used.has(name))).toEqual([]);

@@ -52,7 +52,7 @@ export const startGrpcProxy: StartProxy = async (flags, ports) => {
   for (const name of WITHOUT) {
     if (flags.bool(name)) logger.log('warn', 'flag has no effect', { flag: `--${name}` });
   }
-  const tls = listenerTls(flags, logger);
+  const tls = await listenerTls(flags, logger);
   const metrics = new PrometheusMetrics({ withProcess: true });
   const limitBytes = ports.budgetBytes ?? DEFAULT_BUDGET_BYTES;
   const clients = openClientBudget({ limitBytes, clock: systemClock, logger, metrics });

@@ -11,14 +11,14 @@ import { splitHostPort } from '../addresses.js';
 import { ProxyError } from '../errors.js';
 import { tlsVersion } from './options.js';
 
-/** Returns the TLS settings of the listener, or undefined for plaintext. Throws a `ProxyError`. */
-export function listenerTls(flags: FlagSet, logger: Logger): TlsSettings | undefined {
+/** Returns the TLS settings of the listener, or undefined for plaintext. Rejects with a `ProxyError`. */
+export async function listenerTls(flags: FlagSet, logger: Logger): Promise<TlsSettings | undefined> {
   let certFile = flags.string('cert-file');
   let keyFile = flags.string('key-file');
   const trustedCaFile = flags.string('trusted-ca-file');
   if (certFile === '' && keyFile === '' && trustedCaFile === '') {
     if (!flags.bool('auto-tls')) return undefined;
-    const made = autoCertificate(
+    const made = await autoCertificate(
       {
         directory: join(flags.string('data-dir'), 'fixtures', 'proxy'),
         hosts: [splitHostPort(flags.string('listen-addr'))?.host ?? ''],

@@ -1,4 +1,12 @@
-/** Asks one name server one question, over UDP or TCP, on the event loop. */
+/**
+ * Asks one name server one question, over UDP or TCP, on the event loop.
+ *
+ * A `Resolver` of `node:dns` for each server cannot replace this. With c-ares 1.34, it differs from Go's resolver in two ways that lose a name:
+ *
+ * - It reports `ENODATA` both for a missing record and for the empty response of a server that neither owns the zone nor recurses. Only after
+ *   the second may the next server be asked: after the first, a public server would be asked for the IPv6 address of every internal name.
+ * - A stray datagram that it cannot parse ends the query with `EBADRESP`, although the response follows.
+ */
 import {
   codeOf,
   decodeResponse,

@@ -1,7 +1,7 @@
 /** A certificate for 127.0.0.1 and localhost, made on the spot (RFC 5280 §4.1), so that no key lies in the repository and no tool is needed. */
 import { X509Certificate, createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
-import { issueCertificate } from '../tls/certificate.js';
+import { issueCertificate } from '../certificates/index.js';
 
 export interface SelfSigned {
   readonly key: string;
@@ -35,7 +35,7 @@ export function signedBy(
 
 function signed(name: string, pair: Pair, issuerName: string, issuerKey: KeyObject): SelfSigned {
   const cert = issueCertificate({
-    serial: Uint8Array.of(1),
+    serial: '01',
     subject: { commonName: name },
     publicKey: pair.publicKey,
     issuer: { commonName: issuerName },
@@ -43,7 +43,6 @@ function signed(name: string, pair: Pair, issuerName: string, issuerKey: KeyObje
     fromMs: Date.UTC(2020, 0, 1),
     untilMs: Date.UTC(2049, 11, 31, 23, 59, 59),
     hosts: ['localhost', '127.0.0.1'],
-    isAuthority: true,
   });
   return { key: pair.privateKey.export({ type: 'pkcs8', format: 'pem' }), cert };
 }

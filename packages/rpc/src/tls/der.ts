@@ -1,6 +1,6 @@
 /**
- * A minimal DER writer and reader (X.690 §8, §10): just enough to generate a certificate and to read a certificate
- * revocation list.
+ * A minimal DER reader (X.690 §8, §10) for certificates and revocation lists, and a writer with which tests make
+ * malformed ones.
  */
 
 /** The ASN.1 tags that certificates and revocation lists use. */

@@ -1,12 +1,23 @@
 /** Decides whether a certificate is valid for a host name or an IP address. */
 import { SocketAddress, isIP } from 'node:net';
-import { ipBytes } from './certificate.js';
 import { NameKind, hex, latin1, lowerAscii, parseCertificate, type Certificate } from './x509.js';
 
 const HOST_NAME = /^\w[\w-]*(\.\w[\w-]*)*\.?$/;
 
 const namesOf = ({ names = [] }: Certificate, kind: number): Uint8Array[] =>
   names.filter(({ tag }) => tag === kind).map(({ content }) => content);
+
+/** Returns the 4 or 16 bytes of an IP address that has no zone. */
+function ipBytes(address: string): Buffer {
+  if (isIP(address) === 4) return Buffer.from(address.split('.').map(Number));
+  // The URL parser normalizes every notation of an IPv6 address, so that only `::` remains to be expanded.
+  const [head = '', tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
+  const words = (text: string): string[] => (text === '' ? [] : text.split(':'));
+  const [before, after] = [words(head), words(tail ?? '')];
+  const zeros = new Array<string>(8 - before.length - after.length).fill('0');
+  const hex = [...before, ...zeros, ...after].map((word) => word.padStart(4, '0')).join('');
+  return Buffer.from(hex, 'hex');
+}
 
 /** Returns an IPv4-mapped address as IPv4, because etcd's releases, which are built with Go 1.26, regard the two as equal. */
 export function addressText(bytes: Uint8Array): string {

@@ -84,9 +84,9 @@ it("warns if etcd's kept files are all that is left in the directory", () => {
   expect(log).toHaveBeenCalledTimes(1);
 });
 
-it('the names of a self-signed certificate, its key and their folders are flushed', () => {
+it('the names of a self-signed certificate, its key and their folders are flushed', async () => {
   const directory = join(root, 'a', 'b');
-  autoCertificate({ directory, hosts: [], alsoClient: false, validityYears: 1 }, silent);
+  await autoCertificate({ directory, hosts: [], alsoClient: false, validityYears: 1 }, silent);
   expect(flushed).toEqual([root, join(root, 'a'), directory, directory]);
 });
 

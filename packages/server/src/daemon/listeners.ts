@@ -121,12 +121,12 @@ const tlsStartError = (error: TlsError): StartError =>
   new StartError('listener failed', error.message, { cause: error, hint: error.hint });
 
 /** Generates the self-signed certificate if `auto` asks for one, and returns the settings with its files. */
-function withAutoCertificate(
+async function withAutoCertificate(
   tls: TlsSettings,
   auto: AutoTls | undefined,
   logger: Logger,
-): TlsSettings {
-  return auto === undefined ? tls : { ...tls, ...autoCertificate(auto, logger) };
+): Promise<TlsSettings> {
+  return auto === undefined ? tls : { ...tls, ...(await autoCertificate(auto, logger)) };
 }
 
 /** Logs the TLS settings of a listener in etcd's format. */
@@ -146,10 +146,10 @@ interface DaemonTls {
   readonly toPeers: ConnectingTls | undefined;
 }
 
-function daemonTls(daemon: DaemonConfig, logger: Logger): DaemonTls {
+async function daemonTls(daemon: DaemonConfig, logger: Logger): Promise<DaemonTls> {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = daemon;
   try {
-    const peer = withAutoCertificate(daemon.peerTls, daemon.peerAutoTls, logger);
+    const peer = await withAutoCertificate(daemon.peerTls, daemon.peerAutoTls, logger);
     let toPeers: ConnectingTls | undefined;
     const listensSecurely = listenPeerUrls.some(isSecure);
     if (listensSecurely) logTls('starting with peer TLS', peer, logger);
@@ -161,7 +161,7 @@ function daemonTls(daemon: DaemonConfig, logger: Logger): DaemonTls {
       const verify = daemon.peerAutoTls === undefined;
       toPeers = new ConnectingTls({ settings, verify, logger });
     }
-    const client = withAutoCertificate(daemon.clientTls, daemon.clientAutoTls, logger);
+    const client = await withAutoCertificate(daemon.clientTls, daemon.clientAutoTls, logger);
     if ([...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure)) {
       logTls('starting with client TLS', client, logger);
     }
@@ -210,7 +210,7 @@ export async function openListeners(
   const clientsMax = connectionsMax();
   const openCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   const common = { logger, connectionsMax: clientsMax, reusePort: daemon.socketReusePort };
-  const tls = daemonTls(daemon, logger);
+  const tls = await daemonTls(daemon, logger);
   const { ioThreads = 0 } = daemon;
   const plainly = (options: ListenerOptions): Promise<Listener> => Listener.open(options);
   const threaded = (options: ListenerOptions): Promise<Listener | ThreadedListener> =>

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { maintenanceService } from '@kv/proto';
 import { expect, it, onTestFinished } from 'vitest';
-import { selfSignedCertificate } from '../tls/auto-tls.js';
+import { selfSignedCertificate } from '../tls/self-signed.js';
 import { grpcSource } from './grpc-source.js';
 
 it('asks for https://, and not for a certificate that is set already', async () => {

@@ -12,7 +12,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger, type Logger } from '@kv/base';
 import { Authority } from '@kv/harness';
 import { selfSigned } from '@kv/rpc/testing';
-import { selfSignedCertificate } from '../tls/auto-tls.js';
+import { selfSignedCertificate } from '../tls/self-signed.js';
 import { ConnectingTls } from '../tls/connecting-tls.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
 import { Listener } from '../transport/listener.js';

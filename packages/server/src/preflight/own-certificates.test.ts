@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { checkPeerCertificates } from '@kv/base/preflight';
 import { expect, it, onTestFinished } from 'vitest';
 import type { DaemonConfig } from '../config/daemon-config.js';
-import { selfSignedCertificate } from '../tls/auto-tls.js';
+import { selfSignedCertificate } from '../tls/self-signed.js';
 import { ownCertificateVerdicts } from './own-certificates.js';
 
 const NOW_MS = Date.UTC(2030, 0);

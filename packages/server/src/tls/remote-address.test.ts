@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { selfSignedCertificate } from './auto-tls.js';
+import { selfSignedCertificate } from './self-signed.js';
 import { addressProblem } from './remote-address.js';
 import type { Resolver } from './remote-address.js';
 

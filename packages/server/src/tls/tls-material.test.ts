@@ -15,7 +15,8 @@ import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/base';
 import { selfSigned, signedBy } from '@kv/rpc/testing';
-import { autoCertificate, selfSignedCertificate } from './auto-tls.js';
+import { autoCertificate } from './auto-tls.js';
+import { selfSignedCertificate } from './self-signed.js';
 import { TlsError } from './tls-error.js';
 import { validityProblem } from './tls-files.js';
 import { TlsMaterial } from './tls-material.js';
@@ -183,17 +184,17 @@ describe('the certificate of --auto-tls', () => {
     expect(parsed.publicKey.asymmetricKeyDetails).toEqual({ namedCurve: 'prime256v1' });
   });
 
-  it('is generated once, with a key that only the owner can read', () => {
+  it('is generated once, with a key that only the owner can read', async () => {
     const auto = {
       directory: path('fixtures/client'),
       hosts: ['127.0.0.1'],
       alsoClient: false,
       validityYears: 1,
     };
-    const files = autoCertificate(auto, silentLogger);
+    const files = await autoCertificate(auto, silentLogger);
     const before = readFileSync(files.certFile, 'utf8');
     expect(statSync(files.keyFile).mode & 0o777).toBe(0o600);
-    expect(autoCertificate(auto, silentLogger)).toEqual(files);
+    expect(await autoCertificate(auto, silentLogger)).toEqual(files);
     expect(readFileSync(files.certFile, 'utf8')).toBe(before);
     const { validFrom, validTo } = new X509Certificate(before);
     expect(Date.parse(validTo) - Date.parse(validFrom)).toBe(365 * 24 * 3_600_000);
@@ -201,20 +202,20 @@ describe('the certificate of --auto-tls', () => {
 
   it.each(['keyFile', 'certFile'] as const)(
     'is made again when a power loss left its %s empty',
-    (emptied) => {
+    async (emptied) => {
       const auto = { directory: path(emptied), hosts: ['a'], alsoClient: true, validityYears: 1 };
-      const files = autoCertificate(auto, silentLogger);
+      const files = await autoCertificate(auto, silentLogger);
       writeFileSync(files[emptied], '');
-      autoCertificate(auto, silentLogger);
+      await autoCertificate(auto, silentLogger);
       const { publicKey } = new X509Certificate(readFileSync(files.certFile));
       expect(createPublicKey(readFileSync(files.keyFile)).equals(publicKey)).toBe(true);
       expect(readFileSync(`${files[emptied]}.broken`, 'utf8')).toBe('');
     },
   );
 
-  it('names the directory that cannot be written', () => {
+  it('names the directory that cannot be written', async () => {
     const auto = { directory: path('cert'), hosts: [], alsoClient: true, validityYears: 1 };
-    expect(() => autoCertificate(auto, silentLogger)).toThrow(`open ${path('cert')}: `);
+    await expect(autoCertificate(auto, silentLogger)).rejects.toThrow(`open ${path('cert')}: `);
   });
 });
 

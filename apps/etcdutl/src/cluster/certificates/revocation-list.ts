@@ -1,5 +1,6 @@
 /** Writes a certificate revocation list (RFC 5280 §5.1). It is in DER, because etcd reads no other form. */
 import { createPrivateKey, sign } from 'node:crypto';
+import { extension, serialNumberOf } from '@kv/rpc/certificates';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 import { readCertificates, type Authority } from './credentials.js';
@@ -7,8 +8,6 @@ import {
   algorithmOf,
   authorityKeyExtension,
   BACKDATED_MS,
-  extension,
-  serialNumberOf,
 } from './sign.js';
 
 export function createRevocationList(
