@@ -34,7 +34,7 @@ test(
     // A refused snapshot sends nothing. An accepted one would stay on the disk until the client has read it.
     const backup = client.maintenance.snapshot();
     await expect(backup.next()).rejects.toThrow(
-      /no space left on device for a copy of the store: it takes 6\d\.\d MiB/,
+      /no space left on device for a copy of the store: it takes (6[2-9]|7[0-3])\.\d MB/,
     );
     for (let n = 0; n < LATER_VALUES; n += 1) await client.kv.put(`later/${n}`, value);
     expect(member.isRunning).toBe(true);

@@ -420,7 +420,7 @@ describe('quotas by prefix', () => {
     expect(findings).toMatchObject([
       {
         id: 'prefix-history-large',
-        evidence: [expect.stringContaining('below /b/ take 800.0 MB')],
+        evidence: [expect.stringContaining('below /b/ take 800 MB')],
       },
     ]);
     expect(findings[0]?.advice).toContain('kvctl quota set /b/ --bytes-per-second');

@@ -21,6 +21,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/system',
     '@kv/base/signals',
     '@kv/base/files',
+    '@kv/base/sizes',
     '@kv/base/node-version',
     '@kv/threads',
   ],

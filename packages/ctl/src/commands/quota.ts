@@ -1,5 +1,6 @@
 /** `quota`: sets, lists and deletes quotas by prefix. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { bytesText } from '@kv/base/sizes';
 import { fromText, toBytes, type ByteString, type FlagSet } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import type { UnaryMethod } from '@kv/proto';
@@ -15,7 +16,7 @@ import { always } from '../print/json-value.js';
 import { sentenceReport } from '../print/reports.js';
 import { quotaRows, type QuotaRow } from '../top/quotas.js';
 import { oneArgument } from './shared/calls.js';
-import { bytesText, nameText } from './top/frame.js';
+import { nameText } from './top/frame.js';
 
 const POLL_MS = 100;
 const GRPC_UNIMPLEMENTED = 12;

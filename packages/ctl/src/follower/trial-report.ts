@@ -1,9 +1,10 @@
 /** The report of `kvctl trial`. It turns what the follower and the source's members have said into a verdict, as data and as text. No I/O. */
 import type { CheckResult } from '@kv/base/preflight';
+import { bytesText } from '@kv/base/sizes';
 import type { FollowSourceMember, FollowStatusResponse } from '@kv/proto/follow';
 import type { PromotionCheck } from '../doctor/judge/facts.js';
 import { promotionLines } from '../doctor/judge/promotion.js';
-import { bytesText, counted, durationText, printable, timeText } from '../doctor/judge/text.js';
+import { counted, durationText, printable, timeText } from '../doctor/judge/text.js';
 import { sentencesOf, takeoverChecksOf } from './takeover-checks.js';
 
 /** What a process reports on `/metrics`. A value is undefined if it does not export that metric. */

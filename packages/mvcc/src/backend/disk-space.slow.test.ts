@@ -58,7 +58,7 @@ describe('a copy', () => {
     await expect(store.exportImage()).rejects.toMatchObject({
       code: 'disk-full',
       message: expect.stringMatching(
-        /no space left on device .* takes 4\.\d MiB, 40\.\d MiB must stay free .* 5\.0 MiB are free\. .* at least 4[01] MiB more$/,
+        /no space left on device .* takes 4\.\d MB, 42\.\d MB must stay free .* 5\.2 MB are free\. .* at least 4[23] MB more$/,
       ) as string,
     });
     expect(copies()).toEqual([]);
@@ -173,7 +173,7 @@ it('names defrag, and no copy, if there is no room for shrinking', async () => {
   disk.free = 20 * MIB;
   // A negative spare makes it take a step although no page is free.
   await expect(store.shrink(-1)[Symbol.asyncIterator]().next()).rejects.toThrow(
-    /for a step of shrinking: it takes 8.0 MiB.*kvctl defrag/,
+    /for a step of shrinking: it takes 8.4 MB.*kvctl defrag/,
   );
   await store.close();
 });

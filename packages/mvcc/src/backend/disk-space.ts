@@ -5,6 +5,7 @@
  */
 import { statfs } from 'node:fs/promises';
 import { availableBytes } from '@kv/base/files';
+import { bytesText } from '@kv/base/sizes';
 import { MvccError } from '../errors.js';
 import { lacksInodes, NO_INODES } from './disk-full.js';
 
@@ -67,12 +68,12 @@ export class DiskSpace {
     let others = 0;
     for (const rest of this.#promised.values()) others += rest;
     if (free !== undefined && free < bytes + others + kept) {
-      const beside = others === 0 ? '' : `, other copies under way take ${mebibytes(others)}`;
+      const beside = others === 0 ? '' : `, other copies under way take ${bytesText(others)}`;
       throw new MvccError(
         'disk-full',
-        `${this.#folder}: no space left on device for a copy of the store: it takes ${mebibytes(bytes)}${beside}, ` +
-          `${mebibytes(kept)} must stay free for the member itself, and ${mebibytes(free)} are free. ` +
-          `The member's disk needs at least ${Math.ceil((bytes + others + kept - free) / MIB)} MiB more`,
+        `${this.#folder}: no space left on device for a copy of the store: it takes ${bytesText(bytes)}${beside}, ` +
+          `${bytesText(kept)} must stay free for the member itself, and ${bytesText(free)} are free. ` +
+          `The member's disk needs at least ${Math.ceil((bytes + others + kept - free) / 1e6)} MB more`,
         { reason: 'no-room-for-copy' },
       );
     }
@@ -105,8 +106,8 @@ export class DiskSpace {
     if (free === undefined || free >= kept) return undefined;
     return new MvccError(
       'disk-full',
-      `${this.#folder}: no space left on device for a copy of the store: the copy was abandoned, because ${mebibytes(kept)} must stay ` +
-        `free for the member itself, and ${mebibytes(free)} are free. The copy had reached ${mebibytes(reached)} by then, and was deleted. ` +
+      `${this.#folder}: no space left on device for a copy of the store: the copy was abandoned, because ${bytesText(kept)} must stay ` +
+        `free for the member itself, and ${bytesText(free)} are free. The copy had reached ${bytesText(reached)} by then, and was deleted. ` +
         "A copy has no compression, so it can need several times the size of the store. Make more room on the member's disk, or use another member",
       { reason: 'no-room-for-copy' },
     );
@@ -120,8 +121,4 @@ export class DiskSpace {
  */
 function keptBytes(copyBytes: number): number {
   return Math.min(KEPT_BYTES_MAX, KEPT_BYTES_MIN + copyBytes);
-}
-
-function mebibytes(bytes: number): string {
-  return `${(bytes / MIB).toFixed(1)} MiB`;
 }

@@ -14,13 +14,13 @@ vi.mock('node:fs', async (importOriginal) => ({
 }));
 
 it.each([
-  [600, '600 bytes'],
-  [20 * 2 ** 10, '20.0 KiB'],
-  [3 * 2 ** 20, '3.0 MiB'],
+  [600, '600 B'],
+  [20 * 2 ** 10, '20.5 kB'],
+  [3 * 2 ** 20, '3.1 MB'],
 ])('a need of %i bytes is reported as %s', (bytes, text) => {
   expect(() => {
     checkSpace([{ folder: tmpdir(), bytes }]);
-  }).toThrow(`at least ${text} are needed, and 512 bytes are free`);
+  }).toThrow(`at least ${text} are needed, and 512 B are free`);
 });
 
 it('a write that does not fit is reported with the target and its free space', async () => {
@@ -38,7 +38,7 @@ it('a write that does not fit is reported with the target and its free space', a
     moves: () => [],
   });
   await expect(running).rejects.toThrow(
-    `not enough space for ${target} (512 bytes are free): ENOSPC`,
+    `not enough space for ${target} (512 B are free): ENOSPC`,
   );
 });
 

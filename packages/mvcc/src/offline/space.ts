@@ -2,6 +2,7 @@
 import { statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { availableBytes } from '@kv/base/files';
+import { bytesText } from '@kv/base/sizes';
 import { MvccError } from '../errors.js';
 import { exists, followLinks } from './files.js';
 
@@ -22,18 +23,11 @@ export function freeSpace(folder: string): number {
   return availableBytes(statfsSync(existingParent(folder)));
 }
 
-function sizeText(bytes: number): string {
-  if (bytes < 2 ** 10) return `${bytes} bytes`;
-  return bytes < 2 ** 20
-    ? `${(bytes / 2 ** 10).toFixed(1)} KiB`
-    : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
-}
-
 /** Names a folder and its free space, for the message about a write that did not fit. */
 export function describeSpace(folder: string): string {
   try {
     const free = freeSpace(folder);
-    return free === Infinity ? folder : `${folder} (${sizeText(free)} are free)`;
+    return free === Infinity ? folder : `${folder} (${bytesText(free)} are free)`;
   } catch {
     // The caller is reporting another error, which this one must not replace.
     return folder;
@@ -53,7 +47,7 @@ export function checkSpace(needs: readonly SpaceNeed[]): void {
     if (total <= free) continue;
     throw new MvccError(
       'disk-full',
-      `not enough space for ${folder}: at least ${sizeText(total)} are needed, and ${sizeText(free)} are free. Free some space, or use a larger disk`,
+      `not enough space for ${folder}: at least ${bytesText(total)} are needed, and ${bytesText(free)} are free. Free some space, or use a larger disk`,
     );
   }
 }

@@ -165,7 +165,7 @@ it('writes nothing on a nearly full disk, and says that the key index did not fi
   await using store = await MvccStore.open(backend, { limits, indexFile: `${path}.index` });
   applyMixed(store, 1, 20);
   await expect(store.saveIndexFile(signal)).rejects.toThrow(
-    /no space left on device for the key index: it may take .* 1\.0 MiB are free/,
+    /no space left on device for the key index: it may take .* 1\.0 MB are free/,
   );
   expect([existsSync(`${path}.index`), existsSync(`${path}.index-new`)]).toEqual([false, false]);
 });

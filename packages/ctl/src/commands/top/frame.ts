@@ -1,4 +1,5 @@
 /** One view of `top`, as text and as JSON. Everything that comes from a server is escaped, so that a terminal never acts on it. */
+import { bytesText } from '@kv/base/sizes';
 import { fromText, quote, toText, type ByteString } from '@kv/cli';
 import type { QuotaRow } from '../../top/quotas.js';
 import { remainder } from '../../top/rates.js';
@@ -138,14 +139,6 @@ const clientName = ({ user, host }: ClientRow): ByteString =>
 function countText(count: number): string {
   if (count >= 1e8) return `${Math.round(count / 1e6)}M`;
   return count > 0 && count < 10 && !Number.isInteger(count) ? count.toFixed(1) : count.toFixed(0);
-}
-
-/** Uses decimal units, as `endpoint status` does. */
-export function bytesText(bytes: number): string {
-  let unit = 0;
-  for (; bytes >= 999.5 && unit < 4; unit++) bytes /= 1000;
-  const digits = unit > 0 && bytes < 99.95 ? 1 : 0;
-  return `${bytes.toFixed(digits)} ${['B', 'kB', 'MB', 'GB', 'TB'][unit] ?? ''}`;
 }
 
 /** One line of ASCII. */

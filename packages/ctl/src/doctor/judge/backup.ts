@@ -1,4 +1,5 @@
 /** Checks that the continuous backup is set up on all members, up to date, and verified. */
+import { bytesText } from '@kv/base/sizes';
 import {
   checkEncryption,
   encrypts,
@@ -17,7 +18,7 @@ import {
 } from './cluster.js';
 import type { Finding, Limits, Notes } from './finding.js';
 import { remedyInFolder } from './folder-advice.js';
-import { bytesText, DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
+import { DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
 
 /** The advice must not lead the operator of an encrypted backup to save a plain snapshot. */
 const stopgapFor = (keeper: Keeper): string =>

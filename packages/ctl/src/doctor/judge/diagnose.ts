@@ -1,4 +1,4 @@
-/** Runs every check on the facts. This folder imports only `@kv/base/preflight` and `@kv/base/recipe`, and does no I/O, so that it also runs in a browser. */
+/** Runs every check on the facts. This folder imports only pure modules of `@kv/base`, and does no I/O, so that it also runs in a browser. */
 import { checkAlarms } from './alarms.js';
 import { checkAutopilot } from './autopilot.js';
 import { checkBackup } from './backup.js';

@@ -1,7 +1,8 @@
 /** Checks that each member's disks have room for a snapshot from the leader, or for a repair. */
+import { bytesText } from '@kv/base/sizes';
 import { everyMetrics, type Cluster } from './cluster.js';
 import type { Notes } from './finding.js';
-import { bytesText, capitalized } from './text.js';
+import { capitalized } from './text.js';
 
 /** What a member keeps free for its own writes. It is also the size of two segments of the WAL. */
 const RESERVE_BYTES: number = 128 * 1024 * 1024;

@@ -1,9 +1,10 @@
 /** Checks the quotas by prefix, and names the tenants whose history threatens the quota of the whole store. */
+import { bytesText } from '@kv/base/sizes';
 import { shellWord } from '@kv/base/shell';
 import { stateOf, type Cluster } from './cluster.js';
 import type { EndpointFacts, PrefixQuota } from './facts.js';
 import type { Notes } from './finding.js';
-import { bytesText, counted, usageText } from './text.js';
+import { counted, usageText } from './text.js';
 
 const USE_FRACTION_MAX = 0.9;
 /** History is measured only in a store that uses this part of its quota, because that takes long. */

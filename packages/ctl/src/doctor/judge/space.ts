@@ -1,4 +1,5 @@
 /** Checks the size of the store against its quota, and that old revisions are compacted. */
+import { bytesText } from '@kv/base/sizes';
 import {
   clusterStep,
   everyMetrics,
@@ -11,7 +12,7 @@ import {
   type Responder,
 } from './cluster.js';
 import type { Notes, Step } from './finding.js';
-import { bytesText, counted, DAY_MS, durationText, usageText } from './text.js';
+import { counted, DAY_MS, durationText, usageText } from './text.js';
 
 const QUOTA_FRACTION_MAX = 0.8;
 /** Free pages are worth a defragmentation if they are most of the file, and at least this much or a quarter of the quota. */

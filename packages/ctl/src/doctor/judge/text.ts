@@ -1,4 +1,5 @@
 /** Formats quantities for findings, and makes text from a server safe to display. */
+import { bytesText } from '@kv/base/sizes';
 
 /** Control characters, invisible formatting such as bidirectional overrides, and line separators. */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu;
@@ -10,12 +11,6 @@ export function printable(text: string): string {
 
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}
-
-/** Uses decimal units, as `endpoint status` does. */
-export function bytesText(bytes: number): string {
-  if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`;
-  return bytes >= 1e6 ? `${(bytes / 1e6).toFixed(1)} MB` : `${Math.round(bytes / 1e3)} kB`;
 }
 
 export function usageText(usedBytes: number, limitBytes: number): string {

@@ -1,4 +1,5 @@
 /** Reports the members that run but do not serve clients, with the reason and the hint that each gives itself. */
+import { bytesText } from '@kv/base/sizes';
 import {
   clusterStep,
   conflictReporters,
@@ -10,7 +11,7 @@ import {
 import type { EndpointFacts, Waiting } from './facts.js';
 import type { Finding, Notes } from './finding.js';
 import { forkIn } from './forks.js';
-import { bytesText, capitalized, usageText } from './text.js';
+import { capitalized, usageText } from './text.js';
 
 /** Each continues a sentence whose subject is the member. A later release may have more phases. */
 const PHASES: ReadonlyMap<string, string> = new Map([
