@@ -12,7 +12,10 @@ import { ProxyError } from '../errors.js';
 import { tlsVersion } from './options.js';
 
 /** Returns the TLS settings of the listener, or undefined for plaintext. Rejects with a `ProxyError`. */
-export async function listenerTls(flags: FlagSet, logger: Logger): Promise<TlsSettings | undefined> {
+export async function listenerTls(
+  flags: FlagSet,
+  logger: Logger,
+): Promise<TlsSettings | undefined> {
   let certFile = flags.string('cert-file');
   let keyFile = flags.string('key-file');
   const trustedCaFile = flags.string('trusted-ca-file');

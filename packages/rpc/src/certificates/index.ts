@@ -4,10 +4,11 @@
  * The library takes about 0.1 s and 14 MB to load, so no other module of this package imports this one. It is an optional
  * peer dependency, which the package that imports this module must declare.
  */
-import { X509Certificate, randomBytes, sign, type KeyObject } from 'node:crypto';
+import { randomBytes, sign, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+import { pemOf } from '../tls/pem.js';
 
 /** The name of a subject or an issuer, which has a single attribute. */
 export type Name = { readonly commonName: string } | { readonly organization: string };
@@ -44,12 +45,16 @@ export const extension = (extnID: string, value: unknown, critical = false): x50
   new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
 
 export const purposesExtension = (purposes: readonly Purpose[]): x509.Extension =>
-  extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(purposes.map((each) => PURPOSES[each])));
+  extension(
+    x509.id_ce_extKeyUsage,
+    new x509.ExtendedKeyUsage(purposes.map((each) => PURPOSES[each])),
+  );
 
 /** Returns the extension that lists these names and IP addresses, or none if there are no hosts. */
 export function hostExtensions(hosts: readonly string[]): x509.Extension[] {
   const names = [...new Set(hosts)].map(
-    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: plain(host) }),
+    (host) =>
+      new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: plain(host) }),
   );
   if (names.length === 0) return [];
   return [extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names))];
@@ -96,10 +101,13 @@ export function signCertificate(
   const signature = sign(hash, new Uint8Array(AsnConvert.serialize(tbsCertificate)), issuerKey);
   const signatureValue = Uint8Array.from(signature).buffer;
   const certificate = new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue });
-  return new X509Certificate(new Uint8Array(AsnConvert.serialize(certificate))).toString();
+  return pemOf('CERTIFICATE', new Uint8Array(AsnConvert.serialize(certificate)));
 }
 
-export interface CertificateRequest extends Pick<CertificateFields, 'serial' | 'fromMs' | 'untilMs'> {
+export interface CertificateRequest extends Pick<
+  CertificateFields,
+  'serial' | 'fromMs' | 'untilMs'
+> {
   readonly subject: Name;
   readonly publicKey: KeyObject;
   readonly issuer: Name;
@@ -123,7 +131,9 @@ export function issueCertificate(request: CertificateRequest): string {
     keyInfo: keyInfoOf(request.publicKey),
     issuer: nameOf(request.issuer),
     extensions: [
-      ...(usage === undefined ? [] : [extension(x509.id_ce_keyUsage, new x509.KeyUsage(usage), true)]),
+      ...(usage === undefined
+        ? []
+        : [extension(x509.id_ce_keyUsage, new x509.KeyUsage(usage), true)]),
       ...(purposes === undefined ? [] : [purposesExtension(purposes)]),
       extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }), true),
       ...hostExtensions(request.hosts),

@@ -31,4 +31,3 @@ export function selfSignedCertificate(
   });
   return { cert, key: privateKey.export({ type: 'sec1', format: 'pem' }) };
 }
-

@@ -4,11 +4,7 @@ import { extension, serialNumberOf } from '@kv/rpc/certificates';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 import { readCertificates, type Authority } from './credentials.js';
-import {
-  algorithmOf,
-  authorityKeyExtension,
-  BACKDATED_MS,
-} from './sign.js';
+import { algorithmOf, authorityKeyExtension, BACKDATED_MS } from './sign.js';
 
 export function createRevocationList(
   authority: Authority,

@@ -1,7 +1,16 @@
 /** Makes a key and its certificate (RFC 5280 §4), for a cluster's CA, a member or a client. */
 import { createHash, generateKeyPairSync, type KeyObject, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { ECDSA_WITH_SHA256, extension, hostExtensions, keyInfoOf, nameOf, purposesExtension, signCertificate, type Algorithm } from '@kv/rpc/certificates';
+import {
+  ECDSA_WITH_SHA256,
+  extension,
+  hostExtensions,
+  keyInfoOf,
+  nameOf,
+  purposesExtension,
+  signCertificate,
+  type Algorithm,
+} from '@kv/rpc/certificates';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 import { CertificateError, type Credentials } from './credentials.js';
