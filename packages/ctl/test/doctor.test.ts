@@ -660,11 +660,11 @@ describe('the judgement', () => {
     expect(shown.join('')).toMatch(/^[ -~]*$/);
   });
 
-  it('imports nothing from outside its folder but the shared checks, the quoting and the table of wire errors', () => {
+  it('imports nothing from outside its folder but the shared checks, the quoting, the sizes and the table of wire errors', () => {
     const folder = new URL('../src/doctor/judge/', import.meta.url);
     for (const name of readdirSync(folder)) {
       expect(readFileSync(new URL(name, folder), 'utf8')).not.toMatch(
-        /from '(?!\.\/|@kv\/base\/(preflight|recipe|shell)'|@kv\/proto\/errors')|\bBuffer\b|Date\.now/,
+        /from '(?!\.\/|@kv\/base\/(preflight|recipe|shell|sizes)'|@kv\/proto\/errors')|\bBuffer\b|Date\.now/,
       );
     }
   });
@@ -1264,7 +1264,7 @@ describe('the recipe', () => {
     expect(evidenceOf(all(lacking(['client-cert-auth', 'gateway-cert-auth'])))).toEqual([
       '--client-cert-auth is missing on every member',
     ]);
-    // Release 0.5.0 does not report the flag, and would exit at it.
+    // A member that does not report the flag does not know it, and would exit at it.
     const recipeFlags = Object.fromEntries(
       flags.filter((flag) => flag !== 'gateway-cert-auth').map((flag) => [flag, true]),
     );

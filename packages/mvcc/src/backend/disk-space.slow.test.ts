@@ -58,7 +58,7 @@ describe('a copy', () => {
     await expect(store.exportImage()).rejects.toMatchObject({
       code: 'disk-full',
       message: expect.stringMatching(
-        /no space left on device .* takes 4\.\d MB, 42\.\d MB must stay free .* 5\.2 MB are free\. .* at least 4[23] MB more$/,
+        /no space left on device .* takes 4\.\d MB, 42\.\d MB must stay free .* 5\.2 MB are free\. .* at least 4[12] MB more$/,
       ) as string,
     });
     expect(copies()).toEqual([]);
@@ -87,24 +87,24 @@ describe('a copy', () => {
     expect(results[1]).toMatchObject({
       reason: {
         code: 'disk-full',
-        message: expect.stringContaining('other copies under way take 20') as string,
+        message: expect.stringContaining('other copies under way take 21') as string,
       },
     });
     expect(copies()).toHaveLength(1);
     await store.close();
   });
 
-  it.each([70, 1])('that is given up at %i MiB names that size, and the remedy', async (size) => {
+  it.each([70, 1])('that is given up at %i MB names that size, and the remedy', async (size) => {
     let free = 90 * MIB;
     const copies = new SqliteCopies(path(), () => Promise.resolve(free));
     const write: WriteCopy = async (_path, _target, _rows, { room, check }) => {
-      room.written(size * MIB);
+      room.written(size * 1e6);
       free = 10 * MIB;
       await check();
       return [];
     };
     await expect(copies.make(2 * MIB, [], undefined, undefined, write)).rejects.toThrow(
-      new RegExp(`had reached ${size}\\.0 MiB by then.*more room on the member's disk`),
+      new RegExp(`had reached ${size}\\.0 MB by then.*more room on the member's disk`),
     );
   });
 

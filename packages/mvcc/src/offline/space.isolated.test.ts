@@ -37,9 +37,7 @@ it('a write that does not fit is reported with the target and its free space', a
     verify: () => Promise.resolve(),
     moves: () => [],
   });
-  await expect(running).rejects.toThrow(
-    `not enough space for ${target} (512 B are free): ENOSPC`,
-  );
+  await expect(running).rejects.toThrow(`not enough space for ${target} (512 B are free): ENOSPC`);
 });
 
 it('the need of a WAL includes what its newest segment holds, but not what is preallocated', () => {

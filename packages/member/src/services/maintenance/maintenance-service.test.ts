@@ -249,7 +249,7 @@ describe('snapshot', () => {
   });
 
   it('is refused when the disk has no space for a copy, and the member serves on', async () => {
-    const full = 'no space left on device for a copy of the store: it takes 5.0 MiB';
+    const full = 'no space left on device for a copy of the store: it takes 5.0 MB';
     vi.spyOn(MvccStore.prototype, 'exportImage').mockRejectedValueOnce(
       new MvccError('disk-full', full),
     );
