@@ -1,7 +1,7 @@
 /**
  * Processes that were restored from snapshot files. Goal: a member that started from another state exits with a clear message and serves
- * nothing, while members that started from the same state form a cluster, whichever engine, release or program they run. Method: real
- * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `$REF`) and release 0.2.0.
+ * nothing, while members that started from the same state form a cluster, whichever engine or program they run. Method: real
+ * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `$REF`).
  * Promise: unforked
  */
 import { join } from 'node:path';

@@ -27,7 +27,7 @@ describe(
   () => {
     const stack = new AsyncDisposableStack();
     let api: KubeApiServer;
-    /** A copy of the chart whose values lack the setting, as those of release 0.5.0 do. */
+    /** A copy of the chart whose values lack the setting, as those of an earlier installation may. */
     let olderChart: string;
 
     const inCluster = (...args: readonly string[]): Promise<string> =>

@@ -1,6 +1,6 @@
 /**
  * Goal: replacing a systemd unit with `deploy/etcd.service` never starts an empty store beside the real data. Method: the daemon runs with the
- * data directory of that unit, on what etcd's unit and the unit of release 0.2.0 left behind.
+ * data directory of that unit, on what etcd's unit and our former unit left behind.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, readdirSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Runs the programs for the tests in this folder. Each test reproduces a fault of release 0.2.0 from outside, so it can run against any
+ * Runs the programs for the tests in this folder. Each test reproduces a fixed fault from outside, so it can run against any
  * build. `KV_RELEASE` selects a release by its commit, or by the absolute path of a built checkout. The default is this checkout.
  */
 import { globSync, readFileSync } from 'node:fs';

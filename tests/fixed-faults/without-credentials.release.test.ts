@@ -64,7 +64,7 @@ it('empty streams on many connections do not exhaust the heap', async () => {
 it('root logs in while another connection has 100 wrong logins in flight', async () => {
   const member = await startWithUsers(12);
   const logIn = wrongLogins(member);
-  // In release 0.2.0, the first login of an unknown user computes a decoy hash, which would keep the flood out of the queue.
+  // In a build with the fault, the first login of an unknown user computes a decoy hash, which would keep the flood out of the queue.
   await logIn('unknown');
   const flood = Array.from({ length: 100 }, (_, n) => logIn(`unknown ${n}`));
   await Promise.race(flood);

@@ -1,5 +1,5 @@
 /**
- * Goal: the workstation's one connection leaves no key behind, works with release 0.6.0 on either side, and survives a missing backup.
+ * Goal: the workstation's one connection leaves no key behind, keeps a member in maintenance, and survives a missing backup.
  * Method: a host with a real sshd, whose login prints a banner and whose sudo logs all input.
  */
 import { needs, temporaryDirectory } from '@kv/harness';

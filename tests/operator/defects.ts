@@ -1,5 +1,5 @@
 /**
- * Defects that show that the campaign's checks work. Release 0.3.0 had each of them. The product has no hook for them: a module that is
+ * Defects that show that the campaign's checks work. Each of them was once a real fault. The product has no hook for them: a module that is
  * preloaded into each member rewrites the built code as it loads.
  */
 import { readFileSync } from 'node:fs';

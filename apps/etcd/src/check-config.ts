@@ -9,7 +9,7 @@ import { readFile } from './files.js';
 type Checked = Extract<ParsedConfig, { type: 'run' | 'problems' }>;
 
 /**
- * The data of etcd and of release 0.7.0 do not record that the previous start had the flag. So at an upgrade or a takeover a forgotten one
+ * A data directory from etcd or from before the upgrade has no record of whether the previous start had the flag. So at an upgrade or a takeover a forgotten one
  * would act, unless the other members keep a quorum without this one.
  */
 const FORCE_FLAG_ERROR =

@@ -20,8 +20,7 @@
  * ```
  *
  * INDEX, TERM and CHECKSUM identify the last log entry, and REVISION is the store's revision after it. Only `.db`, `.log` and `.age` files have
- * content. Release 0.2.0 wrote the first four kinds, without SINCE, into folders named `STARTED-MEMBER`. It does not recognize the folder
- * of a history, so its retention cannot delete one.
+ * content. The legacy layout has only the first four kinds, without SINCE, in folders named `STARTED-MEMBER`.
  */
 import type { StoredFile } from './target/target.js';
 

@@ -72,7 +72,7 @@ describe('a store that does not descend from the backup', () => {
     await first.stopBackup();
     const second = await Site.open(target, hourMs);
     await second.put('x');
-    // Rename the files to have the same index and term but no checksum, which is how release 0.2.0 names an empty
+    // Rename the files to have the same index and term but no checksum, which is how the legacy layout names an empty
     // entry.
     for (const [name, content] of [...target.files]) {
       target.files.delete(name);
@@ -285,7 +285,7 @@ describe('the files of release 0.2.0', () => {
   it('do not make a new history each time the leadership returns to this release', async () => {
     const site = await backedUp();
     const { target, history } = site;
-    // A leader of release 0.2.0 does not recognize the backup history's folder, and writes into a folder of its own.
+    // A leader with the legacy layout does not recognize the backup history's folder, and writes into a folder of its own.
     const own = new Map(target.files);
     await site.startBackup().save('d');
     await site.stopBackup();

@@ -175,7 +175,7 @@ export async function fileOf(target: MemoryTarget, kind: string, revision: numbe
 }
 
 /**
- * Renames the files of every backup history to the scheme of release 0.2.0, which had no notes (the marker files that
+ * Renames the files of every backup history to the legacy layout, which has no notes (the marker files that
  * record forks and gaps). The contents can stay, because the reader for that release's files ignores the newer fields.
  */
 export function nameAsReleased(target: MemoryTarget): void {

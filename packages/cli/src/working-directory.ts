@@ -1,5 +1,5 @@
 /**
- * Keeps relative paths valid in the container image. Its working directory is etcd's, but up to release 0.4.0 it was the root. The image
+ * Keeps relative paths valid in the container image. Its working directory is etcd's, but earlier images stored data relative to the root. The image
  * names both in `KV_WORKING_DIRECTORIES`, and a program moves to the former one if its files are there.
  */
 import { existsSync, statSync } from 'node:fs';

@@ -34,7 +34,7 @@ it('continues the time to live after a close, unless another run came in between
     writeFileSync(path, ignored);
     expect(await keysAfterOpen()).toEqual(['long', 'short']);
   }
-  // Release 0.3.0 uses this name.
+  // Existing directories may have this former name.
   writeFileSync(`${path}.json`, aged(2_000_000));
   expect(await keysAfterOpen()).toEqual(['long']);
 });

@@ -1,6 +1,6 @@
 /**
  * Goal: the dictionary is turned on only together with compression and only if every member can read it, and a member that cannot is
- * refused from then on. Method: whole members in memory, some of which know only the data formats of release 0.3.0.
+ * refused from then on. Method: whole members in memory, some of which know only the data formats up to 4.
  * Promise: upgradable
  */
 import { featuresService } from '@kv/proto/features';

@@ -3,7 +3,7 @@ import { pathText } from '@kv/cli';
 import { expect, test } from 'vitest';
 import { findKvctlCommand } from './find.js';
 
-/** The commands of release 0.5.0. The bar follows the shortest abbreviation of each. */
+/** The commands whose abbreviations scripts may rely on. The bar follows the shortest abbreviation of each. */
 const RELEASED = `al|arm au|th b|ackup ch|eck compa|ction compl|etion con|sole def|rag del| di|ff doc|tor do|wngrade
   el|ect en|dpoint env| ex|port f|eature g|et h|elp hi|story i|mport le|ase lo|ck log| ma|ke-mirror
   me|mber mo|ve-leader o|ptions pr|omote p|ut q|uota r|ole s|napshot to|p tr|ial t|xn un|do u|ser

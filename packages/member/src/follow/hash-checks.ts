@@ -239,7 +239,7 @@ export class HashChecks {
     const theirs = response.hash;
     const bump = this.#parts.context.state.store.table(FOLLOW_TABLE).get(FOLLOW_BUMP_KEY);
     const variants = [
-      // etcd hashes the empty record of a bump. A member that release 0.4.0 or older has since taken over does not.
+      // etcd hashes the empty record of a bump. A member of ours does not if its takeover dropped that record.
       ...(bump ? [{ isOfCompaction: true, bumpedAt: Number(textOf(bump)) }] : []),
       // The response does not say whether a compaction or a scan computed the hash. The two differ if no key exists at the revision.
       { isOfCompaction: true },

@@ -121,7 +121,7 @@ async function finishInterrupted(
   });
 }
 
-/** Finishes an interrupted takeover of release 0.2.0. That release built the member in `member.importing`, and may have been killed between its two renames. */
+/** Finishes an interrupted takeover in the former layout, which built the member in `member.importing`. It may have been killed between its two renames. */
 function finishReleasedImport(member: string): AdoptedMember | undefined {
   const [original, staged] = [`${member}.etcd`, `${member}.importing`];
   if (!exists(staged)) return undefined;

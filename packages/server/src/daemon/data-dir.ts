@@ -211,7 +211,7 @@ function inodeOf(path: string): string | undefined {
 /**
  * Throws if the process that the holder file names still has the lock file open. This needs Linux's /proc, and does nothing without it.
  *
- * The lock alone is not enough if the holder is an embedded store of release 0.3.0. That has only a POSIX lock, which its process loses when
+ * The lock alone is not enough if the holder has only a POSIX lock, as older embedded stores do. Its process loses that lock when
  * any of its code closes the file, for example after copying the directory.
  */
 export function refuseHeldDataDir(dataDir: string): void {

@@ -2,7 +2,7 @@
  * Detects a store that lies one level above or below the data directory, or whose path differs only by white space at its end. A member that
  * overlooked it would found a new, empty store beside the real data and serve that.
  *
- * The level changes when one systemd unit replaces another. etcd's own unit uses `/var/lib/etcd`, the unit of release 0.2.0 used
+ * The level changes when one systemd unit replaces another. etcd's own unit uses `/var/lib/etcd`, our former unit used
  * `/var/lib/etcd/member`, and distributions use a folder below `/var/lib/etcd`.
  */
 import { readdirSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { StartError } from './start-error.js';
 const MOVING = 'member.moving';
 
 /**
- * Subfolders of the data directory that may be the real data directory: that of our release 0.2.0, Debian's, and the
+ * Subfolders of the data directory that may be the real data directory: that of our former unit, Debian's, and the
  * default of etcd and Red Hat.
  */
 const NESTED_NAMES: readonly string[] = ['member', 'default', 'default.etcd', MOVING];

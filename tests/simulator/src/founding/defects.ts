@@ -1,4 +1,4 @@
-/** Defects for the founding simulation. Each is a default of etcd, and of release 0.7.0. */
+/** Defects for the founding simulation. Each is a default of etcd. */
 import type { MemberConfig } from '@kv/member';
 import { forceGuard } from '@kv/member/internals';
 import type { PlainDefect } from '../plain-cluster.js';

@@ -1,4 +1,4 @@
-/** Defects that are planted from outside the product, to show that the simulation finds them. Most imitate a fault of release 0.2.0. */
+/** Defects that are planted from outside the product, to show that the simulation finds them. Most imitate a fault that has been fixed. */
 import { existsSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { openStore } from '@kv/engine';

@@ -12,7 +12,7 @@ export type Condition =
 
 export interface Peer {
   readonly name: string;
-  /** The host and port of the peer URL that was asked. The programs of release 0.7.0 leave it out. */
+  /** The host and port of the peer URL that was asked. A machine that has not been upgraded yet may leave it out. */
   readonly address?: string;
   /** Why the member cannot be reached, or undefined if it responds. */
   readonly problem: string | undefined;

@@ -27,8 +27,8 @@ const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const PREFIX_LETTERS = 24;
 /**
  * The number of letters in a token issued by etcd. Such a token names the log entry before the login, because etcd
- * takes the index from its store before it has applied the login. Our tokens keep their own form, because members of
- * release 0.2.0 accept no other.
+ * takes the index from its store before it has applied the login. Our tokens name the login's own entry, so their
+ * length tells which rule applies.
  */
 const ETCD_PREFIX_LETTERS = 16;
 const OWN_TOKEN = new RegExp(String.raw`^((?:Bearer )?[a-zA-Z]{${PREFIX_LETTERS}})\.(\d{1,15})$`);

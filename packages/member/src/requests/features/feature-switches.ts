@@ -11,8 +11,8 @@ import type { Feature, FeatureField } from '../feature.js';
 export const FEATURE_SWITCH_FIELD: FeatureField = featureField(20_002);
 
 /**
- * The ability to read the set of enabled and disabled features, which a store keeps for good once it has one. Release
- * 0.2.0 would ignore the set and turn a disabled feature on again, so its members are refused. etcd preserves the row
+ * The ability to read the set of enabled and disabled features, which a store keeps for good once it has one. A member
+ * of ours without this ability would turn a disabled feature on again, so it is refused. etcd preserves the row
  * that holds the set and never turns one of our features on, so its members are accepted.
  */
 export const featureSet: Feature & Decoders = {

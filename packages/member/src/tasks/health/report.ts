@@ -11,7 +11,7 @@ export interface HealthReport {
   readonly silentMs: number;
   /** The member's longest recent or current wait for its disk. */
   readonly diskMs: number;
-  /** Release 0.5.0 needs it to end its probation. */
+  /** Peers of the previous release discard a report that lacks this field. */
   readonly appliedIndex: number;
   /** The ids, in hexadecimal, of the peers to which probes have been lost. */
   readonly doubtedPeers?: readonly string[];

@@ -16,7 +16,7 @@ function lockPath(): string {
   return join(folder, 'db.lock');
 }
 
-/** Takes the lock as releases 0.1.0 to 0.3.0 do, prints the result, and keeps the lock until its input ends. */
+/** Takes only SQLite's POSIX lock, prints the result, and keeps the lock until its input ends. */
 const RELEASED = `
   const Database = require(${JSON.stringify(createRequire(import.meta.url).resolve('better-sqlite3'))});
   try {
