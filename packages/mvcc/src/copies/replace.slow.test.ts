@@ -1,7 +1,7 @@
 // Tests replacing the database of a running store: nothing of the old one is seen again, a damaged replacement is
 // refused, and a crash leaves either the old or the new one.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { describe, expect, it, vi } from 'vitest';
+import { assert, describe, expect, it, vi } from 'vitest';
 import {
   bytes,
   copyDatabase,
@@ -14,7 +14,7 @@ import {
 } from '../../test/scratch.js';
 import { SqliteBackend } from '../backend/sqlite/sqlite-backend.js';
 import type { LeaseId, Revision } from '../model.js';
-import type { PreparedStore, VerifiedStore } from './prepared-store.js';
+import { VerifiedStore } from './prepared-store.js';
 import { MvccStore } from '../store.js';
 
 const { path } = scratch();
@@ -47,8 +47,11 @@ async function prepare(
   store: MvccStore,
   file: string,
   spareBytes?: number,
-): Promise<PreparedStore> {
-  return store.prepare(file, await SqliteBackend.open(file, { locked: false }), spareBytes);
+): Promise<VerifiedStore> {
+  const backend = await SqliteBackend.open(file, { locked: false });
+  const prepared = await store.prepare(file, backend, spareBytes);
+  assert.instanceOf(prepared, VerifiedStore);
+  return prepared;
 }
 
 /** Creates a store with five entries and, next to it, the copy of a store with nine. */
@@ -105,7 +108,7 @@ describe('a store that is replaced', () => {
     const beside = await prepare(store, file, 2 * store.indexBytes);
     expect((beside as VerifiedStore).core.index.keys).toBe(9);
     const prepared = await prepare(store, file, 1.5 * store.indexBytes);
-    expect((prepared as VerifiedStore).core.index.keys).toBe(0);
+    expect(prepared.core.index.keys).toBe(0);
     await store.install(prepared);
     expect(summary(store.readNewest())).toContain('key-9=v@10');
     expect(store.takeRecoveredLeases().size).toBe(9);
