@@ -59,7 +59,7 @@ it('sets, shows, diagnoses, restores and deletes quotas', { timeout: 600_000 }, 
   expect(await kvctl('quota list')).toBe(listed);
   expect(await kvctl('top --once --interval=100ms')).toMatch(/2 +5 +2.0 kB +2.0 kB +- +100 % +a\//);
   const report = await kvctl('doctor');
-  expect(report).toContain('a/ has 2 kB of 2 kB (100 %)');
+  expect(report).toContain('a/ has 2.0 kB of 2.0 kB (100 %)');
   expect(report).toContain('The history of the prefix b/ threatens the quota of the whole store.');
 
   await expect.poll(backedUp, WAIT).toBe(9);
