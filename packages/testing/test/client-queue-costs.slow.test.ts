@@ -106,3 +106,17 @@ test('workers that start together each read a ticket less than twice', async () 
   while (finished < jobCount) await cluster.advance(10);
   expect(bytes / jobCount).toBeLessThan(2 * workerCount * ticketBytes);
 });
+
+test('a worker with more slots than one request has jobs sends only full requests', async () => {
+  const [jobCount, requestJobs] = [1_024, 32];
+  await using cluster = await createTestCluster();
+  await (await cluster.client()).queue('q').addMany(values(jobCount));
+  const { revision: before } = await (await cluster.client()).kv.get('q');
+  const client = await cluster.client();
+  client.queue('q').work(() => undefined, { concurrency: 128 });
+  await cluster.advance('1s');
+  const { revision, count } = await client.kv.get({ prefix: 'q/values/' });
+  expect(count).toBe(0);
+  // Each of the two windows ends with four requests that claim nothing.
+  expect(revision - before).toBeLessThanOrEqual(jobCount / requestJobs + 2 * 4);
+});

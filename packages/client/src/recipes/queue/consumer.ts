@@ -98,6 +98,8 @@ export class Consumer {
   #jobsMax = BATCH_JOBS;
   #inFlightCount = 0;
   #claimingCount = 0;
+  /** The slots that the exchanges in flight pass from a job that ends to one that they claim. Such a pair of jobs takes one slot, and not two. */
+  #passingCount = 0;
   /** The jobs that take a slot until their ends are stored, and those whose ends wait for room in a quota. */
   #busyCount = 0;
   readonly #parked = new Set<Claimed>();
@@ -236,7 +238,8 @@ export class Consumer {
 
   /** How many jobs can be claimed by a request that ends `endingCount` others. */
   #room(endingCount: number): number {
-    const othersCount = this.#busyCount - this.#parked.size - endingCount + this.#claimingCount;
+    const takenCount = this.#busyCount + this.#claimingCount - this.#passingCount;
+    const othersCount = takenCount - this.#parked.size - endingCount;
     if (this.#isExclusive && othersCount > 0) return 0;
     return Math.min(this.#host.room() - this.#claimingCount, this.#host.concurrency - othersCount);
   }
@@ -307,7 +310,6 @@ export class Consumer {
       const claim = this.#nextClaim(term, endings.length);
       if (groups.length === 0 && claim === undefined) break;
       for (const key of claim?.keys ?? []) this.#batches.set(key, undefined);
-      this.#claimingCount += claim?.candidates.length ?? 0;
       void this.#exchange(term, groups, claim);
     }
     for (const resolve of this.#waiters.splice(0)) resolve();
@@ -325,16 +327,19 @@ export class Consumer {
     if (claim !== undefined) then.push(claim.step(false));
     let answer: { readonly revision: number; readonly results: readonly StepResult[] } | undefined;
     let isUnsure = false;
+    const endingCount = groups.reduce((sum, { group }) => sum + group.length, 0);
+    const claimCount = claim?.candidates.length ?? 0;
+    this.#claimingCount += claimCount;
+    this.#passingCount += Math.min(endingCount, claimCount);
     this.#inFlightCount += 1;
     try {
       answer = await kv.transact({ then });
       raw.onTrouble?.(undefined);
     } catch (error) {
       isUnsure = mayApply(error);
-      const endingCount = groups.reduce((sum, { group }) => sum + group.length, 0);
-      if (isRefusal(error, 'tooManyOps'))
-        this.#lowerJobsMax(Math.max(endingCount, claim?.candidates.length ?? 0));
+      if (isRefusal(error, 'tooManyOps')) this.#lowerJobsMax(Math.max(endingCount, claimCount));
     }
+    this.#passingCount -= Math.min(endingCount, claimCount);
     // Repeats do not count, or claims that a full store refuses would hold up the completions.
     this.#inFlightCount -= 1;
     this.wake();
