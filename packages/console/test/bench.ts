@@ -12,6 +12,9 @@ import { OURS } from './programs.js';
 
 const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
 
+/** Matches a transaction that puts a key. */
+export const PUTS = /request_?put/i;
+
 export interface Bench {
   server: Member;
   /** Logs in as root with the password `root` once authentication is on. */
@@ -95,9 +98,9 @@ export class Tab {
     );
   }
 
-  /** Holds back the page's transactions that put a key. They go over WebSockets. */
-  async holdWrites(): Promise<void> {
-    await this.page.evaluate(() => {
+  /** Holds back the matching messages that the page sends over WebSockets. */
+  async holdMessages(pattern: RegExp): Promise<void> {
+    await this.page.evaluate((source) => {
       const { prototype } = WebSocket;
       const send = Reflect.get(prototype, 'send');
       const held: (() => void)[] = [];
@@ -105,18 +108,18 @@ export class Tab {
         const pass = (): void => {
           send.call(this, data);
         };
-        if (typeof data === 'string' && /request_?put/i.test(data)) held.push(pass);
+        if (typeof data === 'string' && new RegExp(source, 'i').test(data)) held.push(pass);
         else pass();
       };
-      Reflect.set(globalThis, 'releaseWrites', () => {
+      Reflect.set(globalThis, 'releaseMessages', () => {
         prototype.send = send;
         for (const each of held) each();
       });
-    });
+    }, pattern.source);
   }
 
-  async releaseWrites(): Promise<void> {
-    await this.page.evaluate('releaseWrites()');
+  async releaseMessages(): Promise<void> {
+    await this.page.evaluate('releaseMessages()');
   }
 
   /** The text in a field, or undefined while there is no such field. */

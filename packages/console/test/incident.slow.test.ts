@@ -4,7 +4,7 @@ import { DaemonProcess, needs } from '@kv/harness';
 import { historyService } from '@kv/proto/history';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { needChromium } from '../../client/test/browser/chromium.js';
-import { useBench, type Tab } from './bench.js';
+import { PUTS, useBench, type Tab } from './bench.js';
 import { KVCTL } from './programs.js';
 
 describe('the console in an incident', needs(needChromium()), () => {
@@ -252,6 +252,21 @@ describe('the console in an incident', needs(needChromium()), () => {
     await bench.client.kv.delete({ prefix: '/bulk/' });
   });
 
+  it('becomes live under a flood of writes, although a quiet prefix is never confirmed', async () => {
+    const tab = await openAs('alice', 'missing');
+    // A member ignores these requests while one of the watches is behind.
+    await tab.holdMessages(/progress/i);
+    const then = Array.from({ length: 2500 }, (_, at) => put(`/app/flood/${at}`, ''));
+    await bench.client.kv.transact({ then });
+    await tab.go('changes');
+    await expect
+      .poll(() => bench.client.kv.transact({ then }).then(() => tab.text('main')), {
+        interval: 500,
+      })
+      .toMatch(/Live changes.*\/app\/flood\//);
+    await bench.client.kv.delete({ prefix: '/app/flood/' });
+  });
+
   it('reports an undo that fails after Back, and asks before a reload or a logout until then', async () => {
     await write('/app/late', 'old');
     const revision = await write('/app/late', 'new');
@@ -260,7 +275,7 @@ describe('the console in an incident', needs(needChromium()), () => {
     await tab.press(`Undo revision ${revision}`);
     await tab.sees('Write 1 key', 'dialog');
     await write('/app/late', 'newer');
-    await tab.holdWrites();
+    await tab.holdMessages(PUTS);
     await tab.press('Write 1 key');
     await tab.back();
     await tab.sees('Leases', 'h1');
@@ -268,7 +283,7 @@ describe('the console in an incident', needs(needChromium()), () => {
     await tab.press('Log out');
     await tab.sees('The console is still writing', 'dialog');
     await tab.press('Cancel');
-    await tab.releaseWrites();
+    await tab.releaseMessages();
     await tab.sees('The undo has failed. A key changed after the plan was made: /app/late.');
     expect(await tab.asksBeforeLeaving()).toBe(false);
   });

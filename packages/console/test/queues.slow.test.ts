@@ -3,7 +3,7 @@ import { put, type Queue } from '@kv/client';
 import { needs } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 import { needChromium } from '../../client/test/browser/chromium.js';
-import { useBench } from './bench.js';
+import { PUTS, useBench } from './bench.js';
 
 async function fail(queue: Queue, id: string, value: string, reason: unknown): Promise<void> {
   await queue.add(value, { id });
@@ -62,7 +62,7 @@ describe('the view of queues', needs(needChromium()), () => {
     const queue = bench.client.queue('left');
     await fail(queue, 'x', 'first', 'one');
     const tab = await bench.open('queues?name=left');
-    await tab.holdWrites();
+    await tab.holdMessages(PUTS);
     await tab.press('Retry all');
     await tab.press('Retry jobs');
     await tab.sees('Retrying job 1 of 1.');
@@ -74,7 +74,7 @@ describe('the view of queues', needs(needChromium()), () => {
     await tab.lists('.card-about [aria-disabled=true]', ['Retry all', 'Discard all']);
     await tab.go('missing');
     await tab.sees('Not found', 'h1');
-    await tab.releaseWrites();
+    await tab.releaseMessages();
     await tab.sees('Retried 1 failed job of left.');
     expect(await tab.asksBeforeLeaving()).toBe(false);
     await tab.back();

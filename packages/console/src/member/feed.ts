@@ -92,6 +92,8 @@ export class Feed {
       if (ending === 'expired') {
         [level, behind] = [0, Infinity];
       } else if (ending === 'flooded') {
+        // No stream may last long enough to confirm a quiet span, and a busy one has reached the present.
+        if (cursors.some(({ next }) => next > head)) this.#confirm();
         level = performance.now() - startMs > CALM_MS ? 1 : level + 1;
         behind = REVISIONS_BEHIND[level] ?? 0;
         await pause(WINDOW_MS, signal);
