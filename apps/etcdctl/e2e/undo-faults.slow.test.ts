@@ -1,6 +1,5 @@
 /**
- * Faults of `undo` and `import` in release 0.3.0. Each test starts with commands and flags that this release had too, and uses a newer one
- * only if kvctl advises it. So a copy of this file in that release fails at the fault itself.
+ * Fixed faults of `undo` and `import`. Each test starts with the commands that showed the fault, and uses another flag only if kvctl advises it.
  */
 import { DAEMON } from '@kv/harness';
 import { expect, test } from 'vitest';

@@ -30,8 +30,6 @@ export interface Plan {
   readonly warmUpSeconds: number;
   /** Both sides make the same number of writes at saturation, so that they have the same history to store and to compact. */
   readonly saturationWrites: number;
-  /** Release 0.2.0 refuses a response of more than 64 MiB. Without pages of 10,000, their figures are NaN. */
-  readonly skipsLargePages?: boolean;
   /** Go moves its work between threads, so etcd has no main thread to measure, and those figures are NaN. */
   readonly hasMainThread?: boolean;
 }
@@ -352,11 +350,9 @@ class Round {
   }
 
   async #listInEveryForm(): Promise<Record<ListName, ListCost>> {
-    const skipped = { seconds: NaN, micros: NaN, mainMicros: NaN };
     return {
       smallPages: await this.#list(LIST_FORMS.smallPages),
-      largePages:
-        this.#plan.skipsLargePages === true ? skipped : await this.#list(LIST_FORMS.largePages),
+      largePages: await this.#list(LIST_FORMS.largePages),
       stream: await this.#list(LIST_FORMS.stream),
     };
   }

@@ -1,5 +1,4 @@
 /** The traffic of a Kubernetes cluster. Every round has a new store, and only one side runs at a time. */
-import { run } from '@kv/harness';
 import type { Comparison } from '../comparison.js';
 import { runContest } from '../contenders.js';
 import type { Contender } from '../contenders.js';
@@ -41,12 +40,6 @@ export function planOf(
   };
 }
 
-/** Releases before 0.3.0 have no compression, and refuse the largest pages. */
-async function predatesCompression(program: string): Promise<boolean> {
-  const { stdout, stderr } = await run(program, ['--help']);
-  return !`${stdout}${stderr}`.includes('--compression');
-}
-
 export async function compareKubernetes({
   options,
   isTls,
@@ -54,8 +47,7 @@ export async function compareKubernetes({
   open,
   say,
 }: KubernetesSetting): Promise<{ readonly rows: Comparison[]; readonly note: string }> {
-  const { pods, members, seconds, baseline } = options;
-  const hasOldBaseline = baseline !== undefined && (await predatesCompression(baseline));
+  const { pods, members, seconds } = options;
   const plan = planOf(options, values);
   const cluster = members === 1 ? 'one member' : 'three members';
   const section = `Kubernetes, ${figure(pods)} ${values} pods, ${cluster}${isTls ? ', TLS' : ''}`;
@@ -67,9 +59,8 @@ export async function compareKubernetes({
     options,
     say,
     measure: async (contender, round) => {
-      const isOld = contender === 'baseline' && hasOldBaseline;
-      await using side = open(contender, contender === 'etcd' || isOld ? [] : ['--compression']);
-      const own = { ...plan, skipsLargePages: isOld, hasMainThread: contender !== 'etcd' };
+      await using side = open(contender, contender === 'etcd' ? [] : ['--compression']);
+      const own = { ...plan, hasMainThread: contender !== 'etcd' };
       const { figures, checked } = await runRound(side, own, round + 1);
       for (const count of ['events', 'expired', 'listed'] as const) total[count] += checked[count];
       return figures;
