@@ -6,8 +6,11 @@ import { Turn } from './turns.js';
 
 const KEY = Uint8Array.of(1);
 
-/** One of 16 clients that take turns, with attempts of 1 ms. Its wall clock begins at `wallMs`. */
-function rival(wallMs: number): (conflicts: number) => Promise<{ delayMs: number; atMs: number }> {
+/** One of `clientCount` clients that take turns, with attempts of 1 ms. Its wall clock begins at `wallMs`. */
+function rival(
+  wallMs: number,
+  clientCount = 16,
+): (conflicts: number) => Promise<{ delayMs: number; atMs: number }> {
   let [nowMs, version] = [0, 0];
   const raw = {
     clock: { monotonicMs: () => nowMs, wallMs: () => wallMs + nowMs },
@@ -24,22 +27,28 @@ function rival(wallMs: number): (conflicts: number) => Promise<{ delayMs: number
       await turn.lost();
     }
     nowMs += 1;
-    version += 16;
+    version += clientCount;
     turn.won(KEY, { version, modRevision: version } as KeyValue, version + 1);
     return start;
   };
 }
 
-async function delayAfter(conflictsOfCalls: readonly number[]): Promise<number> {
-  const change = rival(100);
+async function delayAfter(
+  conflictsOfCalls: readonly number[],
+  clientCount: number,
+): Promise<number> {
+  const change = rival(100, clientCount);
   for (const conflicts of conflictsOfCalls) await change(conflicts);
   return (await change(0)).delayMs;
 }
 
-test('a few unlucky calls do not make a client wait longer, and a crowd does', async () => {
-  const usual = await delayAfter([4, 4, 4, 4, 4, 4, 4, 4]);
-  expect(await delayAfter([4, 4, 4, 4, 4, 4, 12, 12])).toBe(usual);
-  expect(await delayAfter([12, 12, 12, 12, 12, 12, 12, 12])).toBeGreaterThan(2 * usual);
+test('many conflicts make a client wait longer in a crowd, and not in a small group', async () => {
+  const [few, many] = [
+    [4, 4, 4, 4],
+    [12, 12, 12, 12],
+  ];
+  expect(await delayAfter(many, 16)).toBe(await delayAfter(few, 16));
+  expect(await delayAfter(many, 64)).toBeGreaterThan(await delayAfter(few, 64));
 });
 
 test('clients do not begin during the quiet period, and not all at its end', async () => {

@@ -22,13 +22,12 @@ const BACKOFF_SHARE = 0.25;
 /** Each further conflict counts as a millisecond at least, so that a crowd also backs off on a virtual clock that stands still. */
 const CONFLICTS_WITHOUT_TIME = 20;
 /**
- * A client whose calls have more conflicts than this on average is one of a large crowd. Among 16 clients a call has four or five, so the limit must lie
- * well above that: a client that is taken for part of a crowd after a few unlucky calls loses its share. The number of changes by others would not do
- * as a sign: it grows with the client's own delay, which would then stay long in a small group too.
+ * A client whose calls have more conflicts than this on average may be one of a large crowd, and each further one then adds its delay once more.
+ * An unlucky one of 16 clients has as many, and would lose its share. So others must also have made more than `CROWD_CHANGES` changes between its
+ * writes, twice in a row. That number alone would not do: it grows with the client's own delay, which would then stay long in a small group too.
  */
-const CROWD_CONFLICTS = 8;
-/** Each further conflict adds the client's delay this many times. */
-const CROWD_WEIGHT = 3;
+const CROWD_CONFLICTS = 5.5;
+const CROWD_CHANGES = 36;
 /** The weight of the latest call in that average. */
 const LATEST_SHARE = 0.2;
 /** A client remembers its write to a key, and that others have changed the key, for this long. */
@@ -48,6 +47,8 @@ interface LastWrite {
   readonly atMs: number;
   /** The moving average of the conflicts of a call. */
   readonly conflicts: number;
+  /** The changes by others since the write before, divided by the factor by which a crowd has lengthened the delay. */
+  readonly rivals: number;
   /** The duration of the successful attempt, and the estimate of a usual one. Both are 0 on a virtual clock that stands still. */
   readonly tookMs: number;
   readonly attemptMs: number;
@@ -137,7 +138,8 @@ export class Turn {
     const tookMs = nowMs - this.#attemptAtMs;
     const attemptMs = Math.min(tookMs, 2 * (last?.tookMs ?? Infinity));
     const conflicts = LATEST_SHARE * this.#conflicts + (1 - LATEST_SHARE) * (last?.conflicts ?? 0);
-    const factor = 1 + CROWD_WEIGHT * Math.max(0, conflicts - CROWD_CONFLICTS);
+    const isCrowded = Math.min(changes, last?.rivals ?? changes) > CROWD_CHANGES;
+    const factor = isCrowded ? 1 + Math.max(0, conflicts - CROWD_CONFLICTS) : 1;
     const weight =
       nowMs - contendedAtMs < MEMORY_MS ? factor * attemptsToRest(Math.max(1, changes)) : 0;
     this.#writes.delete(name);
@@ -146,6 +148,7 @@ export class Turn {
       version: version + 1,
       atMs: nowMs,
       conflicts,
+      rivals: changes / factor,
       tookMs,
       attemptMs,
       restsUntilMs: nowMs + Math.min(DELAY_MS_MAX, attemptMs * weight),
