@@ -8,7 +8,7 @@ import type { Codec } from '../../data/codec.js';
 import { KvClient } from '../../kv/kv.js';
 import { withSubject } from '../../operations/amended.js';
 import { bound } from '../../operations/binding.js';
-import type { Condition, Operations } from '../../operations/operation.js';
+import type { Condition, NestedOperation, Operations } from '../../operations/operation.js';
 import { Held } from '../held.js';
 import { withPayload } from '../payload.js';
 import { lost } from '../queue-position.js';
@@ -123,16 +123,21 @@ export class Job<Value = Uint8Array> extends Held {
     await this.release();
   }
 
+  /** @internal The transaction of `done`. */
+  completion(writes: Operations = []): NestedOperation {
+    const [{ context }, claimed] = [this.#consumer, this.#claimed];
+    const subject = `${fullName(context)}/${claimed.job}`;
+    const removal = leaving(context.keys, claimed).map((each) => withSubject(each, subject));
+    return endingStep(claimed.batch, [{ if: [stillHeld(claimed)], then: [...removal, ...writes] }]);
+  }
+
   async #finish(writes: Operations, settings: CallSettings): Promise<void> {
     const [consumer, claimed] = [this.#consumer, this.#claimed];
     const { context } = consumer;
     if (this.#kind !== 'worker') consumer.stopWatching();
-    const subject = `${fullName(context)}/${claimed.job}`;
-    const removal = leaving(context.keys, claimed).map((each) => withSubject(each, subject));
-    const form = { if: [stillHeld(claimed)], then: [...removal, ...writes] };
     const isClosing = claimed.batch.open.size === 1;
     const { succeeded } = await context.client.kv
-      .transact(endingStep(claimed.batch, [form]), settings)
+      .transact(this.completion(writes), settings)
       .catch((error: unknown) => {
         this.#mayBeDone ||= isUnknown(error) || settings.signal?.aborted === true;
         throw error;
