@@ -35,7 +35,7 @@ export { PeriodicTask } from './periodic-task.js';
 export { systemRandom } from './random.js';
 export type { Random } from './random.js';
 export { retry, sleep } from './retry.js';
-export { humanBytes, humanBytes as loggedBytes } from './sizes.js';
+export { humanBytes } from './sizes.js';
 export { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, SteadyClock } from './steady-clock.js';
 export type { ClockReading } from './steady-clock.js';
 export { TaskDeadline } from './task-deadline.js';

@@ -68,7 +68,7 @@ function rebuild({ snapshot, entries }: LogStart, stored: Membership, recorded: 
 
 /**
  * Repairs the membership when the log begins at one of our own snapshots, which has no v2 store to rebuild from. The
- * `members` bucket is then the base, but it can lack promotions, because release 0.2.0 took it over from etcd without a
+ * `members` bucket is then the base, but it can lack promotions, if an early takeover copied it from etcd without a
  * repair. A voter never becomes a learner again, so any member that was a voter in an earlier configuration is marked
  * as a voter.
  */

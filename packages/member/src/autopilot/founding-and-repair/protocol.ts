@@ -1,7 +1,7 @@
 /**
  * The requests with which a member that cannot start asks its peers about their cluster, or for a repair, on the peer port. They are GET
- * requests with a JSON body, because that is what a member can send before it takes part in Raft. Each of them may be repeated. Release
- * 0.3.0 ignores the fields that it does not know, so every later field is optional.
+ * requests with a JSON body, because that is what a member can send before it takes part in Raft. Each of them may be repeated. A member
+ * ignores the fields that it does not know, so every later field is optional.
  */
 import { createHash } from 'node:crypto';
 import { fieldsOf, parseJson, textIn, textOf, textsIn, utf8 } from '@kv/base';

@@ -1,5 +1,5 @@
 /** Warns in the log and in metrics before the store reaches its quota, and names the prefixes that grow. It changes nothing. */
-import { formatDuration, loggedBytes } from '@kv/base';
+import { formatDuration, humanBytes } from '@kv/base';
 import type { Scheduler } from '@kv/load';
 import type { Steps } from '@kv/mvcc';
 import type { MemberContext } from '../../context/context.js';
@@ -64,7 +64,7 @@ export class SpaceWarning {
       .slice(0, PREFIXES_LOGGED)
       .map(
         ({ name, sum, historyBytes }) =>
-          `${escaped(name)} +${loggedBytes(sum)} (${loggedBytes(historyBytes)} history)`,
+          `${escaped(name)} +${humanBytes(sum)} (${humanBytes(historyBytes)} history)`,
       );
     ports.logger.log('warn', 'the store is approaching its quota', {
       'used-bytes': now.usedBytes,

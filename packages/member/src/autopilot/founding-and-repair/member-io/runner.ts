@@ -189,7 +189,7 @@ export class Runner {
     const ports = this.#ports;
     const neededBytes = roomFor(offered.bytes);
     removeReceived(ports.fileSystem, this.#dirs.snapDir);
-    // The leader has checked the room, unless it runs release 0.3.0. The disk may also have filled since then.
+    // The leader has checked the room, but the disk may have filled since then.
     if ((freeBytesFor(this.#dirs, ports) ?? Infinity) < neededBytes) {
       return { type: 'fetched', problem: 'the disk is too full', neededBytes };
     }
