@@ -126,7 +126,7 @@ it(
 
     member.program = DAEMON;
     const refusal = await member.launch('--force-new-cluster').refusal();
-    expect(refusal).toMatch(/would remove member b .*before it changed anything/);
+    expect(refusal).toMatch(/would remove member b .*Do not start etcd .*First remove/);
     expect(readdirSync(member.dataDir)).not.toContain('member.etcd');
 
     await member.start('--force-new-cluster', '--strict-reconfig-check=false');
@@ -163,5 +163,28 @@ it(
     await a.ready();
     await a.client.put('after', 'the restore');
     expect(await c.client.get('after')).toBe('the restore');
+
+    // etcd would join with these data, so the refusal must not send the operator back to it.
+    b.deleteData();
+    await restore(etcdPath('etcdutl'), b, '--bump-revision=1000000000', '--mark-compacted');
+    expect(await b.launch().refusal()).toMatch(/Do not start etcd .*restore this member again/);
+  },
+);
+
+it(
+  'gives the bumps of etcdutl and kvutl different fingerprints, because their hashes differ',
+  { ...SETTINGS, ...needs(need.etcd()) },
+  async () => {
+    await using source = await Member.start({ program: etcdPath() });
+    const file = join(source.dataDir, 'snapshot.db');
+    await source.kvctl('snapshot', 'save', file);
+    await using cluster = await Cluster.create();
+    const [a, b] = cluster.three;
+    const words = ['snapshot', 'restore', file, '--bump-revision=1000', '--mark-compacted'];
+    await succeed(etcdPath('etcdutl'), [...words, ...a.identityArgs]);
+    await succeed(KVUTL, [...words, ...b.identityArgs]);
+    await a.launch().line('opened the data directory');
+    const refused = await b.launch().line('refused a peer that started from another state');
+    expect(refused['local-member-fingerprint']).not.toBe(refused['remote-peer-fingerprint']);
   },
 );

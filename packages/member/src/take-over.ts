@@ -24,7 +24,7 @@ import { LOCK_NAME, lockLog, noLock } from './startup/log-lock.js';
 import { recordPlace } from './startup/log-place.js';
 import { logStartOf } from './startup/log-start.js';
 import { rehearse } from './startup/replay.js';
-import { changesIfJustRestored } from './startup/restored-by-etcd.js';
+import { changesIfJustRestored, isRestoredAt } from './startup/restored-by-etcd.js';
 import { assertNoV2Keys } from './startup/v2-leftovers.js';
 import { confStateToJson } from './state/conf-state.js';
 import {
@@ -53,6 +53,8 @@ export interface ConvertedData {
   readonly compared: readonly PeerComparison[];
   /** The entries that the store does not reflect yet, and whose result depends on etcd's patch release. */
   readonly doubtfulIndexes: readonly number[];
+  /** Whether etcdutl has restored the directory, and no entry has been logged since. */
+  readonly isJustRestored: boolean;
 }
 
 /** What etcd's database and WAL say about its cluster. */
@@ -174,6 +176,7 @@ async function verify(
     restrictedUsers: auth.userNames().filter((name) => isRestricted(auth, name)),
     compared: examined.compared,
     doubtfulIndexes,
+    isJustRestored: unapplied.length === 0 && isRestoredAt(dirs.snapDir, applied),
   });
   if (cluster.members.length > 1) await new EtcdMark(nodeFileSystem, dirs.memberDir).set();
   const isUsual = resolve(final.walDir) === resolve(final.memberDir, 'wal');

@@ -13,6 +13,8 @@ export interface CheckResult {
   readonly cause: string;
   /** What the operator can do, in the same form. Only a result that has passed has none. */
   readonly remedy?: string;
+  /** For the refusal of a takeover: etcd would do the same harm, so it must not be started before the remedy. */
+  readonly barsEtcd?: boolean;
 }
 
 /** Builds the results of one check. */
@@ -35,11 +37,13 @@ export function resultsOf(check: string): Results {
 /** Checks have refused a step. The message has their causes, and the hint their remedies. */
 export class PreflightError extends Error {
   readonly hint: string;
+  readonly barsEtcd: boolean;
 
   constructor(refusals: readonly CheckResult[]) {
     super(refusals.map(({ cause }) => cause).join('; '));
     this.name = 'PreflightError';
     this.hint = [...new Set(refusals.flatMap(({ remedy }) => remedy ?? []))].join('; ');
+    this.barsEtcd = refusals.some(({ barsEtcd }) => barsEtcd === true);
   }
 }
 

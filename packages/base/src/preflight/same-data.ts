@@ -8,12 +8,14 @@ export interface SameDataFacts {
   readonly doubtfulIndexes: readonly number[];
   /** Whether the operator has given `--accept-data-difference`. */
   readonly isAccepted: boolean;
+  /** Whether etcdutl has restored the directory, and no entry has been applied to it since. It then holds no write of its own. */
+  readonly isJustRestored?: boolean;
 }
 
 const OVERRIDE = '--accept-data-difference';
 
 export function checkSameData(facts: SameDataFacts): readonly CheckResult[] {
-  const { compared, doubtfulIndexes, isAccepted } = facts;
+  const { compared, doubtfulIndexes, isAccepted, isJustRestored = false } = facts;
   const results = resultsOf('same-data');
   const refuse = (cause: string, remedy: string): CheckResult =>
     isAccepted
@@ -22,14 +24,14 @@ export function checkSameData(facts: SameDataFacts): readonly CheckResult[] {
           'keep member.etcd and every data directory until you have compared the members',
         )
       : results.refused(cause, `${remedy}. ${OVERRIDE} overrides this refusal`);
-  const found = compared.flatMap(({ label, difference }) =>
-    difference === undefined
-      ? []
-      : refuse(
-          `a comparison with ${label} shows that the members have different data: ${difference}`,
-          'keep every data directory, because each may hold acknowledged writes that the others lack. Then follow "If members differ" in the guide "Migrate from etcd and back"',
-        ),
-  );
+  const remedy = isJustRestored
+    ? 'restore this member again from the same snapshot, with the same tool and flags as the others'
+    : 'keep every data directory, because each may hold acknowledged writes that the others lack. Then follow "If members differ" in the guide "Migrate from etcd and back"';
+  const found = compared.flatMap(({ label, difference }): CheckResult[] => {
+    if (difference === undefined) return [];
+    const cause = `a comparison with ${label} shows that the members have different data: ${difference}`;
+    return [{ ...refuse(cause, remedy), ...(isJustRestored && { barsEtcd: true }) }];
+  });
   const [doubtful] = doubtfulIndexes;
   if (doubtful !== undefined) {
     found.push(

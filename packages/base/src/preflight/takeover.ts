@@ -128,10 +128,10 @@ export function checkForcedTakeover(
   isAccepted: boolean,
 ): readonly CheckResult[] {
   if (others.length === 0 || isAccepted) return [];
-  return [
-    resultsOf('force-new-cluster').refused(
-      `--force-new-cluster is set, so this member would remove ${others.map(({ label }) => label).join(', ')} from the cluster`,
-      'remove that flag. If the quorum is lost for good, keep it, and add --strict-reconfig-check=false for one start',
-    ),
-  ];
+  const refusal = resultsOf('force-new-cluster').refused(
+    `--force-new-cluster is set, so this member would remove ${others.map(({ label }) => label).join(', ')} from the cluster`,
+    'remove --force-new-cluster. If the quorum is lost for good, keep the flag, and add --strict-reconfig-check=false for one start. ' +
+      'The other members then exit as soon as they reach this one. Keep their data directories, which may hold the only copy of acknowledged writes',
+  );
+  return [{ ...refusal, barsEtcd: true }];
 }

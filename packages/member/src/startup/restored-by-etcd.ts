@@ -12,18 +12,24 @@ import { readSnapshotFile, snapshotFileName } from '@kv/wal';
 import { confStateToJson } from '../state/conf-state.js';
 import { FIRST_TERM } from './founding.js';
 
+const foundingSnapshot = (snapDir: string, index: number): string =>
+  join(snapDir, snapshotFileName({ index: toIndex(index), term: FIRST_TERM }));
+
+/** Only the entries that list the founders have the first term, and only a restore takes a snapshot there. */
+export const isRestoredAt = (snapDir: string, index: number): boolean =>
+  existsSync(foundingSnapshot(snapDir, index));
+
 /** Returns the changes for the import of `database`, which is `member/snap/db` of etcd. Throws BoltError or WalError. */
 export function changesIfJustRestored(database: string): StoreChanges {
-  const index = toIndex(readConsistentIndex(database));
-  // Only the entries that list the founders have the first term, and only a restore takes a snapshot there.
-  const description = join(dirname(database), snapshotFileName({ index, term: FIRST_TERM }));
-  if (!existsSync(description)) return {};
+  const [snapDir, index] = [dirname(database), readConsistentIndex(database)];
+  if (!isRestoredAt(snapDir, index)) return {};
+  const { confState } = readSnapshotFile(foundingSnapshot(snapDir, index)).meta;
   // The rest equals what `foundOn` asks for, so that both tools give one snapshot the same fingerprint. The keys are ids in hexadecimal
   // without leading zeros, and `foundOn` lists the founders by id.
   const members = readRowsOfFile(database, 'members').toSorted(([a], [b]) => a.length - b.length);
   return {
     buckets: { members, members_removed: [] },
-    confState: utf8(confStateToJson(readSnapshotFile(description).meta.confState)),
+    confState: utf8(confStateToJson(confState)),
     consistentIndex: index,
     term: FIRST_TERM,
     isStartingState: true,

@@ -89,7 +89,12 @@ export async function buildStore(backend: Backend, contents: NewContents): Promi
   else await loadRecords(loader, state, contents, fingerprint);
   backend.begin();
   const bumpedAt = contents.bumpedAt?.();
-  if (bumpedAt !== undefined) bucket('meta').put(bumpRecordKey, Buffer.from(String(bumpedAt)));
+  if (bumpedAt !== undefined) {
+    const value = Buffer.from(String(bumpedAt));
+    bucket('meta').put(bumpRecordKey, value);
+    // The row counts in HashKV, so a cluster of members with and without it would raise CORRUPT.
+    fingerprint?.addRow('meta', bumpRecordKey, value);
+  }
   const position = contents.position();
   state.consistentIndex = position.consistentIndex;
   state.term = position.term;

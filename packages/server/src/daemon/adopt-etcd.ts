@@ -102,6 +102,10 @@ export function explainTakeoverError(error: unknown, dataDir: string): unknown {
     const hint = `move that file out of ${dataDir}, and run "kvutl snapshot restore" on it with an empty directory as --data-dir`;
     return new StartError('discovery failed', message, { hint, cause: error });
   }
+  if (error instanceof PreflightError && error.barsEtcd) {
+    const hint = `the takeover was refused before it changed anything. Do not start etcd on ${dataDir} yet, because it does not make this check. First ${error.hint}`;
+    return new StartError('discovery failed', error.message, { hint, cause: error });
+  }
   const unchanged = `the takeover was refused before it changed anything, so etcd can still use ${dataDir}`;
   const hint =
     error instanceof PreflightError

@@ -18,7 +18,7 @@ import { factsOf, surveyPeers, type Network } from './survey.js';
 
 export async function examineTakeover(
   { memberId, members, clusterVersion, alarms }: StoredCluster,
-  { isAuthEnabled, restrictedUsers, compared, doubtfulIndexes }: ConvertedData,
+  { isAuthEnabled, restrictedUsers, compared, doubtfulIndexes, isJustRestored }: ConvertedData,
   { dataDir, walDir, forceNewCluster, strictReconfigCheck }: MemberConfig,
   daemon: DaemonConfig,
   network: Network,
@@ -63,6 +63,7 @@ export async function examineTakeover(
           .map(({ difference }) => ({ label, difference })),
       ),
       doubtfulIndexes,
+      isJustRestored,
       isAccepted: daemon.acceptsDataDifference === true,
     }),
     ...(dialled.length === 0 ? [] : [checkPeerListeners(dialled, daemon.listenPeerUrls)]),
