@@ -288,6 +288,22 @@ describe('the console in an incident', needs(needChromium()), () => {
     expect(await tab.asksBeforeLeaving()).toBe(false);
   });
 
+  it('reports a save that meets a conflict after Back', async () => {
+    await write('/app/draft', 'old');
+    const tab = await openAs('alice', 'leases');
+    await tab.go('keys?key=/app/draft');
+    await tab.press('Edit');
+    await tab.fill('textarea', 'mine');
+    await write('/app/draft', 'theirs');
+    await tab.holdMessages(PUTS);
+    await tab.press('Save');
+    await tab.back();
+    await tab.sees('Leases', 'h1');
+    await tab.releaseMessages();
+    await tab.sees('Saving /app/draft has failed. Another client has changed the key.');
+    expect(await read('/app/draft')).toBe('theirs');
+  });
+
   it('undoes a whole revision despite a filter, and is not blocked by a key without a tick', async () => {
     const change = async (value: string): Promise<number> =>
       (

@@ -10,7 +10,7 @@ import { writeSteps } from '../../member/writes.js';
 import { Diff, Key, keyText } from '../../ui/code.js';
 import { Button, Form } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
-import { useAction, useQuery, useSession, useSettled } from '../../ui/hooks.js';
+import { useAction, useIsShown, useQuery, useSession, useSettled } from '../../ui/hooks.js';
 import { Notice, Problem } from '../../ui/notices.js';
 import { toast } from '../../ui/toast.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
@@ -33,6 +33,7 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
   const session = useSession();
   const { base, draft } = edit;
   const { isBusy, error, run } = useAction(`Saving ${keyText(name)}`);
+  const isShown = useIsShown();
   /** The version that a save has run into. It stays as it was shown, even if the key changes again. */
   const [conflict, setConflict] = useState<{ readonly theirs: Pair | undefined }>();
   const [asksToDiscard, setAsksToDiscard] = useState(false);
@@ -73,6 +74,8 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
       }
       const theirs = await session.store.get(name, 0n);
       if (theirs?.value !== value) {
+        if (!isShown.current)
+          throw new Error('Another client has changed the key. Open it to see your text again.');
         setConflict({ theirs });
         return;
       }

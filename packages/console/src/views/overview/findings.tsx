@@ -90,7 +90,7 @@ export function Findings(props: {
         gaps={gapIf(
           examined.length < props.memberCount,
           'someMembers',
-          `The checks cover ${examined.length} of ${props.memberCount} members. kvctl console --cluster examines all that respond.`,
+          `The checks cover ${examined.length} of ${props.memberCount} members. The others do not respond, or are not among this page's endpoints, to which kvctl console --cluster adds them.`,
         )}
       />
     </Card>
