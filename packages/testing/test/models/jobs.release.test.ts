@@ -32,4 +32,7 @@ test.each(seeds)('no job vanishes in seed %d', (seed) => search(seed));
 
 describe('beside a client of the previous release', needs(need.release()), () => {
   test.each(seeds)('no job vanishes in seed %d', (seed) => search(seed, releasedClient()));
+
+  test('a job stays if its consumer gives up while a full quota refuses the retry', () =>
+    search(7_201_425, releasedClient()));
 });

@@ -409,10 +409,11 @@ export class Consumer {
           }
           throw error;
         });
-      void this.#persist(send).then((wasHeld = true) => {
-        this.ended(claimed, false);
+      void this.#persist(send).then((wasHeld) => {
+        // If the host has given up, the job stays open. Otherwise the key of its claim would be deleted, from which another consumer takes it back.
+        if (wasHeld !== undefined) this.ended(claimed, false);
         // After an unknown outcome, it is most likely the earlier request that has ended the attempt.
-        if (!this.#parked.delete(claimed)) onEnded(wasHeld || isUnsure);
+        if (!this.#parked.delete(claimed)) onEnded(wasHeld !== false || isUnsure);
         resolve();
       });
     });
