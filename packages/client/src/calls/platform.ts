@@ -33,9 +33,6 @@ export const platform: Platform = {
   unref: (timer) => {
     timer.unref();
   },
-  // V8 keeps a short array on its heap, and has to move it out when its `buffer` is read.
   latin1: (bytes) =>
-    bytes.length <= 64
-      ? (Reflect.apply(String.fromCharCode, undefined, bytes) as string)
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1'),
+    Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1'),
 };
