@@ -25,7 +25,7 @@ export function checkSameData(facts: SameDataFacts): readonly CheckResult[] {
         )
       : results.refused(cause, `${remedy}. ${OVERRIDE} overrides this refusal`);
   const remedy = isJustRestored
-    ? 'restore this member again from the same snapshot, with the same tool and flags as the others'
+    ? 'move this data directory away, and restore this member again from the same snapshot, with the same tool and flags as the others'
     : 'keep every data directory, because each may hold acknowledged writes that the others lack. Then follow "If members differ" in the guide "Migrate from etcd and back"';
   const found = compared.flatMap(({ label, difference }): CheckResult[] => {
     if (difference === undefined) return [];

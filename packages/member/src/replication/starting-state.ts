@@ -41,7 +41,7 @@ const ADVICE: string =
   'Do not delete a data directory before you know which state is the right one. If it is that of the majority, run ' +
   '"kvctl member remove" and "kvctl member add" for the member that differs, and start it with an empty data directory and ' +
   '--initial-cluster-state=existing. Otherwise stop all members and restore each of them from the same snapshot file, with the ' +
-  'same flags';
+  'same tool and flags';
 
 interface Mismatch {
   readonly fingerprint: string;
