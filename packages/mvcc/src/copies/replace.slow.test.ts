@@ -106,7 +106,7 @@ describe('a store that is replaced', () => {
   it('never has two key indexes if the memory is short', async () => {
     const { store, file } = await pair();
     const beside = await prepare(store, file, 2 * store.indexBytes);
-    expect((beside as VerifiedStore).core.index.keys).toBe(9);
+    expect(beside.core.index.keys).toBe(9);
     const prepared = await prepare(store, file, 1.5 * store.indexBytes);
     expect(prepared.core.index.keys).toBe(0);
     await store.install(prepared);
