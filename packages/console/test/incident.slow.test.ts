@@ -237,6 +237,8 @@ describe('the console in an incident', needs(needChromium()), () => {
       await bench.client.kv.transact({ then });
     }
     await write('/bulk/newest');
+    // The newest change of the prefix is then not the store's last revision.
+    await write('/elsewhere');
     const tab = await openAs('root', 'missing');
     await tab.page.evaluate(() => {
       new MutationObserver(() => {

@@ -14,7 +14,9 @@ const FIRST_REVISIONS = 500;
  * How many revisions the feed may be behind the store. It starts with the first figure, and takes the next each time that it cannot keep up, so
  * that it shows the present within seconds however large the revisions are.
  */
-const REVISIONS_BEHIND = [FIRST_REVISIONS, 100, 10, 0];
+const REVISIONS_BEHIND = [FIRST_REVISIONS, 100, 10, 10, 0];
+/** The feed goes beyond this figure only while the store is being written. Otherwise it would skip the newest changes of a burst that is over. */
+const QUIET_LEVEL_MAX = 2;
 /** A watch that delivers more than this within one window is closed for the length of another. */
 const WINDOW_MS = 1000;
 const WINDOW_EVENTS_MAX = 2000;
@@ -81,7 +83,7 @@ export class Feed {
       return;
     }
     const cursors = spans.map((span): Cursor => ({ span, next: 0 }));
-    let [stream, level, behind] = [overWebSocket, 0, FIRST_REVISIONS];
+    let [stream, level, behind, headBefore] = [overWebSocket, 0, FIRST_REVISIONS, 0];
     for (;;) {
       while (isUnwanted(session, stream) && !signal.aborted) await pause(CHECK_MS, signal);
       const head = await readHead(session, first, signal);
@@ -94,7 +96,9 @@ export class Feed {
       } else if (ending === 'flooded') {
         // No stream may last long enough to confirm a quiet span, and a busy one has reached the present.
         if (cursors.some(({ next }) => next > head)) this.#confirm();
-        level = performance.now() - startMs > CALM_MS ? 1 : level + 1;
+        if (performance.now() - startMs > CALM_MS) level = 1;
+        else if (level < QUIET_LEVEL_MAX || head > headBefore) level++;
+        headBefore = head;
         behind = REVISIONS_BEHIND[level] ?? 0;
         await pause(WINDOW_MS, signal);
       } else if (ending !== 'compacted') {
