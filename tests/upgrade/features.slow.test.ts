@@ -89,7 +89,9 @@ describe('beside a member that runs etcd', needs(need.etcd()), () => {
     // With an empty data directory, etcd is rejected by its peers.
     await c.stop();
     c.program = etcdPath();
-    c.launch(`--data-dir=${empty.path}`, '--initial-cluster-state=existing');
+    // It listens elsewhere, because a heartbeat that arrived before it had dialled would make it panic about its empty log.
+    const elsewhere = '--listen-peer-urls=http://127.0.0.1:0';
+    c.launch(`--data-dir=${empty.path}`, '--initial-cluster-state=existing', elsewhere);
     for (const { process } of [a, b]) {
       const told = await process.line(
         'refused a member whose release does not know what the cluster uses',
