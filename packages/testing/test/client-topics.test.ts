@@ -174,6 +174,21 @@ describe('a store without room', () => {
     expect(await copies()).toBe(0);
   });
 
+  test('does not advise a waiting subscriber to delete the keys of its topic', async () => {
+    await client.topic('t').publish('0');
+    await setQuota(cluster, 't/', { bytes: 1 });
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const stop = new AbortController();
+    const messages = client.topic('t').subscribe({ subscriber: 'new', signal: stop.signal });
+    const first = messages.next().catch(() => undefined);
+    await cluster.advance('5s');
+    const warnings = warn.mock.calls.map(([text]) => text);
+    warn.mockRestore();
+    expect(warnings).toEqual([expect.stringMatching(/is limited to 1 bytes?$/)]);
+    stop.abort();
+    await cluster.waitFor(first);
+  });
+
   test('makes a subscriber say why it waits, and it goes on when the alarm is gone', async () => {
     await register('a');
     await client.topic('t').publish('0');

@@ -1,4 +1,5 @@
 /** Waits with time limits, and retries after transient errors. */
+import { parseQuotaError } from '@kv/proto/quota-errors';
 import { offAbort, onAbort } from './abort-listeners.js';
 import { warnOnce } from './call-options.js';
 import { pause, type Clock, type Timer } from './clock.js';
@@ -111,8 +112,11 @@ export async function patiently<T>(
       if (!mayPass(error, ambient)) throw error;
       if (error instanceof KvError) ambient.onTrouble?.(error);
       // The store responds, so `freshness` does not show why the recipe waits.
-      if (isOutOfRoom(error))
-        warnOnce(`a recipe waits until the store accepts its write: ${error.message}`);
+      if (isOutOfRoom(error)) {
+        // The server's advice is left out: it is to delete keys, which may be the recipe's jobs or messages.
+        const { fact } = parseQuotaError(error.message);
+        warnOnce(`a recipe waits until the store accepts its write: ${fact}`);
+      }
     }
   }
 }
