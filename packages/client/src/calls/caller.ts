@@ -142,7 +142,9 @@ export class Caller {
           isRenewable(error.message)
         ) {
           renewals += 1;
-          await authenticated(call, this.#token.renew(token));
+          // A member that has stepped aside issues tokens that only it accepts. So a member that refuses a new token is asked for its own.
+          const issuer = renewals > 1 ? call.named?.text : undefined;
+          await authenticated(call, this.#token.renew(token, issuer));
         } else if (next === undefined && !this.#mayRepeat(call, error)) {
           throw error;
         }

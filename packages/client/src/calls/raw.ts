@@ -125,7 +125,7 @@ export class RawClient implements AsyncDisposable {
     this.#token = new TokenSource(
       options.auth,
       options.token,
-      (auth, signal) => this.#authenticate(auth, signal),
+      (auth, signal, endpoint) => this.#authenticate(auth, signal, endpoint),
       this.#closing.signal,
       options.clock,
     );
@@ -272,14 +272,22 @@ export class RawClient implements AsyncDisposable {
     await this.#token.current();
   }
 
-  async #authenticate(auth: AuthOptions, signal: AbortSignal): Promise<string | undefined> {
+  async #authenticate(
+    auth: AuthOptions,
+    signal: AbortSignal,
+    endpoint?: string,
+  ): Promise<string | undefined> {
     const { authenticateMethod } = await import('@kv/proto/authenticate');
     const password =
       typeof auth.password === 'string'
         ? auth.password
         : await unlessAborted(Promise.resolve(auth.password()), signal);
     const request: AuthenticateRequest = { name: auth.user, password };
-    const settings = { signal, timeoutMs: this.#options.dialTimeoutMs };
+    const settings = {
+      signal,
+      timeoutMs: this.#options.dialTimeoutMs,
+      ...(endpoint !== undefined && { endpoint }),
+    };
     try {
       const answer: AuthenticateResponse = await this.#unary(
         authenticateMethod,

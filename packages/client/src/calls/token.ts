@@ -8,7 +8,11 @@ import { claimsOf } from './jwt.js';
 import type { AuthOptions } from './options.js';
 
 /** Requests a token from the server. Resolves with undefined if authentication is disabled. */
-export type Authenticate = (auth: AuthOptions, signal: AbortSignal) => Promise<string | undefined>;
+export type Authenticate = (
+  auth: AuthOptions,
+  signal: AbortSignal,
+  endpoint?: string,
+) => Promise<string | undefined>;
 
 /** The errors with which the server rejects a token that a renewal can replace. */
 const RENEWABLE: ReadonlySet<WireErrorKey | undefined> = new Set([
@@ -91,19 +95,19 @@ export class TokenSource {
 
   /**
    * Resolves with a replacement for the token `refused`, fetching one unless that has already happened. Callers share
-   * the login, so it continues if one of them stops waiting.
+   * the login, so it continues if one of them stops waiting. `endpoint` names the member at which to log in.
    */
-  async renew(refused: string | undefined): Promise<string | undefined> {
+  async renew(refused: string | undefined, endpoint?: string): Promise<string | undefined> {
     if (this.#auth === undefined || (this.#isFetched && this.#token !== refused))
       return this.#token;
-    this.#inFlight ??= this.#fetch(this.#auth).finally(() => {
+    this.#inFlight ??= this.#fetch(this.#auth, endpoint).finally(() => {
       this.#inFlight = undefined;
     });
     return this.#inFlight;
   }
 
-  async #fetch(auth: AuthOptions): Promise<string | undefined> {
-    const token = await this.#authenticate(auth, this.#signal);
+  async #fetch(auth: AuthOptions, endpoint?: string): Promise<string | undefined> {
+    const token = await this.#authenticate(auth, this.#signal, endpoint);
     this.#token = token;
     this.#isFetched = true;
     this.#noteEnd(token);

@@ -15,6 +15,8 @@ const FOUND = [
   96_069_161,
   // The password changes while a holder's watch moves to another member.
   21_006,
+  // Root logs in at a member that has stepped aside, and then names another member for a call.
+  911_871,
 ];
 
 test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
