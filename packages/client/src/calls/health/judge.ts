@@ -86,7 +86,9 @@ export const Rank = { healthy: 0, failing: 1, lagging: 2, frozen: 3 } as const;
 export function rankOf(record: Known, nowMs: number): number {
   if (record.isFrozen) return Rank.frozen;
   if (nowMs < record.laggingUntilMs) return Rank.lagging;
-  return nowMs < record.failingUntilMs ? Rank.failing : Rank.healthy;
+  // A write that was sent during a retrial could not be moved after the verdict, and would wait for its whole time limit.
+  const isInDoubt = nowMs < record.failingUntilMs || record.retrialAtMs !== undefined;
+  return isInDoubt ? Rank.failing : Rank.healthy;
 }
 
 /**
