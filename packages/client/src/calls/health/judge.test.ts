@@ -1,6 +1,6 @@
 /** Goal: each rule of the judge holds by itself, and its next time is never too late. Method: records that are written by hand, and random ones. */
 import { expect, test } from 'vitest';
-import { EndpointRecord, judge, queuedUntilMs, type Action } from './judge.js';
+import { EndpointRecord, judge, queuedUntilMs, Rank, rankOf, type Action } from './judge.js';
 
 type Fields = Partial<EndpointRecord>;
 
@@ -51,6 +51,11 @@ test.each<[string, number, Fields, Fields | undefined, Action[]]>([
 ])('%s', (_name, nowMs, own, other, actions) => {
   const all = [recordOf(own), ...(other === undefined ? [] : [recordOf(other)])];
   expect(judge(all[0] ?? expect.unreachable(), all, Infinity, nowMs).actions).toEqual(actions);
+});
+
+test('new calls avoid an endpoint from its retrial on', () => {
+  const ranks = [missed, retried].map((fields) => rankOf(recordOf(fields), 1_500));
+  expect(ranks).toEqual([Rank.healthy, Rank.failing]);
 });
 
 test('responses to later calls do not make a request count as queued', () => {

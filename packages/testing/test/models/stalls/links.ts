@@ -36,7 +36,7 @@ export interface LinkSettings {
   readonly members: readonly MemberName[];
   readonly hasOneName: boolean;
   readonly latencyMs: number;
-  /** The speed in each direction, which is divided among the endpoints. The default is no limit. */
+  /** The speed in each direction, which the client's connections share. The default is no limit. */
   readonly bytesPerSecond?: number;
 }
 
@@ -54,27 +54,62 @@ export class Totals {
   requests = 0;
 }
 
-/** One direction of a connection. Messages pass it in order, and those of a cancelled call take their time all the same. */
+interface Message {
+  bytesLeft: number;
+  readonly arrive: () => void;
+}
+
+/**
+ * One direction of a client's link. The connections that have something to send share its speed equally, as those of TCP do. The messages of a connection
+ * pass in order, and those of a cancelled call take their time all the same.
+ */
 class Pipe {
   readonly #clock: Clock;
-  readonly #bytesPerSecond: number;
-  #freeAtMs = 0;
+  readonly #bytesPerPacket: number;
+  readonly #queues = new Map<Connection, Message[]>();
+  #isRunning = false;
 
-  constructor(clock: Clock, bytesPerSecond: number) {
+  constructor(clock: Clock, bytesPerSecond = Infinity) {
     this.#clock = clock;
-    this.#bytesPerSecond = bytesPerSecond;
+    this.#bytesPerPacket = (bytesPerSecond * PACKET_MS) / 1_000;
   }
 
-  carry(byteCount: number, arrive: () => void): void {
-    if (this.#bytesPerSecond === Infinity) {
+  carry(connection: Connection, byteCount: number, arrive: () => void): void {
+    if (this.#bytesPerPacket === Infinity) {
       arrive();
       return;
     }
-    const nowMs = this.#clock.monotonicMs();
-    const takesMs = (1_000 * (FRAME_BYTES + byteCount)) / this.#bytesPerSecond;
-    this.#freeAtMs = Math.max(nowMs, this.#freeAtMs) + takesMs;
-    this.#clock.after(Math.ceil(this.#freeAtMs / PACKET_MS) * PACKET_MS - nowMs, arrive);
+    const queue = this.#queues.getOrInsert(connection, []);
+    queue.push({ bytesLeft: FRAME_BYTES + byteCount, arrive });
+    this.#run();
   }
+
+  #run(): void {
+    if (this.#isRunning || this.#queues.size === 0) return;
+    this.#isRunning = true;
+    this.#clock.after(PACKET_MS, () => {
+      this.#isRunning = false;
+      const share = this.#bytesPerPacket / this.#queues.size;
+      const passed = [...this.#queues].flatMap(([connection, queue]) => {
+        const messages = takeBytes(queue, share);
+        if (queue.length === 0) this.#queues.delete(connection);
+        return messages;
+      });
+      for (const { arrive } of passed) arrive();
+      this.#run();
+    });
+  }
+}
+
+/** Removes and returns the messages that `byteCount` more bytes complete. */
+function takeBytes(queue: Message[], byteCount: number): Message[] {
+  let left = byteCount;
+  const partial = queue.findIndex((message) => {
+    left -= message.bytesLeft;
+    message.bytesLeft = -left;
+    return left < 0;
+  });
+  return queue.splice(0, partial === -1 ? queue.length : partial);
 }
 
 export class Links {
@@ -117,22 +152,15 @@ export class Links {
   ): { endpoints: readonly string[]; transport: Transport; clock: Clock } {
     const { transport, clock } = this.#cluster.connection();
     const endpointOf = (member: MemberName): string => `${member}:2379`;
+    const { latencyMs, bytesPerSecond } = settings;
+    const [up, down] = [new Pipe(this.clock, bytesPerSecond), new Pipe(this.clock, bytesPerSecond)];
     const channel = (endpoint: Endpoint, options: ChannelOptions): Channel => {
       const members = settings.members.filter(
         (member) => settings.hasOneName || endpointOf(member) === endpoint.text,
       );
       const dial = (member: MemberName): Connection => {
         const inner = transport.channel(parseEndpoint(endpointOf(member), false), options);
-        const endpointCount = settings.hasOneName ? 1 : settings.members.length;
-        const bytesPerSecond = (settings.bytesPerSecond ?? Infinity) / endpointCount;
-        return new Connection(
-          this,
-          member,
-          inner,
-          { latencyMs: settings.latencyMs, bytesPerSecond },
-          usage,
-          totals,
-        );
+        return new Connection(this, member, inner, { latencyMs, up, down }, usage, totals);
       };
       return new Route(this, endpoint, options, members, dial);
     };
@@ -272,12 +300,12 @@ class Connection {
     links: Links,
     member: MemberName,
     inner: Channel,
-    { latencyMs, bytesPerSecond }: { latencyMs: number; bytesPerSecond: number },
+    { latencyMs, up, down }: { latencyMs: number; up: Pipe; down: Pipe },
     usage: Usage,
     totals: Totals,
   ) {
-    this.#up = new Pipe(links.clock, bytesPerSecond);
-    this.#down = new Pipe(links.clock, bytesPerSecond);
+    this.#up = up;
+    this.#down = down;
     this.#totals = totals;
     totals.connections += 1;
     this.#links = links;
@@ -298,13 +326,13 @@ class Connection {
   }
 
   #send(byteCount: number, arrive: () => void): void {
-    this.#up.carry(byteCount, () => {
+    this.#up.carry(this, byteCount, () => {
       if (!this.#isSilent) arrive();
     });
   }
 
   #receive(byteCount: number, arrive: () => void): void {
-    this.#down.carry(byteCount, () => {
+    this.#down.carry(this, byteCount, () => {
       if (this.#isSilent) return;
       this.heardCount += 1;
       arrive();

@@ -17,8 +17,6 @@ const FOUND = [
   21_006,
   // Root logs in at a member that has stepped aside, and then names another member for a call.
   911_871,
-  // On a crowded link, a registration is retried at the cut-off member just before that is found to lag.
-  911_903,
 ];
 
 test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
