@@ -63,6 +63,11 @@ function failing(how: 'retry' | 'setAside'): (client: Client) => Promise<unknown
 const nothing = (): Promise<void> => Promise.resolve();
 const alone = await costsOf(nothing);
 
+test('an idle worker claims a new job without reading the queue first', () => {
+  // The claim, the completion, and the read that finds the queue empty again.
+  expect(alone[2]).toBe(3);
+});
+
 test.for([
   ['retrying jobs', failing('retry'), 1],
   ['failed jobs', failing('setAside'), 1],

@@ -157,6 +157,16 @@ export class Backlog {
     return view;
   }
 
+  /**
+   * Completes a view without candidates by the tickets that were the next change to the queue, which saves the read before their claim. The result is good
+   * for one claim, because its times have passed. Calls of `take` always read, so that they share their candidates.
+   */
+  async withTickets(view: View, tickets: readonly KeyValue[]): Promise<View> {
+    if (this.#owner === undefined || tickets.length === 0) return view;
+    const waiting = this.#waitingOf('ready', tickets);
+    return { ...view, ...(await this.#arrange(waiting, view.claims)), validMs: 0 };
+  }
+
   async #read(): Promise<View> {
     for (const each of this.#taken) if (each.state !== 'claiming') this.#taken.delete(each);
     for (const [key, endsMs] of this.#stuck) if (endsMs <= this.#nowMs()) this.#stuck.delete(key);
@@ -259,15 +269,8 @@ export class Backlog {
     const single = state.claims.unclaimed.find(this.#usable(new Set()));
     if (single !== undefined) return this.#chooseSingleKey(keys.restOf('held', single));
     const busy = await this.#busyItems(state);
-    const waitingOf = (results: readonly GetResult[]): Waiting[] => {
-      const isUsable = this.#usable(busy);
-      return WAITING.flatMap((part, at) =>
-        (results[at]?.kvs ?? []).flatMap((kv) => {
-          const { job, rank } = keys.parseWaiting(part, kv);
-          return job !== undefined && isUsable(kv) ? [{ part, job, rank, kv }] : [];
-        }),
-      );
-    };
+    const waitingOf = (results: readonly GetResult[]): Waiting[] =>
+      WAITING.flatMap((part, at) => this.#waitingOf(part, results[at]?.kvs ?? [], busy));
     let { heads } = state;
     for (let limit = this.#windowJobs(state.claims) + busy.size; ; limit *= 4) {
       const [cutRank] = WAITING.flatMap((part, at) => {
@@ -302,6 +305,17 @@ export class Backlog {
       if (cut === Infinity)
         heads = (await client.kv.transact({ then: this.#readingHeads(limit, revision) })).results;
     }
+  }
+
+  #waitingOf(
+    part: Waiting['part'],
+    kvs: readonly KeyValue[],
+    busy: ReadonlySet<string> = new Set(),
+  ): Waiting[] {
+    return kvs.filter(this.#usable(busy)).flatMap((kv) => {
+      const { job, rank } = this.#context.keys.parseWaiting(part, kv);
+      return job === undefined ? [] : [{ part, job, rank, kv }];
+    });
   }
 
   /** The keys of the items that consumers of version 0.7 hold, or that wait for a retry by their rules. */

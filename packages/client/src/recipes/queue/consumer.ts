@@ -223,10 +223,15 @@ export class Consumer {
     // Consumers that compete for a few jobs take turns, instead of sending claims of which only one can succeed.
     if (hasLost && last?.isScarce === true) await idle.wait(last, true);
     this.#ownKeys = new Set(this.#batches.keys());
-    const view = (term.view = await unlessAborted(this.#backlog.read(), signal));
+    let view = (term.view = await unlessAborted(this.#backlog.read(), signal));
     client.raw.onTrouble?.(undefined);
-    if (view.candidates.length === 0) return idle.wait(view, false);
-    if (this.#host.shared?.hasRivals === true && idle.isBehind(view)) return idle.wait(view, true);
+    if (view.candidates.length === 0) {
+      view = term.view = await this.#backlog.withTickets(view, await idle.wait(view, false));
+      if (view.candidates.length === 0) return;
+    } else if (this.#host.shared?.hasRivals === true && idle.isBehind(view)) {
+      await idle.wait(view, true);
+      return;
+    }
     const leaseKey = this.context.keys.key('leases', leaseText(term.lease.id));
     term.isAnnounced = view.claims.leaseKeys.includes(leaseKey);
     term.next = 0;

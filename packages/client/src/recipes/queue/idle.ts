@@ -6,6 +6,7 @@
  * seconds too.
  */
 import { WaitScope } from '../../calls/wait.js';
+import type { KeyValue } from '../../data/key-value.js';
 import { del, type Operations } from '../../operations/operation.js';
 import type { WatchEvent } from '../../watch/watch.js';
 import type { Attempt, QueuePosition } from '../owner-key.js';
@@ -45,8 +46,9 @@ export class IdleConsumer {
 
   /**
    * Returns when the queue is worth reading again. Call it with a view that has no candidates, or with `hasLost` after rivals have claimed them.
+   * If it was woken by new tickets and by nothing else, it resolves with those.
    */
-  async wait(view: View, hasLost: boolean): Promise<void> {
+  async wait(view: View, hasLost: boolean): Promise<readonly KeyValue[]> {
     const hasRivals = hasLost || this.#wasWoken || view.firstIdle !== undefined;
     this.#wasWoken = false;
     this.#overslept = undefined;
@@ -63,10 +65,11 @@ export class IdleConsumer {
           signal,
         }),
       );
-      if (!hasLeft) this.#overslept = view.firstIdle;
+      if (hasLeft !== true) this.#overslept = view.firstIdle;
     } else if (!hasLost && view.validMs > 0) {
-      await this.#within(view.validMs, (signal) => this.#untilJob(view, signal));
+      return (await this.#within(view.validMs, (signal) => this.#untilJob(view, signal))) ?? [];
     }
+    return [];
   }
 
   /** Whether the view shows a consumer that has waited longer, and that is not known to be asleep. */
@@ -122,15 +125,17 @@ export class IdleConsumer {
     return this.#consumerAhead({ ...view, lastIdle: undefined });
   }
 
-  #untilJob({ claims: { revision } }: View, signal: AbortSignal): Promise<boolean> {
+  async #untilJob({ claims: { revision } }: View, signal: AbortSignal): Promise<KeyValue[]> {
     const { client, keys } = this.#context;
+    let tickets: KeyValue[] = [];
     const matches = (events: readonly WatchEvent[]): boolean => {
-      const count = (type: WatchEvent['type'], ...parts: readonly Part[]): number =>
-        events.filter(
-          (event) =>
-            event.type === type &&
-            parts.some((part) => event.kv.keyText().startsWith(keys.key(part, ''))),
-        ).length;
+      const changed = (type: WatchEvent['type'], ...parts: readonly Part[]): KeyValue[] =>
+        events
+          .filter((event) => event.type === type)
+          .map(({ kv }) => kv)
+          .filter((kv) => parts.some((part) => kv.keyText().startsWith(keys.key(part, ''))));
+      const count = (...filter: Parameters<typeof changed>): number => changed(...filter).length;
+      if (count('put', 'ready', 'values') === events.length) tickets = changed('put', 'ready');
       this.#wasWoken = count('put', 'ready', 'items') > 0;
       if (this.#wasWoken || count('put', 'scheduled', 'retry') > 0) return true;
       // A holder has gone without finishing its job, or a retry by the rules of version 0.7 is due.
@@ -138,19 +143,16 @@ export class IdleConsumer {
         count('delete', 'leases', 'claims', 'delays') > count('delete', 'active', 'held', 'items')
       );
     };
-    return untilChanged(
-      client,
-      { prefix: `${keys.name}/` },
-      { afterRevision: revision, signal },
-      matches,
-    );
+    const options = { afterRevision: revision, signal };
+    await untilChanged(client, { prefix: `${keys.name}/` }, options, matches);
+    return tickets;
   }
 
-  /** Resolves with false after `limitMs`. */
-  async #within(
+  /** Resolves with undefined after `limitMs`. */
+  async #within<Result>(
     limitMs: number,
-    wait: (signal: AbortSignal) => Promise<boolean>,
-  ): Promise<boolean> {
+    wait: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result | undefined> {
     const { signal } = this.#attempt;
     using scope = new WaitScope(
       this.#context.client.raw.clock,
@@ -162,7 +164,7 @@ export class IdleConsumer {
       return await wait(scope.signal);
     } catch (error) {
       if (signal.aborted || !scope.signal.aborted) throw error;
-      return false;
+      return undefined;
     }
   }
 }
