@@ -47,6 +47,23 @@ it('warns of a --strict-founding=false that was left in the settings', async () 
   expect(stderr).toMatch(/^Warning: --strict-founding=false .*remove it/m);
 });
 
+it('checks that the audit log can be written, and does not create it', async () => {
+  const folder = testFolder();
+  const check = (file: string): ReturnType<typeof run> =>
+    run(DAEMON, [
+      '--check-config',
+      `--data-dir=${join(folder, 'data')}`,
+      `--audit-log=${join(folder, file)}`,
+    ]);
+
+  expect((await check('audit.log')).code).toBe(0);
+  expect((await check('data/audit.log')).code).toBe(0);
+  const refused = await check('missing/audit.log');
+  expect(refused.code).toBe(1);
+  expect(refused.stderr).toMatch(/^Error: --audit-log: .*missing/m);
+  expect(readdirSync(folder)).toEqual([]);
+});
+
 it('checks the password file of a follower', async () => {
   const file = join(testFolder(), 'password');
   const check = (encoding: BufferEncoding): ReturnType<typeof run> => {

@@ -50,7 +50,7 @@ export async function exitAfterFullCheck(parsed: Checked): Promise<never> {
   const errors =
     parsed.type === 'problems'
       ? parsed.problems.map(textOf)
-      : (await checkNamedFiles(parsed.daemon)).map((error) =>
+      : (await checkNamedFiles(parsed.daemon, parsed.member.dataDir)).map((error) =>
           withHint(error.message, 'hint' in error ? error.hint : undefined),
         );
   if (parsed.type === 'run' && parsed.member.forceNewCluster) errors.push(FORCE_FLAG_ERROR);

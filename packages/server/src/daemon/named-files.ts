@@ -1,7 +1,10 @@
 /** The part of `--check-config` that reads files. It loads them with the code of a start, but writes nothing and opens no socket. */
+import { existsSync } from 'node:fs';
+import { resolve, sep } from 'node:path';
 import { errorOf, isSecure, silentLogger } from '@kv/base';
 import { openTokens } from '../auth/auth-ports.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
+import { checkAuditAccess } from '../logging/audit-file.js';
 import { TlsMaterial } from '../tls/tls-material.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
 import { checkBackupAddress, checkRecipients } from './backup.js';
@@ -30,8 +33,18 @@ async function checkFollowFiles({ follow }: DaemonConfig): Promise<void> {
   await readCredentials(follow.source, '--follow');
 }
 
+/** The first start creates the data directory, in which the audit log may lie. */
+function checkAuditLog({ auditLog = '' }: DaemonConfig, dataDir: string): void {
+  const isInNewFolder =
+    resolve(auditLog).startsWith(resolve(dataDir) + sep) && !existsSync(dataDir);
+  if (auditLog !== '' && !isInNewFolder) checkAuditAccess(auditLog);
+}
+
 /** Returns an error for each setting whose file or address the member would refuse. */
-export async function checkNamedFiles(daemon: DaemonConfig): Promise<readonly Error[]> {
+export async function checkNamedFiles(
+  daemon: DaemonConfig,
+  dataDir: string,
+): Promise<readonly Error[]> {
   const { authTokens = { type: 'simple' } } = daemon;
   const checks: readonly (() => unknown)[] = [
     ...loadedTls(daemon).map((settings) => () => new TlsMaterial(settings, silentLogger)),
@@ -39,6 +52,9 @@ export async function checkNamedFiles(daemon: DaemonConfig): Promise<readonly Er
     () => checkRecipients(daemon),
     () => checkBackupAddress(daemon),
     () => checkFollowFiles(daemon),
+    () => {
+      checkAuditLog(daemon, dataDir);
+    },
   ];
   const errors: Error[] = [];
   for (const check of checks) {

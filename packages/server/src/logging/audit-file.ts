@@ -4,7 +4,9 @@
  * confidential.
  */
 import {
+  accessSync,
   closeSync,
+  constants,
   existsSync,
   fstatSync,
   openSync,
@@ -45,9 +47,20 @@ export function checkAuditFile(path: string): void {
   if (!existsSync(path) || !statSync(path).isFIFO()) closeSync(openAtStart(path));
 }
 
+/** Like `checkAuditFile`, but it only asks for the permission, and so creates no file. */
+export function checkAuditAccess(path: string): void {
+  atStart(path, () => {
+    accessSync(existsSync(path) ? path : dirname(path), constants.W_OK);
+  });
+}
+
 function openAtStart(path: string): number {
+  return atStart(path, open);
+}
+
+function atStart<Result>(path: string, action: (path: string) => Result): Result {
   try {
-    return open(path);
+    return action(path);
   } catch (error) {
     throw new Error(`--audit-log: ${systemText('open', path, error)}`, { cause: error });
   }
