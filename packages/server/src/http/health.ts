@@ -144,8 +144,11 @@ export class Health {
     // On a metrics URL, `serializable=true` is the liveness probe of kubeadm before 1.31, which must not kill a member that waits.
     const isLiveness = isForMetrics && parameters.get('serializable') === 'true';
     const reason =
-      (await healthReason(this.#source, parameters, signal)) ??
-      (isLiveness ? undefined : this.#source.obstacle?.());
+      (await runCheck(
+        (source) => healthReason(source, parameters, signal),
+        this.#source,
+        signal,
+      )) ?? (isLiveness ? undefined : this.#source.obstacle?.());
     if (reason === undefined) {
       this.#success.inc();
       reply.start(200, { 'Content-Type': 'text/plain; charset=utf-8' });

@@ -173,6 +173,18 @@ describe('/health', () => {
     });
   });
 
+  it('is false if the member has closed its store', async () => {
+    const get = await member({
+      get alarms(): never {
+        throw new Error('the store is closed');
+      },
+    });
+    expect(await get('/health')).toEqual({
+      status: 503,
+      body: '{"health":"false","reason":"the store is closed"}\n',
+    });
+  });
+
   it('exclusions and local reads', async () => {
     const alarmed = await member({ alarms: [{ type: 'nospace' }] });
     expect((await alarmed('/health?exclude=NOSPACE')).status).toBe(200);
