@@ -859,6 +859,9 @@ describe('autopilot', () => {
     ).findings;
     expect(finding?.id).toBe('quota-nearly-full');
     expect(finding?.advice.includes('makes room')).toBe(says);
+    expect(finding?.advice.includes('--keep-history is set on')).toBe(
+      'keepsHistory' in flags && flags.keepsHistory,
+    );
   });
 
   it('is not needed for free pages to be left out of the quota', () => {

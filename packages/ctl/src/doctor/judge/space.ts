@@ -39,8 +39,13 @@ function makesRoom(member: Responder): boolean {
   return looksAfterSpace(member) && member.endpoint.now.metrics.value?.keepsHistory !== true;
 }
 
-/** Returns a sentence, with a space before it, to end the advice about a full store. It is empty unless all members make room. */
+/** Returns a sentence, with a space before it, to end the advice about a full store. It says whether the cluster makes room, if that is known. */
 export function roomAdvice(cluster: Cluster): string {
+  const keeping = cluster.responders.filter((each) => looksAfterSpace(each) && !makesRoom(each));
+  if (keeping.length > 0) {
+    const names = keeping.map(({ label }) => label).join(', ');
+    return ` --keep-history is set on ${names}, so do not wait for old history to be compacted automatically.`;
+  }
   if (!cluster.responders.every(makesRoom)) return '';
   return ' The cluster makes room and clears the alarm by itself, once the keys and the history that --autopilot-protected-history protects fit the quota. A compaction by hand also removes that history.';
 }

@@ -35,7 +35,7 @@ export class AlarmClearer {
 
   /** If a member fills up between its report and the clearing, its next refused write raises the alarm again. */
   async #check(raisers: readonly MemberId[]): Promise<void> {
-    const { state, replica, ports, quota, storage, signal } = this.#context;
+    const { config, state, replica, ports, quota, storage, signal } = this.#context;
     const { clock, logger, peers } = ports;
     const obstacles = await Promise.all(
       state.membership.members().map(async ({ id }) => {
@@ -52,7 +52,10 @@ export class AlarmClearer {
       this.#loggedAtMs = -Infinity;
     } else if (nowMs - this.#loggedAtMs >= LOG_MS) {
       this.#loggedAtMs = nowMs;
-      logger.log('warn', 'the NOSPACE alarm stays', { members: obstacles.flat() });
+      logger.log('warn', 'the NOSPACE alarm stays', {
+        members: obstacles.flat(),
+        ...(config.keepHistory === true && { 'keep-history': true }),
+      });
     }
   }
 
