@@ -25,7 +25,7 @@ export interface RemainingTime {
   /** The remaining TTL. It is 0 or negative for a lease that has expired but has not been revoked yet. */
   readonly ttlSeconds: number;
   readonly grantedTtlSeconds: number;
-  /** The keys attached to the lease. Empty unless the request asked for them. */
+  /** The keys attached to the lease, in no particular order, as from etcd. Empty unless the request asked for them. */
   readonly keys: readonly Key[];
 }
 
@@ -99,7 +99,7 @@ export class PrimaryAnswers {
           value: {
             ttlSeconds: outcome.remainingTtlSeconds,
             grantedTtlSeconds: outcome.grantedTtlSeconds,
-            keys: withKeys ? lessor.keys(id) : [],
+            keys: withKeys ? lessor.unsortedKeys(id) : [],
           },
         };
       case 'not_found':
