@@ -94,6 +94,18 @@ describe('shared reads', () => {
     ]);
   });
 
+  test('a read names the keys of its watchers, unless one of them has a range', () => {
+    const store = storeWith(5);
+    const hub = hubOver(store);
+    const stream = open(hub);
+    for (const name of ['a', 'c', 'a']) stream.create(from(2, name));
+    runAll(hub);
+    stream.create(from(2, 'c'));
+    stream.create({ ...from(2), range: { type: 'range', start: key('b'), end: key('d') } });
+    runAll(hub);
+    expect(store.reads.map((read) => read.keys)).toEqual([new Set(['a', 'c']), undefined]);
+  });
+
   test('watchers of equal options at one place get one batch', () => {
     const store = storeWith(5);
     const hub = hubOver(store);

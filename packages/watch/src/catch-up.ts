@@ -1,5 +1,5 @@
 /** Reads one bounded slice of history, once for all watchers that are at about the same revision. */
-import type { Revision } from '@kv/mvcc/model';
+import type { Key, Revision } from '@kv/mvcc/model';
 import { invariant } from '@kv/wire';
 import { deal } from './match-events.js';
 import { EventSubsets } from './event-subsets.js';
@@ -73,6 +73,7 @@ function read(
     from,
     to: population.revision,
     range: rangeOf(interval),
+    keys: singleKeysOf(readers),
     revisionsMax: limits.catchUpRevisionsMax,
     bytesMax: limits.catchUpBytesMax,
     inParts: true,
@@ -87,6 +88,16 @@ function read(
     },
   );
   return batch;
+}
+
+/** Returns undefined if any watcher has a range. */
+function singleKeysOf(watchers: readonly Watcher[]): Set<Key> | undefined {
+  const keys = new Set<Key>();
+  for (const { range } of watchers) {
+    if (range.type !== 'single') return undefined;
+    keys.add(range.key);
+  }
+  return keys;
 }
 
 function serve(

@@ -1,7 +1,7 @@
 /**
  * The port through which lagging watchers read history. `@kv/mvcc` implements it, and tests implement it over an array.
  */
-import type { KeyRange, Revision, StoreEvent, StoredKeyValue } from '@kv/mvcc/model';
+import type { Key, KeyRange, Revision, StoreEvent, StoredKeyValue } from '@kv/mvcc/model';
 
 export interface HistoryRequest {
   /** First revision wanted, inclusive; not below `compactRevision`. */
@@ -10,6 +10,8 @@ export interface HistoryRequest {
   readonly to: Revision;
   /** The reader may omit the events of other keys. Omitting them early is what makes narrow watchers cheap. */
   readonly range: KeyRange;
+  /** Set if all watchers are of single keys. The reader may then omit every other key of the range too. */
+  readonly keys?: ReadonlySet<Key> | undefined;
   /** The read stops before the revision that would exceed this or `bytesMax`, but always includes one revision. */
   readonly revisionsMax: number;
   /** Counted as the sum of `encoded.length`. */

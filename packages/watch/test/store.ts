@@ -59,7 +59,8 @@ export class TestStore implements HistoryReader {
     let next = request.from as number;
     for (; next <= request.to; next++) {
       const some = (this.ledger[next] ?? []).filter(
-        ({ kv }) => kv.key >= start && (end === undefined || kv.key < end),
+        ({ kv }) =>
+          request.keys?.has(kv.key) ?? (kv.key >= start && (end === undefined || kv.key < end)),
       );
       const more = some.reduce((sum, event) => sum + event.kv.encoded.length, 0);
       const isOver = revisions === request.revisionsMax || bytes + more > request.bytesMax;

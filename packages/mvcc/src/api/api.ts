@@ -187,6 +187,8 @@ export interface HistoryCursor {
 /** Selects the events that a history cursor returns. */
 export interface HistoryQuery {
   readonly range: KeyRange;
+  /** If the caller needs only these keys of the range, the cursor may omit the events of the others, and need not read their records. */
+  readonly keys?: ReadonlySet<Key> | undefined;
   /** The first revision to return, inclusive. */
   readonly from: Revision;
   /**

@@ -199,6 +199,18 @@ export class KeyIndex {
     this.#histories.forEach(this.#entries.history(entry), visit);
   }
 
+  /** Visits the signed sequence numbers of a key's records in the revisions `[from, to]`, newest first, until `visit` returns false. */
+  forEachRecordIn(
+    entry: number,
+    from: number,
+    to: number,
+    visit: (signedSeq: number) => boolean,
+  ): void {
+    const earlier = Math.abs(this.signedSeqAt(entry, from - 1));
+    let seq = this.signedSeqAt(entry, to);
+    while (Math.abs(seq) > earlier && visit(seq)) seq = this.#signedSeqBelow(entry, Math.abs(seq));
+  }
+
   /** Returns the key of an index entry. Each call allocates a new string. */
   key(entry: number): Key {
     return this.#entries.key(entry);

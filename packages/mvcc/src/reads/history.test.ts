@@ -97,6 +97,65 @@ describe('history', () => {
     expect(batch?.throughRevision).toBe(12);
   });
 
+  it('reads only the records of single keys, however long the history of the others is', async () => {
+    const backend = new MemoryBackend();
+    const store = await filled(3000, 2, backend);
+    const txn = store.begin();
+    request(txn, () => txn.put(key('b'), bytes('1'), NO_LEASE));
+    request(txn, () => txn.put(key('a'), bytes('2'), NO_LEASE));
+    request(txn, () => txn.put(key('between'), bytes('3'), NO_LEASE));
+    request(txn, () => {
+      txn.deleteRange({ type: 'single', key: key('b') });
+      txn.put(key('b'), bytes('4'), NO_LEASE);
+    });
+    request(txn, () => txn.put(key('a'), bytes('5'), NO_LEASE));
+    txn.end();
+    const scans = [vi.spyOn(backend, 'scanRecords'), vi.spyOn(backend, 'scanHeads')];
+    const keys = new Set([key('a'), key('b'), key('absent')]);
+    const found = batches(store, { range: EVERYTHING, keys, from: rev(2), to: rev(3005) });
+    expect(found).toMatchObject([{ throughRevision: 3005 }]);
+    expect(found[0]?.events.map(({ type, kv }) => [type, kv.key, kv.modRevision])).toEqual([
+      ['put', 'b', 3002],
+      ['put', 'a', 3003],
+      ['delete', 'b', 3005],
+      ['put', 'b', 3005],
+    ]);
+    for (const scan of scans) expect(scan).not.toHaveBeenCalled();
+  });
+
+  it('keeps the batches of a single key within their limits', async () => {
+    const store = await filled(2500, 1);
+    const txn = store.begin();
+    for (let n = 0; n < 100; n++)
+      request(txn, () => txn.put(key('large'), new Uint8Array(100_000), NO_LEASE));
+    txn.end();
+    const sizesOf = (name: string): number[] =>
+      batches(store, { range: { type: 'single', key: key(name) }, from: rev(2) }).map(
+        ({ events }) => events.length,
+      );
+    for (const [name, total, most] of [
+      ['k0', 2500, 1000],
+      ['large', 100, 41],
+    ] as const) {
+      expect(sizesOf(name).reduce((a, b) => a + b)).toBe(total);
+      expect(Math.max(...sizesOf(name))).toBeLessThanOrEqual(most);
+    }
+  });
+
+  it('delivers no damaged event of a single key, and misses no lost one', async () => {
+    const backend = new MemoryBackend();
+    const store = await filled(2, 1, backend);
+    const intact = backend.readRecords([1, 2]);
+    const read = vi.spyOn(backend, 'readRecords');
+    const flipped = [...intact.keys()].map((at) => intact.with(at, (intact[at] ?? 0) ^ 1));
+    for (const damaged of [...flipped, backend.readRecords([1]), backend.readRecords([2])]) {
+      read.mockReturnValueOnce(damaged);
+      expect(() =>
+        batches(store, { range: { type: 'single', key: key('k0') }, from: rev(2) }),
+      ).toThrow(expect.objectContaining({ code: 'corrupt' }));
+    }
+  });
+
   it('is empty when the window is ahead of the store, and when nothing matches', async () => {
     const store = await filled(5, 1);
     expect(batches(store, { range: EVERYTHING, from: rev(7) })).toEqual([

@@ -2,8 +2,9 @@
 import type { HistoryBatch, HistoryCursor, HistoryQuery } from '../api/api.js';
 import { deletedKeyValue } from '../codec/record.js';
 import { rangeContains } from '../key-range.js';
-import type { Revision, StoreEvent } from '../model.js';
+import type { Key, Revision, StoreEvent } from '../model.js';
 import { JoinedRun } from '../records/joined-run.js';
+import { LARGE_RECORD_BYTES } from '../records/large-records.js';
 import { keyOf } from '../core/store-core.js';
 import type { StoreCore } from '../core/store-core.js';
 
@@ -59,6 +60,8 @@ export class RecordHistory implements HistoryCursor {
     if (this.#nextRevision < compactRevision) {
       return { type: 'compacted', compactRevision: compactRevision as Revision };
     }
+    const seqs = this.#partialRevision === 0 ? this.#indexedSeqs() : undefined;
+    if (seqs !== undefined) return this.#batch(this.#eventsOf(seqs), this.#to, true);
     const events: StoreEvent[] = [];
     let seq = (this.#nextSeq ??= firstSeqOf(core, this.#nextRevision));
     let main = this.#partialRevision;
@@ -83,6 +86,52 @@ export class RecordHistory implements HistoryCursor {
   #batch(events: readonly StoreEvent[], through: number, done: boolean): HistoryBatch {
     this.#nextRevision = Math.max(this.#nextRevision, through + 1);
     return { events, throughRevision: through as Revision, done };
+  }
+
+  /**
+   * Finds all remaining records of single keys in the index, so that a watcher of a quiet key does not read the history of all others.
+   * Returns undefined for a range of keys, or if the records are too many for one batch.
+   */
+  #indexedSeqs(): number[] | undefined {
+    const { range, withPrevious = false } = this.#query;
+    const keys: Iterable<Key> | undefined =
+      range.type === 'single' ? [range.key] : this.#query.keys;
+    if (keys === undefined) return undefined;
+    const core = this.#core;
+    const { index, large } = core;
+    const seqs: number[] = [];
+    let bytes = 0;
+    let countMax = BATCH_RECORDS_MAX;
+    const fits = (): boolean => seqs.length <= countMax && bytes <= core.limits.readBytesPerStepMax;
+    for (const key of keys) {
+      const entry = index.find(key);
+      if (entry === 0) continue;
+      const countBefore = seqs.length;
+      index.forEachRecordIn(entry, this.#nextRevision, this.#to, (signedSeq) => {
+        const seq = Math.abs(signedSeq);
+        seqs.push(seq);
+        bytes += signedSeq < 0 ? key.length : (core.knownBytesOf(entry, seq) ?? LARGE_RECORD_BYTES);
+        if (withPrevious) bytes += large.bytesOf(index.seqBelow(entry, seq)) ?? 0;
+        return fits();
+      });
+      if (!fits()) return undefined;
+      // A key's first record is not counted, because the caller has already limited the number of keys.
+      if (seqs.length > countBefore) countMax++;
+    }
+    return seqs.sort((a, b) => a - b);
+  }
+
+  #eventsOf(seqs: readonly number[]): StoreEvent[] {
+    const core = this.#core;
+    const events: StoreEvent[] = [];
+    const bytes = core.backend.readRecords(seqs);
+    const run = new JoinedRun(core.headReader, bytes, true, 0, core.backend.name);
+    for (const seq of seqs) {
+      if (!run.next() || run.seq !== seq) throw core.corruptRecord(seq, 'it is missing');
+      this.#take(bytes, run, events);
+    }
+    run.finish();
+    return events;
   }
 
   /**
