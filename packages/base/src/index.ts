@@ -1,4 +1,5 @@
 /** The general helpers of a member and of the programs around it. None of them knows about Raft, the store or gRPC. */
+export { shareAbortListener, whenAborted } from './abort-callbacks.js';
 export { hostNameOf } from './address.js';
 export { allocate, bufferOver, finished, textOf, utf8 } from './buffer.js';
 export { systemClock } from './clock.js';

@@ -2,6 +2,7 @@
  * The fair queue for steps whose cost is not measured. Hosts take turns, and so do the connections of each host. No step is charged
  * anything, so all virtual times stay equal, and a share that was served or is new goes to the back.
  */
+import { whenAborted } from '@kv/base';
 import { hostOf, type Peer } from '../identity.js';
 import { FairQueue, noCounts, type Work, type WorkQueue } from './fair-queue.js';
 
@@ -25,7 +26,7 @@ export class RoundRobin {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const settle = (isServed: boolean) => (): void => {
-        signal?.removeEventListener('abort', onAbort);
+        stopListening?.();
         resolve(isServed);
       };
       const queue = this.add(peer, { bytes: 0, run: settle(true), refuse: settle(false) });
@@ -35,7 +36,7 @@ export class RoundRobin {
         this.#queues.forgetIfEmpty(queue);
         reject(signal?.reason as Error);
       };
-      signal?.addEventListener('abort', onAbort, { once: true });
+      const stopListening = signal && whenAborted(signal, onAbort);
     });
   }
 

@@ -211,10 +211,13 @@ export class ReadIndexRounds {
         nowMs = typeof endedMs === 'number' ? endedMs : undefined;
       }
     });
-    round.abandon = () => {
+    // V8 creates a function in the old generation if its literal is assigned directly to a property. That function would keep the round,
+    // and with it every read and its response, until the next full collection.
+    const abandon = (): void => {
       cancel();
       this.#applying.remove(link);
     };
+    round.abandon = abandon;
   }
 
   #ask(): void {

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import type { Logger } from '@kv/base';
+import { shareAbortListener, type Logger } from '@kv/base';
 import type { MemoryBudget } from '@kv/load';
 import type * as Ws from 'ws';
 import { replyText } from '../http/answers.js';
@@ -83,6 +83,7 @@ export function webSocketListener(options: WebSocketOptions): UpgradeListener {
       server ??= openServer(messageBytesMax);
       server.handleUpgrade(message, socket, head, (webSocket) => {
         const gone = new AbortController();
+        shareAbortListener(gone.signal);
         webSocket.once('close', () => {
           gone.abort();
         });

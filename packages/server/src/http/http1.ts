@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Socket } from 'node:net';
-import type { Logger } from '@kv/base';
+import { shareAbortListener, type Logger } from '@kv/base';
 import { remoteAddressOf } from '@kv/rpc';
 import { commonNameOf } from '@kv/rpc/tls';
 import type { HttpHandler, HttpRequest } from './exchange.js';
@@ -76,6 +76,7 @@ function connectionOf(socket: Socket): Connection {
   // All pipelined requests of the connection listen to this signal, so Node's warning about many listeners does not
   // apply.
   setMaxListeners(0, gone.signal);
+  shareAbortListener(gone.signal);
   socket.once('close', () => {
     gone.abort(CLIENT_GONE);
   });
@@ -137,7 +138,7 @@ class Body implements AsyncIterableIterator<Uint8Array, undefined> {
     const message = this.#message;
     // Wait for the parser to finish its current input. Body bytes that arrived together with the headers are available
     // after that.
-    await Promise.resolve();
+    if (!message.complete) await Promise.resolve();
     for (;;) {
       const piece: unknown = message.read();
       if (piece instanceof Uint8Array) {
@@ -280,5 +281,6 @@ function corkUntilNextTick(socket: Socket): void {
   });
 }
 
+const CONTENT_LENGTH = 'content-length';
 const isContentLength = (text: string, at: number): boolean =>
-  at % 2 === 0 && text.toLowerCase() === 'content-length';
+  at % 2 === 0 && text.length === CONTENT_LENGTH.length && text.toLowerCase() === CONTENT_LENGTH;

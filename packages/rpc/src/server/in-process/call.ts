@@ -1,4 +1,5 @@
 /** The base of unary and streaming calls inside the process: their start, their end and their cancellation. */
+import { whenAborted } from '@kv/base';
 import { RpcCode, RpcError } from '../../errors.js';
 import type { Metadata, Peer } from '../handler.js';
 import type { Route } from '../grpc/routes.js';
@@ -86,13 +87,9 @@ export abstract class InProcessCall extends TransportCall {
     if (!this.open) return;
     const signal = this.#signal;
     if (signal !== undefined) {
-      const onAbort = (): void => {
+      this.#stopListening = whenAborted(signal, () => {
         this.cancel();
-      };
-      signal.addEventListener('abort', onAbort, { once: true });
-      this.#stopListening = () => {
-        signal.removeEventListener('abort', onAbort);
-      };
+      });
     }
     const { deadlineMs } = this;
     const waitMs = deadlineMs === undefined ? Infinity : deadlineMs - performance.now();

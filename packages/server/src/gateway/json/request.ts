@@ -264,7 +264,7 @@ function numberIn(field: FieldTable, word: string): bigint | undefined {
 }
 
 function inRange({ type }: FieldTable, text: string): bigint | undefined {
-  const value = /^[1-9]\d{0,14}$/.test(text) ? BigInt(Number(text)) : parseInteger(text);
+  const value = /^(?:0|[1-9]\d{0,14})$/.test(text) ? BigInt(Number(text)) : parseInteger(text);
   const range = RANGES[type];
   if (value === undefined || range === undefined) return undefined;
   return value < range[0] || value > range[1] ? undefined : value;
