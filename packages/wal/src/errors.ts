@@ -7,7 +7,7 @@ import { brandError, CodedError } from '@kv/wire';
  * - `exists`: a log is already there; `not-found`: none is, or an open log was deleted or moved.
  * - `io`: a call of the file system failed; `no-space`: one failed, a flush among them, because the disk is full or a
  *   quota or size limit is reached; `sync-failed`: a flush to disk failed otherwise. A log never repeats a failed call.
- *   A log that is open elsewhere is refused with `io`, and a `cause` whose code is `EBUSY`.
+ *   A log that is open elsewhere is refused with `io`, and a `cause` whose code is `EBUSY`. A Node that is too old causes `io` too.
  * - `dead`: an earlier write or sync failed (`cause`), so this log accepts nothing any more; `closed`: after `close()`.
  * - `backlog`: more un-synced bytes than `unsyncedBytesMax`.
  * - `crc-mismatch`, `corrupt`: acknowledged data is damaged; `unknown-record`: a type that this version does not know.

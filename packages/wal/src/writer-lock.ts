@@ -9,6 +9,7 @@ import { closeSync, constants, fstatSync, openSync, statSync, unlinkSync } from 
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { systemCode } from '@kv/base/files';
+import { nodeProblem } from '@kv/base/node-version';
 import { system } from '@kv/base/system';
 import type * as FsExtensions from 'fs-native-extensions';
 import { ioError, isNoSpace, WalError } from './errors.js';
@@ -32,6 +33,9 @@ const noLock: Unlock = () => undefined;
 /** Locks the directory, or throws WalError `io`. Other disks than Node's get no lock, because a simulated crash would not release it. */
 export function lockWriter(fileSystem: FileSystem, directory: string): Unlock {
   if (fileSystem !== nodeFileSystem) return noLock;
+  // On an older Node, the addon crashes the process without a message.
+  const problem = nodeProblem(process.versions.node);
+  if (problem !== undefined) throw new WalError('io', problem, { file: directory });
   let unlock: Unlock | undefined;
   try {
     unlock = tryLockFile(resolve(directory, LOCK_NAME));

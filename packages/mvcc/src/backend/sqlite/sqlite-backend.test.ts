@@ -121,6 +121,12 @@ describe('settings', () => {
 });
 
 describe('refusals', () => {
+  it('of a store in memory on a Node that is too old', () => {
+    using versions = vi.spyOn(process, 'versions', 'get');
+    versions.mockReturnValue({ ...process.versions, node: '20.20.2' });
+    expect(() => SqliteBackend.inMemory()).toThrow('Node 20.20.2 is too old');
+  });
+
   it('of a Node that is too old', () => {
     for (const bad of ['20.20.2', '25.9.0']) {
       expect(() => {

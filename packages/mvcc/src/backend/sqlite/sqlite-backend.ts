@@ -25,7 +25,7 @@ import { DRIVE_CACHE_SETTINGS } from './drive-cache.js';
 import { FileSync } from './file-sync.js';
 import { freeBytesOf } from '../disk-space.js';
 import type { FreeBytes } from '../disk-space.js';
-import { checkEngineVersion } from './engine-version.js';
+import { checkEngineVersion, checkNodeVersion } from './engine-version.js';
 import { headsAhead } from './heads-ahead.js';
 import { checkIdentity } from './identity.js';
 import type { ImageCheck, ImageForm } from '../image-form.js';
@@ -192,6 +192,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
 
   /** Creates an empty database in memory. It has no file, so it can be neither exported nor replaced. */
   static inMemory(): SqliteBackend {
+    checkNodeVersion(process.versions.node);
     const name = ':memory:';
     return SqliteBackend.#connect(
       name,
