@@ -25,12 +25,19 @@ test.each(EXAMPLES)(
 );
 
 test.each(CORE_PACKAGES)(
-  'the README of %s installs and runs',
+  'the README of %s installs, runs and compiles',
   { timeout: TEST_MS },
   async (name) => {
     const folder = newFolder();
     writeFileSync(join(folder, 'package.json'), '{}');
     await install(join(ROOT, 'packages', name), folder);
     await checkReadme(name, folder);
+    // Without `skipLibCheck`, a declaration that names a package which is not installed is an error.
+    const compiler = join(ROOT, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
+    const types = ['--typeRoots', join(ROOT, 'node_modules', '@types'), '--types', 'node'];
+    const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'esnext'];
+    await succeed(process.execPath, [compiler, ...options, ...types, `${name}.mts`], {
+      cwd: folder,
+    });
   },
 );

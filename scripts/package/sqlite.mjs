@@ -25,14 +25,20 @@ export function vendorSqlite(folder) {
   writeFileSync(join(target, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   writeFileSync(`${target}.js`, wrapperOf(main));
 
+  // Our declarations name the driver's types, and no dependency of the tarball brings those.
+  const types = realpathSync(join(root, 'packages', 'mvcc', 'node_modules', '@types', DRIVER));
+  cpSync(join(types, 'index.d.ts'), join(target, 'types', 'index.d.ts'));
+  cpSync(join(types, 'LICENSE'), join(target, 'types', 'LICENSE'));
+
   const dist = join(folder, 'dist');
   for (const file of readdirSync(dist, { recursive: true }).filter((each) =>
-    each.endsWith('.js'),
+    /\.(js|d\.ts)$/.test(each),
   )) {
     const path = join(dist, file);
     const there = slashed(relative(dirname(path), target));
+    const entry = file.endsWith('.js') ? `${there}.js` : `${there}/types/index.js`;
     const text = readFileSync(path, 'utf8')
-      .replaceAll(`from '${DRIVER}'`, `from '${there}.js'`)
+      .replaceAll(`from '${DRIVER}'`, `from '${entry}'`)
       .replaceAll(`('${DRIVER}')`, `('${there}/${main}')`);
     if (new RegExp(`['"]${DRIVER}['"/]`).test(text))
       throw new Error(`${file} loads ${DRIVER} in a way that cannot be relocated.`);
