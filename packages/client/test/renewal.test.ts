@@ -70,6 +70,8 @@ test('files that cannot be read, and two answers to one question, are mistakes i
   const caFile = join(directory, 'none.pem');
   const missing = { code: 'config', message: expect.stringContaining('`tls.caFile`') as string };
   await expect(open({ caFile })).rejects.toMatchObject(missing);
+  writeFileSync(caFile, `\ufeff${before.cert}`, 'utf16le');
+  await expect(open({ caFile })).rejects.toThrow(`${caFile} is in UTF-16`);
   const both = { code: 'config', message: '`tls.ca` and `tls.caFile` exclude each other' };
   await expect(open({ caFile, ca: before.cert })).rejects.toMatchObject(both);
 });

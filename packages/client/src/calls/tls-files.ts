@@ -3,6 +3,7 @@
  * program runs.
  */
 import type { TlsOptions } from '@kv/rpc/client';
+import { refuseUtf16 } from '@kv/wire';
 import { configError } from './errors.js';
 
 /** The option `tls` of a client. Certificates and keys are given in PEM format, either directly or as file paths. */
@@ -46,7 +47,9 @@ function pemOf(options: ClientTlsOptions, name: Name): Pems[Name] {
     throw configError(`\`tls.${name}\` and \`tls.${name}File\` exclude each other`);
   try {
     // An ES import of this module would load streams and readline into every short program.
-    return process.getBuiltinModule('node:fs').readFileSync(path);
+    const pem = process.getBuiltinModule('node:fs').readFileSync(path);
+    refuseUtf16(pem, path);
+    return pem;
   } catch (error) {
     throw configError(`\`tls.${name}File\` cannot be read: ${(error as Error).message}`, error);
   }

@@ -3,9 +3,11 @@
  * (crypto/tls X509KeyPair).
  */
 import { X509Certificate, createPrivateKey, type KeyObject } from 'node:crypto';
+import { errorOf } from '@kv/base/errors';
 import { toText, type ByteString } from '@kv/cli';
 import type { TlsOptions } from '@kv/client/raw';
 import { pemOf, readPem, type PemBlock } from '@kv/rpc/tls';
+import { refuseUtf16 } from '@kv/wire';
 import { badArgs } from '../exit.js';
 import { readFile, type TlsConfig } from './config.js';
 
@@ -21,13 +23,23 @@ export async function readTls(tls: TlsConfig): Promise<TlsOptions> {
   };
 }
 
+async function readPemFile(path: ByteString): Promise<Uint8Array> {
+  const bytes = await readFile(path);
+  try {
+    refuseUtf16(bytes, path);
+  } catch (error) {
+    throw badArgs(errorOf(error).message);
+  }
+  return bytes;
+}
+
 interface KeyPair {
   readonly cert: Uint8Array;
   readonly key: Uint8Array;
 }
 
 async function readPair(tls: TlsConfig): Promise<KeyPair> {
-  const pair = { cert: await readFile(tls.cert), key: await readFile(tls.key) };
+  const pair = { cert: await readPemFile(tls.cert), key: await readPemFile(tls.key) };
   checkPair(pair);
   return pair;
 }
@@ -36,7 +48,7 @@ async function readPair(tls: TlsConfig): Promise<KeyPair> {
  * Every block must be a certificate, but a file without any blocks is accepted (etcd client/pkg/tlsutil NewCertPool).
  */
 async function readAuthorities(tls: TlsConfig): Promise<Uint8Array> {
-  const pem = await readFile(tls.cacert);
+  const pem = await readPemFile(tls.cacert);
   for (const block of readPem(pem)) parseCertificate(block);
   return pem;
 }

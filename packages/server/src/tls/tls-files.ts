@@ -13,6 +13,7 @@ import {
   scanPem,
   type RevocationList,
 } from '@kv/rpc/tls';
+import { refuseUtf16 } from '@kv/wire';
 import { systemText } from '../logging/sink.js';
 import { TlsError } from './tls-error.js';
 import { cipherList, demandsCertificates, groupList } from './tls-settings.js';
@@ -32,7 +33,9 @@ const RSA_BITS_MIN = 2048;
 
 function read(path: string, what: string): Buffer {
   try {
-    return readFileSync(path);
+    const bytes = readFileSync(path);
+    refuseUtf16(bytes, 'the file');
+    return bytes;
   } catch (error) {
     const text = systemText('open', path, error);
     throw new TlsError('unreadable', text, `check ${what} ${path}`, { cause: error });

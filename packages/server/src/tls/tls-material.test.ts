@@ -31,6 +31,7 @@ beforeAll(() => {
   writeFileSync(path('cert'), one.cert);
   writeFileSync(path('key'), one.key);
   writeFileSync(path('other'), other.key);
+  writeFileSync(path('utf-16'), `\ufeff${one.cert}`, 'utf16le');
   writeFileSync(path('garbage'), 'hello\n');
   writeFileSync(path('broken'), one.cert.replace(/\n.{20}/, '\nAAAAAAAAAAAAAAAAAAAA'));
   const encrypted = createPrivateKey(one.key).export({
@@ -117,6 +118,11 @@ describe('files of TLS', () => {
     ],
     [['cert', 'none'], 'unreadable', `open ${path('none')}: no such file or directory`],
     [['none', 'key'], 'unreadable', `open ${path('none')}: no such file or directory`],
+    [
+      ['utf-16', 'key'],
+      'unreadable',
+      `open ${path('utf-16')}: the file is in UTF-16; save it as UTF-8`,
+    ],
     [['garbage', 'key'], 'malformed', 'tls: failed to find any PEM data in certificate input'],
     [['cert', 'garbage'], 'malformed', 'tls: failed to find any PEM data in key input'],
     [['cert', 'other'], 'mismatched', 'tls: private key does not match public key'],
