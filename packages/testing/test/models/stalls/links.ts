@@ -79,7 +79,8 @@ class Pipe {
       arrive();
       return;
     }
-    const queue = this.#queues.getOrInsert(connection, []);
+    const queue = this.#queues.get(connection) ?? [];
+    this.#queues.set(connection, queue);
     queue.push({ bytesLeft: FRAME_BYTES + byteCount, arrive });
     this.#run();
   }
