@@ -58,7 +58,7 @@ class Slot extends EndpointHealth<Use> {
   isConnecting = false;
   isFallback = false;
   readonly hurries = new Throttle(RECONNECT_MS_MIN, HURRY_LAST_MS);
-  readonly replacements = new Throttle(REPLACE_FIRST_MS, REPLACE_LAST_MS);
+  replacements = new Throttle(REPLACE_FIRST_MS, REPLACE_LAST_MS);
   spare: { readonly channel: Channel; readCount: number } | undefined;
 }
 
@@ -92,6 +92,12 @@ export class Pool {
       },
       replace: (endpoint) => {
         for (const slot of this.#slots) if (slot === endpoint) this.#replace(slot);
+      },
+      // The pauses have grown for an outage that is over. They would delay the search for a healthy member behind one name.
+      recovered: (endpoint) => {
+        for (const slot of this.#slots)
+          if (slot === endpoint)
+            slot.replacements = new Throttle(REPLACE_FIRST_MS, REPLACE_LAST_MS);
       },
     });
     this.setEndpoints(endpoints);

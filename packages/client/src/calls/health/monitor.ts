@@ -26,6 +26,8 @@ export interface Connections {
   connect(): void;
   /** Asks for a new connection to the endpoint. */
   replace(endpoint: Monitored): void;
+  /** Reports that the endpoint has served a probe after a time in which none did. */
+  recovered(endpoint: Monitored): void;
 }
 
 export interface Use extends OpenUse {
@@ -260,6 +262,7 @@ export class Monitor {
     this.#wakeAt(this.#clock.monotonicMs());
     if (probe === undefined) return;
     this.wasServed = true;
+    if (this.#isInDoubt) this.#connections.recovered(endpoint);
     this.#isInDoubt = false;
     for (const { stream, strandedAtMs = Infinity } of [...endpoint.uses])
       if (strandedAtMs <= probe.sentAtMs) stream?.abort(lagging(endpoint));

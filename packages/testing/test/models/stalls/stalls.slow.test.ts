@@ -17,6 +17,8 @@ const FOUND = [
   21_006,
   // Root logs in at a member that has stepped aside, and then names another member for a call.
   911_871,
+  // Soon after an outage, one name leads to two broken members in a row.
+  941_557,
 ];
 
 test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
