@@ -53,10 +53,26 @@ it('gives TurboFan one sample in forty while the process is quiet, and all while
   expect(run(100, 0, 0.5)).toEqual([off, on, off, on]);
 });
 
-it('counts a process as busy that has work all the time, but only a part of a core', () => {
+it('gives TurboFan no sample for single bursts, but at once when a recent load returns', () => {
   const run = watch('battery');
-  expect(run(1, 0, 0.3, 0.1)).toEqual([]);
-  expect(run(1, 0, 0.3, 0.5)).toEqual(['--battery-saver-mode']);
+  const [off, on] = ['--battery-saver-mode', '--no-battery-saver-mode'];
+  for (let burst = 0; burst < 5; burst++) {
+    run(1, 0, 0.9);
+    expect(run(2, 0, 0.01)).toEqual([off]);
+  }
+  expect(run(100, 0, 0.9)).toEqual([off, on]);
+  run(3, 0, 0.01);
+  expect(run(1, 0, 0.9)).toEqual([off, on, off, on]);
+  run(12, 0, 0.01);
+  expect(run(1, 0, 0.9)).toEqual([off, on, off, on, off]);
+});
+
+it('counts a process as busy that has work all the time, but only a part of a core', () => {
+  const run = watch();
+  run(1, 0, 0.3, 0.1);
+  expect(changed.mock.calls).toEqual([['busy']]);
+  run(1, 0, 0.3, 0.5);
+  expect(changed.mock.calls).toEqual([['busy'], ['quiet']]);
 });
 
 it('holds the compilers back within two seconds, and not only for the samples that are late', () => {

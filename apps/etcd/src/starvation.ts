@@ -27,6 +27,14 @@ const USUAL_CALLS = 2;
  */
 const QUIET_SAMPLES_PER_CHANCE = 40;
 
+/**
+ * TurboFan needs about a second of CPU time for the paths of common requests, and makes them a sixth faster. A single burst of requests
+ * does not repay that, and has ended when the code is ready. So each busy sample earns a credit, any other loses half of one, and a busy
+ * process uses TurboFan only with this many. The limit lets it forget a long load within seconds.
+ */
+const CREDITS_MIN = 2;
+const CREDITS_MAX = 6;
+
 export interface ProcessTimes {
   readonly monotonicMs: number;
   /** The CPU time of the main thread so far. With the compilers' threads, compiling would keep itself going. */
@@ -73,9 +81,12 @@ export function paceCompilers(
   let lastLoad: Load = 'quiet';
   let hadTurbofan = true;
   let samples = 0;
+  let credits = 0;
   setInterval(() => {
     const load = sample(times());
-    const hasTurbofan = load === 'busy' || ++samples % QUIET_SAMPLES_PER_CHANCE === 0;
+    credits = load === 'busy' ? Math.min(credits + 1, CREDITS_MAX) : Math.max(credits - 0.5, 0);
+    const isLoaded = load === 'busy' && credits >= CREDITS_MIN;
+    const hasTurbofan = isLoaded || ++samples % QUIET_SAMPLES_PER_CHANCE === 0;
     // Unlike a higher number of calls, this mode leaves no trace in the functions, so they are optimized as soon as the load rises.
     if (hasTurbofan !== hadTurbofan) setV8Flag('battery-saver-mode', !hasTurbofan);
     hadTurbofan = hasTurbofan;
