@@ -2,10 +2,11 @@
  * Parses the JSON body of a gateway request into protobuf messages. A body holds one JSON value, or a sequence of them
  * for a stream. Large values are parsed in steps, so that other requests can run in between.
  */
+import { bufferOver } from '@kv/base';
 import { RpcCode, RpcError } from '@kv/rpc';
 import { SMALL_STEP_BYTES } from '../http/pacer.js';
 import type { Pacer } from '../http/pacer.js';
-import { ByteCollector, bufferOf, readBody } from '../http/read-body.js';
+import { ByteCollector, readBody } from '../http/read-body.js';
 import type { MessageTable } from './json/message-table.js';
 import { STEP_CHARS, parseMessage } from './json/request.js';
 import { JsonScanner, JsonSyntaxError } from './json/scanner.js';
@@ -78,11 +79,14 @@ export async function* readMessages(
     return message;
   };
   for await (const given of body) {
-    const piece = bufferOf(given);
+    const piece = bufferOver(given);
     for (let start = 0; start < piece.length; start += STEP_CHARS) {
       const text = piece.toString('latin1', start, start + STEP_CHARS);
       for (let from = 0; from < text.length;) {
-        await pacer.received(piece.length + value.heldBytes);
+        // The newline that follows nearly every value is not worth a turn in the work queue.
+        if (!scanner.begun && from === text.length - 1 && text.endsWith('\n')) break;
+        const room = pacer.received(piece.length + value.heldBytes);
+        if (room !== undefined) await room;
         await pacer.step(text.length - from);
         const end = scanner.scan(text, from);
         const to = end ?? text.length;

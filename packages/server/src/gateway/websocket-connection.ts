@@ -3,6 +3,7 @@
  * and charges its buffers to the memory budget.
  */
 import type { Socket } from 'node:net';
+import { bufferOver } from '@kv/base';
 import type { MemoryBudget } from '@kv/load';
 import type { WebSocket } from 'ws';
 import {
@@ -12,7 +13,6 @@ import {
   abortSocket,
 } from '../http/metered-socket.js';
 import type { SocketReader } from '../http/metered-socket.js';
-import { bufferOf } from '../http/read-body.js';
 import type { CarriedReply } from '../http/run-handler.js';
 
 /** The gateway gets backpressure while more than this is queued for the client. */
@@ -20,7 +20,8 @@ const UNSENT_BYTES_MAX = 64 * 1024;
 /** The size of a client's control frame without its payload: two header bytes and a four-byte mask. */
 const CONTROL_FRAME_HEAD_BYTES = 6;
 
-const NEWLINE = Buffer.from('\n');
+const NEWLINE_BYTE = 0x0a;
+const NEWLINE = Buffer.of(NEWLINE_BYTE);
 
 export class WebSocketConnection implements SocketReader, CarriedReply {
   started: boolean = false;
@@ -186,12 +187,13 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
    * never in memory as a whole.
    */
   #sendLines(chunk: Uint8Array | string, isLast: boolean): void {
-    let rest = typeof chunk === 'string' ? Buffer.from(chunk) : bufferOf(chunk);
-    for (let end = rest.indexOf(NEWLINE); end >= 0; end = rest.indexOf(NEWLINE)) {
-      this.#send(rest.subarray(0, end), true);
-      rest = rest.subarray(end + 1);
+    const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : bufferOver(chunk);
+    let start = 0;
+    for (let end; start < bytes.length && (end = bytes.indexOf(NEWLINE_BYTE, start)) >= 0;) {
+      this.#send(bytes.subarray(start, end), true);
+      start = end + 1;
     }
-    this.#send(rest, isLast);
+    if (isLast || start < bytes.length) this.#send(bytes.subarray(start), isLast);
     this.#meter.count();
   }
 

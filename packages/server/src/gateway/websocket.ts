@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { shareAbortListener, type Logger } from '@kv/base';
+import { bufferOver, shareAbortListener, type Logger } from '@kv/base';
 import type { MemoryBudget } from '@kv/load';
 import type * as Ws from 'ws';
 import { replyText } from '../http/answers.js';
@@ -17,7 +17,6 @@ import { requestListener, targetOf } from '../http/http1.js';
 import { abortSocket } from '../http/metered-socket.js';
 import { NO_ROOM_FOR_STREAM, STREAM_BYTES } from '../http/pacer.js';
 import { unescaped, withCurrentPrefix } from '../http/paths.js';
-import { bufferOf } from '../http/read-body.js';
 import { runHandler } from '../http/run-handler.js';
 import { WebSocketConnection } from './websocket-connection.js';
 
@@ -137,7 +136,7 @@ async function serveInTurn(
     if (isNewline) continue;
     if (query === undefined) {
       if (piece.length > METADATA_BYTES_MAX) return;
-      query = bufferOf(piece).toString();
+      query = bufferOver(piece).toString();
       await serving;
     } else {
       serving = serve({

@@ -1,4 +1,5 @@
 /** Collects a request body in linear time and with little memory overhead, even if its bytes arrive one at a time. */
+import { bufferOver } from '@kv/base';
 import { freeBytes } from '@kv/rpc';
 import type { Pacer } from './pacer.js';
 
@@ -8,9 +9,6 @@ const NO_BYTES = Buffer.alloc(0);
  * garbage would otherwise reach a multiple of the memory budget before it is collected.
  */
 const FREED_BYTES_MIN = 32 * 1024;
-
-export const bufferOf = (bytes: Uint8Array): Buffer =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /**
  * A byte buffer that doubles its capacity when it is full. A list of the received pieces would cost about a hundred
@@ -37,7 +35,7 @@ export class ByteCollector {
   add(piece: Uint8Array): void {
     const length = this.#length + piece.length;
     if (this.#length === 0) {
-      this.#buffer = bufferOf(piece);
+      this.#buffer = bufferOver(piece);
     } else {
       if (length > this.#buffer.length) {
         const larger = Buffer.allocUnsafeSlow(Math.max(length, 2 * this.#buffer.length));

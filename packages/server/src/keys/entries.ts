@@ -1,10 +1,10 @@
 /** Formats keys and values as JSON: as strings if they are valid UTF-8, and in base64 otherwise. */
 import { isUtf8 } from 'node:buffer';
+import { bufferOver } from '@kv/base';
 import type { KeyValue } from '@kv/proto';
 import { WireReader, WireType } from '@kv/wire';
 import { STEP_BYTES } from '../http/pacer.js';
 import type { Pacer } from '../http/pacer.js';
-import { bufferOf } from '../http/read-body.js';
 
 /**
  * The number of bytes that are encoded at a time. It is a multiple of three, so that the base64 pieces can be
@@ -20,7 +20,7 @@ export const leaseText = (id: bigint): string => BigInt.asUintN(64, id).toString
  * as long.
  */
 function* member(name: string, given: Uint8Array): Generator<string> {
-  const bytes = bufferOf(given);
+  const bytes = bufferOver(given);
   const isText = isUtf8(bytes);
   let text = isText ? `"${name}":"` : `"${name}_base64":"`;
   for (let from = 0; ; text = '') {

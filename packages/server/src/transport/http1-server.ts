@@ -64,8 +64,8 @@ export class Http1Server {
   readonly #options: Http1ServerOptions;
   readonly #server: Server;
   readonly #connections = new WeakMap<Socket, Http1Connection>();
-  /** The connections that have had a response, and wait for their next request. */
-  readonly #idle = new WeakSet<Socket>();
+  /** Whether a connection has had a response, and waits for its next request. A set would be rebuilt all the time, as entries come and go. */
+  readonly #isIdle = new WeakMap<Socket, boolean>();
   #keepsConnections = true;
 
   constructor(options: Http1ServerOptions) {
@@ -122,7 +122,7 @@ export class Http1Server {
   keepConnections(keeps: boolean, sockets: Iterable<Socket>): void {
     this.#keepsConnections = keeps;
     if (keeps) return;
-    for (const socket of sockets) if (this.#idle.has(socket)) socket.destroySoon();
+    for (const socket of sockets) if (this.#isIdle.get(socket) === true) socket.destroySoon();
   }
 
   /**
@@ -147,11 +147,11 @@ export class Http1Server {
   }
 
   #track({ socket }: IncomingMessage, response: ServerResponse): void {
-    this.#idle.delete(socket);
+    this.#isIdle.set(socket, false);
     this.#options.onBusy(socket);
     if (!this.#keepsConnections) response.shouldKeepAlive = false;
     response.on('close', () => {
-      this.#idle.add(socket);
+      this.#isIdle.set(socket, true);
       this.#options.onIdle(socket);
       // This response may have begun before connections had to be closed.
       if (!this.#keepsConnections) socket.destroySoon();

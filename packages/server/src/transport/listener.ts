@@ -136,7 +136,7 @@ export class Listener implements AsyncDisposable {
   readonly #server: Server;
   readonly #options: ListenerOptions;
   readonly #sockets = new Set<Socket>();
-  /** The connections that are waiting for their first or next request, each with the time at which it times out. */
+  /** When each connection that waits for its first or next request times out. During an HTTP/1.1 request, that time is infinite. */
   readonly #waitingUntil = new Map<Socket, number>();
   readonly #headTimeoutMs: number;
   readonly #sweeper: NodeJS.Timeout;
@@ -512,7 +512,7 @@ export class Listener implements AsyncDisposable {
       logger: this.#options.logger,
       headBytesMax: LISTENER_LIMITS.http1HeaderBytesMax,
       onBusy: (socket) => {
-        this.#waitingUntil.delete(socket);
+        if (!socket.destroyed) this.#waitingUntil.set(socket, Infinity);
         this.#accounts?.use(socket);
       },
       onIdle: (socket) => {

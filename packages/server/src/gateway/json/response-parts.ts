@@ -6,8 +6,9 @@
  * converted incrementally, so it is never buffered. Only a string or a packed list is buffered until it is complete;
  * both are short.
  */
+import { bufferOver } from '@kv/base';
 import { WireReader, WireType, invariant } from '@kv/wire';
-import { ByteCollector, bufferOf } from '../../http/read-body.js';
+import { ByteCollector } from '../../http/read-body.js';
 import type { MessageTable } from './message-table.js';
 import { ObjectText } from './response.js';
 
@@ -53,7 +54,8 @@ export class JsonOfParts {
     while (this.#value === undefined ? this.#nextField(reader, base) : this.#moreOfValue(reader));
     this.#offset = base + reader.pos;
     // Copy the leftover bytes, so that they do not keep the whole part's buffer alive.
-    if (!reader.done) this.#rest.add(bufferOf(Uint8Array.prototype.slice.call(input, reader.pos)));
+    if (!reader.done)
+      this.#rest.add(bufferOver(Uint8Array.prototype.slice.call(input, reader.pos)));
     const text = this.#text + this.#inner.object.take();
     this.#text = '';
     return text;

@@ -5,6 +5,7 @@
  * The input must come from our own encoders, which omit default values and write the elements of a repeated field
  * consecutively.
  */
+import { bufferOver } from '@kv/base';
 import { WireReader } from '@kv/wire';
 import type { FieldTable, MessageTable } from './message-table.js';
 
@@ -13,7 +14,7 @@ const TWO_TO64 = 2n ** 64n;
 
 /** Converts a complete message to JSON. */
 export function jsonOfMessage(table: MessageTable, bytes: Uint8Array): string {
-  const reader = new WireReader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+  const reader = new WireReader(bufferOver(bytes));
   const object = new ObjectText(table);
   while (reader.next()) object.add(reader);
   return object.end();
