@@ -62,3 +62,22 @@ test('clients do not begin during the quiet period, and not all at its end', asy
   }
   expect(starts.size).toBe(3);
 });
+
+test.each([
+  [1_900, 2_025],
+  [1_980, 2_030],
+])('a loser whose attempt of 50 ms began at %d tries again at %d', async (beganMs, nextMs) => {
+  let nowMs = 0;
+  const raw = {
+    clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
+    random: () => 0.9,
+    pause: (delayMs: number) => Promise.resolve(void (nowMs += delayMs)),
+  } as unknown as RawClient;
+  const turn = new Turn(raw, undefined);
+  // A long first attempt causes no backoff, but makes the next one long.
+  nowMs = beganMs;
+  await turn.lost();
+  nowMs += 50;
+  await turn.lost();
+  expect(nowMs).toBe(nextMs);
+});

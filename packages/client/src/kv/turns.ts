@@ -115,9 +115,12 @@ export class Turn {
       ++this.#conflicts - CONFLICTS_WITHOUT_TIME,
     );
     const drawnMs = Math.min(DELAY_MS_MAX, ageMs * BACKOFF_SHARE) * this.#raw.random();
-    // A write that began just before the quiet period is still under way in its first part.
-    const untilQuietMs = CYCLE_MS - ((this.#wallMs() + CYCLE_MS - QUIET_MS / 4) % CYCLE_MS);
-    const backsOff = drawnMs > nowMs - this.#attemptAtMs;
+    const tookMs = nowMs - this.#attemptAtMs;
+    // A write that began just before the quiet period is still under way in its first part. If that part has ended during the lost attempt, the
+    // next attempt must begin at once.
+    const sinceQuietMs = (this.#wallMs() - tookMs + CYCLE_MS - QUIET_MS / 4) % CYCLE_MS;
+    const untilQuietMs = CYCLE_MS - sinceQuietMs - tookMs;
+    const backsOff = drawnMs > tookMs && untilQuietMs > 0;
     if (backsOff) await this.#raw.pause(Math.min(drawnMs, untilQuietMs), this.#signal);
     this.#attemptAtMs = clock.monotonicMs();
     return backsOff;

@@ -19,6 +19,8 @@ const FOUND = [
   911_871,
   // Soon after an outage, one name leads to two broken members in a row.
   941_557,
+  // A slow client loses to the last write before a quiet period, twice.
+  950_940,
 ];
 
 test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
