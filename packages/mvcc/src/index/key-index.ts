@@ -44,6 +44,9 @@ export class KeyIndex {
   readonly #histories = new KeyHistories(this.#pool);
   readonly #tree = new KeyTree(this.#pool, this.#entries);
   #revisionsHeld = 0;
+  /** The main revision and the sequence number of the newest tombstone that the index has ever had. */
+  #deletedMain = 0;
+  #deletedSeq = 0;
   /** The key at which packing continues, or undefined between its passes. */
   #packFrom: Key | undefined;
 
@@ -142,6 +145,20 @@ export class KeyIndex {
    */
   walk(start: Key, end: Key | undefined, visit: (entry: number) => boolean): void {
     this.#tree.walk(start, end, visit);
+  }
+
+  /**
+   * Like `walk`, for a reader of the records up to the revision `at` and below the sequence number `below`. If that reader sees every deletion, the walk
+   * jumps over runs of deleted keys. A queue leaves those by the thousand, and each read of its first key would visit them until a compaction.
+   */
+  walkVisible(
+    start: Key,
+    end: Key | undefined,
+    at: number,
+    below: number,
+    visit: (entry: number) => boolean,
+  ): void {
+    this.#tree.walk(start, end, visit, this.#deletedMain <= at && this.#deletedSeq < below);
   }
 
   /** Whether `seq` is the sequence number of the key's newest record. */
@@ -267,6 +284,7 @@ export class KeyIndex {
     const histories = this.#histories;
     const tree = this.#tree;
     const isLive = signedSeq > 0;
+    if (!isLive) this.#noteDeletion(main, -signedSeq);
     tree.probe.setBytes(bytes, start, end);
     const located = tree.locateNext();
     this.#revisionsHeld++;
@@ -345,6 +363,12 @@ export class KeyIndex {
     this.#append(located, main, -seq, 0, 0);
     this.#tree.addLive(-1);
     this.#revisionsHeld++;
+    this.#noteDeletion(main, seq);
+  }
+
+  #noteDeletion(main: number, seq: number): void {
+    this.#deletedMain = Math.max(this.#deletedMain, main);
+    this.#deletedSeq = Math.max(this.#deletedSeq, seq);
   }
 
   /**
@@ -408,7 +432,7 @@ export class KeyIndex {
   /** Counts the keys in the range that exist at revision `at`, in O(keys in range). */
   countAt(range: KeyRange, at: number): number {
     let count = 0;
-    this.#tree.walk(rangeStart(range), rangeEnd(range), (entry) => {
+    this.walkVisible(rangeStart(range), rangeEnd(range), at, Infinity, (entry) => {
       if (this.seqAt(entry, at) > 0) count++;
       return true;
     });
@@ -429,7 +453,7 @@ export class KeyIndex {
   ): Key | undefined {
     let visits = 0;
     let resume: Key | undefined;
-    this.#tree.walk(start, end, (entry) => {
+    this.walkVisible(start, end, at, Infinity, (entry) => {
       if (visits === visitsMax || into.seqs.length === matchesMax) {
         resume = this.#entries.key(entry);
         return false;

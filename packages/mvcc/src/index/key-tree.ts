@@ -144,9 +144,14 @@ export class KeyTree {
 
   /**
    * Calls `visit` with each entry whose key is in `[start, end)`, in key order, until it returns false. An undefined
-   * `end` means no upper bound. The tree must not change during the walk.
+   * `end` means no upper bound. The tree must not change during the walk. With `skipsDeleted`, it leaves out the subtrees that have no live key.
    */
-  walk(start: Key, end: Key | undefined, visit: (entry: number) => boolean): void {
+  walk(
+    start: Key,
+    end: Key | undefined,
+    visit: (entry: number) => boolean,
+    skipsDeleted: boolean = false,
+  ): void {
     if (end !== undefined && end <= start) return;
     this.probe.set(start);
     this.#descend(this.#walkStart);
@@ -154,7 +159,7 @@ export class KeyTree {
       this.probe.set(end);
       this.#descend(this.#walkEnd);
     }
-    this.#walkNode(this.#root, this.#height, true, end !== undefined, visit);
+    this.#walkNode(this.#root, this.#height, true, end !== undefined, skipsDeleted, visit);
   }
 
   /**
@@ -249,6 +254,7 @@ export class KeyTree {
     level: number,
     isFirst: boolean,
     isLast: boolean,
+    skipsDeleted: boolean,
     visit: (entry: number) => boolean,
   ): boolean {
     const nodes = this.#nodes;
@@ -260,12 +266,14 @@ export class KeyTree {
     }
     const last = isLast ? (this.#walkEnd.positions[level] ?? 0) : nodes.count(node) - 1;
     for (let i = from; i <= last; i++) {
+      if (skipsDeleted && nodes.live(node, i) === 0) continue;
       const child = nodes.child(node, i);
       const goesOn = this.#walkNode(
         child,
         level - 1,
         isFirst && i === from,
         isLast && i === last,
+        skipsDeleted,
         visit,
       );
       if (!goesOn) return false;

@@ -121,7 +121,7 @@ export class FixedView {
     let resume: Key | undefined;
     let isFirst = true;
     meter.spend(COST_US.lookup);
-    index.walk(start, end, (entry) => {
+    this.#walkIndex(start, end, (entry) => {
       if (isFirst || !meter.isSpent) {
         isFirst = false;
         meter.spend(COST_US.visit);
@@ -162,7 +162,7 @@ export class FixedView {
     const visitsMax = Math.max(1, meter.leftUs / COST_US.visit);
     let visits = 0;
     let resume: Key | undefined;
-    index.walk(start, end, (entry) => {
+    this.#walkIndex(start, end, (entry) => {
       if (visits >= visitsMax || seqs.length === matchesMax) {
         resume = index.key(entry);
         return false;
@@ -319,6 +319,11 @@ export class FixedView {
   }
 
   /** Returns the sequence number of the key's record in this state, or 0 if the key does not exist in it. */
+  #walkIndex(start: Key, end: Key | undefined, visit: (entry: number) => boolean): void {
+    const at = this.#belowSeq === Infinity ? this.revision : Infinity;
+    this.#core.index.walkVisible(start, end, at, this.#belowSeq, visit);
+  }
+
   #seqOf(entry: number): number {
     const { index } = this.#core;
     return this.#belowSeq === Infinity

@@ -6,7 +6,7 @@ import { expect, it, vi } from 'vitest';
 import { key, NO_LEASE, request, rev, scratch, viewOf } from '../../test/scratch.js';
 import { seededRandom } from '../../test/seeded-random.js';
 import { runRangeQuery, type RangeQuery } from '../api/range-query.js';
-import { finishSteps, WorkMeter } from '../api/work-meter.js';
+import { COST_US, finishSteps, WorkMeter } from '../api/work-meter.js';
 import type { Backend } from '../backend/backend.js';
 import { SqliteBackend } from '../backend/sqlite/sqlite-backend.js';
 import { encodeKeyOnly } from '../codec/record.js';
@@ -208,4 +208,29 @@ it('a visit of leases reads only the records that have one, or that were replace
   expect(leasesAt(allLeased)).toEqual({ leases: new Set([7n]), records: KEYS });
   expect(leasesAt(put(store, KEYS, 9n)).leases).toEqual(new Set([9n]));
   expect(leasesAt(put(store, KEYS, 0n))).toEqual({ leases: new Set([0n]), records: 0 });
+});
+
+it('a list jumps over deleted keys, unless it is of a revision that still had some of them', async () => {
+  const backend = new MemoryBackend();
+  const store = await MvccStore.open(backend);
+  const txn = store.begin();
+  const numbered = (n: number) => key(String(10_000 + n));
+  for (let n = 0; n <= 5_000; n++)
+    request(txn, () => txn.put(numbered(n), Buffer.from('v'), NO_LEASE));
+  for (let n = 0; n < 5_000; n++)
+    request(txn, () => txn.deleteRange({ type: 'single', key: numbered(n) }));
+  txn.end();
+  const list = (from: MvccStore, revision: number) => {
+    const meter = new WorkMeter(1e6);
+    let count = 0;
+    from.fixView(rev(revision)).walk(key(''), undefined, meter, () => ++count > 0);
+    return { count, isShort: 1e6 - meter.leftUs < 100 * COST_US.visit + COST_US.lookup };
+  };
+  const check = (from: MvccStore): void => {
+    expect(list(from, from.revision)).toEqual({ count: 1, isShort: true });
+    expect(list(from, from.revision - 500)).toEqual({ count: 501, isShort: false });
+  };
+  check(store);
+  await store.checkpoint();
+  check(await MvccStore.open(backend.crash(0)));
 });
