@@ -298,3 +298,29 @@ test.each([2, 10])(
     expect([finished.size, await queue.failed()]).toMatchObject([16, [{ value: 'poison' }]]);
   },
 );
+
+test('a handler that catches the error of a wrong time does not complete its job', async () => {
+  await using cluster = await createTestCluster();
+  const queue = (await cluster.client()).queue('q');
+  await queue.addMany([{ value: 'retry' }, { value: 'postpone' }]);
+  const errors: unknown[] = [];
+  await using _worker = queue.work(
+    (job) => job[job.text() as 'retry' | 'postpone']({ delaySeconds: NaN }).catch(() => undefined),
+    { onError: (error) => errors.push(error) },
+  );
+  await cluster.advance('1s');
+  expect(errors).toEqual([expect.any(TypeError), expect.any(TypeError)]);
+  expect(await queue.counts()).toMatchObject({ retrying: 2 });
+});
+
+test('a selection that the bulk calls lack is refused, and no job is touched', async () => {
+  await using cluster = await createTestCluster();
+  const queue = (await cluster.client()).queue('q');
+  await queue.add('x');
+  await (await queue.take()).setAside('404');
+  for (const options of [{ id: 'other' }, { limit: 0 }, { where: {} }] as object[]) {
+    await expect(queue.discardAll(options)).rejects.toThrow('choose the jobs with `filter`');
+    await expect(queue.retryAll(options)).rejects.toThrow('choose the jobs with `filter`');
+  }
+  expect(await queue.counts()).toMatchObject({ failed: 1 });
+});

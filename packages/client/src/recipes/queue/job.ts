@@ -46,8 +46,8 @@ export class Job<Value = Uint8Array> extends Held {
   /** Whether a `done` has failed that may have been applied. */
   #mayBeDone = false;
   #finishing: Promise<unknown> | undefined;
-  /** Why the last `done` has failed, if it had writes. */
-  #unwritten: { readonly error: unknown } | undefined;
+  /** Why the last `done` with writes has failed, or why a `retry` or `postpone` was refused. */
+  #refused: { readonly error: unknown } | undefined;
   /** Whether the handler has asked if it still holds the job. */
   #isObserved = false;
   /** The item, decoded by the codec of the queue. If the codec refuses it, reading this throws `KvError` of code `codec`. */
@@ -115,9 +115,9 @@ export class Job<Value = Uint8Array> extends Held {
     const writes = checkList('writes', checked(options, 'job.done').writes ?? []);
     if (this.isReleased) throw this.notHeldError();
     const finishing = this.#finish(writes, callSettings(options));
-    this.#unwritten = undefined;
+    this.#refused = undefined;
     this.#finishing = finishing.catch((error: unknown) => {
-      if (writes.length > 0) this.#unwritten = { error };
+      if (writes.length > 0) this.#refused = { error };
     });
     await finishing;
     await this.release();
@@ -157,17 +157,28 @@ export class Job<Value = Uint8Array> extends Held {
 
   /** Fails this attempt, and chooses the time of the next one. If this was the last attempt, the job is set aside. */
   async retry(options: RetryOptions = {}): Promise<void> {
-    const dueMs = dueTimeOf(checked(options, 'job.retry'), wallMs(this.#consumer.context));
+    const dueMs = this.#dueTime(options, 'job.retry');
     return this.#end(() => this.#failure(options.reason ?? 'the handler asked for a retry', dueMs));
   }
 
   /** Returns the job to the queue until the given time, without counting this attempt. */
   async postpone(options: Timing): Promise<void> {
-    const dueMs = dueTimeOf(checked(options, 'job.postpone'), wallMs(this.#consumer.context));
-    if (dueMs === undefined) throw new TypeError('postpone needs `delaySeconds` or `runAt`');
+    const dueMs = this.#dueTime(options, 'job.postpone') ?? 0;
     // Even without a delay, the job goes behind the others, or it would be the next one again.
     const [attempts, laterMs] = [this.#claimed.attempts, Math.max(0, Math.ceil(dueMs))];
     return this.#end(() => ({ type: 'returned', attempts, crashes: 0, dueMs: laterMs }));
+  }
+
+  /** A handler that catches the error of a wrong time and returns must not thereby complete its job. */
+  #dueTime(options: Timing, kind: 'job.retry' | 'job.postpone'): number | undefined {
+    try {
+      const dueMs = dueTimeOf(checked(options, kind), wallMs(this.#consumer.context));
+      if (dueMs !== undefined || kind === 'job.retry') return dueMs;
+      throw new TypeError('postpone needs `delaySeconds` or `runAt`');
+    } catch (error) {
+      this.#refused = { error };
+      throw error;
+    }
   }
 
   /** Fails the job for good, however many attempts it has left. `Queue.failed` lists it with the reason. */
@@ -195,9 +206,9 @@ export class Job<Value = Uint8Array> extends Held {
       onError(lost(`job "${this.id}"`));
     };
     if (this.#wasInterrupted()) onLost();
-    else if (this.#unwritten !== undefined) {
-      this.#outcome = this.#failure(this.#unwritten.error);
-      onError(this.#unwritten.error);
+    else if (this.#refused !== undefined) {
+      this.#outcome = this.#failure(this.#refused.error);
+      onError(this.#refused.error);
     } else {
       this.#outcome = { type: 'done' };
       if (!this.#mayBeDone) this.#onLost = onLost;
