@@ -31,7 +31,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/age': [],
   '@kv/load': ['@kv/base'],
   '@kv/rpc': ['@kv/base/system', '@kv/load'],
-  '@kv/wal': ['@kv/base/system', '@kv/base/files', '@kv/raft'],
+  '@kv/wal': ['@kv/base/system', '@kv/base/files', '@kv/base/node-version', '@kv/raft'],
   '@kv/watch': ['@kv/mvcc'],
   '@kv/snapshot': ['@kv/threads', '@kv/bolt', '@kv/mvcc'],
   '@kv/engine': ['@kv/base/shell', '@kv/base/system', '@kv/threads', '@kv/mvcc'],
