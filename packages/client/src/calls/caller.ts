@@ -184,20 +184,24 @@ export class Caller {
     call.handedOver = true;
     const limited =
       keyed !== undefined || isRepeatable(call.path) ? this.#limited(call, lent) : undefined;
-    lent.use.onFrozen = (error) => {
+    // V8 creates a function in the old generation if its literal is assigned directly to a property. Such a function would keep the call and its
+    // response until the next full collection.
+    const onFrozen: typeof lent.use.onFrozen = (error) => {
       if (!call.isInParts) limited?.scope.abort(error);
     };
+    lent.use.onFrozen = onFrozen;
     const common = this.#metadata(call, token);
     const metadata = keyed === undefined ? common : [...common, ...keyed];
     const options = callOptions(call.scope, metadata, limited?.scope.signal);
     if (limited !== undefined || call.onLargeResponse !== undefined) {
-      options.onLargeResponse = (byteLength, resume) => {
+      const onLargeResponse: typeof options.onLargeResponse = (byteLength, resume) => {
         // The endpoint is responding. A large response can take longer than an attempt may, and would do so on every other endpoint, too.
         limited?.limit?.cancel();
         const take = call.onLargeResponse?.(byteLength, resume);
         call.isInParts = take !== undefined;
         return take;
       };
+      options.onLargeResponse = onLargeResponse;
     }
     // An attempt with a limit of its own soon finds another member by itself.
     if (call.named === undefined && limited === undefined) lent.use.supervisedAs = 'call';
