@@ -17,6 +17,7 @@ it('names UTF-16 as the cause', async () => {
     key: '',
     serverName: '',
     insecureSkipVerify: false,
+    insecureTransport: false,
   };
   await expect(readTls(tls)).rejects.toThrow('ca.crt is in UTF-16');
 });
