@@ -10,7 +10,7 @@ it(
   'clusters with priorities keep every promise',
   async () => {
     const total = new Statistics();
-    for (const seed of fixedThenNewSeeds(8, 8)) {
+    for (const seed of fixedThenNewSeeds(14, 14)) {
       const settings = { priorities: true, sickness: seed % 4 === 0 };
       const { violation, lines, statistics } = await simulate(seed, settings);
       expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
