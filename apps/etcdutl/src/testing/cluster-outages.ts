@@ -12,7 +12,7 @@ import { add, remove, replace } from '../cluster/folder/membership.js';
 import { revoke } from '../cluster/folder/revoke.js';
 import { set } from '../cluster/folder/set.js';
 import { sync } from '../cluster/folder/sync.js';
-import { urlsOf, formatMember } from '../cluster/model/addresses.js';
+import { urlsOf } from '../cluster/model/addresses.js';
 import type { Operation } from '../cluster/remote/operate.js';
 import { applied } from './cluster-examples.js';
 import { revokedIn } from './cluster-links.js';
@@ -438,13 +438,13 @@ class Episode {
       problems.some(({ code }) => code === 'folder-ahead') ||
       this.log.some((line) => line.includes('other copy'))
     )
-      await this.#attempt('sync', (draft) =>
-        sync(draft, { members: this.#world.description.members.map(formatMember) }),
-      );
+      await this.#attempt('sync', sync);
     for (let round = 0; round < 8; round++) {
       const evicted = world.description.members.filter(({ isEvicted }) => isEvicted);
       const { output, isRefused } = await this.#apply({ setsAside: true, evicts: true });
       const serials = [...output.matchAll(/--serial (\w+)/g)].map(([, serial = '']) => serial);
+      const held = /cluster start prod ([^`]+)`/.exec(output)?.[1]?.split(' ') ?? [];
+      if (held.length > 0) await this.#attempt('start', world.operate(START, held));
       if (serials.length > 0)
         await this.#attempt('revoke --serial', (draft) => revoke(draft, undefined, serials));
       else if (!isRefused && evicted[0] !== undefined)

@@ -313,9 +313,11 @@ export class World {
           isAuthOn: this.isAuthOn,
           roleGrants: undefined,
         }),
-      members: ({ endpoints }) =>
+      members: ({ endpoints, tls }) =>
         state.faults === undefined ||
-        servingIn(state).some((url) => endpoints.includes(url) && reaches(state, WORKSTATION, url))
+        servingIn(state).some(
+          (url) => endpoints.includes(url) && sightOf(this, url, tls).state === 'responds',
+        )
           ? Promise.resolve(view())
           : Promise.reject(failure('cannot list the members')),
       views: ({ endpoints, tls }) =>

@@ -87,7 +87,7 @@ async function enrol(
         new Hint(
           name === undefined
             ? `this folder does not have that member. If it will never start, run ${removal}.`
-            : `run \`${draft.command('apply')}\` first. If it will never start, run \`${draft.command('remove', name)}\`.`,
+            : `run \`${draft.command('apply')}\` first, and \`${draft.command('start', name)}\` if it is stopped. If it will never start, run \`${draft.command('remove', name)}\`.`,
         ),
       );
     }

@@ -321,7 +321,7 @@ export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<
   return [
     held.length === 0
       ? 'All members have the folder, and are ready.'
-      : `All members have the folder. These stay stopped for maintenance: ${held.join(', ')}.`,
+      : `All members have the folder. These stay stopped for maintenance: ${held.join(', ')}. To end that, run \`${draft.command('start', ...held)}\`.`,
     ...(await conclude(draft, load(draft))),
     ...evictionSteps(draft, description),
   ];

@@ -202,6 +202,17 @@ it('restarts the leader last, and leaves out a member in maintenance', async () 
   expect(world.serving()).toHaveLength(2);
 });
 
+it('says how to start a replacement whose machine is still in maintenance', async () => {
+  const world = await applied();
+  await world.run(world.operate({ type: 'stop', isMaintenance: true }, ['m3']));
+  await world.run((draft) => replace(draft, 'm3'));
+  expect(await world.run(world.apply({ setsAside: true }))).toContain(
+    '`kvutl cluster start prod m3`',
+  );
+  await world.run(world.operate({ type: 'start', waitMs: 0 }, ['m3']));
+  expect(world.serving()).toHaveLength(3);
+});
+
 it('uninstalls a whole cluster only after it was stopped', async () => {
   const world = await applied();
   await expect(world.run(world.operate({ type: 'uninstall' }))).rejects.toThrow('still runs');
