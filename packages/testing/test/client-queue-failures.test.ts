@@ -318,7 +318,7 @@ test('a selection that the bulk calls lack is refused, and no job is touched', a
   const queue = (await cluster.client()).queue('q');
   await queue.add('x');
   await (await queue.take()).setAside('404');
-  for (const options of [{ id: 'other' }, { limit: 0 }, { where: {} }] as object[]) {
+  for (const options of [{ id: 'other' }, { limit: 0 }, { tenant: 'a' }] as object[]) {
     await expect(queue.discardAll(options)).rejects.toThrow('choose the jobs with `filter`');
     await expect(queue.retryAll(options)).rejects.toThrow('choose the jobs with `filter`');
   }

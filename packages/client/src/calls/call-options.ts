@@ -315,6 +315,9 @@ function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unk
   if (meant !== undefined) {
     throw new TypeError(`there is no option \`${name}\`: did you mean \`${meant}\`?`);
   }
+  // Any name may be meant to choose some of the jobs, and without it the call would take all of them.
+  if (kind === 'queue.settleAll')
+    throw new TypeError(`there is no option \`${name}\`: choose the jobs with \`filter\``);
   refuseIgnoredProtection(name, value, kind);
   warnOnce(
     `the option \`${name}\` is ignored; this call takes ${Object.keys(shapes[kind]).join(', ')}`,

@@ -138,11 +138,6 @@ const OF_KINDS: readonly (readonly [kind: string, name: RegExp, advice: string])
   ['subscribe', /^(group|consumer(name)?)$/, 'name a durable subscription with `subscriber`'],
   ['subscribe', /^frombeginning$/, 'use `fromRevision`'],
   ['queue.add', /^((max)?attempts(max)?|retrylimit)$/, 'pass `attemptsMax` to `work` or `take`'],
-  [
-    'queue.settleAll',
-    /^((job)?ids?|jobs?|name|priority|reason|revision|where|match|pattern|predicate|only|exclude|except|limit|max|count|(older|newer)than|before|after|since|until|timestamp|grace)$/,
-    'choose the jobs with `filter`',
-  ],
   ['queue.work', /^limiter$/, 'use `concurrency`, or limit the rate in the handler'],
 ];
 
