@@ -5,7 +5,6 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { BIN, etcdPath, eventually } from '@kv/harness';
-import { median } from '../statistics.js';
 import { PASSWORD } from './scenes.js';
 import { check, type Row, type SceneName, type Stage } from './stage.js';
 
@@ -61,16 +60,6 @@ async function cpuMsOf(words: readonly string[], command: Command, stage: Stage)
   return ofChildren.reduce((ms, [, m, s]) => ms + 60_000 * Number(m) + 1000 * Number(s), 0);
 }
 
-const NODE_STARTS = 5;
-let nodeStartMs: number | undefined;
-
-async function measureNodeStart(stage: Stage): Promise<number> {
-  const times: number[] = [];
-  while (times.length < NODE_STARTS)
-    times.push(await cpuMsOf([process.execPath, '-e', '0'], {}, stage));
-  return median(times);
-}
-
 export function programOf(tool: Tool, { isOurs }: Stage): string {
   return isOurs ? join(BIN, tool) : etcdPath(tool === 'kvctl' ? 'etcdctl' : 'etcdutl');
 }
@@ -97,7 +86,8 @@ export function toolRow(tool: Tool, name: string, command: Command = {}): Row {
       ];
       const cpuMs = await cpuMsOf(words, command, stage);
       await command.after?.(stage);
-      const startMs = stage.isOurs ? (nodeStartMs ??= await measureNodeStart(stage)) : 0;
+      // The machine's speed changes during a run. One start from a slow moment would make every command look free.
+      const startMs = stage.isOurs ? await cpuMsOf([process.execPath, '-e', '0'], {}, stage) : 0;
       // Node's start varies by more than the shortest commands take.
       return { cpuMs: Math.max(1, cpuMs - startMs), memoryBytes: NaN };
     },
