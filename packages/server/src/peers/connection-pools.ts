@@ -1,5 +1,6 @@
 /** The connections to peers that stay open between requests. Each kind of request has its own, so that none waits behind another kind. */
 import type { Agent } from 'node:http';
+import type { ConnectionOptions } from 'node:tls';
 import { PROBES_MAX } from '@kv/member';
 import { httpAgent } from '@kv/rpc/network';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
@@ -25,9 +26,24 @@ const CONNECTIONS_MAX: Readonly<Record<Pool, number>> = {
 export class ConnectionPools {
   readonly #tls: ConnectingTls | undefined;
   readonly #agents = new Map<string, Agent>();
+  /** The TLS options of the last request. */
+  #tlsOptions: ConnectionOptions | undefined;
 
   constructor(tls: ConnectingTls | undefined) {
     this.#tls = tls;
+  }
+
+  /**
+   * Returns the TLS options for the next request. Node reuses a connection only with the options that it was opened with, so after a
+   * renewal of the files, the idle ones would stay open until the peer closes them.
+   */
+  tlsOptions(): ConnectionOptions | undefined {
+    const current = this.#tls?.current;
+    if (current === this.#tlsOptions) return current;
+    this.#tlsOptions = current;
+    for (const { freeSockets } of this.#agents.values())
+      for (const socket of Object.values(freeSockets).flat()) socket?.destroy();
+    return current;
   }
 
   agentOf(pool: Pool, isSecure: boolean): Agent {

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -25,7 +26,7 @@ let directory = '';
 let refusals: unknown[] = [];
 let remote: unknown;
 /** The connections on which requests have arrived. */
-const sockets = new Set<unknown>();
+const sockets = new Set<Socket>();
 const logger: Logger = {
   enabled: () => true,
   log(_level, message, fields) {
@@ -119,6 +120,26 @@ describe('members over TLS', () => {
     const background = { ...request, pool: 'background' } as const;
     await Promise.all([client.send(background), client.send(background), client.send(background)]);
     expect(sockets.size).toBe(1);
+  });
+
+  it('close the idle connections of a certificate that was renewed', async () => {
+    const authority = new Authority(directory);
+    const own = (): TlsSettings =>
+      settings('member', { ...authority.issue('own'), trustedCaFile: authority.file });
+    const url = await serve(own());
+    const client = new HttpClient(new ConnectingTls({ settings: own(), verify: true, logger }));
+    opened.push(() => {
+      client.close();
+    });
+    const body = new Uint8Array();
+    const request = { method: 'GET', url, headers: {}, body, timeoutMs: 60_000 } as const;
+    for (let renewal = 0; renewal < 3; renewal++) {
+      own();
+      await client.send(request);
+      await client.send({ ...request, pool: 'background' });
+    }
+    expect(sockets.size).toBe(6);
+    await expect.poll(() => [...sockets].filter(({ destroyed }) => !destroyed)).toHaveLength(2);
   });
 
   it('reject a peer with no certificate or an untrusted one', async () => {

@@ -83,7 +83,6 @@ const SOCKET_URL = /^unixs?:\/\/(?:[^/]*@)?(([^/:]+)(?::\d*)?)(\/.*)?$/i;
 export class HttpClient {
   readonly #pools: ConnectionPools;
   readonly #clock: Clock;
-  readonly #tls: ConnectingTls | undefined;
 
   /**
    * Without `tls`, peers with https URLs are verified against the machine's CAs, and no client certificate is
@@ -92,7 +91,6 @@ export class HttpClient {
   constructor(tls?: ConnectingTls, clock: Clock = systemClock) {
     this.#pools = new ConnectionPools(tls);
     this.#clock = clock;
-    this.#tls = tls;
   }
 
   /**
@@ -244,7 +242,7 @@ export class HttpClient {
 
   #request(url: string, options: RequestOptions): ClientRequest {
     const send = isSecure(url) ? secureRequest : request;
-    const all = isSecure(url) ? { ...this.#tls?.current, ...options } : options;
+    const all = isSecure(url) ? { ...this.#pools.tlsOptions(), ...options } : options;
     const [, socketPath, host, path = '/'] = SOCKET_URL.exec(url) ?? [];
     return socketPath === undefined ? send(url, all) : send({ ...all, socketPath, host, path });
   }
