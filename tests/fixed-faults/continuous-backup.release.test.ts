@@ -127,10 +127,11 @@ it('a follower warns that nothing is backed up while etcd leads', needs(need.etc
   // With this election timeout, etcd campaigns first.
   const patient = ['--election-timeout=50000', '--initial-election-tick-advance=false'];
   const folder = join(testFolder(), 'backup');
+  const args = [...patient, '--strict-founding=false', ...backupFlags(folder)];
   await using cluster = await Cluster.start({
     members: [
       { name: 'etcd', program: etcdPath() },
-      { name: 'ours', program: daemonPath, args: [...patient, ...backupFlags(folder)] },
+      { name: 'ours', program: daemonPath, args },
     ],
   });
   const ours = cluster.member(1);

@@ -52,6 +52,8 @@ it('ten times the quota is overwritten, and a full store recovers once keys are 
   await kv.delete(prefix('fill/'));
   await vi.waitFor(() => kv.put('after', 'fits'), PATIENT);
   expect(await maintenance.alarms()).toEqual([]);
+  // A member compacts only while space is short, so the deleted keys may still be in the history.
+  await kv.compact((await kv.put('after', 'again')).revision);
   await vi.waitFor(async () => {
     expect((await maintenance.status()).dbBytes).toBeLessThan(0.8 * QUOTA_BYTES);
   }, PATIENT);
