@@ -74,7 +74,11 @@ test(
   'the gateway of etcd answers as recorded',
   { ...needs(need.etcd()), timeout: 120_000 },
   async () => {
-    const theirs = writeScript(await answersOf(golden, etcdPath()));
+    // etcd's release was built with Go 1.26. The JSON package of Go 1.27 words one error differently.
+    const theirs = writeScript(await answersOf(golden, etcdPath())).replace(
+      'invalid escape sequence `\\\\x` in string',
+      "invalid character 'x' in string escape code",
+    );
     if (process.env['UPDATE_TESTDATA'] === '1') writeFileSync(goldenFile, theirs);
     expect(theirs).toBe(readFileSync(goldenFile, 'utf8'));
   },

@@ -183,6 +183,15 @@ function statusOf(stream: ClientHttp2Stream): Promise<number> {
   });
 }
 
+/** Node's client closes a connection on which more than 5,000 frames wait to be sent. */
+const CALLS_PER_SESSION = 2000;
+
+function callsAtOnce(count: number, path: string, request?: Uint8Array): Promise<number>[] {
+  return times(count / CALLS_PER_SESSION, () => member.session()).flatMap((session) =>
+    times(CALLS_PER_SESSION, () => statusOf(open(session, path, request).resume())),
+  );
+}
+
 let member: ConnectedMember;
 const large = prefixRange('large/');
 const largeList = encode(RangeRequest, large);
@@ -306,11 +315,8 @@ const rows: Readonly<Record<string, () => Promise<void>>> = {
     expect(await Promise.all(statuses)).toContain(UNAVAILABLE);
   },
   'writes of a member in the log': async () => {
-    const session = member.session();
     const request = encode(PutRequest, { key: Buffer.from('a') });
-    const statuses = await Promise.all(
-      times(6000, () => statusOf(open(session, 'KV/Put', request).resume())),
-    );
+    const statuses = await Promise.all(callsAtOnce(6000, 'KV/Put', request));
     expect(new Set(statuses)).toEqual(new Set([0]));
   },
   'requests at a time on a connection': async () => {
@@ -338,10 +344,7 @@ const rows: Readonly<Record<string, () => Promise<void>>> = {
     for (const socket of sockets) socket.destroy();
   },
   'streams of all clients': async () => {
-    const session = member.session();
-    expect(
-      await Promise.race(times(16_000, () => statusOf(open(session, 'Watch/Watch').resume()))),
-    ).toBe(UNAVAILABLE);
+    expect(await Promise.race(callsAtOnce(16_000, 'Watch/Watch'))).toBe(UNAVAILABLE);
   },
   'watchers of all clients': async () => {
     const { responses } = member.watch(times(60, (n) => ({ key: Buffer.alloc(1_000_000, n + 1) })));
