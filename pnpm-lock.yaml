@@ -100,8 +100,8 @@ catalogs:
       specifier: 6.3.3
       version: 6.3.3
     preact:
-      specifier: 11.3.0
-      version: 11.3.0
+      specifier: 11.3.1
+      version: 11.3.1
     prom-client:
       specifier: 15.1.3
       version: 15.1.3
@@ -735,7 +735,7 @@ importers:
         version: 5.0.1
       preact:
         specifier: 'catalog:'
-        version: 11.3.0
+        version: 11.3.1
       puppeteer-core:
         specifier: 'catalog:'
         version: 26.3.0
@@ -3389,8 +3389,8 @@ packages:
     resolution: {integrity: sha512-xtTdWMq3idgw8JrA8BxOhKgOaF+KNN+1AU8lllOL9IitCaFOmlvTNB1UEqiFQVIUU9jZy6M5A75YDrA3HpOIyg==}
     engines: {node: ^10 || ^12 || >=14}
 
-  preact@11.3.0:
-    resolution: {integrity: sha512-wVrk8JgYg6prRFvdGssPI+ZDFNKc5sAlihtovQ/9ZiLYgqctQMGCzlXuPUeYuAO7WwjTPLhvsrD+xMrHZqdKfg==}
+  preact@11.3.1:
+    resolution: {integrity: sha512-LYBONQanuHO4xFk76Si0SwcLI4myGBcRo9pO/DVT3j9OBUQw/JfYgR5rLoAIQYF+oREtJtKHFMiGCPQid9mZFg==}
     peerDependencies:
       preact-render-to-string: '>=6.7.0'
     peerDependenciesMeta:
@@ -5495,7 +5495,7 @@ snapshots:
       picocolors: 1.1.1
       source-map-js: 1.3.0
 
-  preact@11.3.0: {}
+  preact@11.3.1: {}
 
   prelude-ls@1.2.1: {}
 

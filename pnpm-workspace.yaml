@@ -50,7 +50,7 @@ catalog:
   fs-native-extensions: 1.6.0
   ioredis: 6.2.0
   jose: 6.3.3
-  preact: 11.3.0
+  preact: 11.3.1
   prettier: 3.10.3
   prom-client: 15.1.3
   publint: 0.3.25
