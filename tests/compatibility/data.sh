@@ -88,7 +88,10 @@ as_app() { "$project/bin/kvctl" --cluster-dir="$work/practice/users/app" --dial-
 read_and_renew() { as_app get /app/ --prefix && cluster renew --days 3000; }
 issue_and_write() { cluster issue app --prefix /app/ && as_app put /app/1 one >/dev/null && read_and_renew; }
 
-ways='practice stopped killed users rocksdb leveldb compressed quotas follower backup compressed-backup encrypted-backup snapshot'
+recipes() { "$project/.toolchain/node_modules/node/bin/node" "$here/recipes.mjs" "$1" "$project" "127.0.0.1:$port" 2>&1; }
+drain_recipes() { start "$work/recipes" || return 1; recipes drain; local status=$?; stop; return $status; }
+
+ways='practice recipes stopped killed users rocksdb leveldb compressed quotas follower backup compressed-backup encrypted-backup snapshot'
 case $verb in
   make)
     folder=$(mkdir -p "$1" && cd "$1" && pwd)
@@ -97,6 +100,13 @@ case $verb in
       if [ "$way" = practice ]; then
         on_practice issue_and_write --port "$port" >"$folder/$way.txt" || exit 1
         tar -C "$work" --owner=0 --group=0 --exclude='*.log' -czf "$folder/$way.tgz" "$way"
+        continue
+      fi
+      if [ "$way" = recipes ]; then
+        start "$work/$way" && recipes fill || exit 1
+        stop KILL
+        tar -C "$work" --owner=0 --group=0 -czf "$folder/$way.tgz" "$way"
+        drain_recipes >"$folder/$way.txt" || exit 1
         continue
       fi
       case $way in
@@ -135,8 +145,8 @@ case $verb in
         label="$(basename "$folder")/$way" tried=$((tried + 1)) data=$work/$way; rm -rf "${work:?}/$way" "$work/restored"
         tar -C "$work" -xzf "$folder/$way.tgz"
         user=(); [ "$way" != users ] || user=(--user root:secret)
-        if [ "$way" = follower ] || [ "$way" = practice ]; then
-          if [ "$way" = follower ]; then on_follower copied; else on_practice read_and_renew; fi >"$work/copied"
+        if [[ $way = @(follower|practice|recipes) ]]; then
+          case $way in follower) on_follower copied ;; practice) on_practice read_and_renew ;; recipes) drain_recipes ;; esac >"$work/copied"
           cmp -s "$folder/$way.txt" "$work/copied" || { failed=$((failed + 1)); echo "$label: answers differently: $(head -n 2 "$work/copied")"; }
           continue
         fi
