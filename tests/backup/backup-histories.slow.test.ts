@@ -83,7 +83,9 @@ it(
 
     rmSync(dataDir, { recursive: true });
     daemon = new DaemonProcess({ args: memberArgs(dataDir, `--backup-dir=${folder}`) });
-    expect(await daemon.refusal()).toContain('has a backup of an existing cluster');
+    expect(await daemon.refusal()).toMatch(
+      /has a backup of an existing cluster.*kvutl cluster recover/s,
+    );
     // An operator can still found an empty cluster without the flag, and add it afterwards.
     rmSync(dataDir, { recursive: true });
     daemon = new DaemonProcess({ args: memberArgs(dataDir) });

@@ -164,7 +164,7 @@ async function assertNotRestoredYet(
     throw new BackupError(
       'missing',
       `the history ${restored.id} is not restored, because --backup-dir shows that another cluster has run in its place. ` +
-        `Restore that cluster's history, with "kvutl cluster restore" if it has a cluster's folder. Only if you want to lose its writes, use an empty --backup-dir:\n${describeHistories(later)}`,
+        `Restore that cluster's history, with "kvutl cluster recover" if it has a cluster's folder. Only if you want to lose its writes, use an empty --backup-dir:\n${describeHistories(later)}`,
     );
   } finally {
     target.close();

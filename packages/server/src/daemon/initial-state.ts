@@ -41,7 +41,8 @@ export async function prepareInitialState(
   const restored = await restoreAnyInThread(task).catch((error: unknown) => {
     const hint = codesOf(error).includes('BackupError.locked')
       ? 'set --initial-restore-identity to the file with the private key, and start all founders again'
-      : 'no cluster was founded, and the backup is unchanged. Correct the cause, and start all founders again';
+      : 'no cluster was founded, and the backup is unchanged. Correct the cause, and start all founders again. ' +
+        'If all members have lost their data, restore the backup that they wrote instead, with "kvutl cluster recover" if the cluster has a folder';
     // The error has no cause, so that damage in the backup is not taken for damage to this member.
     throw new StartError(TITLE, `--initial-restore-from: ${errorOf(error).message}`, {
       hint,

@@ -99,8 +99,8 @@ export function clusterExists(
         ? `this member has no data, but it has learned that ${cluster} exists`
         : `this member has no data, but ${address} has a backup of ${isStrict ? 'an existing cluster' : cluster}`,
     hint:
-      `${CHECK_MOUNT}, and start the other members if there are any. If all members have lost their data, stop them, move ${memberDir} away, and ` +
-      `restore a backup with "kvutl cluster restore" if the cluster has a folder, and otherwise with "kvutl snapshot restore" (see "Restore a cluster" in the manual). ` +
+      `${CHECK_MOUNT}, and start the other members if there are any. If all members have lost their data, restore a backup: with "kvutl cluster recover" if the cluster has a folder, ` +
+      `and otherwise stop them, move ${memberDir} away, and use "kvutl snapshot restore" (see "Restore a cluster" in the manual). ` +
       `To found a new, empty cluster instead, stop all members, move ${memberDir} away on each, and use ${change}`,
   };
 }
