@@ -16,6 +16,8 @@ const isRecording = process.env['UPDATE_TESTDATA'] === '1';
 const shownMax = 5;
 /** kvctl adds this line to a downgrade only on our server, so the records lack it. */
 const STORE_WARNING = /\n! Warning: etcd cannot open the store .*"kvutl export".*/;
+/** An etcdctl that Go 1.27 has built adds this to an error. The release was built with Go 1.26. */
+const KEY_PARSERS_DETAIL = /(?<=tls: failed to parse private key): asn1: .*/;
 
 const needsReference = needs(isRecording ? undefined : need.longRun(), need.etcd());
 
@@ -40,7 +42,11 @@ describe.each(scenes)('$name', { timeout: 600_000 }, (scene) => {
     ]);
     const meant = ours.filter(({ title }) => meantDifferences.has(title));
     const expected = theirs.map(
-      (entry) => meant.find(({ title }) => title === entry.title) ?? entry,
+      (entry) =>
+        meant.find(({ title }) => title === entry.title) ?? {
+          ...entry,
+          text: entry.text.replace(KEY_PARSERS_DETAIL, ''),
+        },
     );
     if (isRecording) writeFileSync(fileOf(scene), formatGolden(expected));
     expectGolden(scene, expected);

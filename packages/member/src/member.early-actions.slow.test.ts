@@ -118,20 +118,28 @@ describe('an abandoned lease', () => {
     return ageInTtls();
   }
 
-  async function expectOneRestart(size: number, ttl: number): Promise<void> {
+  async function expectOneElection(size: number, ttl: number): Promise<number> {
     await open(size);
     const before = term();
     const ttls = await lifetime(ttl, (leader) => pause(leader, 700));
-    expect(ttls).toBeGreaterThan(1.9);
-    expect(ttls).toBeLessThan(2.3);
     expect(term() - before).toBe(1);
+    return ttls;
   }
 
-  it.each([3, 5])('of 15 s expires on %i members despite a pause of 0.7 s in each TTL', (size) =>
-    expectOneRestart(size, 15),
+  it.each([3, 5])(
+    'of 15 s expires on %i members despite a pause of 0.7 s in each TTL',
+    async (size) => {
+      const ttls = await expectOneElection(size, 15);
+      expect(ttls).toBeGreaterThan(1.9);
+      expect(ttls).toBeLessThan(2.3);
+    },
   );
 
-  it('of an hour does so too', needs(need.longRun()), () => expectOneRestart(3, 3600));
+  it('of an hour gains only the time since its checkpoint', needs(need.longRun()), async () => {
+    const ttls = await expectOneElection(3, 3600);
+    expect(ttls).toBeGreaterThan(1);
+    expect(ttls).toBeLessThan(1.1);
+  });
 
   it('expires although the disk of each leader stalls for 0.9 s', async () => {
     await open(3);
