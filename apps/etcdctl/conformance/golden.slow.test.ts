@@ -16,7 +16,7 @@ const isRecording = process.env['UPDATE_TESTDATA'] === '1';
 const shownMax = 5;
 /** kvctl adds this line to a downgrade only on our server, so the records lack it. */
 const STORE_WARNING = /\n! Warning: etcd cannot open the store .*"kvutl export".*/;
-/** An etcdctl that Go 1.27 has built adds this to an error. The release was built with Go 1.26. */
+/** Built with Go 1.27, etcdctl adds this to an error. etcd's own release, built with Go 1.26, does not. */
 const KEY_PARSERS_DETAIL = /(?<=tls: failed to parse private key): asn1: .*/;
 
 const needsReference = needs(isRecording ? undefined : need.longRun(), need.etcd());
