@@ -365,6 +365,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'follower',
     'namespace',
     'commands',
+    'lost-writes.ts',
     'remedy.ts',
     'waiting.ts',
     'run.ts',

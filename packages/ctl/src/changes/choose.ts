@@ -33,7 +33,7 @@ export function omissionOf(
   gone: ReadonlySet<bigint>,
   { policy, writesLiveLeases = false, skipsLaterChanges = false, leftOut }: Choices,
 ): Omission | undefined {
-  if (leftOut?.has(step.key) === true) return 'leftOut';
+  if (step.isWithheld === true || leftOut?.has(step.key) === true) return 'leftOut';
   if (!writesLiveLeases && touchesLiveLease(step, gone)) return 'liveLease';
   if (skipsLaterChanges && step.losesLaterChange === true) return 'laterChange';
   if (!gone.has(step.after?.lease ?? 0n) || policy === 'fail') return undefined;

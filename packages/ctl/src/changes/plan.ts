@@ -10,6 +10,8 @@ export interface PlannedStep extends Step {
   readonly losesLaterChange?: boolean;
   /** Set if the step takes back a change that may have been made before the time to which a prefix is rolled back. */
   readonly isUncertain?: boolean;
+  /** Set if the step is only shown, and no choice about later changes makes it. */
+  readonly isWithheld?: boolean;
 }
 
 const contentOf = (pair: Content | undefined): Content | undefined =>

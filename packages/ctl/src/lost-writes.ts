@@ -1,0 +1,4 @@
+/** Internal entry point. The comparison of an old history with a cluster, which `kvctl salvage` shares with kvutl. */
+export { findLostWrites } from './changes/lost-writes.js';
+
+export type { History, Version } from './changes/fork.js';
