@@ -37,6 +37,7 @@ async function open(machine: Machine = {}): Promise<Client> {
     clock: {
       monotonicMs: () => clock.monotonicMs(),
       after: (delayMs, callback) => clock.after(delayMs, callback),
+      soon: (callback) => clock.soon?.(callback),
       wallMs: () => wallMs() + (machine.skewMs ?? 0),
     },
   });

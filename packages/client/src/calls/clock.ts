@@ -18,13 +18,18 @@ export interface Clock {
   after(delayMs: number, callback: () => void, isBackground?: boolean): Timer;
   /** Returns milliseconds since 1970, for times that are shared with other machines. Default `Date.now`. */
   wallMs?(): number;
+  /** Calls `callback` once, after the other work of this event-loop iteration. Default `setImmediate`, or `queueMicrotask` in a browser. */
+  soon?(callback: () => void): void;
 }
+
+/** The clock that the parts of a client use. It has every method, so they run the same code whichever clock the caller has passed. */
+export type CompleteClock = Required<Clock>;
 
 /** Largest delay of `setTimeout`; a longer one would fire at once. */
 export const DELAY_MS_MAX: number = 2 ** 31 - 1;
 
 /** The clock of the machine. */
-export const systemClock: Clock = {
+export const systemClock: CompleteClock = {
   monotonicMs: () => platform.monotonicMs(),
   after: (delayMs, callback, isBackground) => {
     const timer = setTimeout(callback, Math.min(DELAY_MS_MAX, Math.max(0, Math.ceil(delayMs))));
@@ -35,7 +40,19 @@ export const systemClock: Clock = {
       },
     };
   },
+  wallMs: () => Date.now(),
+  soon: platform.soon,
 };
+
+/** Takes the methods that `clock` lacks from the clock of the machine. */
+export function completed(clock: Clock): CompleteClock {
+  return {
+    monotonicMs: () => clock.monotonicMs(),
+    after: (delayMs, callback, isBackground) => clock.after(delayMs, callback, isBackground),
+    wallMs: clock.wallMs?.bind(clock) ?? systemClock.wallMs,
+    soon: clock.soon?.bind(clock) ?? systemClock.soon,
+  };
+}
 
 /** Waits, or rejects with the signal's reason. */
 export function pause(delayMs: number, signal: AbortSignal, clock: Clock): Promise<void> {

@@ -1,6 +1,6 @@
 /** Tracks whether a client or a cache follows the store, and reports each change. */
 import { checkFunction } from './arguments.js';
-import type { Clock, Timer } from './clock.js';
+import type { CompleteClock, Timer } from './clock.js';
 
 /** Whether a client or a cache follows the store. */
 export interface Freshness {
@@ -16,13 +16,13 @@ const CURRENT: Freshness = Object.freeze({ isCurrent: true, staleSince: undefine
 const GRACE_MS = 3_000;
 
 export class FreshnessTracker {
-  readonly #clock: Clock;
+  readonly #clock: CompleteClock;
   readonly #listeners = new Set<(freshness: Freshness) => void>();
   #grace: Timer | undefined;
   #isClosed = false;
   value: Freshness;
 
-  constructor(clock: Clock) {
+  constructor(clock: CompleteClock) {
     this.#clock = clock;
     this.value = { isCurrent: false, staleSince: this.#now() };
   }
@@ -68,7 +68,7 @@ export class FreshnessTracker {
   }
 
   #now(agoMs = 0): Date {
-    return new Date((this.#clock.wallMs?.() ?? Date.now()) - agoMs);
+    return new Date(this.#clock.wallMs() - agoMs);
   }
 
   #set(value: Freshness): void {

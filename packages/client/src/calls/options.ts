@@ -7,7 +7,7 @@ import {
   isMisspelling,
   wrongArgument,
 } from './arguments.js';
-import { systemClock, type Clock } from './clock.js';
+import { completed, systemClock, type Clock, type CompleteClock } from './clock.js';
 import { parseEndpoint } from './endpoint.js';
 import { configError } from './errors.js';
 import { refuseForeignNames } from './foreign-names.js';
@@ -136,7 +136,7 @@ export interface CheckedOptions {
   readonly exactlyOnce: boolean;
   readonly hooks: ClientHooks;
   readonly syncIntervalMs: number;
-  readonly clock: Clock;
+  readonly clock: CompleteClock;
   readonly random: () => number;
   readonly onFailedAttempt: (failure: FailedAttempt) => void;
 }
@@ -189,7 +189,7 @@ export function checkOptions(options: ClientOptions): CheckedOptions {
     exactlyOnce: options.exactlyOnce ?? true,
     hooks: options.hooks ?? {},
     syncIntervalMs: checkTimeout('syncIntervalMs', options.syncIntervalMs ?? Infinity),
-    clock: options.clock ?? systemClock,
+    clock: completed(options.clock ?? systemClock),
     random: options.random ?? Math.random,
     onFailedAttempt: options.onFailedAttempt ?? ignore,
   });

@@ -9,6 +9,10 @@ export const platform: Platform = {
     },
   },
   monotonicMs: () => performance.now(),
+  // Browsers lack `setImmediate`, and they throttle the timers of a page in the background.
+  soon: (callback) => {
+    queueMicrotask(callback);
+  },
   warn: (text) => {
     console.warn(`KvClientWarning: ${text}`);
   },

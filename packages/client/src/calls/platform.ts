@@ -10,6 +10,8 @@ export interface Platform {
   readonly transport: Transport;
   /** Returns milliseconds on a clock that never goes back. */
   monotonicMs(): number;
+  /** Calls `callback` after the other work of this event-loop iteration. */
+  readonly soon: (callback: () => void) => void;
   warn(text: string): void;
   /** Replaces the file names in `options` by the files' contents. */
   withTlsFiles(options: ClientTlsOptions): TlsOptions;
@@ -26,6 +28,8 @@ export const platform: Platform = {
     const time = process.hrtime();
     return time[0] * 1e3 + time[1] / 1e6;
   },
+  // The function is looked up only once, so that a test that fakes timers later does not stop a worker.
+  soon: setImmediate.bind(undefined),
   warn: (text) => {
     process.emitWarning(text, 'KvClientWarning');
   },

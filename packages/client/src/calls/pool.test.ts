@@ -4,6 +4,7 @@
  */
 import { ConnectionError, type Channel, type ChannelOptions, type Endpoint } from '@kv/rpc/client';
 import { describe, expect, test } from 'vitest';
+import { completed } from './clock.js';
 import { parseEndpoint } from './endpoint.js';
 import { Pool, type Lent } from './pool.js';
 
@@ -74,7 +75,10 @@ function setUp(waitForReady = false): {
         },
       },
       channel: { tls: {}, keepAliveMs: 1, keepAliveTimeoutMs: 1, receiveBytesMax: 1 },
-      clock: { monotonicMs: () => time.nowMs, after: () => ({ cancel: () => undefined }) },
+      clock: completed({
+        monotonicMs: () => time.nowMs,
+        after: () => ({ cancel: () => undefined }),
+      }),
       random: () => 0.5,
       waitForReady,
       onConnection: () => undefined,

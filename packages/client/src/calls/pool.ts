@@ -5,7 +5,7 @@
  */
 import type { Channel, ChannelOptions, ChannelState, Endpoint, Transport } from '@kv/rpc/client';
 import { ConnectionError, isLasting, obstacleOf } from '@kv/rpc/port';
-import { DELAY_MS_MAX, type Clock, type Timer } from './clock.js';
+import { DELAY_MS_MAX, type CompleteClock, type Timer } from './clock.js';
 import { KvError, type Unconnected } from './errors.js';
 import { EndpointHealth } from './health/endpoint-health.js';
 import type { Spare } from './health/hedge.js';
@@ -33,7 +33,7 @@ const FALLBACK_PENALTY = 0.5;
 export interface PoolOptions {
   readonly transport: Transport;
   readonly channel: ChannelOptions;
-  readonly clock: Clock;
+  readonly clock: CompleteClock;
   readonly random: () => number;
   /** Whether a call keeps waiting for a connection even if only a change of configuration can help. */
   readonly waitForReady: boolean;

@@ -3,7 +3,7 @@
  * and the server.
  */
 import { expect, test } from 'vitest';
-import type { Clock } from './clock.js';
+import { completed, type Clock } from './clock.js';
 import { TokenSource } from './token.js';
 
 const startMs = 1_000_000_000_000;
@@ -52,7 +52,7 @@ class Server {
 
 function source(server: Server, clock = new ManualTime()): TokenSource {
   const { signal } = new AbortController();
-  return new TokenSource(auth, undefined, server.authenticate, signal, clock);
+  return new TokenSource(auth, undefined, server.authenticate, signal, completed(clock));
 }
 
 test('calls that begin together wait for one token', async () => {

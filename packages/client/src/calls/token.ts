@@ -3,7 +3,7 @@
  * server rejects it. Only one login is in flight at a time.
  */
 import { findWireErrorKey, hasWireText, type WireErrorKey } from '@kv/proto/errors';
-import type { Clock } from './clock.js';
+import type { CompleteClock } from './clock.js';
 import { claimsOf } from './jwt.js';
 import type { AuthOptions } from './options.js';
 
@@ -35,7 +35,7 @@ export class TokenSource {
   readonly #auth: AuthOptions | undefined;
   readonly #authenticate: Authenticate;
   readonly #signal: AbortSignal;
-  readonly #clock: Clock;
+  readonly #clock: CompleteClock;
   #token: string | undefined;
   #isFetched: boolean;
   #inFlight: Promise<string | undefined> | undefined;
@@ -49,7 +49,7 @@ export class TokenSource {
     fixed: string | undefined,
     authenticate: Authenticate,
     signal: AbortSignal,
-    clock: Clock,
+    clock: CompleteClock,
   ) {
     // etcd's client does the same: without a password there is nothing to authenticate with.
     this.#auth = auth !== undefined && auth.user !== '' && auth.password !== '' ? auth : undefined;
@@ -123,7 +123,7 @@ export class TokenSource {
     this.#endsAtMs = Infinity;
     const endsAtSeconds = token === undefined ? undefined : claimsOf(token)?.expiresAtSeconds;
     if (endsAtSeconds === undefined) return;
-    const lifeMs = endsAtSeconds * 1_000 - (this.#clock.wallMs?.() ?? Date.now());
+    const lifeMs = endsAtSeconds * 1_000 - this.#clock.wallMs();
     if (lifeMs <= 0) return;
     this.#endsAtMs = this.#clock.monotonicMs() + lifeMs;
     this.#renewAtMs = this.#endsAtMs - Math.min(RENEWAL_MS_MAX, lifeMs * RENEWAL_PART);

@@ -170,7 +170,7 @@ export class Turn {
   }
 
   #wallMs(): number {
-    return this.#raw.clock.wallMs?.() ?? Date.now();
+    return this.#raw.clock.wallMs();
   }
 }
 

@@ -181,7 +181,7 @@ export class TopicPublisher {
       // A new subscriber needs its count, which the next survey stores.
       when.createRevision(positions, '<', revision + 1),
     ];
-    const id = nextId(this.#client.raw.clock.wallMs?.() ?? Date.now());
+    const id = nextId(this.#client.raw.clock.wallMs());
     return this.#publishWithCopy(id, conditions, value, settings);
   }
 

@@ -117,6 +117,7 @@ class JobSearch {
       clock: {
         monotonicMs: () => clock.monotonicMs(),
         after: (delayMs, callback) => clock.after(delayMs, callback),
+        soon: (callback) => clock.soon?.(callback),
         wallMs: () => (clock.wallMs?.() ?? NaN) + skewMs,
       },
       hooks: this.#random() < 0.3 ? { onJobAdd: () => ({ traceparent: 'parent' }) } : {},

@@ -19,7 +19,7 @@ interface Claim {
 function queueWithClock({ kv, lease, raw }: Client, wallMs: () => number): Queue<Claim, Claim> {
   const { clock } = raw;
   const ambient = {
-    clock: { monotonicMs: () => clock.monotonicMs(), after: clock.after.bind(clock), wallMs },
+    clock: { ...clock, wallMs },
     random: () => raw.random(),
     hookRunner: raw.hookRunner,
     pause: raw.pause.bind(raw),

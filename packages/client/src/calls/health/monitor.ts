@@ -1,6 +1,6 @@
 /** Follows the calls and streams of a client, runs `judge` on one timer, and carries out its verdicts. It also tells whether the client is current. */
 import { RpcCode, StatusError } from '@kv/rpc/port';
-import type { Clock, Timer } from '../clock.js';
+import type { CompleteClock, Timer } from '../clock.js';
 import { CallScope } from '../deadline.js';
 import { FreshnessTracker } from '../freshness.js';
 import type { EndpointHealth } from './endpoint-health.js';
@@ -48,7 +48,7 @@ export class Monitor {
   readonly freshness: FreshnessTracker;
   /** Whether a probe or a write has ever been served, which shows that the endpoints lead to a voter. */
   wasServed = false;
-  readonly #clock: Clock;
+  readonly #clock: CompleteClock;
   readonly #random: () => number;
   readonly #connections: Connections;
   #retainCount = 0;
@@ -59,7 +59,7 @@ export class Monitor {
   #timer: Timer | undefined;
   #wakeAtMs = Infinity;
 
-  constructor(clock: Clock, random: () => number, connections: Connections) {
+  constructor(clock: CompleteClock, random: () => number, connections: Connections) {
     this.#clock = clock;
     this.#random = random;
     this.#connections = connections;

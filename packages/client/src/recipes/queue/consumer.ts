@@ -5,7 +5,6 @@
  * queue when the candidates are used up or too old, and waits when there are none.
  */
 import { offAbort, onAbort } from '../../calls/abort-listeners.js';
-import { systemClock } from '../../calls/clock.js';
 import { KvError } from '../../calls/errors.js';
 import { mayPass } from '../../calls/troubles.js';
 import { backoff, patiently, unlessAborted } from '../../calls/wait.js';
@@ -41,9 +40,6 @@ const IN_FLIGHT_MAX = 4;
  * the time.
  */
 const VIEW_MS = { base: 250, perWorker: 10 };
-
-/** Browsers lack it, and a test that fakes timers later must not stop the worker. */
-const immediately = (globalThis as { setImmediate?: (run: () => void) => unknown }).setImmediate;
 
 /** What a consumer needs of the worker or the call that it serves. */
 export interface Host {
@@ -165,9 +161,8 @@ export class Consumer {
   wake(): void {
     if (this.#isPumpDue) return;
     this.#isPumpDue = true;
-    // Handlers that end in one iteration of the event loop share a request. Another clock would not know of that pending work.
-    const isReal = this.context.client.raw.clock === systemClock;
-    ((isReal && immediately) || queueMicrotask)(() => {
+    // Handlers that end in one iteration of the event loop share a request.
+    this.context.client.raw.clock.soon(() => {
       this.#isPumpDue = false;
       this.#pump();
     });

@@ -23,7 +23,7 @@ export interface QueueContext {
 
 /** Milliseconds since 1970. */
 export function wallMs({ client }: QueueContext): number {
-  return client.raw.clock.wallMs?.() ?? Date.now();
+  return client.raw.clock.wallMs();
 }
 
 /** The same for all `Queue` objects that stand for one queue, in whatever namespace they were made. */

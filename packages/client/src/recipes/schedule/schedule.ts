@@ -357,6 +357,6 @@ class RunningSchedule<Input> implements Schedule {
   }
 
   #nowMs(): number {
-    return Math.floor(this.#client.raw.clock.wallMs?.() ?? Date.now());
+    return Math.floor(this.#client.raw.clock.wallMs());
   }
 }

@@ -177,6 +177,7 @@ function counting(clock: Clock, usage: Usage): Clock {
   return {
     monotonicMs: () => clock.monotonicMs(),
     wallMs: () => clock.wallMs?.() ?? 0,
+    soon: (callback) => clock.soon?.(callback),
     after: (delayMs, callback) => {
       let isPending = true;
       const over = (): void => {
