@@ -20,6 +20,7 @@ import {
   waitForTurn,
 } from './shared/queue.js';
 import { prefixEnd, range } from './shared/range.js';
+import { waitHint } from './shared/wait-hint.js';
 
 /** The default TTL of etcd's sessions. */
 const TTL_SECONDS = 60n;
@@ -51,7 +52,7 @@ async function campaign(
   const signal = interruption(io);
   const place = await takePlace(client, name, lease.leaseId, proposal, signal);
   try {
-    await waitForTurn(client, name, place, signal);
+    await waitForTurn(client, name, place, signal, waitHint(io, client, name, place, signal));
   } catch (error) {
     if (signal.aborted) await leavePlace(client, place, signal);
     throw error;

@@ -17,6 +17,7 @@ import {
   waitForTurn,
   type Place,
 } from './shared/queue.js';
+import { waitHint } from './shared/wait-hint.js';
 
 /** The TTL in seconds that replaces one that is not positive. */
 const TTL_OTHERWISE = 60n;
@@ -44,10 +45,10 @@ async function hold(
     explicitTimeoutMs(flags, session.config),
   );
   const signal = interruption(io);
-  // The console and the timeouts of other callers show this. The command is left out, because its arguments may be secret.
+  // The timeouts of other callers show this, and `inspectLock` recognizes kvctl by it. The command is left out, because its arguments may be secret.
   const holder = fromText(`kvctl lock on ${hostname()}, pid ${process.pid}`);
   const place = await takePlace(client, name, lease.leaseId, holder, signal);
-  const revision = await acquire(client, name, place, signal);
+  const revision = await acquire(io, client, name, place, signal);
   // The key can outlast an outage during the wait, but nothing renews its lease any more.
   if (lease.hasEnded()) {
     await leavePlace(client, place, signal);
@@ -89,13 +90,14 @@ function ttlSeconds({ flags, io }: CommandContext): bigint {
 
 /** Waits for the lock, and returns the revision at which it was acquired. If that fails, it leaves the wait queue. */
 async function acquire(
+  io: Io,
   client: RawClient,
   name: ByteString,
   place: Place,
   signal: AbortSignal,
 ): Promise<bigint> {
   try {
-    await waitForTurn(client, name, place, signal);
+    await waitForTurn(client, name, place, signal, waitHint(io, client, name, place, signal));
     const { answer, kv } = await readPlace(client, place, signal);
     if (kv !== undefined) return answer.header?.revision ?? 0n;
   } catch (error) {

@@ -67,12 +67,13 @@ export async function takePlace(
   return { key, createRevision: found?.createRevision ?? header?.revision ?? 0n };
 }
 
-/** Waits until all earlier positions are gone. Rejects with the signal's reason. */
+/** Waits until all earlier positions are gone. `onWait` gets each key that it waits for. Rejects with the signal's reason. */
 export async function waitForTurn(
   client: RawClient,
   name: ByteString,
   place: Place,
   signal: AbortSignal,
+  onWait?: (before: KeyValue) => Promise<void>,
 ): Promise<void> {
   const prefix = queuePrefix(name);
   for (;;) {
@@ -86,6 +87,7 @@ export async function waitForTurn(
     const answer = await askAnyMember(client, kvService.range, request, { signal });
     const before = answer.kvs[0];
     if (before === undefined) return;
+    await onWait?.(before);
     await waitForDelete(client, before.key, answer.header?.revision ?? 0n, signal);
   }
 }
