@@ -31,7 +31,7 @@ describe('the view of queues', needs(needChromium()), () => {
     const [shown = ''] = /\d{4}-\S+/.exec(await tab.text('[aria-label=Schedules]')) ?? [];
     expect(new Date(shown)).toEqual(schedule.nextRun);
     await tab.press('shop/mails');
-    await tab.sees(`${job.id} web-2`, '[aria-label="Running jobs"]');
+    await tab.sees(`${job.id} ${job.text()} web-2`, '[aria-label="Running jobs"]');
     await tab.sees(
       'invoice-7 {"to":"anna"} Error: <b>mailbox</b> is full',
       '[aria-label="Failed jobs"]',
@@ -140,7 +140,7 @@ describe('the view of queues', needs(needChromium()), () => {
     await queue.add('next', { id: 'w', priority: 90_000 });
     await queue.add('later', { id: 'd', delaySeconds: 3_600, priority: 3 });
     const tab = await bench.open('queues?name=states');
-    await tab.lists('td.job', ['f broken', 'a', 'r again', 'w next', 'd later']);
+    await tab.lists('td.job', ['f broken', 'a busy', 'r again', 'w next', 'd later']);
     await tab.press('Delayed');
     await tab.lists('td.job', ['d later']);
     for (const found of [

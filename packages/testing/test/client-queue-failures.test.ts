@@ -241,6 +241,28 @@ test('no refusal at a full quota advises deleting the keys of the jobs', async (
   }
 });
 
+test('`retryAll` reports which jobs it has changed itself, also if a quota then stops it', async () => {
+  for (const id of ['a', 'b', 'c', 'd']) {
+    await queue.add('', { id });
+    await (await queue.take()).setAside('refused');
+  }
+  // Without its record, this job needs one more key in order to return.
+  await client.kv.delete('q/failures/50000/d');
+  await setQuota(cluster, 'q/', { keys: 1 });
+  await queue.discard({ id: 'b' });
+  const results: string[] = [];
+  const onResult = ({ id }: { id: string }, isChanged: boolean): void => {
+    results.push(`${id} ${isChanged}`);
+  };
+  await expect(queue.retryAll({ onResult })).rejects.toThrow('quota');
+  expect(results).toEqual(['a true', 'c true']);
+
+  await setQuota(cluster, 'q/', { keys: 100 });
+  await queue.add('', { id: 'd' });
+  expect(await queue.retryAll({ onResult })).toBe(0);
+  expect(results.slice(2)).toEqual(['d false']);
+});
+
 test('a store that is full accepts completions, and the worker goes on when the alarm is gone', async () => {
   await queue.addMany(jobs(12));
   const errors: unknown[] = [];

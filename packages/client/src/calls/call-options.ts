@@ -192,7 +192,7 @@ const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
   'queue.list': { ...call, limit: whole },
   'queue.take': { ...acquire, ...claim },
   'queue.work': { ...wait, ...expiry, ...claim, concurrency: seconds, onError: callback },
-  'queue.settleAll': { ...call, filter: callback },
+  'queue.settleAll': { ...call, filter: callback, onResult: callback },
   'job.done': { ...call, writes: list },
   'job.retry': { ...timing, reason: unchecked },
   'job.postpone': timing,

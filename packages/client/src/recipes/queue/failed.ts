@@ -4,7 +4,7 @@ import type { KeyValue } from '../../data/key-value.js';
 import { withSubject } from '../../operations/amended.js';
 import { del, when, type NestedOperation } from '../../operations/operation.js';
 import { notQueued } from './adding.js';
-import { BATCH_JOBS, sendAll, type QueueContext } from './context.js';
+import { BATCH_JOBS, sendAll, type QueueContext, type StepResult } from './context.js';
 import { Lane } from './keys.js';
 import { dateOf, enqueuing, fieldsOf, NO_PROGRESS } from './records.js';
 
@@ -64,12 +64,18 @@ export async function findFailed(
     .sort((a, b) => a.kv.modRevision - b.kv.modRevision);
 }
 
-/** Deletes failed jobs, or returns them to the queue unless their id is in use there. Resolves with how many it has changed. */
+type OnResult = (failure: StoredFailure, isChanged: boolean) => void;
+
+/**
+ * Deletes failed jobs, or returns them to the queue unless their id is in use there. Resolves with how many it has changed. `onResult` gets each job
+ * for which the store has responded, also if a later request fails.
+ */
 export async function settleFailed(
   context: QueueContext,
   failures: readonly StoredFailure[],
   action: 'retry' | 'discard',
   settings: CallSettings,
+  onResult?: OnResult,
 ): Promise<number> {
   const { keys } = context;
   const steps = failures.map(({ job, kv }): NestedOperation => {
@@ -82,7 +88,14 @@ export async function settleFailed(
       job,
     );
   });
-  return (await sendAll(context, steps, settings)).filter(({ succeeded }) => succeeded).length;
+  const results: StepResult[] = [];
+  try {
+    await sendAll(context, steps, settings, results);
+  } finally {
+    for (const [at, failure] of failures.slice(0, results.length).entries())
+      onResult?.(failure, results[at]?.succeeded === true);
+  }
+  return results.filter(({ succeeded }) => succeeded).length;
 }
 
 /** Does that for all jobs that pass `filter`, page by page. It leaves those that fail after it has begun, so that it ends. */
@@ -91,6 +104,7 @@ export async function settleAllFailed(
   filter: (failure: StoredFailure) => boolean,
   action: 'retry' | 'discard',
   settings: CallSettings,
+  onResult: OnResult,
 ): Promise<number> {
   const { client, keys } = context;
   const { revision } = await client.kv.get(keys.key('failed', '0'), settings);
@@ -100,7 +114,7 @@ export async function settleAllFailed(
     const last = page.at(-1);
     if (last === undefined) return count;
     const chosen = page.filter((each) => each.kv.modRevision <= revision && filter(each));
-    count += await settleFailed(context, chosen, action, settings);
+    count += await settleFailed(context, chosen, action, settings, onResult);
     from = `${keys.restOf('failed', last.kv)}\0`;
   }
 }

@@ -87,6 +87,11 @@ export interface FoundJob<Value = Uint8Array> extends StoredJob<Value> {
 export interface FailedJobsOptions<Value = Uint8Array> extends CallSettings {
   /** Chooses among the failed jobs. By default all are chosen. */
   readonly filter?: (job: FailedJob<Value>) => boolean;
+  /**
+   * Is called for each chosen job once the store has responded, so that you know what was done even if the call rejects later. `isChanged` is false if
+   * another client has retried or discarded the job first, or if its id is in use in the queue.
+   */
+  readonly onResult?: (job: FailedJob<Value>, isChanged: boolean) => void;
 }
 
 /** A schedule as its replicas have stored it. */
@@ -330,7 +335,10 @@ export class QueueInspector<Value = Uint8Array> {
       if (result instanceof Promise) throw new TypeError('`filter` must be synchronous');
       return Boolean(result);
     };
-    return settleAllFailed(this.#context, isChosen, action, callSettings(options));
+    const report = (failure: StoredFailure, isChanged: boolean): void => {
+      options.onResult?.(this.#failedJob(failure), isChanged);
+    };
+    return settleAllFailed(this.#context, isChosen, action, callSettings(options), report);
   }
 
   #failedJob(failure: StoredFailure): FailedJob<Value> {
@@ -347,6 +355,6 @@ export class QueueInspector<Value = Uint8Array> {
   }
 }
 
-function holderOf({ holder, lease }: StoredBatch): string {
+export function holderOf({ holder, lease }: StoredBatch): string {
   return holder ?? lease.toString(16);
 }

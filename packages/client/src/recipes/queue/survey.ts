@@ -8,8 +8,8 @@ import { parseState } from '../schedule/state.js';
 import { findAll, type QueueContext } from './context.js';
 import { abandoned } from './ending.js';
 import { findFailed, listFailed, type StoredFailure } from './failed.js';
-import { readAbandoned, readClaims } from './holders.js';
-import { QueueInspector, type JobCounts } from './inspector.js';
+import { readAbandoned, readBatches, readClaims } from './holders.js';
+import { holderOf, QueueInspector, type JobCounts } from './inspector.js';
 import { parseJobName, parseLease, PRIORITY_DEFAULT, QueueKeys, type Part } from './keys.js';
 import { fieldsOf, parseRetry, parseTicket } from './records.js';
 
@@ -69,7 +69,8 @@ export class QueueSurvey {
     const signs: readonly (readonly [ReturnType<typeof get>, (kv: KeyValue) => boolean])[] = [
       [sample('ready', false), (kv) => /^\[(\d+,){4}[01][ ,\]]/.test(kv.text())],
       [sample('active', true), (kv) => parseLease(keys.restOf('active', kv)) !== undefined],
-      [sample('held', true), (kv) => keys.restOf('held', kv).startsWith(`${PRIORITY_DEFAULT}/`)],
+      // Until a consumer claims it, such a key has only the job's value, and could be anybody's.
+      [sample('held', false), (kv) => kv.version > 1 && parseLease(kv.text()) !== undefined],
       [sample('retry', true), (kv) => keys.parseTimed('retry', [kv]).length > 0],
       [sample('scheduled', true), (kv) => keys.parseTimed('scheduled', [kv]).length > 0],
       [sample('failures', false), (kv) => typeof fieldsOf(kv.text())['atMs'] === 'number'],
@@ -172,16 +173,35 @@ export class QueueSurvey {
         return this.#retrying(limit, settings);
       case 'delayed':
         return (await this.#inspector.delayed(options)).map((job) => ({ ...job, state }));
-      case 'active': {
-        const jobs = await this.#inspector.active(settings);
-        return jobs.map(({ attempt, lease, ...job }) => ({
-          ...job,
-          state,
-          attempts: attempt,
-          lease,
-        }));
-      }
+      case 'active':
+        return this.#active(limit, settings);
     }
+  }
+
+  async #active(limit: number, settings: CallSettings): Promise<SurveyedJob[]> {
+    const { keys } = this.#context;
+    const claims = await readClaims(this.#context, settings);
+    const held = (await readBatches(this.#context, claims, settings))
+      .flatMap((batch) =>
+        batch.isAlive ? [...batch.open].map((each) => ({ ...each, batch })) : [],
+      )
+      .sort((a, b) => (a.job < b.job ? -1 : 1))
+      .slice(0, limit);
+    // At a later revision the key may have the record of a retry. A job below `held/` has no such key, and its claim includes its value.
+    const values = await findAll(
+      this.#context,
+      held.map(({ job }) => [keys.key('values', job)]),
+      settings,
+      { revision: claims.revision },
+    );
+    return held.map(({ job, attempts, batch, value }, at) => ({
+      ...parseJobName(job),
+      state: 'active',
+      attempts: attempts + 1,
+      holder: holderOf(batch),
+      lease: batch.lease,
+      value: values[at]?.[0]?.bytes ?? value,
+    }));
   }
 
   async #waiting(limit: number, settings: CallSettings): Promise<SurveyedJob[]> {
