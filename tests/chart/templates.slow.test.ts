@@ -125,7 +125,6 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
     expect(text).toContain('- --if-resolves=shop-etcd-headless.north.svc.cluster.local,');
     expect(text).toMatch(/^( +)name: shop-etcd-root\n\1optional: true$/m);
     expect(text).toMatch(/^( +)secretName: "shop-etcd-client-tls"\n(\1.*\n)+\1optional: true$/m);
-    expect(await render(only, '--set=image.tag=3.7.1-0.2.0')).not.toContain('--if-resolves');
   });
 
   it('says which checks are off, and keeps Argo CD from pruning the backup', async () => {

@@ -32,7 +32,7 @@ test(
 
     await install(programsOf(TOO_OLD_RELEASE));
     await expect(workstation.shell('kvutl cluster apply prod')).rejects.toThrow(
-      /no machine was changed.*First upgrade the cluster to 0\.7\.0/s,
+      /no machine was changed.*First upgrade the cluster to 0\.8\.0/s,
     );
 
     await underWriter(workstation, '--cluster-dir=prod', async () => {

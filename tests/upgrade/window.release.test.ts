@@ -1,5 +1,5 @@
 /**
- * Goal: a member refuses to start beside release 0.6.0 and changes nothing, but a running member does not evict that release.
+ * Goal: a member refuses to start beside release 0.7.0 and changes nothing, but a running member does not evict that release.
  * Method: real processes of both.
  * Promise: upgradable
  */
@@ -16,7 +16,7 @@ import {
 } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
 
-const REFUSAL = 'first upgrade every member to release 0.7.0';
+const REFUSAL = 'first upgrade every member to release 0.8.0';
 const tooOld = (): string => releasePath('etcd', TOO_OLD_RELEASE);
 
 const filesOf = ({ dataDir }: Member): string[] =>
@@ -32,7 +32,7 @@ async function restartAs(member: Member, program: string): Promise<void> {
 }
 
 describe(
-  'beside release 0.6.0',
+  'beside release 0.7.0',
   { ...needs(need.release(TOO_OLD_RELEASE), need.release()), timeout: 300_000 },
   () => {
     it('an upgrade is refused, and succeeds through the previous release', async () => {

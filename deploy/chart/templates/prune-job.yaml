@@ -9,9 +9,6 @@ Argo CD renders the chart offline, and runs a pre-upgrade hook before every sync
 exist, so the Job must start without the Secrets and succeed without the pods. It cannot run later, because surplus pods would be gone by then.
 */ -}}
 {{- $mayBeFirst := include "etcd.isOffline" . -}}
-{{- /* The kvctl of release 0.4.0 and older lacks the flag for that. */ -}}
-{{- $tag := toString .Values.image.tag -}}
-{{- $isOldImage := and (ne $tag .Chart.AppVersion) (regexMatch "-0[.][1-4][.][0-9]+(@|$)" $tag) -}}
 {{- $before := (include "etcd.installed" . | fromYaml).members -}}
 {{- $mayShrink := or (not $before) (gt (splitList "," (toString $before) | len) (int .Values.replicaCount)) -}}
 {{- $survivor := .Values.recovery.survivor -}}
@@ -61,7 +58,7 @@ spec:
             - prune
             - --keep={{ $keep }}
             - --endpoints={{ $endpoints }}
-            {{- if and $mayBeFirst (not $isOldImage) }}
+            {{- if $mayBeFirst }}
             {{- $domain := include "etcd.memberDomain" . }}
             - --if-resolves={{ $domain }},{{ include "etcd.fullname" . }}-0.{{ $domain }}
             {{- end }}

@@ -87,7 +87,6 @@ spec:
                 configMapKeyRef: { name: {{ $name }}-allowed, key: names, optional: true }
             {{- end }}
             {{- if include "etcd.gatewayCertAuth" . }}
-            # An image of release 0.5.0 or older would exit at the flag, but only logs a warning about the variable.
             - { name: ETCD_GATEWAY_CERT_AUTH, value: 'true' }
             {{- end }}
             {{- with .Values.s3.region }}

@@ -31,7 +31,7 @@ export interface BackupStatus {
   /** The revision and the time of the last successful restore verification; null if there was none. */
   readonly trial: MomentStatus | null;
   /**
-   * The reason why this member's last attempt to write or verify the backup failed, or a notice that the backup is
+   * The reason why this member's last attempt to write, verify or expire the backup failed, or a notice that the backup is
    * outdated. It is empty if all is well.
    */
   readonly error: string;
@@ -41,7 +41,7 @@ export interface BackupStatus {
   readonly loss?: string;
   /** The id of the backup history that this member's log continues; null if there is none. */
   readonly history?: string | null;
-  /** Every release that can encrypt sends this, also without recipients. */
+  /** It is also sent without recipients. */
   readonly encryption?: EncryptionStatus;
 }
 
@@ -80,11 +80,11 @@ const PROBLEMS: Readonly<Record<Work, BackupProblem>> = {
   expiry: 'expiry-failed',
 };
 
-/** A failed expiry is not part of `error`, because an older kvctl would take it for a failure to write. */
-const FAILURES: Readonly<Record<Exclude<Work, 'expiry'>, string>> = {
+const FAILURES: Readonly<Record<Work, string>> = {
   backup: '',
   trial: 'the last restore verification failed: ',
   check: 'the last check of the encrypted files failed: ',
+  expiry: 'expired files could not be deleted: ',
 };
 
 export const restorePointStatus = (state: Moment | undefined): MomentStatus | null =>
@@ -160,7 +160,7 @@ export class BackupReports {
       .filter(([step]) => !isHidden(step))
       .map(([step, error]) => [workOf(step), error] as const)
       .sort(([a], [b]) => Number(b === 'backup') - Number(a === 'backup'))
-      .map(([work, { message }]) => (work === 'expiry' ? '' : FAILURES[work] + message));
+      .map(([work, { message }]) => FAILURES[work] + message);
     return [...texts, this.#outdated]
       .filter((text) => text !== '')
       .join('; ')

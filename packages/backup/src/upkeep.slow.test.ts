@@ -180,7 +180,10 @@ describe('under writes that never stop', () => {
     const names = ['.db', '.log', '.idle'].flatMap((suffix) => namesOf(site, suffix));
     expect(Math.max(...names.map(ageOf))).toBeLessThan(50_000);
     expect(await problemsOf(site.target)).toEqual([]);
-    expect(site.backup.status()).toMatchObject({ error: '', problems: ['expiry-failed'] });
+    expect(site.backup.status()).toMatchObject({
+      error: expect.stringMatching(/^expired files could not be deleted: /) as unknown,
+      problems: ['expiry-failed'],
+    });
     expect(site.lines.filter((line) => line.startsWith('warn'))).toHaveLength(2);
   });
 });

@@ -2,7 +2,16 @@
 import { readFileSync } from 'node:fs';
 
 /** The oldest release whose members and machines work with this one. It is the previous release, and docs/releasing.md raises it. */
-export const OLDEST_RELEASE = '0.7.0';
+export const OLDEST_RELEASE = '0.8.0';
+
+/** Whether `text` begins with a version whose minor release is before {@link OLDEST_RELEASE}. */
+export function isTooOld(text: string): boolean {
+  const numbersOf = (version: string): number[] =>
+    (/^(\d+)\.(\d+)\.\d/.exec(version) ?? []).slice(1).map(Number);
+  const [major = Infinity, minor = 0] = numbersOf(text);
+  const [oldestMajor = 0, oldestMinor = 0] = numbersOf(OLDEST_RELEASE);
+  return (major - oldestMajor || minor - oldestMinor) < 0;
+}
 
 export interface Build {
   readonly version: string;

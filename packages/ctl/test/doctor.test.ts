@@ -351,7 +351,6 @@ describe('an encrypted backup', () => {
       { 'backup-recipients-differ': 'same --backup-recipient' },
       [usual, having({ recipients: '0000002b' })],
     ],
-    ['has a member of an older release', { 'backup-older-release': 'Upgrade' }, [usual, {}]],
     [
       'has a leader without recipients',
       {
@@ -1042,7 +1041,6 @@ describe('a follower', () => {
   it.each([
     ['kv_follow_open_access 1', 'failed'],
     ['kv_follow_open_access 0', 'passed'],
-    ['', 'incomplete'],
   ])('with the metric %j has the result %s for its protection', (line, status) => {
     const page = `etcd_server_id{server_id="a"} 1\n${line}`;
     const isOpenCopy = metricsOf(parseMetrics(page)).value?.isOpenCopy;
@@ -1057,16 +1055,13 @@ describe('a follower', () => {
     ['login', ['promoted-without-users', 'follower-open']],
     ['access', ['follower-open', 'promoted-restricted']],
     ['compaction', []],
-  ])(
-    'that was promoted with a warning about %s, and joined by an older release, gives %j',
-    (check, ids) => {
-      const promotionChecks = [{ check, outcome: 'warning', cause: 'it refuses', remedy: 'act' }];
-      const value = { problem: '', hint: '', keptFiles: [], promotionChecks };
-      const state = { isOpenCopy: false };
-      const { findings } = judge({ state, endpoint: { followerReport: { value } } }, { state }, {});
-      expect(findings.map(({ id }) => id)).toEqual(ids);
-    },
-  );
+  ])('that was promoted with a warning about %s, and joined by etcd, gives %j', (check, ids) => {
+    const promotionChecks = [{ check, outcome: 'warning', cause: 'it refuses', remedy: 'act' }];
+    const value = { problem: '', hint: '', keptFiles: [], promotionChecks };
+    const state = { isOpenCopy: false };
+    const { findings } = judge({ state, endpoint: { followerReport: { value } } }, { state }, {});
+    expect(findings.map(({ id }) => id)).toEqual(ids);
+  });
 
   it('is reported with its own reason and its kept files', () => {
     const following = { state: 'rebuilding', lagMs: 5000, lagRevisions: 0, differences: 0 };
@@ -1256,7 +1251,6 @@ describe('the recipe', () => {
       'backup-missing',
       all(lacking([], { endpoint: { backup: { failure: { kind: 'absent', reason: '' } } } })),
     ],
-    ['backup-older-release', [whole, whole, lacking([], { backup: {} })]],
   ])('does not repeat %s, even if that is ignored', (id, changes) => {
     expect(idsOf(examine(changes))).toEqual([id]);
     expect(idsOf(diagnose(factsOf(changes), LIMITS, [id]))).toEqual([]);

@@ -85,7 +85,5 @@ export {
 } from './startup/initial-cluster.js';
 export { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from './ports/cluster-identity.js';
 
-// These names were released here and must stay. They have moved to `@kv/base`, from which new code imports them.
-export { hexOf, refused, utf8 } from '@kv/base';
 export type { MemberHealth } from './ports/member-health.js';
 export { peerOrigin } from './ports/bootstrap-network.js';

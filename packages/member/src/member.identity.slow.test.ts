@@ -1,7 +1,7 @@
 /**
  * Tests the identity of a founding. Goal: two foundings with equal flags refuse each other, and the members of one cluster
  * never do, whichever releases they ran. Method: whole members in memory. A store that knows only the first data format
- * stands for an older release, which skips the identity in the log and keeps its row.
+ * stands for a program that lacks identities, such as etcd, and `start` makes its member skip them.
  * Promise: unforked
  */
 import type { LogFields, Logger } from '@kv/base';
@@ -12,11 +12,13 @@ import { MemoryBackend } from '@kv/mvcc/testing';
 import { clusterService, kvService, MemberAddRequest } from '@kv/proto';
 import { identityService } from '@kv/proto/identity';
 import type { ByteSource } from '@kv/snapshot';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { answerPeer } from './peer-api/answer-peer.js';
 import { IDENTITY_HEADER, IDENTITY_MISMATCH } from './ports/cluster-identity.js';
 import type { MemberConfig } from './ports/member-config.js';
 import { restoreOn } from './startup/restore.js';
+import { ClusterIdentity } from './state/cluster-identity.js';
+import { IdentityMonitor } from './tasks/identity/identity-monitor.js';
 import { askMember } from './testing/ask-member.js';
 import { MemoryCluster, MemoryMember, seededRandom } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
@@ -77,11 +79,39 @@ function twins(positions: readonly number[]): MemoryMember[] {
   });
 }
 
+/** A member in the format `OLDER` keeps the row of its identity, but does not read, write, offer or announce one. */
+async function start(member: MemoryMember): Promise<void> {
+  if (member.newestFormat !== OLDER) return member.start();
+  const skip = { value: () => undefined };
+  using _identity = vi.spyOn(ClusterIdentity.prototype, 'load').mockImplementation(function (
+    this: ClusterIdentity,
+  ) {
+    Object.defineProperties(this, {
+      load: skip,
+      publishing: skip,
+      set: skip,
+      isBeingFounded: { value: false },
+    });
+  });
+  using _monitor = vi.spyOn(IdentityMonitor.prototype, 'start').mockReturnValue();
+  const transportOf = cluster.network.transport.bind(cluster.network);
+  using _transport = vi.spyOn(cluster.network, 'transport').mockImplementation((clock) => {
+    const transport = transportOf(clock);
+    return {
+      ...transport,
+      start: ({ clusterIdentity: _, ...local }, receiver) => {
+        transport.start(local, receiver);
+      },
+    };
+  });
+  await member.start();
+}
+
 /** Starts the members, and returns the identity that each had at the moment when it became ready. */
 async function startAll(members: readonly MemoryMember[]): Promise<(string | undefined)[]> {
   const identities: (string | undefined)[] = [];
   for (const member of members) {
-    await member.start();
+    await start(member);
     void member.member.ready.then(() => identities.push(identityOf(member)));
   }
   await cluster.until(() => identities.length === members.length, 'all are ready');
@@ -318,7 +348,7 @@ describe('one cluster with crashes, partitions, new members and mixed releases',
     for (const member of members) {
       member.newestFormat = release();
       wipe(member);
-      await member.start();
+      await start(member);
     }
     const leader = () => members.find((m) => m.isOpen && m.member.raftStatus().role === 'leader');
     const ignored = (): undefined => undefined;
@@ -338,7 +368,7 @@ describe('one cluster with crashes, partitions, new members and mixed releases',
       );
       joiner.newestFormat = release();
       members.push(joiner);
-      await joiner.start();
+      await start(joiner);
     };
 
     for (let step = 0; step < 40; step++) {
@@ -346,7 +376,7 @@ describe('one cluster with crashes, partitions, new members and mixed releases',
       const action = random(10);
       if (!member.isOpen) {
         member.newestFormat = release();
-        await member.start();
+        await start(member);
       } else if (action < 3) await member.powerOff({ commitsKept: random(4) });
       else if (action === 3) await member.stop();
       else if (action === 4) cluster.network.isolate(MemoryCluster.idOf(member));
@@ -364,7 +394,7 @@ describe('one cluster with crashes, partitions, new members and mixed releases',
     for (const member of members) {
       if (member.isOpen) await member.stop();
       member.newestFormat = undefined;
-      await member.start();
+      await start(member);
     }
     await cluster.clock.advance(12_000);
     const identity = identityOf(at(0));

@@ -117,13 +117,17 @@ for (const binary of PREFERABLY_ETCD)
         },
       );
 
-      test('its jobs are taken over, and its consumer never sees one that ours holds', async () => {
-        for (const id of ['a', 'b']) await old.queue('q').add(id, { id });
+      test('both take the jobs of both in order, and never one that the other holds', async () => {
+        await client.queue('q').add('a', { id: 'a' });
+        await old.queue('q').add('b', { id: 'b' });
+        expect(await old.queue('q').add('again', { id: 'a' })).toBe(false);
         await using theirs = await old.queue('q').take();
         await using mine = await client.queue('q').take();
         expect([theirs.text(), mine.text()]).toEqual(['a', 'b']);
-        for (const each of [old, client])
+        for (const each of [old, client]) {
           await expect(each.queue('q').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+          expect(await each.queue('q').counts()).toMatchObject({ waiting: 0, active: 2 });
+        }
       });
 
       test('its lock with the full name is the lock of a namespace', async () => {
@@ -156,14 +160,23 @@ for (const binary of PREFERABLY_ETCD)
         await client.kv.compact((await client.kv.put('other', '')).revision);
       }
 
-      /** The previous release stores a subscription, handles `1`, and leaves `2` unhandled. */
+      /** Stores what a client without backlogs has left: a subscription that has handled `1`, but not `2`. */
       async function leaveBehind(topic: string): Promise<void> {
-        const taking = take(old, topic, 2);
-        for (const text of ['1', '2']) await old.topic(topic).publish(text);
-        await taking;
+        await client.kv.put(topic, '1');
+        const { revision } = await client.kv.put(topic, '2');
+        await client.kv.put(`${topic}/subscribers/s`, String(revision));
       }
 
-      test('its unhandled messages are delivered, and later ones outlast a compaction', async () => {
+      test('its unhandled messages outlast a compaction', async () => {
+        const taking = take(old, 'kept', 2);
+        for (const text of ['1', '2']) await old.topic('kept').publish(text);
+        await taking;
+        await client.topic('kept').publish('3');
+        await compact();
+        expect(await take(client, 'kept', 2)).toEqual(['2', '3']);
+      });
+
+      test('unhandled messages without copies are delivered, and later ones outlast a compaction', async () => {
         await leaveBehind('stored');
         await client.topic('stored').publish('3');
         expect(await take(client, 'stored', 2)).toEqual(['2', '3']);
@@ -190,7 +203,7 @@ for (const binary of PREFERABLY_ETCD)
         expect(await client.kv.count(prefix('away/'))).toBe(0);
       });
 
-      test('a compaction of its unhandled messages is reported', async () => {
+      test('a compaction of unhandled messages without copies is reported', async () => {
         await leaveBehind('lost');
         await client.topic('lost').publish('3');
         await compact();

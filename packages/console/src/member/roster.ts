@@ -40,8 +40,7 @@ export interface RosterMember {
 
 const SOFTWARE: Readonly<Partial<Record<Kind, string>>> = {
   [Kind.ETCD]: 'etcd',
-  [Kind.OLDER_KV]: 'older release',
-  [Kind.OTHER]: 'etcd or older release',
+  [Kind.OTHER]: 'etcd',
 };
 
 function stateOf({ name, kind, connected }: MemberStatus): MemberState {

@@ -165,10 +165,7 @@ async function explained<T>(request: Promise<T>): Promise<T> {
 function explanationOf(error: unknown): ByteString {
   if (!(error instanceof KvError)) return errorText(error);
   if (error.grpcCode === GRPC_UNIMPLEMENTED) {
-    return (
-      'this endpoint has no feature commands: it is etcd, a gRPC proxy, or a release before 0.3.0. ' +
-      'Give --endpoints a member that runs release 0.3.0 or newer'
-    );
+    return 'this endpoint has no feature commands: it is etcd or a gRPC proxy. Give --endpoints a member that runs this store';
   }
   return GRPC_REFUSALS.includes(error.grpcCode) ? fromText(error.details) : errorText(error);
 }

@@ -182,10 +182,7 @@ async function call<Request, Response>(
 function explanationOf(error: unknown): ByteString {
   if (!(error instanceof KvError)) return errorText(error);
   if (error.grpcCode === GRPC_UNIMPLEMENTED) {
-    return (
-      'this endpoint has no quotas: it is etcd, a gRPC proxy, or a release before 0.4.0. ' +
-      'Give --endpoints a member that runs release 0.4.0 or newer'
-    );
+    return 'this endpoint has no quotas: it is etcd or a gRPC proxy. Give --endpoints a member that runs this store';
   }
   return GRPC_REFUSALS.includes(error.grpcCode) ? fromText(error.details) : errorText(error);
 }

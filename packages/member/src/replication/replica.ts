@@ -12,7 +12,6 @@ import { AppliedIndex } from './applied-index.js';
 import type { ApplyObserver } from '../state/apply-observer.js';
 import { encodeV2Store } from '../state/v2-store.js';
 import { Applier, type ReplicatedState } from '../state/applier.js';
-import { handlesIdentity } from '../state/cluster-identity.js';
 import { spareBytesOf } from '../ports/memory.js';
 import type { Quota } from '../state/quota.js';
 import { NO_IDENTITY } from '../ports/cluster-identity.js';
@@ -200,9 +199,7 @@ export class Replica {
       ...localMemberOf(storage, config),
       leaderPriority: this.priorities.own,
       fingerprint: () => this.startingState.fingerprint,
-      ...(handlesIdentity(state.store) && {
-        clusterIdentity: () => state.identity.current ?? NO_IDENTITY,
-      }),
+      clusterIdentity: () => state.identity.current ?? NO_IDENTITY,
       seenOf: (id) => this.rollback.seenOf(id),
     };
     this.#fail = listener.failed;

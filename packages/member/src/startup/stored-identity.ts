@@ -1,7 +1,6 @@
 /** What a start does to the identity of the cluster in the store, before the member applies an entry or meets a peer. */
 import type { MvccStore } from '@kv/mvcc';
 import { findIdentityRow, recordIdentityRow } from '@kv/mvcc/internal';
-import { handlesIdentity } from '../state/cluster-identity.js';
 
 /**
  * Makes a store without an identity durable. An older release may have skipped an identity in the last entries. If a
@@ -9,7 +8,7 @@ import { handlesIdentity } from '../state/cluster-identity.js';
  * none.
  */
 export async function syncIfWithoutIdentity(store: MvccStore): Promise<void> {
-  if (!handlesIdentity(store) || store.consistentIndex.index === 0) return;
+  if (store.consistentIndex.index === 0) return;
   if (findIdentityRow(store).current === undefined) await store.checkpoint();
 }
 
@@ -22,7 +21,6 @@ export async function dropIdentity(
   lastIndex: number,
   removesOthers: boolean,
 ): Promise<void> {
-  if (!handlesIdentity(store)) return;
   const { current, former } = findIdentityRow(store);
   const txn = store.begin();
   recordIdentityRow(txn, {

@@ -10,7 +10,6 @@ import type { MvccStore, WriteTxn } from '@kv/mvcc';
 import type { IdentityRow } from '@kv/mvcc/internal';
 import type { MemberId } from '../ports/ids.js';
 import type { IdentitySetCommand, MemberAttributesSetCommand } from '../requests/command.js';
-import { featureSet } from '../requests/features.js';
 import { memberListOf } from '../requests/identity-codec.js';
 import type { Membership } from './membership.js';
 
@@ -20,14 +19,6 @@ export interface IdentityScope {
   readonly index: number;
   readonly self: MemberId | undefined;
   readonly changed: () => void;
-}
-
-/**
- * Whether a member on this store handles identities. Tests and the simulator imitate an older release by a store that
- * knows fewer data formats, as they do for features. The identity itself needs no format.
- */
-export function handlesIdentity(store: Pick<MvccStore, 'newestFormat'>): boolean {
-  return store.newestFormat >= featureSet.storeFormat;
 }
 
 export class ClusterIdentity {
@@ -69,7 +60,7 @@ export class ClusterIdentity {
 
   /** Reads the row, at the start and after a snapshot has replaced the store. */
   load(): void {
-    this.#row = handlesIdentity(this.#store) ? findIdentityRow(this.#store) : {};
+    this.#row = findIdentityRow(this.#store);
     this.#beforeJoining = undefined;
   }
 
@@ -90,7 +81,7 @@ export class ClusterIdentity {
   }
 
   #take({ txn, index, self, changed }: IdentityScope, identity: string): void {
-    if (self === undefined || !handlesIdentity(this.#store)) return;
+    if (self === undefined) return;
     if (index <= (this.#row.forcedIndex ?? 0)) return;
     const isMember = this.#membership.find(self) !== undefined;
     this.#beforeJoining = isMember ? undefined : identity;

@@ -50,8 +50,8 @@ const storeOf = (clusterId: bigint) => ({
 });
 
 it.each<[string, Peer]>([
-  ['sends no priority', { ofStream: FEATURES }],
-  ['announces an old release', { always: { 'x-kv-release': '0.6.9' } }],
+  ['lists features, but announces no release', { ofStream: FEATURES }],
+  ['announces an old release', { always: { 'x-kv-release': '0.7.9' } }],
 ])('refuses a peer that %s, and names the release to go through', async (_, peer) => {
   const refusal = {
     message: expect.stringContaining(PEER) as unknown,
@@ -69,7 +69,6 @@ it.each<[string, Peer]>([
 
 it.each<[string, Peer, number]>([
   ['runs etcd', {}, 2],
-  ['sends a priority', { ofStream: { ...FEATURES, 'x-kv-leader-priority': '0' } }, 2],
   ['runs this release', { always: { 'x-kv-release': PACKAGE_VERSION } }, 1],
   ['runs a later release', { always: { 'x-kv-release': '0.10.0' } }, 1],
   ['is starting', { status: 503, ofStream: FEATURES }, 1],

@@ -3,7 +3,7 @@
  * and the sender's version and features.
  */
 import { hexOf } from '@kv/base';
-import { OLDEST_RELEASE } from '@kv/base/build';
+import { isTooOld } from '@kv/base/build';
 import {
   CLUSTER_ID_HEADER,
   FIRST_SNAPSHOT_FORM,
@@ -51,8 +51,6 @@ const HEADER_SEEN = 'x-kv-seen';
 const HEADER_PRIORITY = 'x-kv-leader-priority';
 /** The header with the sender's release, in every response of the peer port. etcd does not send it. */
 export const HEADER_RELEASE = 'x-kv-release';
-/** The last release that does not send {@link HEADER_RELEASE}, and the first that sends {@link HEADER_PRIORITY}. */
-const LAST_UNANNOUNCED_RELEASE = '0.7.0';
 
 /** The response body that refuses a peer whose cluster started from different data, so that its fingerprint differs. */
 const FINGERPRINT_MISMATCH = 'starting state mismatch';
@@ -197,11 +195,8 @@ export function findIncompatibility(
  * release, they must be those of the response to a stream request. etcd is told by its lack of features.
  */
 export function isOfTooOldRelease(headers: ReceivedHeaders): boolean {
-  const hasPriority = textOf(headers, HEADER_PRIORITY) !== '';
-  const release = textOf(headers, HEADER_RELEASE) || (hasPriority ? LAST_UNANNOUNCED_RELEASE : '');
-  if (release === '') return namedFeaturesIn(headers) !== undefined;
-  const [theirs, oldest] = [release, OLDEST_RELEASE].map(majorMinorOf);
-  return theirs !== undefined && oldest !== undefined && isBelow(theirs, oldest);
+  const release = textOf(headers, HEADER_RELEASE);
+  return release === '' ? namedFeaturesIn(headers) !== undefined : isTooOld(release);
 }
 
 /**

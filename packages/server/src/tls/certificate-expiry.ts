@@ -95,7 +95,7 @@ export class CertificateExpiry {
         const subject = certificate.subject as string | undefined;
         return {
           source: name,
-          // Simple readers of metrics, such as earlier releases of kvctl, cannot parse a label with these characters.
+          // Simple readers of metrics, such as `kvctl doctor`, cannot parse a label with these characters.
           subject: (subject ?? '').replaceAll('\n', ', ').replace(/["\\{}]/g, ''),
           serial: certificate.serialNumber.toLowerCase(),
           notBeforeMs: Date.parse(certificate.validFrom),

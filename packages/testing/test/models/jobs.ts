@@ -1,7 +1,7 @@
 /**
  * One seed of the search for jobs that vanish or are left waiting. Workers, `consume` loops and producers with skewed clocks share a queue, while requests
  * are lost or applied late, processes crash or close, some jobs crash their process, members restart, and a quota may be full. With a client of
- * an earlier release, all processes begin on that one, and are replaced one by one.
+ * the previous release, all processes begin on that one, and are replaced one by one.
  */
 import { Client, KvError, prefix, put, type FailedJob, type Job, type Worker } from '@kv/client';
 import { StatusError } from '@kv/client/transport';
@@ -28,7 +28,6 @@ class JobSearch {
   readonly #cluster: TestCluster;
   readonly #random: () => number;
   readonly #released: typeof Client | undefined;
-  /** A producer of the earlier release cannot see that an id is in use, so the model would expect its duplicate to run. */
   readonly #reusesIds: boolean;
   readonly #processes: Process[] = [];
   /** Values are unique. A value is excused once it has run to its end, or may have been removed or replaced. */
@@ -49,7 +48,7 @@ class JobSearch {
     this.#cluster = cluster;
     this.#random = seeded(seed);
     this.#released = released;
-    this.#reusesIds = this.#random() < 0.5 && released === undefined;
+    this.#reusesIds = this.#random() < 0.5;
   }
 
   async run(): Promise<number> {
@@ -161,7 +160,7 @@ class JobSearch {
       value.startsWith('slow') ? 1_500 : 1 + this.#below(100),
       job.signal,
     );
-    if (value.startsWith('crashing') && !process.isReleased && !process.isDead && job.isHeld) {
+    if (value.startsWith('crashing') && !process.isDead && job.isHeld) {
       for (const [other, holder] of this.#holders)
         if (holder.process === process && other !== value && holder.job.isHeld)
           this.#victims.add(other);
@@ -171,8 +170,7 @@ class JobSearch {
     if (process.isDead) return;
     this.#excused.add(value);
     // The version of this key counts the completions.
-    if (!process.isReleased && this.#random() < 0.5)
-      await job.done({ writes: [put(`done/${value}`, '')] });
+    if (this.#random() < 0.5) await job.done({ writes: [put(`done/${value}`, '')] });
   }
 
   /** Kills a process, and starts another one in its place. */
@@ -193,7 +191,7 @@ class JobSearch {
     return { id, value };
   }
 
-  async #produce({ client, isReleased }: Process): Promise<void> {
+  async #produce({ client }: Process): Promise<void> {
     const queue = client.queue('q');
     const placing = (): object => ({
       priority: this.#pick([1, 2, 2]),
@@ -201,7 +199,6 @@ class JobSearch {
     });
     const { id, value } = this.#newJob();
     if (await queue.add(value, { id, ...placing() })) this.#accepted.add(value);
-    if (isReleased) return;
     // A queue with more than a few dozen jobs is read through a window.
     const length = this.#random() < 0.03 ? 45 : this.#below(4);
     const jobs = Array.from({ length }, () => ({ ...this.#newJob(), ...placing() }));
@@ -277,7 +274,7 @@ class JobSearch {
   }
 }
 
-/** Runs one seed on an empty cluster. `released` is the class `Client` of an earlier release. */
+/** Runs one seed on an empty cluster. `released` is the class `Client` of the previous release. */
 export async function searchJobs(
   cluster: TestCluster,
   seed: number,

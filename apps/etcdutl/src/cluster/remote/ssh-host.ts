@@ -4,7 +4,7 @@ import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { OLDEST_RELEASE } from '@kv/base/build';
+import { isTooOld, OLDEST_RELEASE } from '@kv/base/build';
 import { followLinks } from '@kv/mvcc/offline';
 import { readMemberCopy } from '../machine/member-copy.js';
 import { packCopy } from '../machine/parcel.js';
@@ -74,6 +74,7 @@ export class SshHost implements Host {
       if (kvutl === '') return observeBareMachine(this.#connection, OBSERVE_MS_MAX);
       const call = { kvutl, request: { type: 'observe' }, limitMs: OBSERVE_MS_MAX } as const;
       const { value: report, wallMs } = await this.#call(call);
+      if (isTooOld(report.programs)) throw this.#tooOld(kvutl);
       return { report, clockOffsetMs: report.wallMs - wallMs };
     });
   }
@@ -206,9 +207,13 @@ export class SshHost implements Host {
   async #call<R extends Request>(call: Call<R>): Promise<Response<R>> {
     const response = await callAgent(this.#connection, call);
     if (response !== undefined) return response;
-    throw problem(
+    throw this.#tooOld(call.kvutl);
+  }
+
+  #tooOld(kvutl: string): Error {
+    return problem(
       'too-old',
-      call.kvutl === this.#staged?.kvutl
+      kvutl === this.#staged?.kvutl
         ? `the archive is older than release ${OLDEST_RELEASE}, so this kvutl cannot install it. Use the kvutl of that archive`
         : `the programs on ${this.place} are older than release ${OLDEST_RELEASE}. First upgrade the cluster to ${OLDEST_RELEASE}, with the kvutl of that release`,
     );

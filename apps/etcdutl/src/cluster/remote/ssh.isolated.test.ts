@@ -13,6 +13,12 @@ import { Connection, loginTurns, outputOf } from './ssh.js';
 
 const NAMES = ['007', "a'b", '$(x)', '`x`', '!x', 'a\\', 'a  b ', '"', '*', '-n', '', '$HOME;'];
 
+const OLD_AGENT = [
+  `echo 'kvutl-frame {"type":"hello","format":1}'`,
+  'read -r request',
+  `echo 'kvutl-frame {"type":"result","value":{"programs":"0.7.0 (3b2a462)"}}'`,
+].join('\n');
+
 const connect = (): Connection =>
   new Connection({ destination: 'host', options: ['Port=22'] }, loginTurns(false));
 
@@ -85,10 +91,14 @@ describe('a connection', needs(need.posix()), () => {
     expect(ssh.logins()).toHaveLength(1);
   });
 
-  it.each(['echo Usage:', 'echo unknown command >&2; exit 1'])(
-    'names the release to go through if kvutl has no agent, and runs "%s"',
+  it.each([
+    ['has no agent', 'echo Usage:'],
+    ['has no cluster commands', 'echo unknown command >&2; exit 1'],
+    ['reports an old release', OLD_AGENT],
+  ])(
+    'names the release to go through if kvutl %s',
     needs(need.that(!existsSync('/opt/kv/bin/kvutl'), 'this machine has an installation')),
-    async (script) => {
+    async (_, script) => {
       using ssh = standInSsh();
       writeFileSync(join(ssh.path, 'kvutl'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
       const manifest = { name: 'm1', clusterId: 'a' } as MemberManifest;

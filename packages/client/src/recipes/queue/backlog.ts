@@ -268,11 +268,11 @@ export class Backlog {
     const { revision } = state.claims;
     const single = state.claims.unclaimed.find(this.#usable(new Set()));
     if (single !== undefined) return this.#chooseSingleKey(keys.restOf('held', single));
-    const busy = await this.#busyItems(state);
+    const retrying = await this.#retryingItems(state);
     const waitingOf = (results: readonly GetResult[]): Waiting[] =>
-      WAITING.flatMap((part, at) => this.#waitingOf(part, results[at]?.kvs ?? [], busy));
+      WAITING.flatMap((part, at) => this.#waitingOf(part, results[at]?.kvs ?? [], retrying));
     let { heads } = state;
-    for (let limit = this.#windowJobs(state.claims) + busy.size; ; limit *= 4) {
+    for (let limit = this.#windowJobs(state.claims) + retrying.size; ; limit *= 4) {
       const [cutRank] = WAITING.flatMap((part, at) => {
         const last = lastIfCut(heads[at]);
         return last === undefined ? [] : [keys.parseWaiting(part, last).rank];
@@ -310,35 +310,29 @@ export class Backlog {
   #waitingOf(
     part: Waiting['part'],
     kvs: readonly KeyValue[],
-    busy: ReadonlySet<string> = new Set(),
+    retrying: ReadonlySet<string> = new Set(),
   ): Waiting[] {
-    return kvs.filter(this.#usable(busy)).flatMap((kv) => {
+    return kvs.filter(this.#usable(retrying)).flatMap((kv) => {
       const { job, rank } = this.#context.keys.parseWaiting(part, kv);
       return job === undefined ? [] : [{ part, job, rank, kv }];
     });
   }
 
-  /** The keys of the items that consumers of version 0.7 hold, or that wait for a retry by their rules. */
-  async #busyItems({ heads, claims: { revision } }: State): Promise<ReadonlySet<string>> {
+  /** The keys of the items that wait for a retry below `delays/`. */
+  async #retryingItems({ heads, claims: { revision } }: State): Promise<ReadonlySet<string>> {
     const { client, keys } = this.#context;
     if (heads[1]?.count === 0) return new Set();
-    const parts = ['claims', 'delays'] as const;
-    const then = parts.map((part) => get(keys.range(part), { revision, keysOnly: true }));
-    const { results } = await client.kv.transact({ then });
-    return new Set(
-      parts.flatMap(
-        (part, at) => results[at]?.kvs.map((kv) => keys.key('items', keys.restOf(part, kv))) ?? [],
-      ),
-    );
+    const { kvs } = await client.kv.get(keys.range('delays'), { revision, keysOnly: true });
+    return new Set(kvs.map((kv) => keys.key('items', keys.restOf('delays', kv))));
   }
 
-  #usable(busy: ReadonlySet<string>): (kv: KeyValue) => boolean {
+  #usable(retrying: ReadonlySet<string>): (kv: KeyValue) => boolean {
     const taken = [...this.#taken].filter(({ state }) => state !== 'free');
     const revisions = new Map(taken.map(({ kv }) => [kv.keyText(), kv.modRevision]));
-    if (revisions.size + busy.size + this.#stuck.size === 0) return () => true;
+    if (revisions.size + retrying.size + this.#stuck.size === 0) return () => true;
     return (kv) => {
       const key = kv.keyText();
-      return revisions.get(key) !== kv.modRevision && !busy.has(key) && !this.#stuck.has(key);
+      return revisions.get(key) !== kv.modRevision && !retrying.has(key) && !this.#stuck.has(key);
     };
   }
 

@@ -30,7 +30,7 @@ export interface Located {
 }
 
 /** What the keys with a job's name say of a job in the queue. A job that waits for a retry looks active here. */
-function placeOf([value, held, item, claim, delay, counter, front, back, note]: Found):
+function placeOf([value, held, item, delay, counter, front, back, note]: Found):
   Located | undefined {
   const ticket = front ?? back;
   if (value !== undefined && ticket !== undefined) {
@@ -42,7 +42,7 @@ function placeOf([value, held, item, claim, delay, counter, front, back, note]: 
   if (stored === undefined) return undefined;
   if (stored === value || (stored === held && held.version > 1))
     return { state: 'active', stored, progress: NO_PROGRESS, others: [item, note] };
-  const state = claim ? 'active' : delay ? 'retrying' : 'waiting';
+  const state = delay ? 'retrying' : 'waiting';
   const progress = parseNotes(held ? undefined : item, note, counter);
   const others = [item, delay, counter, note];
   return { state, stored, progress, others, ...(!held && { place: 'inbox' }) };
@@ -60,7 +60,7 @@ export async function locate(
 ): Promise<(Located & { readonly conditions: readonly Condition[] }) | undefined> {
   const { client, keys } = context;
   const names = [
-    ...(['values', 'held', 'items', 'claims', 'delays', 'attempts'] as const).map((part) =>
+    ...(['values', 'held', 'items', 'delays', 'attempts'] as const).map((part) =>
       keys.key(part, job),
     ),
     keys.ticket(job, Lane.front),
@@ -152,13 +152,7 @@ export function replaceJob(
     }
     if (place === 'inbox') {
       const note = others.find((kv) => kv?.keyText() === noteKey);
-      // A counter that is missing would make the conditions of an older consumer's claim true again.
-      const resetting = progress.attempts === 0 ? [] : [put(keys.key('attempts', job), '0')];
-      return [
-        put(keys.key('items', job), value),
-        ...resetting,
-        ...(note ? [put(noteKey, note.bytes)] : []),
-      ];
+      return [put(keys.key('items', job), value), ...(note ? [put(noteKey, note.bytes)] : [])];
     }
     const lane = place ?? (state === 'delayed' ? Lane.back : Lane.front);
     return enqueuing(keys, job, value, lane, { ...progress, ...NO_PROGRESS, isAnonymous: false });

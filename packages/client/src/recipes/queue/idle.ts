@@ -138,10 +138,8 @@ export class IdleConsumer {
       if (count('put', 'ready', 'values') === events.length) tickets = changed('put', 'ready');
       this.#wasWoken = count('put', 'ready', 'items') > 0;
       if (this.#wasWoken || count('put', 'scheduled', 'retry') > 0) return true;
-      // A holder has gone without finishing its job, or a retry by the rules of version 0.7 is due.
-      return (
-        count('delete', 'leases', 'claims', 'delays') > count('delete', 'active', 'held', 'items')
-      );
+      // A holder has gone without finishing its job, or the retry of an item of the inbox is due.
+      return count('delete', 'leases', 'delays') > count('delete', 'active', 'held', 'items');
     };
     const options = { afterRevision: revision, signal };
     await untilChanged(client, { prefix: `${keys.name}/` }, options, matches);

@@ -140,9 +140,9 @@ export class QueueInspector<Value = Uint8Array> {
           failure && this.#listed(name, failure.kv.bytes, { state: 'failed', ...failure.details })
         );
       }
-      const { state, stored, progress, dueMs, place } = found;
+      const { state, stored, progress, dueMs } = found;
       const timing = dueMs === undefined ? {} : { runAt: new Date(dueMs) };
-      if (state !== 'active' || place === 'inbox')
+      if (state !== 'active')
         return this.#listed(name, stored.bytes, { state, attempts: progress.attempts, ...timing });
       const claims = await readClaims(context, settings);
       for (const batch of await readBatches(context, claims, settings)) {
@@ -211,7 +211,6 @@ export class QueueInspector<Value = Uint8Array> {
       'ready',
       'retry',
       'items',
-      'claims',
       'delays',
       'scheduled',
       'failed',
@@ -225,9 +224,8 @@ export class QueueInspector<Value = Uint8Array> {
     const unheld = batches.reduce((sum, { open }) => sum + open.size, claims.unclaimed.length);
     const waiting = count('ready') + unheld;
     return {
-      waiting: waiting + Math.max(0, count('items') - count('claims') - count('delays')),
-      active:
-        Math.max(0, count('values') + count('held') - count('retry') - waiting) + count('claims'),
+      waiting: waiting + Math.max(0, count('items') - count('delays')),
+      active: Math.max(0, count('values') + count('held') - count('retry') - waiting),
       retrying: count('retry') + count('delays'),
       delayed: count('scheduled'),
       failed: count('failed'),
@@ -236,20 +234,12 @@ export class QueueInspector<Value = Uint8Array> {
 
   /** The jobs that consumers hold, by priority and id, and who holds them. */
   async active(settings: CallSettings = {}): Promise<readonly ActiveJob[]> {
-    const { client, keys } = this.#context;
     const claims = await readClaims(this.#context, checked(settings, 'call'));
     const all = (await readBatches(this.#context, claims, settings)).flatMap((batch) => {
       if (!batch.isAlive) return [];
       const held = { holder: holderOf(batch), lease: batch.lease };
       return [...batch.open].map(({ job, attempts }) => ({ job, attempt: attempts + 1, ...held }));
     });
-    // Consumers of version 0.7 hold their jobs in the inbox.
-    for (const claim of (await client.kv.get(keys.range('claims'), settings)).kvs) {
-      const job = keys.restOf('claims', claim);
-      const attempt =
-        Number((await client.kv.find(keys.key('attempts', job), settings))?.text()) || 1;
-      all.push({ job, attempt, holder: claim.text(), lease: claim.lease });
-    }
     return all
       .sort((a, b) => (a.job < b.job ? -1 : 1))
       .map(({ job, ...rest }) =>

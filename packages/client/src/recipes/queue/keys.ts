@@ -13,9 +13,9 @@
  * A consumer holds a job for as long as `values/<job>` has the mod revision that it had at the claim. Whatever ends an attempt writes or deletes that key.
  * The key of a claim has no lease, because it is all that is left of the tickets. `leases/<lease>` shows that the holder is alive.
  *
- * `items/<job>` is the inbox, for producers that may write nothing else and for those of version 0.7. Consumers of that version take jobs from there,
- * with `claims/`, `attempts/` and `delays/`, and never see the jobs that have left it. If a quota leaves no room for a ticket, a job of the inbox runs
- * as the single key `held/<job>`. `idle/` is the wait queue of `idle.ts`.
+ * `items/<job>` is the inbox, for producers that may write nothing else. An item that version 0.7 has stored there may have its attempts in
+ * `attempts/<job>`, and stays in the inbox for as long as it has a key with a lease, `claims/<job>` or `delays/<job>`. If a quota leaves no room for a
+ * ticket, a job of the inbox runs as the single key `held/<job>`. `idle/` is the wait queue of `idle.ts`.
  */
 import { checkName, checkRecord } from '../../calls/arguments.js';
 import { isUtf8 } from '../../calls/bytes.js';

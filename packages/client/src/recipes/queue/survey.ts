@@ -74,7 +74,6 @@ export class QueueSurvey {
       [sample('retry', true), (kv) => keys.parseTimed('retry', [kv]).length > 0],
       [sample('scheduled', true), (kv) => keys.parseTimed('scheduled', [kv]).length > 0],
       [sample('failures', false), (kv) => typeof fieldsOf(kv.text())['atMs'] === 'number'],
-      [sample('claims', false), (kv) => kv.lease !== 0n],
       [below('schedules', SAMPLE_KEYS, false), (kv) => parseState(kv.text()) !== undefined],
       [below('idle', 1, false), (kv) => lockNameOf(kv.keyText(), kv.lease) !== undefined],
     ];
@@ -209,14 +208,11 @@ export class QueueSurvey {
     const claims = await readClaims(this.#context, settings);
     const batches = await readAbandoned(this.#context, claims, settings);
     const tickets = await this.#read('ready', { ...settings, limit });
-    // Consumers of version 0.7 leave a job in the inbox while they hold it, and while it waits for a retry.
-    const taken = new Set([
-      ...(await this.#names('claims', settings)),
-      ...(await this.#names('delays', settings)),
-    ]);
+    // An item that has a key below `delays/` waits for its retry in the inbox.
+    const retrying = new Set(await this.#names('delays', settings));
     const inbox = await this.#read('items', {
       ...settings,
-      limit: limit + taken.size,
+      limit: limit + retrying.size,
       keysOnly: true,
     });
     const places = [
@@ -235,7 +231,7 @@ export class QueueSurvey {
       })),
       ...inbox
         .map((kv) => ({ job: keys.parseWaiting('items', kv).job, part: 'items' as const }))
-        .filter(({ job = '' }) => !taken.has(job)),
+        .filter(({ job = '' }) => !retrying.has(job)),
     ]
       .flatMap(({ job, ...rest }) => (job === undefined ? [] : [{ job, ...rest }]))
       .sort((a, b) => (a.job < b.job ? -1 : 1))

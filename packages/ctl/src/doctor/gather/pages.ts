@@ -48,7 +48,6 @@ export function explained(page: Observed<Page>): Observed<Page> {
   return failed('other', `${page.failure.reason}; ${HTTP_URLS_HINT}`);
 }
 
-/** Uses `/backup` rather than `/_kv/backup`, which older releases lack. */
 export async function getBackup(target: Target, signal: AbortSignal): Promise<Observed<Backup>> {
   return backupOf(await getPage(target, '/backup', signal));
 }

@@ -117,7 +117,7 @@ function findPartial(cluster: Cluster, notes: Notes): void {
     summary: 'Only some members run with --autopilot, so what it does depends on which one leads.',
     evidence: members.map(({ label, metrics: { hasAutopilot } }) =>
       hasAutopilot === undefined
-        ? `${label} runs etcd or a release that has no --autopilot`
+        ? `${label} runs etcd, which has no --autopilot`
         : `${label} runs ${hasAutopilot ? 'with' : 'without'} it`,
     ),
     advice: `${capable.length < without.length ? 'Finish the upgrade or migration. ' : ''}Restart the members that lack --autopilot with it, one at a time, or take it off the others.`,

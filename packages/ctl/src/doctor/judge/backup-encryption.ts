@@ -17,26 +17,16 @@ export const SET_RECIPIENTS =
   'Restart the members, one at a time, with the same --backup-recipient.';
 
 export function checkEncryption(keepers: readonly Keeper[], notes: Notes): void {
-  const current = keepers.filter(({ backup }) => backup.encryption !== undefined);
-  const older = keepers.filter(({ backup }) => backup.encryption === undefined);
-  const encrypting = current.filter(encrypts);
+  const encrypting = keepers.filter(encrypts);
   const witness = encrypting.find(({ backup }) => backup.isWriter) ?? encrypting[0];
   if (witness === undefined) return;
 
-  if (older.length > 0) {
-    notes.find({
-      id: 'backup-older-release',
-      summary: 'These members write the backup as plain text whenever one of them is the leader.',
-      evidence: older.map(({ label }) => `${label} runs a release that cannot encrypt`),
-      advice: 'Upgrade these members, one at a time, and give them the same --backup-recipient.',
-    });
-  }
-  if (new Set(current.map(({ backup }) => backup.encryption?.recipients)).size > 1) {
+  if (new Set(keepers.map(({ backup }) => backup.encryption?.recipients)).size > 1) {
     notes.find({
       id: 'backup-recipients-differ',
       summary:
         'The members have different recipients, so the key that opens the backup depends on the leader.',
-      evidence: current.map(({ label, backup: { encryption } }) =>
+      evidence: keepers.map(({ label, backup: { encryption } }) =>
         encryption?.recipients === undefined
           ? `${label} has no --backup-recipient`
           : `${label} has the recipients with the id ${encryption.recipients}`,

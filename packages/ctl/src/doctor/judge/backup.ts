@@ -85,8 +85,9 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
 
 /** Every member lists the target. If the leader writes and another member sees no new files, they probably have different folders. */
 function checkSharing(writer: Keeper, keepers: readonly Keeper[], notes: Notes): void {
-  const { isWriter, error, upToDateAtMs, target } = writer.backup;
-  if (!isWriter || error !== '' || upToDateAtMs === undefined) return;
+  const { isWriter, problems = [], upToDateAtMs, target } = writer.backup;
+  const isFailing = problems.some((problem) => problem !== 'expiry-failed');
+  if (!isWriter || isFailing || upToDateAtMs === undefined) return;
   const apart = keepers.filter(
     ({ backup, endpoint }) => endpoint.read.value === true && hasProblem(backup, 'outdated'),
   );

@@ -16,10 +16,6 @@ export function checkCopyAccess({ responders }: Cluster, notes: Notes): void {
         advice:
           'Restart it without that flag. For clients of other users or machines, give it an https client URL, --cert-file, --key-file, --client-cert-auth and a --trusted-ca-file with the CA of those clients. TLS alone keeps nobody out.',
       });
-    } else if (metrics?.following !== undefined && metrics.isOpenCopy === undefined) {
-      notes.gap(
-        `${label} runs a release that serves clients without a certificate even if its source demands one: upgrade it`,
-      );
     } else if (
       isProtected &&
       metrics !== undefined &&
@@ -30,9 +26,9 @@ export function checkCopyAccess({ responders }: Cluster, notes: Notes): void {
         id: 'follower-open',
         summary: `${capitalized(label)} holds a copy of a protected cluster, and may admit clients that the other members refuse.`,
         evidence: [
-          'it runs a release that does not restrict a copy, so only its own flags protect it',
+          'it runs etcd, which does not restrict a copy, so only its own flags protect it',
         ],
-        advice: 'Upgrade it, or remove it from the cluster.',
+        advice: 'Migrate it to this store, or remove it from the cluster.',
       });
     }
   }

@@ -56,7 +56,7 @@ function findUnreachable(cluster: Cluster, notes: Notes): void {
 function unreachableAdvice({ facts, members }: Cluster): string {
   const askStatus = adviceInFolder(facts, { code: 'ask-status' });
   if (askStatus === undefined)
-    return 'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. etcd and release 0.3.0 do not respond until they have had a leader.';
+    return 'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. etcd does not respond until it has had a leader.';
   // The check of the members reports those that the cluster lists, so this one is known only to the folder.
   return members?.every(({ name }) => name !== '') === true
     ? `The cluster does not list this member, so do not start it on its old data. ${askStatus}`

@@ -90,7 +90,6 @@ export const SEVERITIES = {
   'backup-other-histories': 'info',
   'backup-plain-files': 'warning',
   'backup-recipients-differ': 'warning',
-  'backup-older-release': 'warning',
   recipe: 'info',
 } as const;
 

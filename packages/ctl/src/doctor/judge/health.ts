@@ -65,9 +65,7 @@ export function checkHealth(cluster: Cluster, responder: Responder, notes: Notes
       `it reports the cause ${health.cause ?? 'unknown'}`,
       ...(isDisk ? [`its recent WAL syncs took ${recentSyncMs} ms${waiting}`] : []),
       ...(health.state === 'degraded'
-        ? [
-            'it knows of no other member that does better (etcd and releases up to 0.4.0 give no report)',
-          ]
+        ? ['it knows of no other member that does better (etcd gives no report)']
         : []),
       clients,
     ],

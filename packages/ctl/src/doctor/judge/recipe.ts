@@ -17,7 +17,7 @@ type Part = RecipePart | typeof ON_GATEWAY;
 const REPORTED_BY: Partial<Record<Part, readonly FindingId[]>> = {
   autopilot: ['autopilot-partial'],
   compaction: ['compaction-missing'],
-  'encrypted backup': ['backup-recipients-differ', 'backup-older-release'],
+  'encrypted backup': ['backup-recipients-differ'],
 };
 
 const PORTS = [

@@ -42,7 +42,7 @@ export interface RepairRequest {
   readonly name?: string | undefined;
   /** The digest of the asker's `--initial-cluster-token`, if its flags are all that says which cluster it belongs to. */
   readonly clusterToken?: string | undefined;
-  /** Whether the asker's data directory is empty. It then has its `memberId` from a peer. Release 0.3.0 usually sends no id instead. */
+  /** Whether the asker's data directory is empty. It then has its `memberId` from a peer. */
   readonly isEmpty?: boolean | undefined;
   /** Whether the asker adds itself to the cluster if that has no place for it. */
   readonly wouldJoin?: boolean | undefined;

@@ -61,16 +61,16 @@ it('knows no lag while it is cut off from all others', async () => {
   ]);
 });
 
-it('asks an older release for its version, and knows its lag only from a leader that reports it', async () => {
+it('asks etcd for its version, and knows its lag only from a leader that reports it', async () => {
   const { answers } = cluster.network;
-  const older = new Set([idOf(third)]);
+  const etcds = new Set([idOf(third)]);
   cluster.network.answers = (id, request) =>
-    older.has(id) && request.path === STATUS_PATH
+    etcds.has(id) && request.path === STATUS_PATH
       ? Promise.resolve({ status: 404, body: Buffer.of() })
       : answers(id, request);
-  const reported = { kind: Kind.OLDER_KV, version: '3.7.1' };
+  const reported = { kind: Kind.ETCD, version: '3.7.1' };
   expect(await statusOf(idOf(third))).toMatchObject([{ ...reported, lag: 0n }]);
-  older.add(idOf(leader));
+  etcds.add(idOf(leader));
   expect(await statusOf(idOf(third), idOf(follower))).toMatchObject([
     { ...reported, lag: -1n },
     { lag: 0n },
@@ -95,10 +95,9 @@ it('asks each peer once for any number of callers', async () => {
 });
 
 it('recognises etcd, and believes neither a malformed report nor that of another member', async () => {
-  const ask = (status: number, body: unknown, isOurs?: boolean): Promise<unknown> =>
+  const ask = (status: number, body: unknown): Promise<unknown> =>
     askStatus(
       {
-        takesSnapshots: () => isOurs,
         call: (_, { path }) =>
           Promise.resolve(
             path === STATUS_PATH
@@ -108,8 +107,7 @@ it('recognises etcd, and believes neither a malformed report nor that of another
       },
       10n as MemberId,
     );
-  expect(await ask(404, '', false)).toEqual({ kind: Kind.ETCD, version: '3.6.4' });
-  expect(await ask(404, '')).toEqual({ kind: Kind.OTHER, version: '3.6.4' });
+  expect(await ask(404, '')).toEqual({ kind: Kind.ETCD, version: '3.6.4' });
   const report = { id: 'a', version: '3.7.1', commitIndex: 2, appliedIndex: 1 };
   expect(await ask(200, report)).toMatchObject({ kind: Kind.KV });
   expect(await ask(503, report)).toEqual(NO_STATUS);

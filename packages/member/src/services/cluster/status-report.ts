@@ -59,9 +59,9 @@ export const isIndex = (value: unknown): value is number =>
 const isVersion = (value: unknown): value is string =>
   typeof value === 'string' && VERSION.test(value);
 
-/** Never rejects. A member that lacks our route is asked for `/version`, which every etcd and every release of ours has. */
+/** Never rejects. A member that lacks our route is etcd, and is asked for `/version`. */
 export async function askStatus(
-  peers: Pick<PeerTransport, 'call' | 'takesSnapshots'>,
+  peers: Pick<PeerTransport, 'call'>,
   id: MemberId,
 ): Promise<PeerStatus> {
   const get = async (path: string): Promise<Readonly<Record<string, unknown>> | 'absent'> => {
@@ -79,12 +79,7 @@ export async function askStatus(
     const fields = await get(STATUS_PATH);
     if (fields !== 'absent') return statusIn(fields, id);
     const version = fieldsOf(await get('/version'))['etcdserver'];
-    if (!isVersion(version)) return NO_STATUS;
-    const isOurs = peers.takesSnapshots(id);
-    return {
-      kind: isOurs === undefined ? Kind.OTHER : isOurs ? Kind.OLDER_KV : Kind.ETCD,
-      version,
-    };
+    return isVersion(version) ? { kind: Kind.ETCD, version } : NO_STATUS;
   } catch {
     // The response to the client says that this member's state is unknown.
     return NO_STATUS;

@@ -9,7 +9,6 @@ import { newIdentity, NO_IDENTITY } from '../../ports/cluster-identity.js';
 import type { MemberId } from '../../ports/ids.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeIdentitySet, memberListOf } from '../../requests/identity-codec.js';
-import { handlesIdentity } from '../../state/cluster-identity.js';
 import type { MemberContext } from '../../context/context.js';
 import { exchangeIdentities, type IdentityReport } from './identity-report.js';
 
@@ -54,7 +53,6 @@ export class IdentityMonitor {
   }
 
   start(): void {
-    if (!handlesIdentity(this.#context.storage.store)) return;
     this.#show();
     this.#task.every(CHECK_INTERVAL_MS, () => {
       this.check();

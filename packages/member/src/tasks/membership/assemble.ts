@@ -1,7 +1,6 @@
 /** Builds the parts that change the membership, announce this member to the cluster, and decide the cluster version. */
 import { newIdentity } from '../../ports/cluster-identity.js';
 import { FEATURE_VERSION } from '../../ports/version.js';
-import { handlesIdentity } from '../../state/cluster-identity.js';
 import { askLeaderParts } from '../../context/ask-leader.js';
 import { tokenForEtcd } from '../../pipeline/access/simple-tokens.js';
 import type { MemberContext } from '../../context/context.js';
@@ -76,6 +75,6 @@ export function assembleCluster(context: MemberContext, published: () => void): 
 
 /** An entry without client URLs would not end the founding, so a second offer could be taken after it. */
 function offeredIdentity({ config, ports, state }: MemberContext): string | undefined {
-  const mayOffer = handlesIdentity(state.store) && config.advertiseClientUrls.length > 0;
+  const mayOffer = config.advertiseClientUrls.length > 0;
   return mayOffer && state.identity.isBeingFounded ? newIdentity(ports) : undefined;
 }

@@ -36,7 +36,7 @@ export const CLUSTERING_FLAGS = [
     name: 'strict-founding',
     type: 'bool',
     default: 'true',
-    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty. Turn it off only for a first start without a listed member, or together with members of etcd or release 0.7.0.',
+    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty. Turn it off only for a first start without a listed member, or together with members of etcd.',
     isOwn: true,
     fields: { member: 'strictFounding' },
   },

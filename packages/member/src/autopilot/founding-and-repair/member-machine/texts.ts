@@ -27,7 +27,7 @@ export const WITHDRAWN_HINT =
   'do not stop this member before you have saved its data with "kvctl snapshot save --consistency=s": its open store may be the last copy';
 export const STRICT_HINT: string =
   `start every member of --initial-cluster, each with the same list and token. If this member should have data, ${CHECK_MOUNT}. ` +
-  'If this is the first start of the cluster, and a listed member cannot start yet or runs etcd or release 0.7.0, use --strict-founding=false for this one start';
+  'If this is the first start of the cluster, and a listed member cannot start yet or runs etcd, use --strict-founding=false for this one start';
 export const LATE_HINT: string =
   `start the other members. If this member should have data, ${CHECK_MOUNT}. ` +
   'Only if it has never run in this cluster, use --strict-founding=false for this one start';
@@ -61,7 +61,7 @@ export function unfinishedFounding(
     hint:
       'compare the flags with those of that member. If it was restored from a backup, restore this one too: see "Restore a cluster" in the manual. ' +
       (clusterId === entry.clusterId
-        ? 'If this is the first start of the cluster, and that member runs etcd, release 0.7.0 or --strict-founding=false, use --strict-founding=false for this one start too'
+        ? 'If this is the first start of the cluster, and that member runs etcd or has --strict-founding=false, use --strict-founding=false for this one start too'
         : 'If it has founded with other flags, stop it, move the folder member out of its data directory, and start it with the flags of this one'),
   };
 }
