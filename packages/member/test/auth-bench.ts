@@ -1,4 +1,5 @@
 /** A test fixture for the Auth service. It applies entries directly, without Raft, and uses a trivial password hash. */
+import { silentLogger } from '@kv/base';
 import { authService, type UnaryMethod } from '@kv/proto';
 import { AuthService } from '../src/services/auth/auth-service.js';
 import { LoginAttempts } from '../src/services/auth/login-attempts.js';
@@ -49,7 +50,7 @@ export class AuthBench {
         issue: ({ user, tokenPrefix, index }) =>
           Promise.resolve(`${user}:${tokenPrefix}.${String(index)}`),
       },
-      attempts: new LoginAttempts({ monotonicMs: () => 0 }),
+      attempts: new LoginAttempts({ monotonicMs: () => 0 }, silentLogger),
     });
     const declared = declareService({
       methods: authService,

@@ -136,9 +136,14 @@ describe('a login', () => {
     expect(bench.hashed.length).toBe(before + 3);
   });
 
-  it('is refused after ten wrong ones in a minute', async () => {
+  it('succeeds while another client at the same address repeats an old password', async () => {
+    for (let n = 0; n < 20; n++) expect(await logIn('ann', 'old')).toMatch('authentication failed');
+    expect(await logIn('ann', "ann's")).toMatchObject({ token: expect.any(String) as string });
+  });
+
+  it('is refused after ten different wrong ones in a minute', async () => {
     for (let n = 0; n < 10; n++) {
-      expect(await logIn('ann', 'x')).toMatch('authentication failed');
+      expect(await logIn('ann', `guess ${n}`)).toMatch('authentication failed');
     }
     expect(await logIn('ann', "ann's")).toBe('etcdserver: too many requests');
     expect(await logIn('bob', "bob's")).toMatchObject({ token: expect.any(String) as string });

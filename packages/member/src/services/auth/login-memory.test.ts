@@ -2,6 +2,7 @@
  * Goal: the memory that access control keeps for clients is limited in bytes and counted in the budget, and a flood of
  * logins evicts only the flooding user's entries.
  */
+import { silentLogger } from '@kv/base';
 import { MemoryBudget } from '@kv/load';
 import { authService, kvService } from '@kv/proto';
 import { afterEach, expect, it } from 'vitest';
@@ -30,14 +31,22 @@ async function open(limitBytes: number): Promise<MemberWithUsers & { budget: Mem
 it('invented login names take bounded memory, and do not reset the guesses for a real user', () => {
   let nowMs = 0;
   const budget = new MemoryBudget({ limitBytes: 4 * MIB });
-  const attempts = new LoginAttempts({ monotonicMs: () => nowMs }, budget);
-  for (let n = 0; n < 10; n++) attempts.begin('root', '10.0.0.1:1');
-  for (let n = 0; n < 11_000; n++) attempts.begin(String(n).padEnd(1000), '10.0.0.1:1', false);
+  const attempts = new LoginAttempts({ monotonicMs: () => nowMs }, silentLogger, budget);
+  const begin = (user: string, password = '') =>
+    attempts.begin({
+      user,
+      password,
+      address: '10.0.0.1:1',
+      userExists: user === 'root',
+      isConfirmed: true,
+    });
+  for (let n = 0; n < 10; n++) begin('root', String(n));
+  for (let n = 0; n < 11_000; n++) begin(String(n).padEnd(1000));
   expect(budget.usedBytes).toBeGreaterThan(0);
   expect(budget.usedBytes).toBeLessThanOrEqual(MIB / 4);
-  expect(attempts.begin('root', '10.0.0.1:1')).toBeUndefined();
+  expect(begin('root')).toBeUndefined();
   nowMs += 60_000;
-  attempts.begin('other', '10.0.0.1:1', false);
+  begin('other');
   expect(budget.usedBytes).toBe(0);
 });
 

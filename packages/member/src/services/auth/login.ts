@@ -135,7 +135,13 @@ class LoggingIn {
     }
     const refusal = unconfirmed?.refusal ?? rpcErrorOf;
     const isConfirmed = unconfirmed === undefined;
-    const succeeded = attempts.begin(name, peer.address, user !== undefined, isConfirmed);
+    const succeeded = attempts.begin({
+      user: name,
+      password,
+      address: peer.address,
+      userExists: user !== undefined,
+      isConfirmed,
+    });
     if (succeeded === undefined) {
       this.#fail(refusal('tooManyRequests'));
       return;

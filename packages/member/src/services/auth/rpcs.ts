@@ -39,7 +39,7 @@ function create(parts: Dependencies): AuthService {
     headers: parts.headers,
     tokens: parts.auth.tokens,
     passwords: ports.passwords,
-    attempts: new LoginAttempts(ports.clock, ports.budget),
+    attempts: new LoginAttempts(ports.clock, ports.logger, ports.budget),
     budget: ports.budget,
     local: localLogins(parts),
   });
