@@ -9,7 +9,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { generateManifest, MANIFEST } from './manifest.js';
 import { CHART, helm, needHelm, textOf } from './rig/helm.js';
-import { RECIPIENT, VARIANTS } from './variants.js';
+import { POST_QUANTUM_RECIPIENT, RECIPIENT, VARIANTS } from './variants.js';
 
 const folder = temporaryDirectory();
 afterAll(() => {
@@ -96,7 +96,9 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
     expect(flags.filter((flag) => !known.includes(`| \`${flag}\``))).toEqual([]);
     expect(text).toContain('--initial-restore-at=12000000\n');
     expect(text).not.toContain('--initial-restore-bump-revision');
-    expect(text).toContain(`--backup-recipient=${RECIPIENT},${RECIPIENT}\n`);
+    expect(text).toContain(
+      `--backup-recipient=${POST_QUANTUM_RECIPIENT},${POST_QUANTUM_RECIPIENT}\n`,
+    );
   });
 
   it.each([0, 3_000_000_000])('passes an explicit bump of %i', async (bump) => {
@@ -233,6 +235,7 @@ describe('helm', { ...needs(needHelm()), timeout: 120_000 }, () => {
     ['persistence.size=10GB', 'persistence.size'],
     ['backup.enabled=true,backup.interval=often', 'backup.interval'],
     ['backup.enabled=true,backup.recipients={secret}', 'backup.recipients'],
+    [`backup.enabled=true,backup.recipients={${RECIPIENT},${POST_QUANTUM_RECIPIENT}}`, '-pq=false'],
     ['backup.s3Url=s3://bucket', 'backup.enabled'],
     ['backup.enabled=true,backup.s3Url=s3://bucket,backup.existingClaim=a', 'backup.s3Url'],
     ['restore.enabled=true', 'restore.existingClaim'],

@@ -1,6 +1,7 @@
 /** Values for each option of the chart, and for all that can be combined. */
 
 /** Any text of this form passes the schema. */
+export const POST_QUANTUM_RECIPIENT: string = `age1pq1${'q'.repeat(1952)}`;
 export const RECIPIENT: string = `age1${'q'.repeat(58)}`;
 
 const ownTls = {
@@ -79,7 +80,7 @@ export const VARIANTS: Readonly<Record<string, object>> = {
   'all-on-volumes': {
     ...together,
     tls: ownTls,
-    backup: { enabled: true, recipients: [RECIPIENT, RECIPIENT] },
+    backup: { enabled: true, recipients: [POST_QUANTUM_RECIPIENT, POST_QUANTUM_RECIPIENT] },
     restore: {
       enabled: true,
       existingClaim: 'old',

@@ -46,6 +46,8 @@
 {{- fail "backup.accessModes: all members mount the backup's volume. Use ReadWriteMany." -}}
 {{- else if and .enabled (not .recipients) (not .unencrypted) -}}
 {{- fail "backup.recipients: without a public key, the backup would hold all values and password hashes as plain text. Add a key of age, or set backup.unencrypted to true." -}}
+{{- else if and (regexMatch ",age1pq1" (printf ",%s" (join "," .recipients))) (regexMatch ",age1[a-z0-9]{58}," (printf ",%s," (join "," .recipients))) -}}
+{{- fail "backup.recipients: age forbids mixing post-quantum keys (age1pq1...) with X25519 keys. Use one kind: `age-keygen -pq=false` creates an X25519 key." -}}
 {{- else if and .recipients .unencrypted -}}
 {{- fail "backup.unencrypted: backup.recipients is set too. Use only one of the two." -}}
 {{- end -}}

@@ -4,12 +4,11 @@ import { brandError, CodedError } from '@kv/wire';
 /**
  * - `badKey`: a recipient or an identity file is malformed or cannot be read.
  * - `wrongKey`: the file was encrypted for none of the identities.
- * - `damaged`: the file was changed or truncated, or is no binary age file for an X25519 key.
+ * - `damaged`: the file was changed or truncated, or is no binary age file for a key of `age-keygen`.
  */
 export type AgeErrorCode = 'badKey' | 'wrongKey' | 'damaged';
 
-export const ONLY_X25519 =
-  'but only the X25519 keys that `age-keygen` creates by default are supported';
+export const ONLY_NATIVE = 'but only the keys that `age-keygen` creates are supported';
 
 export class AgeError extends CodedError<AgeErrorCode> {
   static {

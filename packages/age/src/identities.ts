@@ -1,6 +1,7 @@
 /** The secret keys with which files are decrypted, as `age-keygen` writes them. */
 import { AgeError } from './errors.js';
 import { readSecretKeys, secretKeysIn } from './identity-files.js';
+import type { KeyKind } from './recipients.js';
 
 export interface Identities {
   /** Returns the key of the file with this header, after checking the header's MAC. Throws AgeError `wrongKey` or `damaged`. */
@@ -10,14 +11,15 @@ export interface Identities {
 /** The library has no error classes. */
 const NO_MATCH = /no identity matched/;
 /** The stanzas of a header that only a passphrase or another kind of key opens. */
-const OTHER_STANZA = /^-> (scrypt|ssh-\w+|mlkem768\w+|piv-p256|p256tag) /m;
+const OTHER_STANZA = /^-> (scrypt|ssh-\w+|piv-p256|(mlkem768)?p256tag) /m;
+const NATIVE_STANZA = /^-> (X25519|mlkem768x25519) /m;
 
 function unopened(header: Uint8Array): AgeError {
   const text = Buffer.from(header).toString('latin1');
-  if (text.includes('\n-> X25519 ') || !OTHER_STANZA.test(text)) {
+  if (NATIVE_STANZA.test(text) || !OTHER_STANZA.test(text)) {
     return new AgeError('wrongKey', 'it was encrypted for none of the given identities');
   }
-  const message = 'it was encrypted with a passphrase, or for a key that is not X25519';
+  const message = 'it was encrypted with a passphrase, or for an SSH key or the key of a plugin';
   return new AgeError('damaged', `${message}. Decrypt it with \`age -d\` first`);
 }
 
@@ -44,12 +46,14 @@ async function identitiesOf(keys: readonly string[]): Promise<Identities> {
   };
 }
 
-/** Returns a new secret key and its public key. Operators use `age-keygen`; this is for simulations and benchmarks. */
-export async function newKeyPair(): Promise<{
+/** Returns a new secret key and its public key. The default is X25519, which every release of age can open. */
+export async function newKeyPair(kind: KeyKind = 'x25519'): Promise<{
   readonly identity: string;
   readonly recipient: string;
 }> {
   const age = await import('age-encryption');
-  const identity = await age.generateX25519Identity();
+  const identity = await (kind === 'x25519'
+    ? age.generateX25519Identity()
+    : age.generateHybridIdentity());
   return { identity, recipient: await age.identityToRecipient(identity) };
 }

@@ -4,19 +4,18 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { isMainThread } from 'node:worker_threads';
 import { textOfFile } from '@kv/wire';
-import { AgeError, ONLY_X25519 } from './errors.js';
+import { AgeError, ONLY_NATIVE } from './errors.js';
 
 const PROTECTED = /^(age-encryption\.org\/|-----BEGIN AGE ENCRYPTED FILE)/;
 
 /** People keep all their keys in one file, so these are skipped. They explain the error only if no usable key remains. */
 const OTHER_KINDS: readonly (readonly [RegExp, string])[] = [
-  [/^(-----BEGIN [A-Z ]*PRIVATE KEY|ssh-)/, `an SSH key, ${ONLY_X25519}`],
-  [/^AGE-SECRET-KEY-PQ-/, `a post-quantum key, ${ONLY_X25519}`],
-  [/^AGE-PLUGIN-/, `the key of a plugin, ${ONLY_X25519}`],
+  [/^(-----BEGIN [A-Z ]*PRIVATE KEY|ssh-)/, `an SSH key, ${ONLY_NATIVE}`],
+  [/^AGE-PLUGIN-/, `the key of a plugin, ${ONLY_NATIVE}`],
   [/^(Public key: )?age1/, 'a public key. Give the file that `age-keygen` wrote'],
 ];
 
-/** Returns the X25519 keys of the files. Each is read once, so it may be a pipe, or `-` for standard input. Throws AgeError `badKey`. */
+/** Returns the secret keys of the files. Each is read once, so it may be a pipe, or `-` for standard input. Throws AgeError `badKey`. */
 export async function readSecretKeys(paths: readonly string[]): Promise<readonly string[]> {
   const files = new Map<string, string>();
   for (const path of new Set(paths)) {

@@ -6,6 +6,6 @@ export { labelOf } from './header.js';
 export { newKeyPair, parseIdentities, readIdentities } from './identities.js';
 export type { Identities } from './identities.js';
 export { readSecretKeys } from './identity-files.js';
-export { parseRecipients } from './recipients.js';
+export { kindOfRecipient, parseRecipients } from './recipients.js';
 export type { Recipients } from './recipients.js';
 export { decrypt, encrypt, Encrypter } from './stream.js';

@@ -1,7 +1,7 @@
 /** The public keys for which files are encrypted. The library of age's authors parses them, and makes the header of each file. */
 import { createHash } from 'node:crypto';
 import { invariant } from '@kv/wire';
-import { AgeError, ONLY_X25519 } from './errors.js';
+import { AgeError, ONLY_NATIVE } from './errors.js';
 import { headerLength, LABEL_STANZA, type Header } from './header.js';
 
 export interface Recipients {
@@ -11,17 +11,27 @@ export interface Recipients {
   newHeader(label?: string): Promise<Header>;
 }
 
-/** Other kinds of recipient are refused, because they need a plugin or a newer `age` program to be decrypted. */
-const X25519_RECIPIENT = /^age1[02-9ac-hj-np-z]{58}$/;
+/** `age-keygen` creates X25519 keys by default up to age 1.3, and post-quantum keys from 1.4 on. */
+export type KeyKind = 'x25519' | 'postQuantum';
+
+/** Other kinds of recipient are refused, because we could not decrypt their files. */
+const NATIVE_RECIPIENT = /^(age1[02-9ac-hj-np-z]{58}|age1pq1[02-9ac-hj-np-z]{1952})$/;
+
+/** The kind of a public key of age. */
+export const kindOfRecipient = (text: string): KeyKind =>
+  text.trim().startsWith('age1pq1') ? 'postQuantum' : 'x25519';
+
+/** As in age: whoever could break the X25519 key would open the file, so the post-quantum key would protect nothing. */
+const MIXED_KINDS =
+  'the recipients mix post-quantum keys (age1pq1...) with X25519 keys, which age forbids. Use one kind: `age-keygen -pq=false` creates an X25519 key, and `age-keygen -pq` a post-quantum one';
 
 /** Bech32 has no 1 in its data, so a second 1 ends the name of a plugin. */
 const OTHER_KINDS: readonly (readonly [RegExp, string])[] = [
   [/^(ssh-|ecdsa-sha2-|sk-)/, 'an SSH key'],
-  [/^age1(tag)?pq1/, 'a post-quantum key'],
   [/^age1[a-z][a-z0-9.+_-]*1[02-9ac-hj-np-z]{32,}$/, 'the key of a plugin'],
 ];
 
-/** Throws AgeError `badKey` unless each text is a public key of age, and there is at least one. */
+/** Throws AgeError `badKey` unless each text is a public key of age, there is at least one, and all are of one kind. */
 export async function parseRecipients(given: readonly string[]): Promise<Recipients> {
   const texts = given.map((text) => text.trim());
   if (texts.length === 0) throw new AgeError('badKey', 'no recipient was given');
@@ -31,6 +41,7 @@ export async function parseRecipients(given: readonly string[]): Promise<Recipie
     const subject = texts.length === 1 ? 'the recipient' : `recipient ${n + 1}`;
     throw new AgeError('badKey', `${subject} ${problem}`);
   }
+  if (new Set(texts.map(kindOfRecipient)).size > 1) throw new AgeError('badKey', MIXED_KINDS);
   const keys = [...new Set(texts)].sort();
   const lines = keys.map((key) => `${key}\n`).join('');
   return {
@@ -43,11 +54,14 @@ async function problemOf(text: string): Promise<string | undefined> {
   if (/AGE-(SECRET-KEY|PLUGIN)-/i.test(text)) {
     return 'is a secret key. Give its public key, which `age-keygen -y FILE` prints';
   }
-  if (!X25519_RECIPIENT.test(text)) {
+  if (!NATIVE_RECIPIENT.test(text)) {
+    if (text.length !== 62 && kindOfRecipient(text) === 'postQuantum') {
+      return 'is not a whole post-quantum key of age, which has 1,959 characters';
+    }
     // A key of the usual length is more likely to have an l mistyped as 1.
     const kind =
       text.length === 62 ? undefined : OTHER_KINDS.find(([form]) => form.test(text))?.[1];
-    if (kind !== undefined) return `is ${kind}, ${ONLY_X25519}`;
+    if (kind !== undefined) return `is ${kind}, ${ONLY_NATIVE}`;
     return 'is not a public key of age, which has 62 characters and begins with age1';
   }
   // The library is loaded first, so that a failure to load it is not reported as a bad key.

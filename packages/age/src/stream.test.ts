@@ -10,6 +10,7 @@ import { parseRecipients } from './recipients.js';
 import { decrypt, encrypt } from './stream.js';
 
 const [ann, bob] = [await newKeyPair(), await newKeyPair()];
+const eve = await newKeyPair('postQuantum');
 const identitiesIn = (text: string) => parseIdentities(new Map([['keys.txt', text]]));
 
 const plainOf = (length: number): Buffer => Buffer.alloc(length, 'seven b');
@@ -43,6 +44,15 @@ it.each(LENGTHS)('agrees with the library on %i bytes, in pieces of any size', a
     expect(plain.equals(await decrypter.decrypt(await seal(plain, size)))).toBe(true);
     expect(plain.equals(await open(theirs, size))).toBe(true);
   }
+});
+
+it('encrypts for a post-quantum key, and opens files of both kinds with one identity file', async () => {
+  const [older, newer] = [await seal(plainOf(9)), await seal(plainOf(9), 9, [eve.recipient])];
+  expect(newer.toString('latin1')).toContain('\n-> mlkem768x25519 ');
+  for (const file of [older, newer])
+    expect(await open(file, 500, `${ann.identity}\n${eve.identity}`)).toEqual(plainOf(9));
+  await expect(open(newer)).rejects.toMatchObject({ code: 'wrongKey' });
+  await expect(open(older, 500, eve.identity)).rejects.toMatchObject({ code: 'wrongKey' });
 });
 
 it('opens with the key of any one recipient, and with no other', async () => {
@@ -106,8 +116,11 @@ const mistyped = (key: string): string =>
 it.each<[string, readonly string[]]>([
   ['no recipient was given', []],
   ['the recipient is not a public key of age', ['']],
-  ['the recipient is an SSH key, but only the X25519 keys', ['ssh-ed25519 AAAA']],
-  ['the recipient is a post-quantum key, but only', [`age1pq1${'q'.repeat(1952)}`]],
+  ['the recipient is an SSH key, but only the keys that', ['ssh-ed25519 AAAA']],
+  ['the recipient is not a whole post-quantum key', [eve.recipient.slice(0, 1000)]],
+  ['the recipient is not a valid public key', [mistyped(eve.recipient)]],
+  ['`age-keygen -pq=false` creates an X25519 key', [ann.recipient, eve.recipient]],
+  ['the recipient is the key of a plugin', [`age1tagpq1${'q'.repeat(2000)}`]],
   ['the recipient is the key of a plugin, but only', [`age1yubikey1${'q'.repeat(59)}`]],
   ['the recipient is a secret key', ['AGE-PLUGIN-YUBIKEY-1QQQQ']],
   ['recipient 2 is not a valid public key', [ann.recipient, mistyped(bob.recipient)]],
@@ -123,8 +136,8 @@ it.each([
   ['holds a public key', ann.recipient],
   ['is itself encrypted', 'age-encryption.org/v1\n-> scrypt'],
   ['is itself encrypted, and passphrases are not', '-----BEGIN AGE ENCRYPTED FILE-----\n'],
-  ['holds an SSH key, but only the X25519 keys', '-----BEGIN OPENSSH PRIVATE KEY-----\n'],
-  ['holds a post-quantum key, but only', '# comment\nAGE-SECRET-KEY-PQ-1QQQQ\n'],
+  ['holds an SSH key, but only the keys that', '-----BEGIN OPENSSH PRIVATE KEY-----\n'],
+  ['has no valid secret key of age in line 2', '# comment\nAGE-SECRET-KEY-PQ-1QQQQ\n'],
   ['holds the key of a plugin, but only', 'AGE-PLUGIN-YUBIKEY-1QQQ'],
   ['has no valid secret key of age in line 2', `\n${mistyped(ann.identity)}`],
 ])('refuses an identity file that %s', async (message, text) => {
@@ -150,7 +163,6 @@ it('does not repeat a key that was given in place of its file', async () => {
 
 it.each([
   'AGE-PLUGIN-YUBIKEY-1QQQ',
-  'AGE-SECRET-KEY-PQ-1QQQ',
   '-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n-----END OPENSSH PRIVATE KEY-----',
   'Public key: age1qqq',
 ])('finds its key beside %j, in the same file or another', async (other) => {

@@ -73,6 +73,13 @@ it.each<[string, Command]>([
     'no key for any recipient',
     async (draft) => set(draft, { ETCD_BACKUP_RECIPIENT: (await newKeyPair()).recipient }),
   ],
+  [
+    'age-keygen -pq=false',
+    async (draft) => {
+      const keys = [await newKeyPair(), await newKeyPair('postQuantum')];
+      return set(draft, { ETCD_BACKUP_RECIPIENT: keys.map((key) => key.recipient).join(',') });
+    },
+  ],
   ['none is prepared', cancelRestore],
   ['has no member m3=h', (draft) => sync(draft, { members: ['m3=h'] })],
   ['line break', (draft) => set(draft, { A: 'b\nETCD_NAME=c' })],

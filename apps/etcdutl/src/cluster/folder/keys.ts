@@ -77,6 +77,13 @@ export async function withBackupTarget(
   return { ...description, backup: { target, recipient } };
 }
 
+/** Refuses a list of recipients with which no member would start. */
+export async function requireRecipients(list: string): Promise<void> {
+  await parseRecipients(list.split(',')).catch((error: unknown) => {
+    throw error instanceof AgeError ? failure(`backup-recipient: ${error.message}`) : error;
+  });
+}
+
 /** Says why the folder could not decrypt what the members are told to write. */
 export async function backupKeyProblem(
   draft: Draft,
@@ -108,7 +115,7 @@ async function ensureBackupKey(draft: Draft): Promise<string> {
     draft.supersede(BACKUP_KEY_FILE, `# public key: ${recipient}\n${identity}\n`);
     return recipient;
   }
-  const recipient = /^# public key: (age1\w+)\s+AGE-SECRET-KEY-1\w{58}/m.exec(text)?.[1];
+  const recipient = /^# public key: (age1\w+)\s+AGE-SECRET-KEY-(PQ-)?1\w{58}/m.exec(text)?.[1];
   if (recipient !== undefined) return recipient;
   throw failure(
     `${draft.shown(BACKUP_KEY_FILE)} is not a key as age-keygen writes it; move it away`,

@@ -11,7 +11,7 @@ import {
 } from '../model/small-member.js';
 import { loadChecked } from './check.js';
 import type { Draft } from './draft.js';
-import { BACKUP_KEY_FILE, backupKeyProblem, withBackupTarget } from './keys.js';
+import { BACKUP_KEY_FILE, backupKeyProblem, requireRecipients, withBackupTarget } from './keys.js';
 import { variablesOf } from './member-settings.js';
 import { backupSteps, installSteps, type Report } from './next-steps.js';
 import { render } from './render.js';
@@ -84,6 +84,8 @@ export async function withSettings(
   if (SMALL_MEMBER in changes) next = withSmallMember(next, small);
   if (target !== undefined) next = await withBackupTarget(draft, next, target);
   else if ('ETCD_BACKUP_DIR' in changes) next = { ...next, backup: undefined };
+  const recipients = 'ETCD_BACKUP_RECIPIENT' in changes && next.settings['ETCD_BACKUP_RECIPIENT'];
+  if (typeof recipients === 'string') await requireRecipients(recipients);
   // An operator who keeps the key elsewhere gets a warning instead.
   if ('ETCD_BACKUP_RECIPIENT' in changes && draft.read(BACKUP_KEY_FILE) !== undefined) {
     const problem = await backupKeyProblem(draft, next);

@@ -179,6 +179,14 @@ it('adds a key to an encrypted backup, and leaves a plain one as it is', async (
   expect(plain.env('nh1')).not.toHaveProperty('ETCD_BACKUP_RECIPIENT');
 });
 
+it('adds a post-quantum key to a backup that is encrypted for such a key', async () => {
+  const world = new World();
+  const { recipient } = await newKeyPair('postQuantum');
+  await adopt(world, { ETCD_BACKUP_DIR: '/b', ETCD_BACKUP_RECIPIENT: recipient });
+  expect(world.read('backup.key')).toContain('AGE-SECRET-KEY-PQ-1');
+  expect(await world.run(backupKeyWarnings)).toBe('');
+});
+
 it('promises no access by certificate in a cluster that takes only passwords', async () => {
   const world = new World();
   await adopt(world);

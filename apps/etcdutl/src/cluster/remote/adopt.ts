@@ -2,7 +2,7 @@
  * `kvutl cluster adopt`: writes a folder for a running cluster. The folder begins at step 1 of `replace-ca`, with the cluster's present CAs as
  * the old ones, because it needs a CA whose key it has. It changes no machine.
  */
-import { newKeyPair } from '@kv/age';
+import { kindOfRecipient, newKeyPair } from '@kv/age';
 import { failure, Hint } from '../../utility.js';
 import { isIssuedBy, splitBundle } from '../certificates/index.js';
 import { draftTextOf } from '../folder/disk.js';
@@ -98,7 +98,8 @@ async function withBackup(
     ({ settings }) => settings['ETCD_BACKUP_RECIPIENT'],
   );
   if (target === undefined) return description;
-  const { identity, recipient } = await newKeyPair();
+  // The recipients of one file must all be of one kind.
+  const { identity, recipient } = await newKeyPair(kindOfRecipient(former ?? ''));
   draft.supersede(BACKUP_KEY_FILE, `# public key: ${recipient}\n${identity}\n`);
   if (former === undefined) return { ...description, backup: { target, recipient, isPlain: true } };
   const settings = { ...description.settings, ETCD_BACKUP_RECIPIENT: `${former},${recipient}` };
