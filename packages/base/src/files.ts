@@ -11,6 +11,7 @@ import {
   lstatSync,
   mkdirSync,
   openSync,
+  readFileSync,
   renameSync,
   rmSync,
   unlinkSync,
@@ -224,4 +225,16 @@ export class OwnFile {
     const found = lstatSync(to, { bigint: true, throwIfNoEntry: false });
     return found === undefined || found.size === this.#final?.size;
   }
+}
+
+/** Returns the soft limit with this name in /proc/self/limits: `Infinity` if there is no limit, and undefined if the system does not say. */
+export function processLimit(name: 'Max open files' | 'Max address space'): number | undefined {
+  let limits: string;
+  try {
+    limits = readFileSync('/proc/self/limits', 'utf8');
+  } catch {
+    return undefined;
+  }
+  const text = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(limits)?.[1];
+  return text === 'unlimited' ? Infinity : text === undefined ? undefined : Number(text);
 }

@@ -1,8 +1,15 @@
 /** `@kv/engine-rocksdb`: stores on RocksDB. Loaded by `etcd --storage-engine rocksdb`. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RocksDatabase } from '@harperfast/rocksdb-js';
-import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
+import {
+  cachedFilesMax,
+  type Change,
+  type Listing,
+  type Pair,
+  type StorageEngine,
+} from '@kv/engine';
 import { inOrder } from './in-order.js';
+import { SmallTables } from './small-tables.js';
 
 /** What one turn hands over, and what one part of a listing has at most. */
 const TURN_BYTES_MAX = 1024 * 1024;
@@ -21,6 +28,8 @@ export function open(path: string): Promise<StorageEngine> {
     minBlobSize: BLOB_BYTES_MIN,
     // There is one writer: no conflicts are looked for, and tables that were flushed need not stay in memory for that.
     maxWriteBufferSizeToMaintain: 1,
+    // RocksDB subtracts ten for its other files.
+    maxOpenFiles: cachedFilesMax() + 10,
   } as const;
   const families = FAMILY_NAMES.map((name) => RocksDatabase.open(path, { ...options, name }));
   return Promise.resolve(new RocksEngine(families));
@@ -57,12 +66,18 @@ class RocksEngine implements StorageEngine {
   readonly #families: readonly RocksDatabase[];
   /** Of the rest. What is not about pairs concerns all families, whichever is asked. */
   readonly #database: RocksDatabase;
+  /** For the families of heads and tails. In the other one, each write replaces the state, so its tables overlap and RocksDB merges them. */
+  readonly #small: ReadonlyMap<RocksDatabase, SmallTables>;
+  /** Settles when the merges and compactions so far have ended. Never rejects. */
+  #compacted: Promise<unknown> = Promise.resolve();
+  #compactions = 0;
 
   constructor(families: readonly RocksDatabase[]) {
     this.#families = families;
     const [database] = families;
     if (database === undefined) throw new Error('no column family');
     this.#database = database;
+    this.#small = new Map(families.slice(1).map((each) => [each, new SmallTables(lastKey(each))]));
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -85,6 +100,28 @@ class RocksEngine implements StorageEngine {
     });
     // It would wait for ever for a moment at which nothing has to wait.
     await this.#database.flush({ allowWriteStall: true });
+    for (const [family, small] of this.#small)
+      small.add(changes.filter(({ key }) => this.#familyOf(key) === family));
+    if (this.#compactions === 0) this.#mergeSmallTables();
+  }
+
+  #mergeSmallTables(): void {
+    for (const [family, small] of this.#small) {
+      const range = small.take();
+      if (range === undefined) continue;
+      // A failed merge loses nothing. If its cause is serious, RocksDB reports it to the next write.
+      this.#inTurn(() => family.compact({ ...range, bottommost: true })).catch(() => undefined);
+    }
+  }
+
+  /** The binding runs one compaction at a time, and a second one would wait in a thread of the pool that syncs the WAL. */
+  #inTurn(compact: () => Promise<void>): Promise<void> {
+    this.#compactions += 1;
+    const done = this.#compacted.then(compact).finally(() => {
+      this.#compactions -= 1;
+    });
+    this.#compacted = done.catch(() => undefined);
+    return done;
   }
 
   pairs(from: Uint8Array, to: Uint8Array): Listing<Pair> {
@@ -106,9 +143,13 @@ class RocksEngine implements StorageEngine {
     return inParts(found, (key) => key);
   }
 
-  async compact(range?: readonly [Uint8Array, Uint8Array]): Promise<void> {
+  compact(range?: readonly [Uint8Array, Uint8Array]): Promise<void> {
     const bounds = range && { start: range[0], end: range[1] };
-    for (const family of this.#families) await family.compact({ ...bounds, bottommost: true });
+    return this.#inTurn(async () => {
+      for (const family of this.#families) await family.compact({ ...bounds, bottommost: true });
+      // The newest tables may now be part of a large one.
+      for (const small of this.#small.values()) small.forget();
+    });
   }
 
   fileBytes(): number {
@@ -118,14 +159,19 @@ class RocksEngine implements StorageEngine {
     return sizes.reduce((sum, size) => sum + size, 0);
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    await this.#compacted;
     for (const family of this.#families) family.close();
-    return Promise.resolve();
   }
 
   #familyOf(key: Uint8Array): RocksDatabase {
     return this.#families[key[KIND_AT] ?? 0] ?? this.#database;
   }
+}
+
+function lastKey(family: RocksDatabase): Uint8Array | undefined {
+  const [key] = family.getKeys({ reverse: true, limit: 1 }) as Iterable<Uint8Array>;
+  return key;
 }
 
 /** What the engine finds, opened now, as it shows what there is at this moment. Its bytes are used again for what it finds next. */

@@ -30,3 +30,17 @@ it('leaves the files of large values alone while more are written', async () => 
   expect(valueFiles()).toHaveLength(60);
   await engine.close();
 });
+
+it('merges the files of many small writes', async () => {
+  const path = mkdtempSync(join(folder, 'small-'));
+  const engine = await open(path);
+  const names = new Names(1);
+  for (let id = 1; id <= 64; id++) {
+    await engine.write([
+      { key: names.run('heads', id), value: Buffer.alloc(30, id) },
+      { key: names.run('tails', id), value: Buffer.alloc(4096, id) },
+    ]);
+  }
+  await engine.close();
+  expect(readdirSync(path).filter((name) => /\.(sst|blob)$/.test(name))).toHaveLength(3);
+});

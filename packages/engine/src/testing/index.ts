@@ -4,5 +4,6 @@ export { engineContract } from './engine-contract.js';
 export { fileHarness } from './file-harness.js';
 export { keysOf, listPairs } from './map-listing.js';
 export { MemoryCopies } from './memory-copies.js';
+export { quietHour } from './quiet-hour.js';
 export { storeHarness } from './store-harness.js';
 export { Names } from '../keys.js';

@@ -7,7 +7,6 @@ import { isSecure, joinHostPort, listenFailure, type EtcdUrl, type Logger } from
 import { systemCode } from '@kv/base/files';
 import { system } from '@kv/base/system';
 import type { DaemonConfig } from '../config/daemon-config.js';
-import { descriptorsMax } from '../http/process-metrics.js';
 import { ThreadedListener } from '../threads/threaded-listener.js';
 import { autoCertificate } from '../tls/auto-tls.js';
 import { ConnectingTls } from '../tls/connecting-tls.js';
@@ -17,15 +16,8 @@ import { Listener } from '../transport/listener.js';
 import type { ListenerOptions } from '../transport/listener.js';
 import { StartError } from './start-error.js';
 
-/**
- * File descriptors that are reserved for the WAL, the store and peer connections, and are not available to clients.
- * etcd reserves the same number.
- */
-const DESCRIPTORS_RESERVED = 150;
 /** How many of the reserved descriptors the peer listeners may use when clients have taken all others. The metrics listeners may use half of them. */
 const RESERVED_CONNECTIONS = 60;
-/** The connection limit if the system does not report a limit on file descriptors. */
-const CONNECTIONS_MAX_UNKNOWN = 100_000;
 
 export interface Listeners {
   readonly peer: readonly Listener[];
@@ -48,17 +40,6 @@ export const allOf = (listeners: Listeners): readonly (Listener | ThreadedListen
   ...listeners.metrics,
   ...listeners.peer,
 ];
-
-function connectionsMax(): number {
-  const descriptors = descriptorsMax();
-  if (descriptors === undefined) return CONNECTIONS_MAX_UNKNOWN;
-  if (descriptors > DESCRIPTORS_RESERVED) return descriptors - DESCRIPTORS_RESERVED;
-  throw new StartError(
-    'file descriptor limit of etcd process is too low; please set higher',
-    `limit ${descriptors.toString()}, recommended more than ${DESCRIPTORS_RESERVED.toString()}`,
-    { hint: 'raise it with ulimit -n' },
-  );
-}
 
 /** Formats an address as Go does in error messages: `127.0.0.1:2379`. */
 const addressText = (url: EtcdUrl): string =>
@@ -204,10 +185,10 @@ const texts = (urls: readonly EtcdUrl[]): readonly string[] => urls.map((url) =>
 /** Listens on all URLs of the configuration. If one fails, closes the others and throws a `StartError`. */
 export async function openListeners(
   daemon: DaemonConfig,
+  clientsMax: number,
   logger: Logger,
   budget?: ListenerOptions['budget'],
 ): Promise<Listeners> {
-  const clientsMax = connectionsMax();
   const openCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   const common = { logger, connectionsMax: clientsMax, reusePort: daemon.socketReusePort };
   const tls = await daemonTls(daemon, logger);

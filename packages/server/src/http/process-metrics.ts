@@ -4,6 +4,7 @@
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import type { Metrics } from '@kv/base';
+import { processLimit } from '@kv/base/files';
 import { FEATURE_GATES } from '../config/feature-gates.js';
 
 /** Returns the number of open file descriptors of this process, or 0 if /proc is not available. */
@@ -17,14 +18,8 @@ function descriptorsUsed(): number {
 
 /** Returns the limit on open file descriptors, or undefined if there is no limit or /proc is not available. */
 export function descriptorsMax(): number | undefined {
-  const limit = limitOf('Max open files');
+  const limit = processLimit('Max open files');
   return limit === Infinity ? undefined : limit;
-}
-
-/** Returns the soft resource limit with this name in /proc/self/limits, or undefined if it is not listed there. */
-function limitOf(name: string): number | undefined {
-  const text = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(textOf('/proc/self/limits'))?.[1];
-  return text === 'unlimited' ? Infinity : text === undefined ? undefined : Number(text);
 }
 
 function textOf(path: string): string {
@@ -71,7 +66,7 @@ export function processMetrics(metrics: Metrics, gates: ReadonlyMap<string, bool
   metrics.gaugeOf(
     'process_virtual_memory_max_bytes',
     'Limit on the virtual memory of the process, in bytes.',
-    () => Math.min(limitOf('Max address space') ?? 0, NO_LIMIT),
+    () => Math.min(processLimit('Max address space') ?? 0, NO_LIMIT),
   );
   for (const [verb, column] of [
     ['receive', 'InOctets'],

@@ -82,13 +82,15 @@ function resourcesOf(
   const valueOf = (name: string, labels = ''): number =>
     families.get(name)?.find((series) => series.labels === labels)?.value ?? 0;
   const limit = valueOf('os_fd_limit') || valueOf('process_max_fds');
+  // etcd has no such metric, and reserves 150.
+  const reserved = valueOf('kv_server_reserved_fds') || 150;
   return {
     inodes: (families.get('kv_disk_free_inodes') ?? []).map((series) => ({
       disk: labelOf(series, 'disk') ?? '',
       free: series.value,
       total: valueOf('kv_disk_limit_inodes', series.labels),
     })),
-    ...(limit > 0 && { descriptors: { used: valueOf('process_open_fds'), limit } }),
+    ...(limit > 0 && { descriptors: { used: valueOf('process_open_fds'), limit, reserved } }),
     certificates: (families.get('kv_certificate_not_after_timestamp_seconds') ?? []).map(
       (series) => ({
         source: labelOf(series, 'source') ?? '',

@@ -248,7 +248,11 @@ export interface Metrics extends MemberState {
     readonly free: number;
     readonly total: number;
   }[];
-  readonly descriptors?: { readonly used: number; readonly limit: number };
+  readonly descriptors?: {
+    readonly used: number;
+    readonly limit: number;
+    readonly reserved: number;
+  };
   /** The certificates and CAs that the member uses. The source is the flag that names the file. */
   readonly certificates?: readonly (Certificate & { readonly source: string })[];
   /** Whether the member has each flag of the production recipe. Absent for etcd. */

@@ -10,8 +10,6 @@ const FREE_INODES_FRACTION_MIN = 0.05;
 const DESCRIPTORS_FRACTION_MAX = 0.8;
 /** A snapshot or a new segment of the WAL creates several files at once. */
 const INODES_NEEDED = 4;
-/** A member keeps this many descriptors from its clients. */
-const DESCRIPTORS_RESERVED = 150;
 
 export function checkResources(cluster: Cluster, notes: Notes): void {
   for (const { label, metrics } of everyMetrics(cluster, notes)) {
@@ -62,14 +60,14 @@ function findInodes(subject: string, { inodes = [] }: Metrics, notes: Notes): vo
 
 function findDescriptors(subject: string, { descriptors }: Metrics, notes: Notes): void {
   if (descriptors === undefined) return;
-  const { used, limit } = descriptors;
-  if (used <= Math.min(DESCRIPTORS_FRACTION_MAX * limit, limit - DESCRIPTORS_RESERVED)) return;
+  const { used, limit, reserved } = descriptors;
+  if (used <= Math.min(DESCRIPTORS_FRACTION_MAX * limit, limit - reserved)) return;
   notes.find({
     id: 'descriptors-nearly-used',
     summary: `${subject} is near its limit of open files, at which it closes new connections.`,
     evidence: [
       `it uses ${used} of ${limit} file descriptors`,
-      `${DESCRIPTORS_RESERVED} are reserved for its own files and its peers, so client connections cannot use them`,
+      `${reserved} are reserved for its own files and its peers, so client connections cannot use them`,
     ],
     advice:
       'Look for a client that leaks connections, or raise LimitNOFILE or `ulimit -n` and restart the member.',

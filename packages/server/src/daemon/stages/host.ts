@@ -1,11 +1,13 @@
 /** The parts of a daemon that exist before its member, and that all stages of a start share. */
+import { join } from 'node:path';
 import { systemClock, type Logger } from '@kv/base';
+import { findEngine, type EngineName } from '@kv/engine';
 import type { BootstrapNetwork, MemberPorts } from '@kv/member';
 import { openTokens } from '../../auth/auth-ports.js';
 import { AuthTokenError } from '../../auth/auth-token-error.js';
 import { bcryptHasher } from '../../auth/password-hasher.js';
 import type { DaemonConfig } from '../../config/daemon-config.js';
-import { processMetrics } from '../../http/process-metrics.js';
+import { descriptorsMax, processMetrics } from '../../http/process-metrics.js';
 import { PrometheusMetrics } from '../../http/prometheus.js';
 import { droppedLogLines } from '../../logging/sink.js';
 import { HttpTransport } from '../../peers/http-transport.js';
@@ -13,11 +15,13 @@ import { MovedPeers } from '../../peers/moved-peers.js';
 import { CertificateExpiry } from '../../tls/certificate-expiry.js';
 import { openClientBudget, type ClientBudget } from '../../transport/client-budget.js';
 import { certificateMetrics, certificateSources } from '../certificates.js';
+import { shareDescriptors } from '../descriptors.js';
 import { LateRoutes } from '../late-routes.js';
 import { allOf, openListeners, type Listeners } from '../listeners.js';
 import { systemResolver } from '../names.js';
 import { serveProbes, type Probes } from '../probes.js';
 import { recipeMetrics } from '../recipe-metrics.js';
+import { engineSetAside } from '../set-aside.js';
 import { StartError } from '../start-error.js';
 import { damageOf } from './decide.js';
 import type { StartOptions } from './options.js';
@@ -41,22 +45,38 @@ export interface Host extends Sockets {
   readonly network: Pick<BootstrapNetwork, 'get' | 'resolve'>;
 }
 
-export async function openSockets({
-  daemon,
-  logger,
-  budgetBytes: limitBytes,
-}: StartOptions): Promise<Sockets> {
+export async function openSockets(options: StartOptions): Promise<Sockets> {
+  const { daemon, logger, budgetBytes: limitBytes } = options;
+  const { reserved, clientsMax } = shareDescriptors(descriptorsMax(), engineOf(options), daemon);
   const metrics = new PrometheusMetrics({ withProcess: true });
+  metrics.gaugeOf(
+    'kv_server_reserved_fds',
+    'File descriptors that the member keeps for its files, threads and peers, and that client connections cannot use.',
+    () => reserved,
+  );
   const clients = openClientBudget({ limitBytes, clock: systemClock, logger, metrics });
-  const listeners = await openListeners(daemon, logger, clients.budget).catch((error: unknown) => {
-    clients.close();
-    throw error;
-  });
+  const listeners = await openListeners(daemon, clientsMax, logger, clients.budget).catch(
+    (error: unknown) => {
+      clients.close();
+      throw error;
+    },
+  );
   const sources = certificateSources(daemon, listeners.tls, process.env, { logger, metrics });
   const certificates = new CertificateExpiry(sources, systemClock, logger);
   certificateMetrics(metrics, certificates);
   certificates.start();
   return { listeners, metrics, clients, certificates };
+}
+
+/** The engine on which the store will run. */
+function engineOf({ daemon, member: { dataDir } }: StartOptions): EngineName {
+  try {
+    const store = join(dataDir, 'member', 'snap', 'db');
+    return daemon.storageEngine ?? findEngine(store) ?? engineSetAside(dataDir) ?? 'sqlite';
+  } catch {
+    // Opening the store explains why its directory cannot be read.
+    return 'sqlite';
+  }
 }
 
 export async function closeSockets({ clients, listeners, certificates }: Sockets): Promise<void> {
