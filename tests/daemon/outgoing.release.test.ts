@@ -40,7 +40,7 @@ it('members, discovery, the gRPC proxy and kvctl connect through the proxy of th
   const [a = 0, b = 0, front = 0] = await freePorts(3);
   await using cluster = await Cluster.start({
     program: daemonPath,
-    env,
+    env: { ...env, ETCD_ALLOW_PEER_PROXY: 'true' },
     members: Object.entries({ a, b }).map(([name, port]) => ({
       name,
       peerUrl: `http://${name}.test:${port}`,

@@ -707,6 +707,38 @@ describe('serving', () => {
     });
   });
 
+  it('stops accepting a password with which the source has refused it, and serves again with the new one', async () => {
+    const bench = await following();
+    const { source } = bench;
+    const tokenAtSource = async (password: string): Promise<Record<string, string>> => ({
+      token: (await source.call(authService.authenticate, { name: 'root', password })).token,
+    });
+    const root = { name: 'root', password: 'leaked' };
+    await source.call(authService.userAdd, AuthUserAddRequest.create(root));
+    await source.call(authService.roleAdd, { name: 'root' });
+    await source.call(authService.userGrantRole, { user: 'root', role: 'root' });
+    await source.call(authService.authEnable, {});
+    bench.login = await tokenAtSource('leaked');
+    await bench.clock.advance(8000);
+    const leaked = await bench.tokenOf('root', 'leaked');
+
+    const change = { name: 'root', password: 'fresh', hashedPassword: '' };
+    await source.call(authService.userChangePassword, change, bench.login);
+    bench.login = {};
+    await bench.clock.advance(5000);
+    const refusal = "the source has refused the follower's credentials";
+    await expect(bench.tokenOf('root', 'leaked')).rejects.toThrow(refusal);
+    await expect(bench.call(kvService.range, ALL, leaked)).rejects.toThrow(refusal);
+    bench.crash();
+    await bench.follow();
+    await expect(bench.tokenOf('root', 'leaked')).rejects.toThrow(refusal);
+
+    bench.login = await tokenAtSource('fresh');
+    await bench.clock.advance(8000);
+    await expect(bench.tokenOf('root', 'leaked')).rejects.toThrow('authentication failed');
+    await bench.call(kvService.range, ALL, await bench.tokenOf('root', 'fresh'));
+  });
+
   it('checks for authentication as soon as its requests need a login, but not in every tick', async () => {
     const bench = await following({ checkIntervalMs: 60_000 });
     const watch = bench.stream(watchService.watch, WATCH_ALL);

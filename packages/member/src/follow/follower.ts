@@ -247,10 +247,12 @@ export class Follower implements FollowDriver {
       const usersMs = this.#users.equalAtMs;
       // The daemon may not have recorded the restriction yet, and the record cannot change after this entry.
       const protection = parts.context.follower.isRestricted && { isProtected: true };
+      // From now on, the users that were copied are the cluster's own.
+      const unlocked = parts.context.state.auth.isEnabled && { isLocked: false };
       const promotion = {
         ...(period && { lagged: period }),
         ...extra,
-        set: { ...set, usersMs, ...protection, ...extra.set, promotedMs },
+        set: { ...set, usersMs, ...protection, ...unlocked, ...extra.set, promotedMs },
       };
       return change(parts, promotion, isAbandoned);
     });

@@ -100,7 +100,9 @@ export class Users {
     this.areStale =
       status.enabled !== auth.isEnabled || Number(status.authRevision) !== auth.revision;
     if (!this.areStale) this.equalAtMs = askedMs;
-    await this.#setLock(status.enabled);
+    // After a refusal, the follower's users may still accept the refused credentials, so only current users end the lock.
+    const lacksUsers = !auth.isEnabled || (this.areStale && recordOf(this.#parts).isLocked);
+    await this.#setLock(status.enabled && lacksUsers);
   }
 
   /** Only updates the lock. The source may have another history, in which an equal revision of the users would prove nothing. */
@@ -115,7 +117,10 @@ export class Users {
     }
   }
 
-  /** Called with every failure of a request to the source. Only a source that requires authentication refuses credentials. */
+  /**
+   * Called with every failure of a request to the source. A follower whose credentials are refused can copy no change of users, not even the
+   * one that has revoked them. Without the lock, it would accept a leaked password for ever.
+   */
   async failed(error: unknown): Promise<void> {
     if (kindOf(error) === 'credentials') await this.#setLock(true);
   }
@@ -157,14 +162,16 @@ export class Users {
     return [...ttls];
   }
 
-  async #setLock(isRequired: boolean): Promise<void> {
+  async #setLock(isLocked: boolean): Promise<void> {
     const { context, logger } = this.#parts;
-    const isLocked = isRequired && !context.state.auth.isEnabled;
     if (isLocked === recordOf(this.#parts).isLocked) return;
     await change(this.#parts, { set: { isLocked } });
     if (!isLocked) return;
-    logger.log('warn', 'the source has enabled authentication', {
-      hint: "the follower serves no client until it has the source's users. It needs --follow-user or --follow-cert of a user with the role root for that. One that has stopped following copies no users, so read it through member/owner/socket in its data directory",
+    const message = context.state.auth.isEnabled
+      ? 'the source has refused the credentials of the follower'
+      : 'the source has enabled authentication';
+    logger.log('warn', message, {
+      hint: "the follower serves no client until it has the source's current users. It needs --follow-user or --follow-cert of a user with the role root for that. One that has stopped following copies no users, so read it through member/owner/socket in its data directory",
     });
   }
 }

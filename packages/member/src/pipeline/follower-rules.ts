@@ -36,7 +36,7 @@ const SERVED_WHILE_LOCKED: readonly string[] = [
   '/kv.admin.v1.Identity/Get',
 ];
 
-/** Whether the source requires a login that this copy cannot check. A promotion does not end that, but users of its own do. */
+/** Whether the source requires a login that this copy cannot check, because it has no users or outdated ones. A promotion does not end that, but users of its own do. */
 export function isLocked({ state: { following, auth }, follower }: MemberContext): boolean {
   if (following.record?.isLocked !== true) return false;
   return following.isOn || !(auth.isEnabled || follower.isOpen);
@@ -46,7 +46,7 @@ export const lockedError = ({ state, follower }: MemberContext): RpcError =>
   state.following.isOn
     ? new RpcError(
         RpcCode.unavailable,
-        `etcdserver: the source has enabled authentication, and ${wireTexts.followerLacksUsers}${follower.wayIn}`,
+        `etcdserver: the source has ${state.auth.isEnabled ? "refused the follower's credentials" : 'enabled authentication'}, and ${wireTexts.followerLacksUsers}${follower.wayIn}`,
       )
     : new RpcError(
         RpcCode.failedPrecondition,

@@ -46,8 +46,23 @@ function newLifetime(): AbortController {
   return lifetime;
 }
 
+export interface HttpAgentOptions extends AgentOptions {
+  /** Whether connections without TLS follow `HTTP_PROXY`, which lets the proxy read them. The default is true. */
+  readonly allowsPlainProxy?: boolean;
+}
+
 class PlainAgent extends http.Agent {
   readonly #lifetime = newLifetime();
+  readonly #allowsProxy: boolean;
+
+  constructor({ allowsPlainProxy = true, ...options }: HttpAgentOptions) {
+    super(options);
+    this.#allowsProxy = allowsPlainProxy;
+  }
+
+  #proxyOf(options: RequestOptions): HttpProxy | undefined {
+    return this.#allowsProxy ? proxyOf('http', options) : undefined;
+  }
 
   override destroy(): void {
     this.#lifetime.abort();
@@ -56,7 +71,7 @@ class PlainAgent extends http.Agent {
 
   /** Without TLS, the proxy gets the whole URL instead of a CONNECT, which most proxies allow only for port 443. */
   addRequest(request: ClientRequest, options: RequestOptions): void {
-    const proxy = proxyOf('http', options);
+    const proxy = this.#proxyOf(options);
     if (proxy !== undefined) {
       const host = request.getHeader('host') ?? authorityOf(targetOf(options));
       request.path = `http://${String(host)}${request.path}`;
@@ -71,7 +86,7 @@ class PlainAgent extends http.Agent {
     options: RequestOptions,
     connected?: Connected,
   ): Duplex | null | undefined {
-    const proxy = proxyOf('http', options);
+    const proxy = this.#proxyOf(options);
     if (proxy === undefined)
       return super.createConnection({
         ...options,
@@ -115,5 +130,5 @@ class SecureAgent extends https.Agent {
 }
 
 /** Without `keepAlive`, the agent opens a connection for each request, and need not be destroyed. A destroyed agent cannot be used again. */
-export const httpAgent = (isSecure: boolean, options: AgentOptions = {}): Agent =>
+export const httpAgent = (isSecure: boolean, options: HttpAgentOptions = {}): Agent =>
   isSecure ? new SecureAgent(options) : new PlainAgent(options);

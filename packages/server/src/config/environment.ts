@@ -3,7 +3,7 @@ import { quote } from '@kv/base';
 import { variableOf, type FlagSpec } from './flags/flag-spec.js';
 import { FORMER_FLAGS } from './flags/former.js';
 import { COMMAND_FLAGS } from './flags/table.js';
-import { shown, shownOfUnknown } from './secrets.js';
+import { shown } from './secrets.js';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
 import type { Settings } from './settings.js';
@@ -81,7 +81,8 @@ function reportOthers(
       notes.push({
         level: 'warn',
         message: 'unrecognized environment variable',
-        fields: { 'environment-variable': `${name}=${shownOfUnknown(name, value)}` },
+        // No name proves that a value is harmless: `ETCD_JOIN_USERR` holds a password.
+        fields: { 'environment-variable': `${name}=${value === '' ? '' : '***'}` },
       });
     }
   }

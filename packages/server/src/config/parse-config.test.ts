@@ -245,7 +245,7 @@ describe('environment', () => {
     expect(errors(parse(['--name=a'], { ETCD_NAME: '' }))).toHaveLength(1);
   });
 
-  it('unknown variables only warn, whole, and so does an empty known one', () => {
+  it('unknown variables only warn, without their values, and so does an empty known one', () => {
     const found = run(
       parse([], { ETCD_PORT: '1', ETCD_PRE_VOTE: '', PATH: 'x', ETCD_VERSION: 'true' }),
     );
@@ -254,7 +254,7 @@ describe('environment', () => {
         {
           level: 'warn',
           message: 'unrecognized environment variable',
-          fields: { 'environment-variable': 'ETCD_PORT=1' },
+          fields: { 'environment-variable': 'ETCD_PORT=***' },
         },
         {
           level: 'warn',

@@ -19,6 +19,7 @@ import { checkIgnoredProtections, ignoredDataDirs } from './ignored-protections.
 import { adoptRecipients, noteIgnored, type IgnoredSetting } from './ignored-settings.js';
 import { FALLBACK_LOGGING, loggingConfig } from './logging-config.js';
 import { noteDeprecations, noteIneffective } from './notes.js';
+import { checkPeerProxy } from './peer-proxy.js';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
 import { Settings } from './settings.js';
@@ -73,7 +74,7 @@ export function parseSettings(
   adoptRecipients(chosen, sources, notes);
   // A value that failed to parse has left its flag at the default, and would look like a protection that is missing.
   if (problems.length === 0) checkIgnoredProtections(chosen, sources, problems);
-  const parsed = conclude(chosen, path !== '', notes, problems);
+  const parsed = conclude(chosen, path !== '', environment, notes, problems);
   if (parsed.type === 'run') inspect(chosen);
   const isDefaulted = parsed.type === 'run' && parsed.daemon.dataDirDefaulted;
   return {
@@ -104,6 +105,7 @@ function fromFile(path: string, readFile: ReadFile, outcome: Outcome): Settings 
 function conclude(
   settings: Settings,
   isFile: boolean,
+  environment: Environment,
   notes: Note[],
   problems: Problem[],
 ): Extract<ParsedConfig, { type: 'run' | 'problems' }> {
@@ -113,6 +115,7 @@ function conclude(
   noteDeprecations(settings, notes);
   // A value that failed to parse has left its flag at the default. Validating that default would report misleading problems.
   if (problems.length === 0) validate(settings, derived, { problems, notes });
+  if (problems.length === 0) checkPeerProxy(settings, derived, environment, problems);
   const authTokens = tokenOptions(settings, problems);
   if (problems.length > 0) return { type: 'problems', problems, notes, logging };
   noteIneffective(settings, notes);

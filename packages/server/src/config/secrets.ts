@@ -16,10 +16,9 @@ export function shown(flag: FlagSpec, value: string): string {
 }
 
 /**
- * Hides secrets in the value of an unknown flag or variable, judging by its name. The name may be misspelled, or be
- * meant for a wrapper script, as `ETCD_ROOT_PASSWORD` is.
+ * Hides secrets in the value of an unknown flag, judging by its name.
  */
-export function shownOfUnknown(name: string, value: string): string {
+function shownOfUnknown(name: string, value: string): string {
   return isSecretName(name) && value !== '' ? HIDDEN : redactUrls(value);
 }
 

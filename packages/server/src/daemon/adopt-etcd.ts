@@ -45,7 +45,10 @@ export async function adoptEtcd(
     logger.log('info', `${step} the imported store`, fields);
   };
   const ports = { clock: systemClock, logger, metrics: noMetrics, ...(tls && { tls }) };
-  const network = new HttpTransport(ports);
+  const network = new HttpTransport({
+    ...ports,
+    allowsPlainProxy: daemon.allowsPeerProxy === true,
+  });
   const adopted = await takeOver(member, {
     logger,
     network,

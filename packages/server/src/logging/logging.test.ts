@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -118,6 +118,7 @@ describe('sinks', () => {
       openLogger({ level: 'info', format: 'json', outputs: [path] }).log('info', message);
     }
     expect(readFileSync(path, 'utf8').trim().split('\n')).toHaveLength(2);
+    expect(statSync(path).mode & 0o777).toBe(0o600);
     rmSync(directory, { recursive: true });
   });
 

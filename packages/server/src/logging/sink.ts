@@ -130,7 +130,8 @@ function openOutput(output: string, rotation: LogRotation | undefined): LogSink 
   if (output === 'stdout') return toDescriptor(STDOUT);
   if (output === JOURNAL_OUTPUT) return toJournal();
   if (rotation !== undefined) return toRotatingFile(output, rotation);
-  return toDescriptor(opened(output, () => openSync(output, 'a', 0o644)));
+  // The log names users and keys. A file that exists keeps its mode.
+  return toDescriptor(opened(output, () => openSync(output, 'a', 0o600)));
 }
 
 /**

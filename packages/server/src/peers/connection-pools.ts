@@ -25,11 +25,13 @@ const CONNECTIONS_MAX: Readonly<Record<Pool, number>> = {
 
 export class ConnectionPools {
   readonly #tls: ConnectingTls | undefined;
+  readonly #allowsPlainProxy: boolean;
   readonly #agents = new Map<string, Agent>();
   /** The TLS options of the last request. */
   #tlsOptions: ConnectionOptions | undefined;
 
-  constructor(tls: ConnectingTls | undefined) {
+  constructor(tls: ConnectingTls | undefined, allowsPlainProxy: boolean) {
+    this.#allowsPlainProxy = allowsPlainProxy;
     this.#tls = tls;
   }
 
@@ -67,7 +69,8 @@ export class ConnectionPools {
 
   #makeAgent(pool: Pool, isSecure: boolean): Agent {
     const options = { keepAlive: pool !== 'copies', maxSockets: CONNECTIONS_MAX[pool] };
-    if (!isSecure) return httpAgent(false, options);
+    if (!isSecure)
+      return httpAgent(false, { ...options, allowsPlainProxy: this.#allowsPlainProxy });
     const check = this.#tls?.current.checkServerIdentity;
     return httpAgent(true, {
       ...options,

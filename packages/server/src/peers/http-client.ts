@@ -11,6 +11,7 @@ import { httpAgent } from '@kv/rpc/network';
 import { explainRefusal } from './certificate-refusal.js';
 import { collect } from './collect-body.js';
 import { ConnectionPools, type Pool } from './connection-pools.js';
+import { proxyOfPeer } from './peer-proxy.js';
 import { StreamReader, type BodyListener } from './stream-reader.js';
 import { afterReading, watchSilence } from './timeouts.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
@@ -83,14 +84,21 @@ const SOCKET_URL = /^unixs?:\/\/(?:[^/]*@)?(([^/:]+)(?::\d*)?)(\/.*)?$/i;
 export class HttpClient {
   readonly #pools: ConnectionPools;
   readonly #clock: Clock;
+  readonly #proxy: { readonly allowsPlainProxy: boolean };
 
   /**
    * Without `tls`, peers with https URLs are verified against the machine's CAs, and no client certificate is
-   * presented to them.
+   * presented to them. Without `allowsPlainProxy`, peers with http URLs are reached directly, whatever `HTTP_PROXY` says.
    */
-  constructor(tls?: ConnectingTls, clock: Clock = systemClock) {
-    this.#pools = new ConnectionPools(tls);
+  constructor(tls?: ConnectingTls, clock: Clock = systemClock, allowsPlainProxy = false) {
+    this.#pools = new ConnectionPools(tls, allowsPlainProxy);
     this.#clock = clock;
+    this.#proxy = { allowsPlainProxy };
+  }
+
+  /** Names the proxy through which a request to this URL goes, if any. */
+  proxyOf(url: string): string | undefined {
+    return isSecure(url) || this.#proxy.allowsPlainProxy ? proxyOfPeer(url) : undefined;
   }
 
   /**
@@ -152,7 +160,7 @@ export class HttpClient {
   async upload({ url, headers, bytes, chunks, signal }: HttpUpload): Promise<HttpResponse> {
     const outgoing = this.#request(url, {
       method: 'POST',
-      agent: httpAgent(isSecure(url)),
+      agent: httpAgent(isSecure(url), this.#proxy),
       headers: { ...headers, 'content-length': bytes.toString() },
       timeout: SNAPSHOT_IDLE_MS_MAX,
       signal,
@@ -192,7 +200,10 @@ export class HttpClient {
   open(url: string, headers: Headers, listener: HttpStreamListener): () => void {
     const reader = new StreamReader((bytes) => outgoing.socket?.emit('data', bytes));
     const options = { method: 'GET', headers, onread: reader.onread };
-    const outgoing = this.#request(url, { ...options, agent: httpAgent(isSecure(url)) });
+    const outgoing = this.#request(url, {
+      ...options,
+      agent: httpAgent(isSecure(url), this.#proxy),
+    });
     // The idle timeout also applies while the socket is connecting.
     const silence = watchSilence(this.#clock, STREAM_IDLE_MS_MAX, () => {
       outgoing.destroy(new Error(`no data was received for ${STREAM_IDLE_MS_MAX} ms`));

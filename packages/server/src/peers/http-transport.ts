@@ -4,7 +4,7 @@
  * separate POST request.
  */
 import type { RequestListener } from 'node:http';
-import { hexOf, type Clock, type Logger, type Metrics, type Timer } from '@kv/base';
+import { errorOf, hexOf, type Clock, type Logger, type Metrics, type Timer } from '@kv/base';
 import type { Message, MsgSnap } from '@kv/raft';
 import { CLUSTER_ID_HEADER, IDENTITY_HEADER, PeerError, PeerFeatures } from '@kv/member';
 import type {
@@ -27,6 +27,7 @@ import { LINK_HEARTBEAT_MS, REMOTES_MAX } from './limits.js';
 import type { MovedPeers } from './moved-peers.js';
 import { PeerLink, type PeerLinkParts } from './peer-link.js';
 import { PeerMetrics } from './peer-metrics.js';
+import { directHint, proxyOfPeer } from './peer-proxy.js';
 import { raftRoutes } from './raft-routes.js';
 import { LogThrottle } from './log-throttle.js';
 import type { StreamSink } from './outgoing-stream.js';
@@ -39,6 +40,8 @@ export interface HttpTransportPorts {
   /** The TLS settings for connections to peers with https URLs. */
   readonly tls?: ConnectingTls;
   readonly moved?: MovedPeers;
+  /** `--allow-peer-proxy`. */
+  readonly allowsPlainProxy?: boolean;
 }
 
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -55,6 +58,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
   readonly routes: RequestListener;
   readonly #ports: HttpTransportPorts;
   readonly #client: HttpClient;
+  readonly #proxyWarnings: LogThrottle;
   readonly #links = new Map<MemberId, PeerLink>();
   readonly #features = new PeerFeatures();
   /** The members that have contacted this member but are not in its membership list yet. etcd calls them remotes. */
@@ -66,7 +70,8 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
 
   constructor(ports: HttpTransportPorts) {
     this.#ports = ports;
-    this.#client = new HttpClient(ports.tls, ports.clock);
+    this.#client = new HttpClient(ports.tls, ports.clock, ports.allowsPlainProxy);
+    this.#proxyWarnings = new LogThrottle(ports.clock);
     this.routes = raftRoutes({
       refusals: new LogThrottle(ports.clock),
       clock: ports.clock,
@@ -214,14 +219,36 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       ...(question !== undefined && { [CLUSTER_ID_HEADER]: hexOf(question.clusterId) }),
       ...(identity !== undefined && { [IDENTITY_HEADER]: identity }),
     };
-    const { status, headers, body } = await this.#client.send({
-      method: 'GET',
-      url,
-      headers: requestHeaders,
-      body: question?.body ?? NO_BODY,
-      timeoutMs,
-    });
+    const { status, headers, body } = await this.#client
+      .send({
+        method: 'GET',
+        url,
+        headers: requestHeaders,
+        body: question?.body ?? NO_BODY,
+        timeoutMs,
+      })
+      .catch((error: unknown) => {
+        this.#warnOfProxy(url, errorOf(error).message);
+        throw error;
+      });
+    // etcd responds with 404 to the routes that only we have.
+    if (status >= 300 && status !== 404 && this.#client.proxyOf(url) !== undefined)
+      this.#warnOfProxy(url, `status ${status}`);
     return { status, clusterId: headers[CLUSTER_ID_HEADER]?.toString() ?? '', headers, body };
+  }
+
+  /** A member that waits for its peers cannot tell a proxy that blocks them, or one that it lacks, from peers that are down. */
+  #warnOfProxy(url: string, error: string): void {
+    const proxy = proxyOfPeer(url);
+    if (proxy === undefined || this.#closed) return;
+    const { origin } = new URL(url);
+    if (!this.#proxyWarnings.isDue(origin)) return;
+    const hint =
+      this.#client.proxyOf(url) === undefined
+        ? `the request did not use ${proxy}, because it has no TLS. If the peer can only be reached through that proxy, set ETCD_ALLOW_PEER_PROXY=true`
+        : directHint(proxy, url);
+    const fields = { 'remote-peer-url': origin, error, hint };
+    this.#ports.logger.log('warn', 'a request to a peer failed, and a proxy is set for it', fields);
   }
 
   close(): Promise<void> {

@@ -4,6 +4,7 @@ import { silentLogger } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
 import type { HttpClient, HttpStreamListener } from './http-client.js';
+import { proxyOfPeer } from './peer-proxy.js';
 import { IncomingStream } from './incoming-stream.js';
 import { LinkStatus } from './link-status.js';
 import { REDIAL_MS_MAX } from './limits.js';
@@ -36,7 +37,8 @@ beforeEach(() => {
 });
 
 function start(...urls: readonly string[]): void {
-  const client: Pick<HttpClient, 'open'> = {
+  const client: Pick<HttpClient, 'open' | 'proxyOf'> = {
+    proxyOf: (url) => proxyOfPeer(url),
     open: (url, _, listener) => {
       dials.push({ url: new URL(url).origin, atMs: clock.monotonicMs(), listener });
       return () => undefined;

@@ -6,7 +6,7 @@
 import { errorOf, hexOf, PeriodicTask, type Clock, type LogFields, type Logger } from '@kv/base';
 import type { Message } from '@kv/raft';
 import type { LocalMember, MemberId } from '@kv/member';
-import { plainProxyOf } from './plain-proxy.js';
+import { directHint } from './peer-proxy.js';
 import { AppendDecoder } from './append-codec.js';
 import { CLUSTER_ID_HINT, headersOf, mismatchIn, type ReceivedHeaders } from './headers.js';
 import type { HttpClient } from './http-client.js';
@@ -192,7 +192,7 @@ export class IncomingStream {
       removed();
       return;
     }
-    const proxy = plainProxyOf(url);
+    const proxy = this.#parts.client.proxyOf(url);
     const route = proxy === undefined ? '' : ` through ${proxy}`;
     status.lost(`refused with ${code}${route}: ${body}`, true);
     // The stream is retried twice a second, so the log message is throttled.
@@ -200,7 +200,7 @@ export class IncomingStream {
     const fields = { 'remote-peer-id': peer, status: code, error: body };
     const line = REFUSAL_LINES[body];
     if (line === undefined && proxy !== undefined) {
-      const hint = `the request went through ${proxy}. To connect directly, add ${new URL(url).hostname} to NO_PROXY`;
+      const hint = directHint(proxy, url);
       logger.log('warn', 'a proxy or the peer behind it refused a stream', { ...fields, hint });
     } else if (line === undefined) logger.log('warn', 'a peer refused a stream', fields);
     else {

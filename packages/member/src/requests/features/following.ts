@@ -45,7 +45,7 @@ export interface FollowRecord {
   readonly current: { readonly timeMs: number; readonly revision: number };
   /** When the users and roles were last known to equal the source's. */
   readonly usersMs: number;
-  /** Set while the source requires authentication and the follower does not have its users yet. It then serves only its owner. */
+  /** Set while the source requires authentication and the follower does not have its users yet, or has been refused since it copied them. It then serves only its owner. */
   readonly isLocked: boolean;
   /** Whether the source counts as one that demands client certificates. Absent until the daemon has found out. */
   readonly isProtected?: boolean;

@@ -41,6 +41,12 @@ export function promotionChecks(context: MemberContext, bump: number): readonly 
 
 /** A promotion does not open a copy, so the source's clients may be refused when they are pointed at it. */
 function* checkAccess({ state, follower }: MemberContext): Iterable<CheckResult> {
+  if (state.following.record?.isLocked === true && state.auth.isEnabled) {
+    yield resultsOf('login').warning(
+      "the source has refused the follower's credentials, so the promoted member may accept passwords that were changed since",
+      'once the member is promoted, repeat the recent changes of users, such as "kvctl user passwd root"',
+    );
+  }
   if (follower.isOpen) return;
   if (state.following.record?.isLocked === true && !state.auth.isEnabled) {
     const owner = follower.ownerUrl ?? 'unix://DATA_DIR/member/owner/socket';

@@ -196,6 +196,14 @@ export const SECURITY_FLAGS = [
     isOwn: true,
   },
   {
+    name: 'allow-peer-proxy',
+    type: 'bool',
+    default: 'false',
+    text: 'Reach peers with http URLs through the proxy of HTTP_PROXY, which can then read and change all their keys and values. Without this flag, the member refuses to start if that proxy applies to its peers.',
+    isOwn: true,
+    fields: { daemon: 'allowsPeerProxy' },
+  },
+  {
     name: 'cors',
     type: 'origins',
     default: '',

@@ -119,6 +119,7 @@ export function hostOf(options: StartOptions, sockets: Sockets, probes: Probes):
     logger,
     metrics: sockets.metrics,
     moved,
+    allowsPlainProxy: daemon.allowsPeerProxy === true,
     ...(tls && { tls }),
   };
   const peers = new HttpTransport(peerPorts);
