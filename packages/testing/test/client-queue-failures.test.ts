@@ -58,8 +58,16 @@ describe('the delay of a retry', () => {
   test('ends at five minutes', async () => {
     const delays = await delaysOf(throwing, { attemptsMax: 5, retryDelaySeconds: 100 });
     expect(Math.max(...delays)).toBeLessThan(300.1);
-    expect(delays.at(-1)).toBeGreaterThan(239);
+    expect(delays.at(-1)).toBeGreaterThan(299.9);
   });
+
+  test.each([300, 86_400])(
+    'is never shorter than the %i s that were asked for',
+    async (seconds) => {
+      const delays = await delaysOf(throwing, { attemptsMax: 2, retryDelaySeconds: seconds });
+      expect(Math.min(...delays)).toBeGreaterThan(seconds - 0.1);
+    },
+  );
 
   test('can be a function of the attempt and the error', async () => {
     const retryDelaySeconds = (attempt: number, error: unknown): number =>

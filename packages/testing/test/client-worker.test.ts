@@ -163,6 +163,22 @@ describe('a worker', () => {
     expect(errors).toEqual([]);
   });
 
+  test('blames its own pause for the jobs that it has lost', async () => {
+    await add('a');
+    await using _worker = queue.work(
+      ({ attempt, signal }) => (attempt > 1 || signal.aborted ? undefined : workFor(20_000)),
+      { onError },
+    );
+    await cluster.advance('1s');
+    cluster.pause(client);
+    await cluster.advance('30s');
+    cluster.resume(client);
+    await cluster.advance('5s');
+    const pause = expect.stringContaining('this process was frozen') as string;
+    expect(errors).toContainEqual([pause, 'a']);
+    expect(errors.map(([message]) => message)).toEqual(errors.map(() => pause));
+  });
+
   test('sets aside a job that has crashed its consumers', async () => {
     await add('bad', 'good');
     const lease = await client.lease.session(10);

@@ -8,6 +8,7 @@
 import { checkFunction } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import type { Timer } from '../calls/clock.js';
+import { withOwnContext } from '../calls/own-context.js';
 import { bytesOf, revisionToWire, type Bytes } from '../data/data.js';
 import { KvError } from '../calls/errors.js';
 import { FreshnessTracker, type Freshness } from '../calls/freshness.js';
@@ -73,7 +74,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   readonly #contents: Contents<Value>;
   readonly #keysMax: number;
   readonly #lifetime = new AbortController();
-  readonly #listeners = new Set<(change: CacheChange<Value>) => void>();
+  readonly #listeners = new Map<unknown, (change: CacheChange<Value>) => void>();
   readonly #waiters = new Set<Waiter>();
   readonly #finished: Promise<void>;
   readonly #freshness: FreshnessTracker;
@@ -205,7 +206,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
    */
   onChange(listener: (change: CacheChange<Value>) => void): () => void {
     checkFunction('listener', listener);
-    this.#listeners.add(listener);
+    this.#listeners.set(listener, withOwnContext(listener));
     return () => {
       this.#listeners.delete(listener);
     };
@@ -407,7 +408,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
       waiter.resolve();
     }
     if (changes.length === 0) return;
-    for (const listener of [...this.#listeners]) {
+    for (const listener of [...this.#listeners.values()]) {
       try {
         listener({ revision, changes, listed });
       } catch (error) {

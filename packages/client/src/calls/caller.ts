@@ -13,6 +13,7 @@ import type { Hooks } from './hooks.js';
 import { IdempotencySupport, notSent } from './idempotency-support.js';
 import { IdempotencyKeys, KeyedWrite, hasOwnKeyAndSince, takesKey } from './keyed-write.js';
 import type { CheckedOptions } from './options.js';
+import { inOwnContext } from './own-context.js';
 import type { Lent, Pool } from './pool.js';
 import {
   ATTEMPTS_MAX,
@@ -130,7 +131,9 @@ export class Caller {
           endpoint: call.endpoint,
           error: this.#reason(error),
         };
-        onFailedAttempt(failure);
+        inOwnContext(() => {
+          onFailedAttempt(failure);
+        });
         // A write with a key is retried until its deadline, however many attempts that takes.
         const isLast = attempt + 1 >= ATTEMPTS_MAX && next !== 'retry';
         if (!(error instanceof StatusError) || isLast || call.isInParts) throw error;

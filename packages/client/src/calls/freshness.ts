@@ -1,6 +1,7 @@
 /** Tracks whether a client or a cache follows the store, and reports each change. */
 import { checkFunction } from './arguments.js';
 import type { CompleteClock, Timer } from './clock.js';
+import { withOwnContext } from './own-context.js';
 
 /** Whether a client or a cache follows the store. */
 export interface Freshness {
@@ -17,7 +18,7 @@ const GRACE_MS = 3_000;
 
 export class FreshnessTracker {
   readonly #clock: CompleteClock;
-  readonly #listeners = new Set<(freshness: Freshness) => void>();
+  readonly #listeners = new Map<unknown, (freshness: Freshness) => void>();
   #grace: Timer | undefined;
   #isClosed = false;
   value: Freshness;
@@ -30,7 +31,7 @@ export class FreshnessTracker {
   /** Returns a function that removes the listener. An error that the listener throws becomes an uncaught exception. */
   onChange(listener: (freshness: Freshness) => void): () => void {
     checkFunction('listener', listener);
-    this.#listeners.add(listener);
+    this.#listeners.set(listener, withOwnContext(listener));
     return () => {
       this.#listeners.delete(listener);
     };
@@ -73,7 +74,7 @@ export class FreshnessTracker {
 
   #set(value: Freshness): void {
     this.value = value;
-    for (const listener of [...this.#listeners]) {
+    for (const listener of [...this.#listeners.values()]) {
       try {
         listener(value);
       } catch (error) {

@@ -1,5 +1,6 @@
 /** Hooks through which a program observes its client, for metrics and traces. */
 import type { Freshness } from './freshness.js';
+import { inOwnContext, withOwnContext } from './own-context.js';
 
 /**
  * A request that is about to be sent. A stream counts as one request from its opening to its end, and many watches
@@ -116,9 +117,10 @@ export class Hooks {
     guarded(() => this.#hooks.onResponse?.(info, state));
   }
 
-  connection(info: ConnectionInfo): void {
+  /** A connection serves all callers, so the hook gets the context in which the client was opened, and not that of the call which connected. */
+  readonly connection: (info: ConnectionInfo) => void = withOwnContext((info) => {
     guarded(() => this.#hooks.onConnection?.(info));
-  }
+  });
 
   jobAdded(queue: string): Readonly<Record<string, string>> | undefined {
     const context = guarded(() => this.#hooks.onJobAdd?.({ queue }));
@@ -140,7 +142,7 @@ export class Hooks {
 
 function guarded<Result>(hook: () => Result): Result | undefined {
   try {
-    const result = hook();
+    const result = inOwnContext(hook);
     // Without a handler, the rejection of an asynchronous hook would end the process.
     if (result instanceof Promise) result.catch(() => undefined);
     return result;

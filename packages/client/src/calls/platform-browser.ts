@@ -13,6 +13,7 @@ export const platform: Platform = {
   soon: (callback) => {
     queueMicrotask(callback);
   },
+  asyncContext: () => ({ runInAsyncScope: (run) => run() }),
   warn: (text) => {
     console.warn(`KvClientWarning: ${text}`);
   },

@@ -2,6 +2,7 @@
  * Everything that the client's shared code needs from Node. Bundlers for browsers replace this file with `platform-browser.ts`, as the field `browser`
  * of package.json tells them to. No other module that the browser entry point reaches may use Node.
  */
+import { AsyncResource } from 'node:async_hooks';
 import { wireTransport, type TlsOptions, type Transport } from '@kv/rpc/client';
 import { withTlsFiles, type ClientTlsOptions } from './tls-files.js';
 
@@ -12,6 +13,8 @@ export interface Platform {
   monotonicMs(): number;
   /** Calls `callback` after the other work of this event-loop iteration. */
   readonly soon: (callback: () => void) => void;
+  /** Captures the current async context. Each function that is run in it starts with that context, and cannot change it for others. */
+  asyncContext(): { runInAsyncScope<Result>(run: () => Result): Result };
   warn(text: string): void;
   /** Replaces the file names in `options` by the files' contents. */
   withTlsFiles(options: ClientTlsOptions): TlsOptions;
@@ -30,6 +33,7 @@ export const platform: Platform = {
   },
   // The function is looked up only once, so that a test that fakes timers later does not stop a worker.
   soon: setImmediate.bind(undefined),
+  asyncContext: () => new AsyncResource('KvCallback'),
   warn: (text) => {
     process.emitWarning(text, 'KvClientWarning');
   },

@@ -37,6 +37,7 @@ import {
   type CheckedOptions,
   type ClientOptions,
 } from './options.js';
+import { inOwnContext } from './own-context.js';
 import { Pool, type Lent } from './pool.js';
 import { isOfLearner, isRead, isResumable } from './retry.js';
 import type { CallMetadata, RawCallSettings, StreamSettings } from './settings.js';
@@ -281,7 +282,7 @@ export class RawClient implements AsyncDisposable {
     const password =
       typeof auth.password === 'string'
         ? auth.password
-        : await unlessAborted(Promise.resolve(auth.password()), signal);
+        : await unlessAborted(Promise.resolve(inOwnContext(auth.password.bind(auth))), signal);
     const request: AuthenticateRequest = { name: auth.user, password };
     const settings = {
       signal,

@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { OwnFile, syncDirectory } from '@kv/base/files';
 import { maintenanceService, type SnapshotResponse } from '@kv/proto/maintenance';
 import { KvError } from '../calls/errors.js';
+import { inOwnContext } from '../calls/own-context.js';
 import type { RawClient } from '../calls/raw.js';
 
 /**
@@ -75,7 +76,8 @@ export async function* snapshotParts(
         receivedBytes += part.blob.length;
         isWhole = part.remainingBytes === 0n;
         const totalBytes = receivedBytes + Number(part.remainingBytes);
-        options.onProgress?.({ receivedBytes, totalBytes });
+        const progress = { receivedBytes, totalBytes };
+        inOwnContext(() => options.onProgress?.(progress));
       }
       yield part.blob;
     }

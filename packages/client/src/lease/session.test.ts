@@ -134,6 +134,21 @@ test('a process that was stopped over the end knows at the first look, before an
   await client.close();
 });
 
+test.each([
+  ['a pause', 0, 12_000, /^this process was frozen.* for at least 8.6 s, so lease 7 /],
+  ['a pause during a renewal', 3_400, 12_000, /^this process was frozen.* for at least 10.4 s/],
+  ['an outage with a short pause', 3_400, 2_000, /^lease 7 could not be renewed/],
+])('the loss after %s names its cause', async (_what, beforeMs, pauseMs, message) => {
+  const { clock, member, client } = await setUp();
+  const session = await client.lease.session(10);
+  member.isUp = false;
+  await clock.advance(beforeMs);
+  clock.nowMs += pauseMs;
+  await clock.advance(10_000);
+  expect((await session.lost).message).toMatch(message);
+  await client.close();
+});
+
 test('a margin that would tell the loss too late, or at once, is refused before there is a lease', async () => {
   const { client } = await setUp();
   for (const marginMs of [-1, Number.NaN, 10_000]) {

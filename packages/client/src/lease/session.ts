@@ -62,6 +62,9 @@ export class LeaseSession implements AsyncDisposable {
   #endTimer: Timer | undefined;
   readonly #renewing: Promise<void>;
   #lastFailure: unknown;
+  /** When the timer of the renewals is due, and by how much such timers were late since the last renewal that came in time. */
+  #wakeAtMs = Infinity;
+  #pausedMs = 0;
   #closing: Promise<void> | undefined;
   /** Unregisters the callback that revokes the lease when the client closes. */
   readonly #stay: () => void;
@@ -192,6 +195,7 @@ export class LeaseSession implements AsyncDisposable {
     let delayMs = periodMs;
     while (!this.#stop.signal.aborted) {
       try {
+        this.#expectWake(delayMs);
         await this.#raw.pause(delayMs, this.#stop.signal);
         const sentAtMs = clock.monotonicMs();
         await this.#renew();
@@ -199,6 +203,8 @@ export class LeaseSession implements AsyncDisposable {
         if (this.remainingMs <= 0) this.#lose(this.#ranOut());
         this.#endsAtMs = Math.max(this.#endsAtMs, this.#endAfter(sentAtMs));
         this.#armEnd();
+        this.#wakeAtMs = Infinity;
+        this.#pausedMs = 0;
         delayMs = periodMs;
       } catch (error) {
         if (this.#raw.isClosed) this.#end(error);
@@ -217,6 +223,7 @@ export class LeaseSession implements AsyncDisposable {
     };
     this.#stop.signal.addEventListener('abort', onStop, { once: true });
     const limitMs = Math.max(ATTEMPT_MS_MIN, this.ttlSeconds * 1_000 * ATTEMPT_PART);
+    this.#expectWake(limitMs);
     const timer = this.#raw.clock.after(limitMs, () => {
       // This status counts against the endpoint, so that the next attempt looks for another member.
       const message = `no answer to a renewal within ${Math.round(limitMs)} ms`;
@@ -231,9 +238,25 @@ export class LeaseSession implements AsyncDisposable {
     }
   }
 
+  /** Notes when the renewals continue at the latest. They are later only if this process does not run, whatever the network does. */
+  #expectWake(delayMs: number): void {
+    const nowMs = this.#raw.clock.monotonicMs();
+    this.#pausedMs += Math.max(0, nowMs - this.#wakeAtMs);
+    this.#wakeAtMs = nowMs + delayMs;
+  }
+
   #ranOut(): KvError {
     const message = `lease ${hex(this.id)} could not be renewed within its ${this.ttlSeconds} s`;
-    return new KvError('leaseLost', message, { outcome: 'definite', cause: this.#lastFailure });
+    const details = { outcome: 'definite', cause: this.#lastFailure } as const;
+    this.#expectWake(Infinity);
+    const pausedSeconds = Math.floor(this.#pausedMs / 100) / 10;
+    if (pausedSeconds < this.ttlSeconds / 3) return new KvError('leaseLost', message, details);
+    const pause = `this process was frozen, or its event loop was blocked, for at least ${pausedSeconds} s`;
+    return new KvError('leaseLost', `${pause}, so ${message}`, {
+      ...details,
+      remedy:
+        'Choose a time to live above the longest pause, or move blocking work to a worker thread.',
+    });
   }
 
   #lose(error: KvError): void {

@@ -1,6 +1,7 @@
 /** A lock, permit, leadership or job while it is held, with what makes that safe: a fencing token, guarded writes, and a signal of its loss. */
 import { callSettings, checked } from '../calls/call-options.js';
 import type { KvError } from '../calls/errors.js';
+import { inOwnContext } from '../calls/own-context.js';
 import type { Codec } from '../data/codec.js';
 import { bytesOf, type Bytes } from '../data/data.js';
 import { KvClient, type PutOptions } from '../kv/kv.js';
@@ -296,6 +297,7 @@ export class Held implements AsyncDisposable {
   #abort(reason: () => unknown): void {
     if (this.#abortReason !== undefined) return;
     this.#abortReason = reason;
-    this.#loss?.abort(reason());
+    // One lost lease aborts the signals of many jobs, whose listeners must not share a context.
+    if (this.#loss !== undefined) inOwnContext(() => this.#loss?.abort(reason()));
   }
 }

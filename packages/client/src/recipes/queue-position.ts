@@ -281,7 +281,8 @@ export async function abandonQueue(client: RecipeClient, position: QueuePosition
   await atMost(GIVE_UP_MS_MAX, leaving(), client.raw);
 }
 
-/** Returns the error that says that `what` is no longer held. */
+/** Returns the error that says that `what` is no longer held. It repeats why a lease ran out, because logs often show only the message. */
 export function lost(what: string, cause?: unknown): KvError {
-  return new KvError('lost', `${what} is no longer held`, { outcome: 'definite', cause });
+  const why = cause instanceof KvError && cause.code === 'leaseLost' ? `: ${cause.message}` : '';
+  return new KvError('lost', `${what} is no longer held${why}`, { outcome: 'definite', cause });
 }

@@ -6,6 +6,7 @@ import { kvService, RangeRequest, type RangeResponse } from '@kv/proto/kv';
 import { Event_EventType, type WatchResponse } from '@kv/proto/watch';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
+import { withOwnContext } from '../calls/own-context.js';
 import type { RawClient } from '../calls/raw.js';
 import { isEndOf } from '../calls/until-closed.js';
 import {
@@ -406,7 +407,7 @@ class WatchSource<Value> {
       signal,
       requireLeader: requireLeader ?? false,
       seenRevision: BigInt(seenRevision),
-      ...(onResumed === undefined ? {} : { onResumed }),
+      ...(onResumed === undefined ? {} : { onResumed: withOwnContext(onResumed) }),
       onCreated: (revision) => {
         this.#uncreated = undefined;
         this.#tellCreated(this.#fixedRevision ?? counterFromWire('revision', revision));

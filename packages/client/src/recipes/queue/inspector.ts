@@ -1,6 +1,7 @@
 /** The calls that look at the jobs of a queue and change them. The console uses them without the rest of `Queue`. */
 import { checkName } from '../../calls/arguments.js';
 import { callSettings, checked } from '../../calls/call-options.js';
+import { inOwnContext } from '../../calls/own-context.js';
 import type { CallSettings } from '../../calls/raw.js';
 import { bytes, checkCodec, type Codec } from '../../data/codec.js';
 import { get } from '../../operations/operation.js';
@@ -320,13 +321,13 @@ export class QueueInspector<Value = Uint8Array> {
   ): Promise<number> {
     const filter = checked(options, 'queue.settleAll').filter ?? ((): boolean => true);
     const isChosen = (failure: StoredFailure): boolean => {
-      const result: unknown = filter(this.#failedJob(failure));
+      const result: unknown = inOwnContext(() => filter(this.#failedJob(failure)));
       // A promise would count as true for every job.
       if (result instanceof Promise) throw new TypeError('`filter` must be synchronous');
       return Boolean(result);
     };
     const report = (failure: StoredFailure, isChanged: boolean): void => {
-      options.onResult?.(this.#failedJob(failure), isChanged);
+      inOwnContext(() => options.onResult?.(this.#failedJob(failure), isChanged));
     };
     return settleAllFailed(this.#context, isChosen, action, callSettings(options), report);
   }

@@ -203,7 +203,7 @@ export class Job<Value = Uint8Array> extends Held {
     if (finishing !== undefined) return void finishing.then(this.complete.bind(this, onError));
     if (this.isReleased) return;
     const onLost = (): void => {
-      onError(lost(`job "${this.id}"`));
+      onError(lost(`job "${this.id}"`, this.#lease.signal.reason));
     };
     if (this.#wasInterrupted()) onLost();
     else if (this.#refused !== undefined) {

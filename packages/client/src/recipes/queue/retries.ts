@@ -1,4 +1,5 @@
 /** The rules for jobs that fail, or whose consumer disappears. */
+import { inOwnContext } from '../../calls/own-context.js';
 import { platform } from '../../calls/platform.js';
 import type { Bytes } from '../../data/data.js';
 import { reasonText } from './reason.js';
@@ -31,7 +32,7 @@ export function retryDelayMs(
 ): number {
   if (typeof rule === 'function') {
     try {
-      const seconds: unknown = rule(attempt, error);
+      const seconds: unknown = inOwnContext(() => rule(attempt, error));
       if (typeof seconds === 'number' && seconds >= 0 && seconds < 1e12) return 1_000 * seconds;
       throw new TypeError(
         `it must return a number of seconds, and returned ${reasonText(seconds)}`,
@@ -43,7 +44,7 @@ export function retryDelayMs(
   const first = typeof rule === 'number' ? rule : DEFAULTS.retryDelaySeconds;
   const longest = first <= 300 ? 300 : Math.max(first, 86_400);
   const seconds = first * 2 ** Math.min(64, Math.max(0, attempt - 2)) * (1 + random / 4);
-  return 1_000 * (seconds <= longest ? seconds : longest * (1 - random / 5));
+  return 1_000 * Math.min(seconds, longest);
 }
 
 /**

@@ -3,6 +3,7 @@ import { checkFunction } from '../../calls/arguments.js';
 import { checked } from '../../calls/call-options.js';
 import type { Timer } from '../../calls/clock.js';
 import { KvError } from '../../calls/errors.js';
+import { withOwnContext } from '../../calls/own-context.js';
 import { platform } from '../../calls/platform.js';
 import {
   atMost,
@@ -67,6 +68,8 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
   readonly #drainLimits: (Timer | undefined)[] = [];
   #defaultLimit: Timer | undefined;
   #reportedTrouble: unknown;
+  /** One job's end starts the next one. So callbacks do not inherit the current async context, but that in which the worker was created. */
+  readonly #runCallback = withOwnContext((call: () => Promise<unknown>) => call());
   /** Aborts when the worker sends nothing more. */
   readonly #over = new AbortController();
   readonly #drained: Promise<boolean>;
@@ -221,7 +224,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     const run = async (): Promise<unknown> => await this.#handler(job);
     const { id, attempt, traceContext } = job;
     const info = { queue: keys.name, id, attempt, traceContext };
-    client.raw.hookRunner.runJob(info, run).then(complete, fail);
+    this.#runCallback(() => client.raw.hookRunner.runJob(info, run)).then(complete, fail);
     return job;
   }
 
@@ -257,7 +260,7 @@ export class Worker<Value = Uint8Array> implements AsyncDisposable {
     }
     const call = async (): Promise<unknown> =>
       await (onError as (...args: unknown[]) => unknown)(error, job);
-    call().catch((cause: unknown) => {
+    this.#runCallback(call).catch((cause: unknown) => {
       warn('`onError` failed', cause);
     });
   }

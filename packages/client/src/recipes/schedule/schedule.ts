@@ -6,6 +6,7 @@
 import { checkName } from '../../calls/arguments.js';
 import { checked } from '../../calls/call-options.js';
 import { KvError } from '../../calls/errors.js';
+import { inOwnContext } from '../../calls/own-context.js';
 import { platform } from '../../calls/platform.js';
 import { isPassing, mayPass } from '../../calls/troubles.js';
 import { WaitScope, type WaitLimits } from '../../calls/wait.js';
@@ -272,7 +273,10 @@ class RunningSchedule<Input> implements Schedule {
     const tick = new Date(tickMs);
     const job = { id: `${this.name}@${tick.toISOString()}`, priority: this.#queue.priority };
     const { value } = this.#options;
-    const made = typeof value === 'function' ? (value as (tick: Date) => Input)(tick) : value;
+    const made =
+      typeof value === 'function'
+        ? inOwnContext(() => (value as (tick: Date) => Input)(tick))
+        : value;
     if (made instanceof Promise) {
       made.catch(() => undefined);
       throw new TypeError(ASYNCHRONOUS_VALUE);
@@ -346,7 +350,7 @@ class RunningSchedule<Input> implements Schedule {
       return;
     }
     // An asynchronous `onError` that rejects must not end the process.
-    const call = async (): Promise<unknown> => await onError(error);
+    const call = async (): Promise<unknown> => await inOwnContext(() => onError(error));
     call().catch((thrown: unknown) => {
       platform.warn(`\`onError\` of ${this.#title()} has thrown: ${reasonText(thrown)}`);
     });
