@@ -15,6 +15,7 @@ const SKEW_MS_MAX = 3_000;
 const RULES = { ttlSeconds: 3, attemptsMax: 3, retryDelaySeconds: 1 };
 /** Every job must be done or set aside this soon after the last fault. */
 const CALM_MS_MAX = 60_000;
+const BAD_JOB = new Error('a bad job');
 
 interface Process {
   readonly client: Client;
@@ -68,7 +69,7 @@ class JobSearch {
             : this.#processes.find(({ isReleased }) => isReleased);
         if (outdated !== undefined) await this.#cluster.waitFor(this.#replace(outdated));
         const producing = this.#produce(this.#pick(this.#processes)).catch((error: unknown) => {
-          this.#check(error instanceof KvError, `a producer failed: ${String(error)}`);
+          this.#checkError(error);
         });
         await this.#cluster.advance(this.#below(300));
         await this.#fault();
@@ -94,6 +95,11 @@ class JobSearch {
 
   #check(holds: boolean, violation: string): void {
     if (!holds) this.violations.push(`${this.#cluster.nowMs} ms: ${violation}`);
+  }
+
+  /** Any other error than a `KvError` is a bug, such as a broken invariant. */
+  #checkError(error: unknown): void {
+    this.#check(error instanceof KvError, `the client failed: ${String(error)}`);
   }
 
   async #spawn(slot: number): Promise<void> {
@@ -129,7 +135,9 @@ class JobSearch {
         ...RULES,
         concurrency: this.#pick([1, 3, 16]),
         timeoutMs: 1_000,
-        onError: () => undefined,
+        onError: (error: unknown, job: Job | undefined) => {
+          if (job === undefined) this.#checkError(error);
+        },
       };
       process.worker = client.queue('q').work((job) => this.#handle(job, process), options);
     }
@@ -142,7 +150,8 @@ class JobSearch {
         await using job = await client.queue('q').take(RULES);
         await this.#handle(job, process);
         if (job.isHeld) await job.done();
-      } catch {
+      } catch (error) {
+        if (error !== BAD_JOB) this.#checkError(error);
         await client.raw.pause(200).catch(() => undefined);
       }
     }
@@ -166,7 +175,7 @@ class JobSearch {
           this.#victims.add(other);
       this.#respawning.push(this.#replace(process));
     }
-    if (!value.startsWith('good')) throw new Error('a bad job');
+    if (!value.startsWith('good')) throw BAD_JOB;
     if (process.isDead) return;
     this.#excused.add(value);
     // The version of this key counts the completions.
