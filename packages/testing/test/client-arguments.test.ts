@@ -90,63 +90,16 @@ test.each<[string, () => unknown, string]>([
     () => client.auth.roles.grantPermission('r', { keys: prefix(''), access: 'read' }),
     'allKeys',
   ],
-  [
-    'a namespace as an option',
-    () => kv.put('a', '', js({ namespace: 'app/' })),
-    'client.namespace',
-  ],
+  ['a namespace as an option', () => kv.get('a', js({ namespace: 'app/' })), 'client.namespace'],
   [
     'a prefix for a recipe',
     () => Reflect.apply(client.queue.bind(client), client, ['q', { prefix: 'app' }]) as unknown,
     'client.namespace',
   ],
-  [
-    'a condition of another store',
-    () => kv.put('a', '', js({ ifMatch: '7' })),
-    'conditional write',
-  ],
-  [
-    'a condition on an update',
-    () => kv.update('a', () => '', js({ nx: true })),
-    'conditional write',
-  ],
-  ['a put only if absent', () => kv.put('a', '', js({ onlyIfAbsent: true })), 'conditional write'],
-  ['no overwriting', () => kv.put('a', '', js({ overwrite: false })), 'conditional write'],
-  ['a create of etcd 2', () => kv.put('a', '', js({ prevExist: false })), 'conditional write'],
-  ['the guard of a lock as an option', () => kv.delete('log/1', js({ guard: {} })), '`lock.put`'],
-  ['no upsert', () => kv.put('a', '', js({ upsert: false })), 'conditional write'],
-  ['an entity tag', () => kv.put('a', '', js({ etag: '"7"' })), 'conditional write'],
-  ['a lock as an option', () => kv.put('a', '', js({ lock: {} })), '`lock.put`'],
-  ['a time of expiry', () => kv.put('a', '', js({ expireAt: 5 })), '`ttlSeconds`'],
-  ['a schema as an option', () => kv.update('a', () => '', js({ schema: {} })), '`withCodec`'],
-  [
-    'an exception to a delete',
-    () => kv.delete(fromKey('log/'), js({ exclude: 'log/1' })),
-    'list the keys',
-  ],
-  ['a bound of a counter', () => client.counter('n').add(1, js({ max: 5 })), '`update`'],
   ['a size of a cache', () => client.cache('a', js({ max: 5 })), '`keysMax`'],
   ['a limit with `max` in front', () => client.cache('a', js({ maxBytes: 5 })), '`bytesMax`'],
-  [
-    'an expiry of a message',
-    () => client.topic('t').publish('', js({ ttlSeconds: 5 })),
-    'do not expire',
-  ],
-  ['an id of a message', () => client.topic('t').publish('', js({ msgID: 'a' })), 'metadata'],
   ['a consumer group', () => client.topic('t').subscribe(js({ group: 'a' })), '`subscriber`'],
   ['a replay', () => client.topic('t').subscribe(js({ fromBeginning: true })), '`fromRevision`'],
-  ['a dry run', () => kv.transact({ then: [del('log/1')] }, js({ dryRun: true })), '`dryRun`'],
-  [
-    'an idempotency key as an option',
-    () => kv.put('a', '', js({ idempotencyKey: 'k' })),
-    'metadata',
-  ],
-  [
-    'a time to live for a barrier',
-    () => client.barrier('b').hold(js({ ttlSeconds: 5 })),
-    '`lease`',
-  ],
-  ['attempts for one job', () => client.queue('q').add('', js({ attempts: 1 })), '`attemptsMax`'],
   [
     'a service that CoreDNS cannot find',
     () => client.service('payments').register({ address: 'a:1', dns: true }),
@@ -374,7 +327,74 @@ describe('an unknown option of Client.open', () => {
   });
 });
 
-test('a wider object is still accepted as options, with one warning for a name that is ignored', async () => {
+describe('a write', () => {
+  const queue = client.queue('q');
+  const writes = Object.entries<(options: never) => unknown>({
+    put: (options) => kv.put('a', '', options),
+    create: (options) => kv.create('a', '', options),
+    replace: (options) => kv.replace('a', 0, '', options),
+    update: (options) => kv.update('a', () => '', options),
+    delete: (options) => kv.delete(prefix('log/'), options),
+    remove: (options) => kv.remove('log/1', 1, options),
+    transact: (options) => kv.transact({ then: [del('log/1')] }, options),
+    'the operation put': (options) => kv.transact({ then: [put('a', '', options)] }),
+    'the operation del': (options) => kv.transact({ then: [del('log/1', options)] }),
+    stm: (options) => kv.stm(() => Promise.resolve(), options),
+    'counter.add': (options) => client.counter('n').add(1, options),
+    'lease.grant': (options) => client.lease.grant(5, options),
+    lock: async (options) => (await client.lock('l', options)).release(),
+    campaign: async (options) => (await client.election('e').campaign('', options)).release(),
+    'barrier.hold': (options) => client.barrier('b').hold(options),
+    'queue.add': (options) => queue.add('', options),
+    'queue.addMany': (options: object) => queue.addMany([{ value: '', ...options }]),
+    'queue.remove': (options) => queue.remove({ id: 'a' }, options),
+    'queue.discardAll': (options) => queue.discardAll(options),
+    'queue.work': (options) => queue.work(() => undefined, options).close(),
+    'queue.schedule': async (options: object) =>
+      (await queue.schedule('s', { everySeconds: 60, value: '', ...options })).close(),
+    publish: (options) => client.topic('t').publish('', options),
+    register: async (options: object) =>
+      (await client.service('s').register({ address: 'a:1', ...options })).close(),
+  });
+
+  test.each(writes)('refuses every option that it does not know: %s', async (_name, write) => {
+    const unknown = {
+      ...{ version: 3, versionstamp: null, expectedModRevision: 0, overwrite: false, session: '' },
+      ...{ condition: 'NX', expiration: 5, olderThan: 5, noOverlap: true, endDate: new Date() },
+      ...{ requestId: 7, endpoints: ['elsewhere:2379'] },
+    };
+    for (const [name, value] of Object.entries(unknown))
+      await expectRefused(() => write(js({ [name]: value })), `there is no option \`${name}\``);
+    await expectRefused(() => write(js({ user: 'ann' })), '`{ signal: context.signal }`');
+  });
+
+  test.each(writes)('accepts undefined and shared options: %s', async (_name, write) => {
+    const { signal } = new AbortController();
+    const options = { version: undefined, signal, timeoutMs: 5_000, metadata: [] };
+    await expect(Promise.resolve(write(js(options))).then(() => true)).resolves.toBe(true);
+  });
+});
+
+test('reads accept a wider object, also those that use a transaction', async () => {
+  using _warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const [queue, context] = [client.queue('q'), js({ user: 'ann' })];
+  await queue.add('', { id: 'a' });
+  const results = [
+    (await kv.getMany(['log/1'], context)).kvs.length,
+    await queue.size(context),
+    (await queue.counts(context)).waiting,
+    (await queue.find({ id: 'a' }, context))?.state,
+    await queue.active(context),
+    await queue.failed(context),
+    await client.counter('n').get(context),
+    await client.election('e').leader(context),
+    await client.service('s').resolve(context),
+    await client.topic('t').subscribers(context),
+  ];
+  expect(results).toEqual([1, 1, 1, 'waiting', [], [], 0, undefined, [], []]);
+});
+
+test('a read accepts a wider object, with one warning for a name that is ignored', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const context = { signal: new AbortController().signal, requestId: 7, prefix: 'log/' };
   expect(await kv.count({ prefix: context.prefix }, context)).toBe(2);

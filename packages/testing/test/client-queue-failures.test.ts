@@ -349,8 +349,8 @@ test('a selection that the bulk calls lack is refused, and no job is touched', a
   await queue.add('x');
   await (await queue.take()).setAside('404');
   for (const options of [{ id: 'other' }, { limit: 0 }, { tenant: 'a' }] as object[]) {
-    await expect(queue.discardAll(options)).rejects.toThrow('choose the jobs with `filter`');
-    await expect(queue.retryAll(options)).rejects.toThrow('choose the jobs with `filter`');
+    await expect(queue.discardAll(options)).rejects.toThrow(/there is no option .* takes .*filter/);
+    await expect(queue.retryAll(options)).rejects.toThrow(/there is no option .* takes .*filter/);
   }
   expect(await queue.counts()).toMatchObject({ failed: 1 });
 });

@@ -1,9 +1,8 @@
 /**
  * Checks the option objects of calls and recipes against the options that each of them takes.
  *
- * An unknown name cannot always be an error: TypeScript lets a program pass a wider object, such as a request context that has a `signal`. So a name
- * is refused if it is clearly meant as an option (a misspelling, the name in another client, a protection that would be dropped), and otherwise
- * causes one warning.
+ * A write refuses every name that it does not know, because any of them may be a condition or an expiry without which it must not happen. A read
+ * refuses misspellings and the names of other clients, and otherwise warns once: TypeScript lets a program pass a wider object, such as a request context.
  */
 import { checkChoice, checkName, checkRecord, isMisspelling, wrongArgument } from './arguments.js';
 import { refuseForeignNames } from './foreign-names.js';
@@ -110,7 +109,8 @@ const acquire = { ...wait, ...expiry, lease: checkHeldLease };
 
 /** The kind of call that an option object belongs to. */
 export type OptionsKind =
-  | 'call'
+  | 'read'
+  | 'write'
   | 'wait'
   | 'stream'
   | 'get'
@@ -152,7 +152,8 @@ export type OptionsKind =
   | 'subscribe';
 
 const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
-  call,
+  read: call,
+  write: call,
   wait,
   stream: stoppable,
   get,
@@ -225,18 +226,21 @@ const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
   },
 };
 
-/** Options that the call does not have, and without which it would do more than the caller meant. */
-const restrictions: Readonly<Partial<Record<OptionsKind, readonly string[]>>> = {
-  delete: [
-    'limit',
-    'revision',
-    'modRevision',
-    'version',
-    'dryRun',
-    ...Object.keys(revisionFilters),
-  ],
-  put: ['revision', 'modRevision', 'nx', 'NX', 'xx', 'XX', 'ifNotExists', 'prevExist'],
-};
+/** The calls that change nothing. A kind that is not listed here counts as a write. */
+const READS: ReadonlySet<OptionsKind> = new Set([
+  ...([
+    'read',
+    'wait',
+    'stream',
+    'get',
+    'getMany',
+    'list',
+    'range',
+    'watch',
+    'listThenWatch',
+  ] as const),
+  ...(['cache', 'subscribe', 'snapshot', 'lease.find', 'cluster.members', 'queue.list'] as const),
+]);
 
 const USE_TRANSACT = 'read first, and pass the key to `transact` or `replace`';
 const LEAVE_OUT = 'leave the key out';
@@ -271,7 +275,7 @@ const SELECTOR_NAMES: ReadonlySet<string> = new Set([
 ]);
 
 /** Programs pass one object with these to many calls, also to those that do not need all of them. */
-const commonNames: ReadonlySet<string> = new Set([...Object.keys(call), 'endpoints']);
+const commonNames: ReadonlySet<string> = new Set([...Object.keys(call), 'onLargeResponse']);
 
 const warned = new Set<string>();
 const WARNINGS_MAX = 100;
@@ -286,9 +290,10 @@ export function checked<Options>(options: Options, kind: OptionsKind, keys?: unk
   const shape = shapes[kind];
   for (const name in given) {
     const value = given[name];
-    if (value === undefined || value === null) continue;
-    if (Object.hasOwn(shape, name)) shape[name]?.(name, value);
-    else if (!commonNames.has(name)) checkUnknown(name, value, kind, keys);
+    if (value === undefined) continue;
+    if (Object.hasOwn(shape, name)) {
+      if (value !== null) shape[name]?.(name, value);
+    } else if (!commonNames.has(name)) checkUnknown(name, value, kind, keys);
   }
   const advice = adviceForOwnKey[kind];
   if (advice !== undefined) refuseIdempotencyKey(given['metadata'], 'this call', advice);
@@ -296,32 +301,31 @@ export function checked<Options>(options: Options, kind: OptionsKind, keys?: unk
 }
 
 function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unknown): void {
+  const isRead = READS.has(kind);
+  // To a write, even `null` or `false` may be a condition, as in `versionstamp: null` and `overwrite: false`.
+  if (isRead && (value === null || name === 'endpoints')) return;
   const isWatch = kind === 'watch' || kind === 'listThenWatch';
   refuseForeignNames({ [name]: value }, isWatch ? 'watch' : 'call');
   refuseForeignNames({ [name]: value }, kind);
+  const refusal = (advice: string): TypeError =>
+    new TypeError(`there is no option \`${name}\`: ${advice}`);
   if (keys !== undefined && SELECTOR_NAMES.has(name)) {
     const isInSelector = typeof keys === 'object' && keys !== null && name in keys;
-    if (isInSelector || value === false) return;
-    throw new TypeError(
-      `there is no option \`${name}\`: select the keys in the first argument, with prefix(start), range(from, end), fromKey(from) or allKeys`,
+    if (isRead && (isInSelector || value === false)) return;
+    throw refusal(
+      'select the keys in the first argument, with prefix(start), range(from, end), fromKey(from) or allKeys',
     );
   }
-  if (value !== false && restrictions[kind === 'update' ? 'put' : kind]?.includes(name) === true) {
-    throw new TypeError(
-      `${kind} has no option \`${name}\`: for a conditional write use create, replace, remove or a transaction`,
+  const known = Object.keys(shapes[kind]);
+  const meant = known.find((each) => isMisspelling(name, each));
+  if (meant !== undefined) throw refusal(`did you mean \`${meant}\`?`);
+  const takes = `this call takes ${known.join(', ')}`;
+  if (!isRead)
+    throw refusal(
+      `${takes}. From a wider object, pass only what the call takes, as in \`{ signal: context.signal }\``,
     );
-  }
-  const meant = Object.keys(shapes[kind]).find((known) => isMisspelling(name, known));
-  if (meant !== undefined) {
-    throw new TypeError(`there is no option \`${name}\`: did you mean \`${meant}\`?`);
-  }
-  // Any name may be meant to choose some of the jobs, and without it the call would take all of them.
-  if (kind === 'queue.settleAll')
-    throw new TypeError(`there is no option \`${name}\`: choose the jobs with \`filter\``);
   refuseIgnoredProtection(name, value, kind);
-  warnOnce(
-    `the option \`${name}\` is ignored; this call takes ${Object.keys(shapes[kind]).join(', ')}`,
-  );
+  warnOnce(`the option \`${name}\` is ignored; ${takes}`);
 }
 
 /**

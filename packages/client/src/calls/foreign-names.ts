@@ -59,7 +59,6 @@ const OF_WATCHES: Readonly<Record<string, string>> = {
   prevKV: 'prevKv',
 };
 
-/** If one of these were ignored, a job that was meant to wait would run at once, or one that was meant to be unique would run twice. */
 const OF_JOBS: Readonly<Record<string, string>> = {
   jobId: 'id',
   jobKey: 'id',
@@ -72,7 +71,6 @@ const OF_JOBS: Readonly<Record<string, string>> = {
   at: 'runAt',
 };
 
-/** If the time zone were ignored, the jobs would run at the wrong hour. */
 const OF_SCHEDULES: Readonly<Record<string, string>> = {
   tz: 'timeZone',
   pattern: 'cron',
@@ -80,7 +78,6 @@ const OF_SCHEDULES: Readonly<Record<string, string>> = {
   everyMs: 'everySeconds',
 };
 
-/** If one of these were ignored, a job would run more often than it may. */
 const OF_WORKERS: Readonly<Record<string, string>> = {
   attempts: 'attemptsMax',
   maxAttempts: 'attemptsMax',

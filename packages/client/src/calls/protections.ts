@@ -1,5 +1,5 @@
 /**
- * Refuses the options that this client does not have and that ask for a protection: TLS, a login, a prefix, a condition or an expiry.
+ * Refuses the unknown options of `Client.open` and of reads that ask for a protection: TLS, a login, a prefix or a limit.
  * If one were ignored, the call would succeed without it. Other unknown names pass, because programs share their options with other libraries.
  */
 import { configError } from './errors.js';
@@ -15,9 +15,6 @@ const ASKING_VALUES: ReadonlyMap<string, readonly unknown[]> = new Map<string, r
   ['insecuretransport', [false]],
   ['protocol', ['https', 'https:']],
   ['scheme', ['https']],
-  ['overwrite', [false]],
-  ['upsert', [false]],
-  ['prevexist', [true, false]],
 ]);
 
 function isAsking(plain: string, value: unknown): boolean {
@@ -99,55 +96,19 @@ export function refuseIgnoredProtections(
 const TLS_RESTRICTION =
   /crl|version|^ciphers|suites|secure(protocol|options)|identity|curve|sigalg|^pin|fingerprint|verif|trust/;
 
-/** The kinds of calls that change nothing, so that a protection against a wrong write means nothing to them. */
-const READS =
-  /^(get|getMany|list|range|watch|listThenWatch|cache|stream|wait|subscribe|snapshot|lease\.find|cluster\.members|queue\.list)$/;
-
-const OF_WRITES: readonly (readonly [name: RegExp, advice: string])[] = [
-  [
-    /^(if|when|cas|dryrun|etag|if(none)?match|if(not)?exists|(if|prev|expected)(value|version|index|revision))$/,
-    'for a conditional write use create, replace, remove or a transaction',
-  ],
-  [
-    /^((only)?if(absent|present|missing)|onlyif((not)?exists)?|createonly|prevexist|overwrite|upsert|nx|xx)$/,
-    'for a conditional write use create, replace, remove or a transaction',
-  ],
-  [
-    /^(guard|lock|fenc(e|ingtoken))$/,
-    'write through the lock, as in `lock.put`, or put `lock.guard` into the `if` of a transaction',
-  ],
-  [/^idempotencykey$/, "write `metadata: [['idempotency-key', key]]`, or give a job an `id`"],
-  [/^(exat|pxat|expires?at)$/, 'a put takes `ttlSeconds`'],
-  [/^(codec|schema|encrypt(ed|ion)?)$/, 'convert and check values with `withCodec`'],
-];
-
-/** The expiries, limits and selections that a caller may expect of one kind of call. */
-const OF_KINDS: readonly (readonly [kind: string, name: RegExp, advice: string])[] = [
-  ['stm', /^(ttl(seconds)?|lease)$/, 'pass a `lease` to `stm.put`'],
-  [
-    'delete',
-    /^(filter|where|match|pattern|exclude|except)$/,
-    'list the keys, and delete those that you mean',
-  ],
+/** The limits and positions that a caller may expect of one kind of read. */
+const OF_READS: readonly (readonly [kind: string, name: RegExp, advice: string])[] = [
   ['cache', /^(max(size|entries)?|limit)$/, 'use `keysMax` or `bytesMax`'],
-  ['barrier.hold', /^ttl(seconds)?$/, 'pass a `lease`'],
-  ['counter.add', /^lease$/, 'use `ttlSeconds`'],
-  ['counter.add', /^((min|max)(imum)?|limit)$/, 'compare the result, or use `update`'],
-  ['publish', /^ttl(seconds)?$/, 'messages do not expire, so put a time into the message'],
-  ['publish', /^(msg|message|deduplication)id$/, "write `metadata: [['idempotency-key', key]]`"],
   ['subscribe', /^(group|consumer(name)?)$/, 'name a durable subscription with `subscriber`'],
   ['subscribe', /^frombeginning$/, 'use `fromRevision`'],
-  ['queue.add', /^((max)?attempts(max)?|retrylimit)$/, 'pass `attemptsMax` to `work` or `take`'],
-  ['queue.work', /^limiter$/, 'use `concurrency`, or limit the rate in the handler'],
 ];
 
-/** Throws `TypeError` for such an option of a call. `kind` is an `OptionsKind`, and the call does not have the option. */
+/** Throws `TypeError` for such an option of a read. `kind` is an `OptionsKind`, and the call does not have the option. */
 export function refuseIgnoredProtection(name: string, value: unknown, kind: string): void {
   const plain = plainName(name);
   if (!isAsking(plain, value)) return;
   const advice = PREFIX.test(plain)
     ? USE_NAMESPACE
-    : (OF_KINDS.find(([of, pattern]) => of === kind && pattern.test(plain))?.[2] ??
-      (READS.test(kind) ? [] : OF_WRITES).find(([pattern]) => pattern.test(plain))?.[1]);
+    : OF_READS.find(([of, pattern]) => of === kind && pattern.test(plain))?.[2];
   if (advice !== undefined) throw new TypeError(`there is no option \`${name}\`: ${advice}`);
 }

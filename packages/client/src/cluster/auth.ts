@@ -64,7 +64,7 @@ export class AuthClient {
 
   /** Returns whether authentication is enabled. */
   async status(settings: CallSettings = {}): Promise<AuthState> {
-    const answer = await this.#raw.call(authService.authStatus, {}, checked(settings, 'call'));
+    const answer = await this.#raw.call(authService.authStatus, {}, checked(settings, 'read'));
     const revision = counterFromWire('auth revision', answer.authRevision);
     return { isEnabled: answer.enabled, revision };
   }
@@ -73,12 +73,12 @@ export class AuthClient {
    * Enables authentication, after which every client must log in. The user `root` must exist and have the role `root`.
    */
   async enable(settings: CallSettings = {}): Promise<void> {
-    await this.#raw.call(authService.authEnable, {}, checked(settings, 'call'));
+    await this.#raw.call(authService.authEnable, {}, checked(settings, 'write'));
   }
 
   /** Disables authentication. Users and roles are kept. */
   async disable(settings: CallSettings = {}): Promise<void> {
-    await this.#raw.call(authService.authDisable, {}, checked(settings, 'call'));
+    await this.#raw.call(authService.authDisable, {}, checked(settings, 'write'));
   }
 }
 
@@ -100,24 +100,24 @@ export class UserClient {
       password: password === undefined ? '' : checkString('password', password),
       options,
     });
-    await this.#raw.call(authService.userAdd, request, checked(settings, 'call'));
+    await this.#raw.call(authService.userAdd, request, checked(settings, 'write'));
   }
 
   /** Returns the names of the user's roles, in ascending order. */
   async get(name: string, settings: CallSettings = {}): Promise<readonly string[]> {
     const request = AuthUserGetRequest.create({ name: checkString('name', name) });
-    return (await this.#raw.call(authService.userGet, request, checked(settings, 'call'))).roles;
+    return (await this.#raw.call(authService.userGet, request, checked(settings, 'read'))).roles;
   }
 
   /** Returns the names of all users, in ascending order. */
   async list(settings: CallSettings = {}): Promise<readonly string[]> {
-    return (await this.#raw.call(authService.userList, {}, checked(settings, 'call'))).users;
+    return (await this.#raw.call(authService.userList, {}, checked(settings, 'read'))).users;
   }
 
   /** Deletes a user. */
   async delete(name: string, settings: CallSettings = {}): Promise<void> {
     const request = AuthUserDeleteRequest.create({ name: checkString('name', name) });
-    await this.#raw.call(authService.userDelete, request, checked(settings, 'call'));
+    await this.#raw.call(authService.userDelete, request, checked(settings, 'write'));
   }
 
   /** Sets a user's password. */
@@ -126,7 +126,7 @@ export class UserClient {
       name: checkString('name', name),
       password: checkString('password', password),
     });
-    await this.#raw.call(authService.userChangePassword, request, checked(settings, 'call'));
+    await this.#raw.call(authService.userChangePassword, request, checked(settings, 'write'));
   }
 
   /** Gives a role to a user. */
@@ -135,7 +135,7 @@ export class UserClient {
       user: checkString('user', user),
       role: checkString('role', role),
     });
-    await this.#raw.call(authService.userGrantRole, request, checked(settings, 'call'));
+    await this.#raw.call(authService.userGrantRole, request, checked(settings, 'write'));
   }
 
   /** Takes a role away from a user. */
@@ -144,7 +144,7 @@ export class UserClient {
       name: checkString('name', name),
       role: checkString('role', role),
     });
-    await this.#raw.call(authService.userRevokeRole, request, checked(settings, 'call'));
+    await this.#raw.call(authService.userRevokeRole, request, checked(settings, 'write'));
   }
 }
 
@@ -161,14 +161,14 @@ export class RoleClient {
     await this.#raw.call(
       authService.roleAdd,
       AuthRoleAddRequest.create({ name: checkString('name', name) }),
-      checked(settings, 'call'),
+      checked(settings, 'write'),
     );
   }
 
   /** Returns the role's permissions, in ascending order of their keys. */
   async get(role: string, settings: CallSettings = {}): Promise<readonly Permission[]> {
     const request = AuthRoleGetRequest.create({ role: checkString('role', role) });
-    const { perm } = await this.#raw.call(authService.roleGet, request, checked(settings, 'call'));
+    const { perm } = await this.#raw.call(authService.roleGet, request, checked(settings, 'read'));
     return perm.map(({ key, rangeEnd, permType }) => ({
       keys: selectorOf(key, rangeEnd),
       access: accessFromWire(permType),
@@ -177,7 +177,7 @@ export class RoleClient {
 
   /** Returns the names of all roles, in ascending order. */
   async list(settings: CallSettings = {}): Promise<readonly string[]> {
-    return (await this.#raw.call(authService.roleList, {}, checked(settings, 'call'))).roles;
+    return (await this.#raw.call(authService.roleList, {}, checked(settings, 'read'))).roles;
   }
 
   /** Deletes a role, and takes it away from all users. */
@@ -185,7 +185,7 @@ export class RoleClient {
     await this.#raw.call(
       authService.roleDelete,
       AuthRoleDeleteRequest.create({ role: checkString('role', role) }),
-      checked(settings, 'call'),
+      checked(settings, 'write'),
     );
   }
 
@@ -202,7 +202,7 @@ export class RoleClient {
       name: checkString('name', name),
       perm,
     });
-    await this.#raw.call(authService.roleGrantPermission, request, checked(settings, 'call'));
+    await this.#raw.call(authService.roleGrantPermission, request, checked(settings, 'write'));
   }
 
   /** Revokes the permission that was granted for exactly these keys. */
@@ -215,7 +215,7 @@ export class RoleClient {
       role: checkString('role', role),
       ...rangeOf(keys),
     });
-    await this.#raw.call(authService.roleRevokePermission, request, checked(settings, 'call'));
+    await this.#raw.call(authService.roleRevokePermission, request, checked(settings, 'write'));
   }
 }
 

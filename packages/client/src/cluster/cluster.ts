@@ -62,7 +62,7 @@ export class ClusterClient {
   /** Promotes a learner to a voter. Rejects with `learnerNotReady` until the learner has caught up with the leader. */
   async promote(id: bigint, settings: CallSettings = {}): Promise<void> {
     const request = MemberPromoteRequest.create({ ID: memberIdToWire(id) });
-    await this.#raw.call(clusterService.memberPromote, request, checked(settings, 'call'));
+    await this.#raw.call(clusterService.memberPromote, request, checked(settings, 'write'));
   }
 
   /** Replaces the peer URLs of a member. */
@@ -75,13 +75,13 @@ export class ClusterClient {
       ID: memberIdToWire(id),
       peerURLs: urlsToWire(peerUrls),
     });
-    await this.#raw.call(clusterService.memberUpdate, request, checked(settings, 'call'));
+    await this.#raw.call(clusterService.memberUpdate, request, checked(settings, 'write'));
   }
 
   /** Removes a member permanently. Its ID can never be used again. */
   async remove(id: bigint, settings: CallSettings = {}): Promise<void> {
     const request = MemberRemoveRequest.create({ ID: memberIdToWire(id) });
-    await this.#raw.call(clusterService.memberRemove, request, checked(settings, 'call'));
+    await this.#raw.call(clusterService.memberRemove, request, checked(settings, 'write'));
   }
 }
 

@@ -77,7 +77,7 @@ export class MaintenanceClient {
 
   /** Returns the status of one member. */
   async status(settings: CallSettings = {}): Promise<MemberStatus> {
-    const answer = await this.#raw.call(maintenanceService.status, {}, checked(settings, 'call'));
+    const answer = await this.#raw.call(maintenanceService.status, {}, checked(settings, 'read'));
     return withJson({
       memberId: answer.header?.memberId ?? 0n,
       version: answer.version,
@@ -101,7 +101,7 @@ export class MaintenanceClient {
     const answer = await this.#raw.call(
       maintenanceService.alarm,
       request,
-      checked(settings, 'call'),
+      checked(settings, 'read'),
     );
     return answer.alarms.map(({ memberID, alarm }) =>
       withJson({ memberId: memberID, type: typeOf(alarm) }),
@@ -116,7 +116,7 @@ export class MaintenanceClient {
       memberID: memberIdToWire(memberId),
       alarm: ALARM_TO_WIRE[type],
     });
-    await this.#raw.call(maintenanceService.alarm, request, checked(settings, 'call'));
+    await this.#raw.call(maintenanceService.alarm, request, checked(settings, 'write'));
   }
 
   /**
@@ -124,7 +124,7 @@ export class MaintenanceClient {
    * meanwhile.
    */
   async defragment(settings: CallSettings = {}): Promise<void> {
-    await this.#raw.call(maintenanceService.defragment, {}, checked(settings, 'call'));
+    await this.#raw.call(maintenanceService.defragment, {}, checked(settings, 'write'));
   }
 
   /**
@@ -136,7 +136,7 @@ export class MaintenanceClient {
     const answer = await this.#raw.call(
       maintenanceService.hashKV,
       request,
-      checked(settings, 'call'),
+      checked(settings, 'read'),
     );
     return {
       hash: answer.hash,
@@ -148,7 +148,7 @@ export class MaintenanceClient {
   /** Transfers leadership to another member. Only the leader accepts this request, so pass its URL as `endpoint`. */
   async moveLeader(memberId: bigint, settings: CallSettings = {}): Promise<void> {
     const request = MoveLeaderRequest.create({ targetID: memberIdToWire(memberId) });
-    await this.#raw.call(maintenanceService.moveLeader, request, checked(settings, 'call'));
+    await this.#raw.call(maintenanceService.moveLeader, request, checked(settings, 'write'));
   }
 
   /** Validates, enables or cancels a downgrade of the cluster to `version`, such as `3.6`. */
@@ -164,7 +164,7 @@ export class MaintenanceClient {
     }[checkChoice('action', action, ['validate', 'enable', 'cancel'])];
     if (action !== 'cancel') checkString('version', version);
     const request = DowngradeRequest.create({ action: wireAction, version });
-    await this.#raw.call(maintenanceService.downgrade, request, checked(settings, 'call'));
+    await this.#raw.call(maintenanceService.downgrade, request, checked(settings, 'write'));
   }
 
   /**

@@ -59,7 +59,7 @@ export class Counter {
 
   /** Reads the value. Rejects with `codec` if the key holds something other than a safe integer. */
   async get(settings: CallSettings = {}): Promise<number> {
-    return integerOf(await this.#kv.find(this.#key, checked(settings, 'call')));
+    return integerOf(await this.#kv.find(this.#key, checked(settings, 'read')));
   }
 
   /**

@@ -328,7 +328,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     }
     let answer;
     try {
-      answer = await this.#raw.call(kvService.txn, request, checked(settings, 'call'));
+      answer = await this.#raw.call(kvService.txn, request, checked(settings, 'write'));
     } catch (error) {
       const isDenied =
         error instanceof KvError &&

@@ -86,7 +86,7 @@ export class LeaseClient {
   /** Revokes the lease and deletes its keys. Rejects with `leaseNotFound` if it does not exist. */
   async revoke(id: bigint, settings: CallSettings = {}): Promise<void> {
     const request = LeaseRevokeRequest.create({ ID: identifierToWire('id', id) });
-    await this.#raw.call(leaseService.leaseRevoke, request, checked(settings, 'call'));
+    await this.#raw.call(leaseService.leaseRevoke, request, checked(settings, 'write'));
   }
 
   /**
@@ -114,7 +114,7 @@ export class LeaseClient {
 
   /** Returns the IDs of all leases. */
   async list(settings: CallSettings = {}): Promise<readonly bigint[]> {
-    const answer = await this.#raw.call(leaseService.leaseLeases, {}, checked(settings, 'call'));
+    const answer = await this.#raw.call(leaseService.leaseLeases, {}, checked(settings, 'read'));
     return answer.leases.map(({ ID }) => ID);
   }
 

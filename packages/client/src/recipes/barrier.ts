@@ -45,7 +45,7 @@ export class Barrier {
 
   /** Releases the barrier for all waiting callers. */
   async release(settings: CallSettings = {}): Promise<void> {
-    await this.#client.kv.delete(this.key, checked(settings, 'call'));
+    await this.#client.kv.delete(this.key, checked(settings, 'write'));
   }
 
   /** Waits until the barrier is not held. There is no time limit by default. */
@@ -203,7 +203,7 @@ export class DoubleBarrier {
   }
 
   #scope(limits: WaitLimits, what: string): WaitScope {
-    const { timeoutMs = Infinity, signal } = checked(limits, 'wait');
+    const { timeoutMs = Infinity, signal } = checked(limits, 'write');
     const { clock } = this.#client.raw;
     const text = (): string => `barrier "${this.name}" ${what}`;
     return new WaitScope(clock, timeoutMs, text, signal, this.#lease.signal);

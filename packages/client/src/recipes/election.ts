@@ -49,7 +49,7 @@ export class Leadership<Input = Bytes> extends Held {
   /** Publishes a new value to all observers. Rejects with `lost` if another candidate may be the leader by now. */
   async proclaim(value: Input, settings: CallSettings = {}): Promise<void> {
     await this.put(this.key, this.#encode(value), {
-      ...checked(settings, 'call'),
+      ...checked(settings, 'write'),
       lease: this.#lease,
     });
   }
@@ -143,7 +143,7 @@ export class Election<Value = Uint8Array, Input = Bytes> {
 
   /** The current leader, or undefined if there is none. */
   async leader(settings: CallSettings = {}): Promise<Leader<Value> | undefined> {
-    const { leader } = await this.#look(checked(settings, 'call'));
+    const { leader } = await this.#look(checked(settings, 'read'));
     return leader && leaderOf(leader, this.#codec);
   }
 

@@ -95,7 +95,7 @@ export class Service {
   async resolve(settings: CallSettings = {}): Promise<readonly ServiceEndpoint[]> {
     const { kvs } = await this.#client.kv.get(
       { prefix: `${this.name}/` },
-      checked(settings, 'call'),
+      checked(settings, 'read'),
     );
     return endpointsOf(this.name, kvs);
   }
@@ -185,7 +185,7 @@ export class Registration implements AsyncDisposable {
    * writes its key, so the outcome of an error is always `unknown`.
    */
   async update(address: string, metadata?: Json, settings: CallSettings = {}): Promise<void> {
-    checked(settings, 'call');
+    checked(settings, 'write');
     this.#value = this.#valueOf(
       address,
       metadata === undefined ? metadataOf(this.#value) : metadata,

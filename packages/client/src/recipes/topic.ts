@@ -115,7 +115,7 @@ export class Topic<Value = Uint8Array, Input = Bytes> {
     const backlog = new TopicBacklog(this.#client.kv, this.name);
     const { kvs, revision } = await this.#client.kv.get(
       backlog.positions,
-      checked(settings, 'call'),
+      checked(settings, 'read'),
     );
     const { copies } = await backlog.list(0, revision, settings);
     return backlog.positionsIn(kvs).map(({ name, next }) => {
@@ -131,7 +131,7 @@ export class Topic<Value = Uint8Array, Input = Bytes> {
    */
   async unsubscribe(subscriber: string, settings: CallSettings = {}): Promise<boolean> {
     const name = checkName('subscriber', subscriber);
-    refuseIdempotencyKey(checked(settings, 'call').metadata, 'this call', 'leave the key out');
+    refuseIdempotencyKey(checked(settings, 'write').metadata, 'this call', 'leave the key out');
     const backlog = new TopicBacklog(this.#client.kv, this.name);
     const removal = [del(backlog.positionKey(name)), del(backlog.countKey(name))];
     const { results } = await this.#client.kv.transact({ then: removal }, settings);

@@ -130,10 +130,11 @@ export class QueueInspector<Value = Uint8Array> {
    */
   async find(
     job: { readonly id: string; readonly priority?: number },
-    settings: CallSettings = {},
+    options: CallSettings = {},
   ): Promise<FoundJob<Value> | undefined> {
+    const settings = readSettings(options);
     const [context, name] = [this.#context, jobName(job)];
-    for (checked(settings, 'call'); ;) {
+    for (;;) {
       const found = await locate(context, name, settings);
       if (found === undefined) {
         const failure = (await findFailed(context, name, settings)).at(-1);
@@ -166,7 +167,7 @@ export class QueueInspector<Value = Uint8Array> {
     job: { readonly id: string; readonly priority?: number },
     settings: CallSettings = {},
   ): Promise<boolean> {
-    return rewrite(this.#context, jobName(job), checked(settings, 'call'));
+    return rewrite(this.#context, jobName(job), checked(settings, 'write'));
   }
 
   /** The delayed items that have not entered the queue yet, the earliest first: all of them, or the first `limit`. */
@@ -187,15 +188,18 @@ export class QueueInspector<Value = Uint8Array> {
     delayed: { readonly id: string; readonly priority?: number },
     settings: CallSettings = {},
   ): Promise<boolean> {
-    return rewrite(this.#context, jobName(delayed), checked(settings, 'call'), { isDelayed: true });
+    return rewrite(this.#context, jobName(delayed), checked(settings, 'write'), {
+      isDelayed: true,
+    });
   }
 
   /** The number of items that are not done yet, including those that are worked on or wait for a retry, but not those that are delayed or set aside. */
-  async size(settings: CallSettings = {}): Promise<number> {
+  async size(options: CallSettings = {}): Promise<number> {
+    const settings = readSettings(options);
     const { client, keys } = this.#context;
     try {
       const then = this.#counting(['items', 'values', 'held']);
-      const { results } = await client.kv.transact({ then }, checked(settings, 'call'));
+      const { results } = await client.kv.transact({ then }, settings);
       return results.reduce((sum, { count }) => sum + count, 0);
     } catch (error) {
       if (!isRefusal(error, 'permissionDenied')) throw error;
@@ -204,7 +208,8 @@ export class QueueInspector<Value = Uint8Array> {
   }
 
   /** Counts the jobs in each state, at one revision. */
-  async counts(settings: CallSettings = {}): Promise<JobCounts> {
+  async counts(options: CallSettings = {}): Promise<JobCounts> {
+    const settings = readSettings(options);
     const context = this.#context;
     const parts = [
       'values',
@@ -217,7 +222,7 @@ export class QueueInspector<Value = Uint8Array> {
       'failed',
     ] as const;
     const then = [...this.#counting(parts), ...readingClaims(context)];
-    const { results } = await context.client.kv.transact({ then }, checked(settings, 'call'));
+    const { results } = await context.client.kv.transact({ then }, settings);
     const count = (part: (typeof parts)[number]): number =>
       results[parts.indexOf(part)]?.count ?? 0;
     const claims = claimsOf(context, results.slice(parts.length));
@@ -234,8 +239,9 @@ export class QueueInspector<Value = Uint8Array> {
   }
 
   /** The jobs that consumers hold, by priority and id, and who holds them. */
-  async active(settings: CallSettings = {}): Promise<readonly ActiveJob[]> {
-    const claims = await readClaims(this.#context, checked(settings, 'call'));
+  async active(options: CallSettings = {}): Promise<readonly ActiveJob[]> {
+    const settings = readSettings(options);
+    const claims = await readClaims(this.#context, settings);
     const all = (await readBatches(this.#context, claims, settings)).flatMap((batch) => {
       if (!batch.isAlive) return [];
       const held = { holder: holderOf(batch), lease: batch.lease };
@@ -310,7 +316,7 @@ export class QueueInspector<Value = Uint8Array> {
     action: 'retry' | 'discard',
     settings: CallSettings,
   ): Promise<boolean> {
-    const all = await findFailed(this.#context, jobName(failed), checked(settings, 'call'));
+    const all = await findFailed(this.#context, jobName(failed), checked(settings, 'write'));
     const meant = all.filter(({ kv }) => (failed.revision ?? kv.modRevision) === kv.modRevision);
     return (await settleFailed(this.#context, meant.slice(0, 1), action, settings)) > 0;
   }
@@ -344,6 +350,11 @@ export class QueueInspector<Value = Uint8Array> {
     const listed = { ...parseJobName(job), ...more, text: () => new TextDecoder().decode(stored) };
     return withPayload(listed, this.#codec, stored, `job "${listed.id}"`);
   }
+}
+
+/** These reads use transactions, which would refuse the unknown options that a read only warns of. */
+function readSettings(options: CallSettings): CallSettings {
+  return callSettings(checked(options, 'read'));
 }
 
 export function holderOf({ holder, lease }: StoredBatch): string {
