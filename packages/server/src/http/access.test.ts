@@ -282,3 +282,19 @@ describe('a certificate with a common name', () => {
     },
   );
 });
+
+describe('a WebSocket under the name of a Service', () => {
+  const name = 'etcd.prod.svc:2379';
+  const handshake = { host: name, origin: `http://${name}`, 'sec-websocket-key': 'key' };
+
+  it.each([
+    ['a library that repeats the host as its origin', handshake, 200],
+    ['that library behind a balancer with TLS', { ...handshake, origin: `https://${name}` }, 200],
+    ['a browser, by its language', { ...handshake, 'accept-language': 'en' }, 403],
+    ['a browser, by its name', { ...handshake, 'user-agent': 'Mozilla/5.0' }, 403],
+    ['another origin', { ...handshake, origin: 'http://evil.example' }, 403],
+    ['a request that is no handshake', { host: name, origin: `http://${name}` }, 403],
+  ])('is judged for %s', async (_, headers, status) => {
+    expect((await server({}).ask('/v3/watch', headers)).status).toBe(status);
+  });
+});

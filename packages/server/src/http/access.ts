@@ -7,6 +7,7 @@ import { replyText } from './answers.js';
 import { hasCommonName, type HttpReply, type HttpRequest } from './exchange.js';
 import {
   hostOf,
+  isHandshakeOfProgram,
   isSameOriginByBrowser,
   isUnspoofableHost,
   mayBeReboundBrowser,
@@ -198,7 +199,8 @@ export class Access {
       const credentials = lendsUser ? { 'Access-Control-Allow-Credentials': 'true' } : {};
       return { ...cors, ...VARY, ...credentials, 'Access-Control-Allow-Origin': origin };
     }
-    if (isSameOriginByBrowser(request.headers)) return VARY;
+    if (isSameOriginByBrowser(request.headers) || isHandshakeOfProgram(request.headers))
+      return VARY;
     const own = normalizedOrigin(`${request.secure ? 'https' : 'http'}://${host}`);
     return normalized === own && !this.#hasForeignName(request) ? VARY : undefined;
   }

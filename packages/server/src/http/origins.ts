@@ -21,7 +21,10 @@ export const isUnspoofableHost = (host: string): boolean =>
  * Node's `fetch` always sends.
  */
 export function mayBeReboundBrowser(headers: Headers): boolean {
-  if (headers['sec-fetch-mode'] !== undefined) return false;
+  return headers['sec-fetch-mode'] === undefined && showsBrowser(headers);
+}
+
+function showsBrowser(headers: Headers): boolean {
   return (
     headers['accept-language'] !== undefined ||
     headers['user-agent']?.startsWith('Mozilla/') === true
@@ -35,6 +38,19 @@ export function mayBeReboundBrowser(headers: Headers): boolean {
 export function isSameOriginByBrowser(headers: Headers): boolean {
   const url = headers['sec-fetch-site'] === 'same-origin' ? URL.parse(headers.origin ?? '') : null;
   return url !== null && (url.protocol === 'https:' || isLoopback(hostNameOf(url.host)));
+}
+
+/**
+ * Returns whether this is the WebSocket handshake of a program that repeats its URL's host as the origin, as Python's websocket-client does.
+ * A page can neither add nor remove a header of a handshake, nor send `Sec-WebSocket-Key` in another request, so it always shows its browser.
+ */
+export function isHandshakeOfProgram(headers: Headers): boolean {
+  const { origin = '', host = '' } = headers;
+  if (headers['sec-websocket-key'] === undefined || showsBrowser(headers)) return false;
+  // A load balancer may have ended TLS, so the scheme says nothing.
+  return ['http', 'https'].some(
+    (scheme) => normalizedOrigin(origin) === normalizedOrigin(`${scheme}://${host}`),
+  );
 }
 
 /** Returns whether a web page may have sent this request and could write with it or read its response. */
