@@ -124,6 +124,17 @@ test('snapshot save keeps the previous file without a quorum, unless it is told 
     false,
   ]);
 
+  expect(stderr).toContain('KVCTL_SNAPSHOT_WITHOUT_QUORUM=true');
+  const withVariable = (value: string, ...args: readonly string[]) =>
+    runHere(
+      [`--endpoints=${survivor.endpoint}`, ...args],
+      { KVCTL_SNAPSHOT_WITHOUT_QUORUM: value },
+      '',
+    );
+  expect(await withVariable('true', 'snapshot', 'save', path)).toMatchObject({ exit: 0 });
+  expect((await withVariable('yes', 'snapshot', 'save', path)).stderr).toContain('true or false');
+  expect((await withVariable('true', 'get', 'k', '--command-timeout=1s')).exit).not.toBe(0);
+
   expect(await kvctl(survivor, 'snapshot', 'save', path, '--consistency=s')).toMatchObject({
     exit: 0,
   });

@@ -2,14 +2,30 @@
  * The check before `snapshot save` that the member has every acknowledged write. The Snapshot RPC sends whatever the member has, so one
  * that is cut off would send a complete file with old data.
  */
+import { parseBool } from '@kv/base/go';
 import type { ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { clusterService } from '@kv/proto/cluster';
 import { maintenanceService } from '@kv/proto/maintenance';
 import { GrpcCode } from '@kv/wire';
 import { errorText } from '../connect/error-text.js';
-import { ExitCode, ExitError } from '../exit.js';
+import type { CommandContext } from '../context.js';
+import { badArgs, ExitCode, ExitError } from '../exit.js';
 import type { Io } from '../io.js';
+import { isSerializable } from './shared/range.js';
+
+/** For a script whose command line is fixed. Unlike a variable for `--consistency`, it cannot make any other command read old data. */
+const VARIABLE = 'KVCTL_SNAPSHOT_WITHOUT_QUORUM';
+
+/** Whether the caller accepts whatever the member has. The flag overrides the variable. */
+export function acceptsStaleSnapshot({ flags, environment }: CommandContext): boolean {
+  const value = environment.get(VARIABLE) ?? '';
+  if (flags.isSet('consistency') || value === '')
+    return isSerializable(flags.string('consistency'));
+  const isOn = parseBool(value);
+  if (isOn === undefined) throw badArgs(`${VARIABLE} must be true or false`);
+  return isOn;
+}
 
 /** Long enough for an election. A job may allow half an hour for the whole command, and should not need that long to fail. */
 const QUORUM_MS = 10_000;
@@ -87,6 +103,6 @@ function refusal(endpoint: ByteString, reason: ByteString): ExitError {
   return new ExitError(
     ExitCode.interrupted,
     `no quorum confirms that ${endpoint} has the newest writes (${reason}), so no snapshot was saved\n` +
-      'Hint: Use a member that has a quorum. To rescue the data of this one as they are, add --consistency=s, and give the file a new name.',
+      `Hint: Use a member that has a quorum. To rescue the data of this one as they are, add --consistency=s or set ${VARIABLE}=true, and give the file a new name.`,
   );
 }

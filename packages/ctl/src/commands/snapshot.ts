@@ -18,9 +18,8 @@ import { logLine, OutputClosed, type Io } from '../io.js';
 import { Progress } from '../print/progress.js';
 import { humanBytes } from '../print/rows.js';
 import { Stopwatch, explicitTimeoutMs, limit, oneArgument } from './shared/calls.js';
-import { isSerializable } from './shared/range.js';
 import { isStandardOutput, isWrittenInPlace, withoutStandardOutput } from './snapshot-pipe.js';
-import { requireCurrent } from './snapshot-quorum.js';
+import { acceptsStaleSnapshot, requireCurrent } from './snapshot-quorum.js';
 
 const fs = process.getBuiltinModule('node:fs');
 
@@ -45,7 +44,7 @@ interface Wait {
 
 export async function save(context: CommandContext): Promise<ExitCode> {
   const path = oneArgument(context.args, 'snapshot save expects one argument <filename>');
-  const acceptsStale = isSerializable(context.flags.string('consistency'));
+  const acceptsStale = acceptsStaleSnapshot(context);
   const isInPlace = isWrittenInPlace(path, context.io);
   // Under any name, a pipe may be standard output.
   const messages = isInPlace ? withoutStandardOutput(context.io) : context.io;

@@ -22,6 +22,6 @@ export function refusePlaintext(endpoints: readonly ByteString[], config: Client
   const plain = endpoints.find((each) => /^http:\/\//i.test(each) && !passes(each));
   if (plain === undefined) return;
   throw badArgs(
-    `--${flagPrefix}${option} asks for TLS, but the endpoint ${redactUrls(plain)} would get plain text\nHint: Write https:// in the endpoint, or set --${flagPrefix}insecure-transport if this is intended.`,
+    `--${flagPrefix}${option} asks for TLS, but the endpoint ${redactUrls(plain)} would get plain text\nHint: Write https:// in the endpoint, or set --${flagPrefix}insecure-transport${flagPrefix === '' ? ' or ETCDCTL_INSECURE_TRANSPORT=true' : ''} if this is intended.`,
   );
 }

@@ -1,4 +1,4 @@
-/** Reads the `ETCD_<FLAG>` environment variables. They apply only if there is no configuration file. */
+/** Reads the `ETCD_<FLAG>` environment variables. Beside a configuration file, only those apply that overrule a refusal. */
 import { quote } from '@kv/base';
 import { variableOf, type FlagSpec } from './flags/flag-spec.js';
 import { FORMER_FLAGS } from './flags/former.js';
@@ -41,17 +41,45 @@ export function applyEnvironment(
     if (!hasVariable(flag) || value === undefined || value === '') continue;
     used.add(name);
     if (onCommandLine.has(flag.name)) continue;
-    const reason = settings.set(flag, value);
-    if (reason !== undefined) {
-      problems.push(invalid(`invalid value ${quote(value)} for ${name}: ${reason}`));
-    }
-    notes.push({
-      level: 'info',
-      message: 'recognized and used environment variable',
-      fields: { 'variable-name': name, 'variable-value': shown(flag, value) },
-    });
+    applyVariable(flag, value, settings, notes, problems);
   }
   reportOthers(environment, onCommandLine, used, notes, problems);
+}
+
+/** Beside a configuration file, applies the variables that overrule a refusal, unless the file has that setting. Returns their names. */
+export function applyOverrulingVariables(
+  environment: Environment,
+  settings: Settings,
+  notes: Note[],
+  problems: Problem[],
+): readonly string[] {
+  const used: string[] = [];
+  for (const flag of COMMAND_FLAGS) {
+    const value = environment[variableOf(flag.name)] ?? '';
+    if (flag.overrules !== true || value === '' || settings.given(flag.name)) continue;
+    applyVariable(flag, value, settings, notes, problems);
+    used.push(variableOf(flag.name));
+  }
+  return used;
+}
+
+function applyVariable(
+  flag: FlagSpec,
+  value: string,
+  settings: Settings,
+  notes: Note[],
+  problems: Problem[],
+): void {
+  const name = variableOf(flag.name);
+  const reason = settings.set(flag, value);
+  if (reason !== undefined) {
+    problems.push(invalid(`invalid value ${quote(value)} for ${name}: ${reason}`));
+  }
+  notes.push({
+    level: 'info',
+    message: 'recognized and used environment variable',
+    fields: { 'variable-name': name, 'variable-value': shown(flag, value) },
+  });
 }
 
 function reportOthers(

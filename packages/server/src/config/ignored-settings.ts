@@ -26,13 +26,20 @@ export interface IgnoredSources {
 }
 
 /** Names what the configuration file overrides. The values are left out, because they may be secret. */
-export function noteIgnored(commandLine: Settings, environment: Environment, notes: Note[]): void {
+export function noteIgnored(
+  commandLine: Settings,
+  environment: Environment,
+  usedVariables: readonly string[],
+  notes: Note[],
+): void {
   const names = [...COMMAND_FLAGS, ...FORMER_FLAGS]
     .map(({ name }) => name)
     .filter((name) => !['config-file', 'check-config', 'version'].includes(name));
   const ignored = [
     ...names.filter((name) => commandLine.given(name)).map((name) => `--${name}`),
-    ...names.map(variableOf).filter((name) => (environment[name] ?? '') !== ''),
+    ...names
+      .map(variableOf)
+      .filter((name) => (environment[name] ?? '') !== '' && !usedVariables.includes(name)),
   ];
   if (ignored.length === 0) return;
   notes.push({

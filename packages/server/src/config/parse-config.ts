@@ -11,7 +11,7 @@ import { daemonConfig, memberConfig } from './build-config.js';
 import { applyConfigFile, type Outcome } from './config-file.js';
 import type { ParsedConfig } from './daemon-config.js';
 import { derive } from './derived.js';
-import { applyEnvironment } from './environment.js';
+import { applyEnvironment, applyOverrulingVariables } from './environment.js';
 import type { Environment } from './environment.js';
 import { configFields } from './fields.js';
 import { applyFormerSettings } from './former-settings.js';
@@ -69,7 +69,10 @@ export function parseSettings(
   const chosen =
     path === '' ? settings : fromFile(path, readFile, { notes, problems, ignoredKeys });
   if (path === '') applyEnvironment(environment, settings, notes, problems);
-  else noteIgnored(settings, environment, notes);
+  else {
+    const used = applyOverrulingVariables(environment, chosen, notes, problems);
+    noteIgnored(settings, environment, used, notes);
+  }
   const sources = { commandLine: settings, environment, ignoredKeys, hasFile: path !== '' };
   adoptRecipients(chosen, sources, notes);
   // A value that failed to parse has left its flag at the default, and would look like a protection that is missing.

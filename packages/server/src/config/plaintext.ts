@@ -42,7 +42,7 @@ const bypassed = (error: string): Problem => ({
   type: 'invalid',
   error,
   fields: {
-    hint: 'write https:// in that URL, or set --allow-plaintext if this is intended (in a configuration file, allow-plaintext: true)',
+    hint: 'write https:// in that URL, or set --allow-plaintext or ETCD_ALLOW_PLAINTEXT=true if this is intended',
   },
 });
 

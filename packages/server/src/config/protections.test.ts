@@ -45,7 +45,8 @@ describe('a URL without TLS', () => {
   it('names a way to insist that counts beside a configuration file', () => {
     const file = 'client-transport-security: { client-cert-auth: true }\n';
     const line = '--config-file=f --allow-plaintext';
-    expect(verdict(line, {}, file)).toContain('allow-plaintext: true');
+    expect(verdict(line, {}, file)).toContain('ETCD_ALLOW_PLAINTEXT=true');
+    expect(verdict(line, { ETCD_ALLOW_PLAINTEXT: 'true' }, file)).toBe('starts');
     expect(verdict(line, {}, `${file}allow-plaintext: true`)).toBe('starts');
   });
 

@@ -37,6 +37,7 @@ export const CLUSTERING_FLAGS = [
     type: 'bool',
     default: 'true',
     text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty. Turn it off only for a first start without a listed member, or together with members of etcd.',
+    overrules: true,
     isOwn: true,
     fields: { member: 'strictFounding' },
   },

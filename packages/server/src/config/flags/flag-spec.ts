@@ -79,6 +79,8 @@ export interface FlagSpec<T extends FlagType = FlagType> {
   readonly noEffect?: string;
   /** True if etcd has no such flag. */
   readonly isOwn?: boolean;
+  /** True if the flag overrules a refusal that etcd does not have. Its variable then counts beside a configuration file too, which a playbook may own. */
+  readonly overrules?: boolean;
   /** True if the value must not appear in the log or on a debug page. */
   readonly isSecret?: boolean;
   /** True if each use of this `list` adds its items to those of the uses before. Otherwise the last use counts. */

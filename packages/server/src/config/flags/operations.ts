@@ -315,6 +315,7 @@ export const UNSAFE_FLAGS = [
     type: 'bool',
     default: 'false',
     text: 'Take over an etcd data directory even on a system where the file lock of etcd cannot be taken, or if it seems to belong to k3s, RKE2 or Gardener. First make sure that etcd and those programs are stopped for good.',
+    overrules: true,
     isOwn: true,
     fields: { daemon: 'assumeEtcdStopped' },
   },

@@ -193,6 +193,7 @@ export const SECURITY_FLAGS = [
     type: 'bool',
     default: 'false',
     text: 'Start even if an http or unix URL bypasses the TLS settings, such as --client-cert-auth or --join-cacert. Connections at such a URL are not encrypted, and need no certificate.',
+    overrules: true,
     isOwn: true,
   },
   {
@@ -200,6 +201,7 @@ export const SECURITY_FLAGS = [
     type: 'bool',
     default: 'false',
     text: 'Reach peers with http URLs through the proxy of HTTP_PROXY, which can then read and change all their keys and values. Without this flag, the member refuses to start if that proxy applies to its peers.',
+    overrules: true,
     isOwn: true,
     fields: { daemon: 'allowsPeerProxy' },
   },
