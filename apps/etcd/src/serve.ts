@@ -10,6 +10,7 @@ import type { Logger, ParsedConfig } from '@kv/server';
 import {
   Daemon,
   isRepairable,
+  logRefusedThreads,
   processMemoryLimit,
   provokeCollection,
   StoreReplaced,
@@ -99,6 +100,7 @@ async function run(
     logger.log('warn', "'data-dir' was empty; using default", fields);
   }
   warnOfLowMemory(processMemoryLimit(), logger);
+  logRefusedThreads(logger);
   warnOfIgnoredSwitches(env, logger);
   prepareCompiler();
   const keepSpareMemory = HAS_LITTLE_MEMORY ? undefined : await spareMemorySwitch(env);

@@ -2,6 +2,7 @@
 export { decodeError } from './error-codec.js';
 export type { EncodedError } from './error-codec.js';
 export { forkHelper } from './launch.js';
+export { isRefusedThread, onRefusedThread } from './refusal.js';
 export { RequestThread } from './request-thread.js';
 export type { RequestThreadOptions } from './request-thread.js';
 export { runJob } from './run-job.js';

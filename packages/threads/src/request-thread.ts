@@ -5,6 +5,7 @@ import { systemLimitOf } from '@kv/wire';
 import { decodeError, type ErrorClass } from './error-codec.js';
 import { threadModule } from './launch.js';
 import type { FromWorker, ToWorker } from './protocol.js';
+import { isRefusedThread, reportRefusal } from './refusal.js';
 import { ThreadError } from './thread-error.js';
 
 export interface ThreadOptions {
@@ -41,7 +42,9 @@ function crashOf(name: string, cause: unknown): ThreadError {
   // Node's whole message may be "EAGAIN". The limit goes into the cause, because some owners pass on only that.
   const limit = systemLimitOf(`thread: ${cause.message}`);
   if (limit !== undefined && !cause.message.includes(limit)) cause.message += `; ${limit}`;
-  return new ThreadError('crashed', `${name} failed: ${cause.message}`, { cause });
+  const error = new ThreadError('crashed', `${name} failed: ${cause.message}`, { cause });
+  if (isRefusedThread(cause)) reportRefusal(error);
+  return error;
 }
 
 /**
@@ -62,9 +65,7 @@ function startWorker(options: RequestThreadOptions): Worker {
       execArgv: [TOLERATE_DELETED_DIRECTORY],
     });
   } catch (error) {
-    throw (error as NodeJS.ErrnoException).code === 'ERR_WORKER_INIT_FAILED'
-      ? crashOf(name, error)
-      : error;
+    throw isRefusedThread(error) ? crashOf(name, error) : error;
   }
 }
 

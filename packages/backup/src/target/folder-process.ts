@@ -1,6 +1,6 @@
 /** The helper process of `IsolatedFolder`, which starts it through the entry point `@kv/backup/folder-process`. Its argument is the folder. */
 import { encodeError } from '@kv/threads/worker';
-import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
+import { STARTED, type FolderRequest, type FromHelper, type ToHelper } from './folder-protocol.js';
 import { FolderTarget } from './folder.js';
 
 const target = new FolderTarget(process.argv[2] ?? '', { mayBlock: true });
@@ -111,7 +111,8 @@ async function handle(request: FolderRequest): Promise<unknown> {
 }
 
 // The callback drops the error of a member that has exited meanwhile.
-const reply = (message: FromHelper): unknown => process.send?.(message, () => undefined);
+const reply = (message: FromHelper | typeof STARTED): unknown =>
+  process.send?.(message, () => undefined);
 
 // systemd and a terminal signal all processes of a service. The member still needs this one then, to write the end of its backup.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK', 'SIGUSR2'])
@@ -130,3 +131,4 @@ process.on('message', ({ id, request }: ToHelper) => {
     (error: unknown) => reply({ id, error: encodeError(error) }),
   );
 });
+reply(STARTED);

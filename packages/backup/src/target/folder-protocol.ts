@@ -23,6 +23,9 @@ export interface ToHelper {
   readonly request: FolderRequest;
 }
 
+/** The helper's first message. It is sent before the folder is touched, so it comes even if the folder hangs. */
+export const STARTED = 'started';
+
 export interface FromHelper {
   readonly id: number;
   readonly value?: unknown;

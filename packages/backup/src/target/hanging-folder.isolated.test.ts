@@ -86,3 +86,24 @@ it('completes no file whose helper has died, and goes on with a new helper', asy
   await target.sweep(Number.MAX_SAFE_INTEGER);
   expect(readdirSync(folder)).toEqual(['hangs']);
 });
+
+it('replaces a helper that hangs at its start, but not one that waits for the folder', async () => {
+  const timers = new Set<() => void>();
+  const target = new IsolatedFolder(folder, {
+    after: (_ms, fire) => {
+      timers.add(fire);
+      return { cancel: () => void timers.delete(fire) };
+    },
+  });
+  onTestFinished(() => {
+    target.close();
+  });
+  const listing = target.folders();
+  const hanging = helper();
+  hanging.kill('SIGSTOP');
+  for (const fire of timers) fire();
+  await expect(listing).rejects.toThrow(/has not started within 10 s; .*TasksMax/);
+  expect(await once(hanging, 'exit')).toEqual([null, 'SIGKILL']);
+  expect(await target.folders()).toEqual([]);
+  expect(timers.size).toBe(0);
+});

@@ -4,10 +4,11 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
+import { systemClock, type Clock } from '@kv/base';
 import { FLAG_AGAINST_DEBUGGER } from '@kv/base/signals';
 import { decodeError, forkHelper } from '@kv/threads';
 import { withSystemLimit } from '@kv/wire';
-import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
+import { STARTED, type FolderRequest, type FromHelper, type ToHelper } from './folder-protocol.js';
 import type { BackupTarget, ScanRange, StoredFile } from './target.js';
 
 /** The helper only passes bytes on, so it needs neither a large young generation nor compiler threads. */
@@ -16,16 +17,27 @@ const NODE_FLAGS = ['--expose-gc', '--max-semi-space-size=1', '--v8-pool-size=1'
 /** With these settings, glibc returns the memory of a chunk to the system as soon as it is freed. */
 const ALLOCATOR_ENV = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '8192' };
 
+/** How long a helper may take to start. Each one that fails to doubles the time, so that a slow machine gets one in the end. */
+const START_MS = 10_000;
+const START_MS_MAX = 160_000;
+
+/** Node hangs or aborts without a word if it cannot start one of its own threads. */
+const START_HINT =
+  'check that further threads and processes may be started: TasksMax, the pids limit of the container, and "ulimit -u"';
+
 export class IsolatedFolder implements BackupTarget {
   readonly address: string;
   readonly #pending = new Map<number, (reply: FromHelper | Error) => void>();
   /** The first request starts it, and so does the first request after it has died. */
   #helper: ChildProcess | undefined;
   #exited: Promise<void> = Promise.resolve();
+  readonly #clock: Pick<Clock, 'after'>;
+  #startMs = START_MS;
   #nextId = 0;
   #isClosed = false;
 
-  constructor(path: string) {
+  constructor(path: string, clock: Pick<Clock, 'after'> = systemClock) {
+    this.#clock = clock;
     this.address = path;
   }
 
@@ -125,19 +137,38 @@ export class IsolatedFolder implements BackupTarget {
       // A helper that hangs must not keep the pipes of the member's output open.
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     });
-    helper.on('message', (reply: FromHelper) => this.#pending.get(reply.id)?.(reply));
+    let hasStarted = false;
+    const giveUp = (how: string): void => {
+      timer.cancel();
+      if (this.#helper !== helper) return;
+      this.#helper = undefined;
+      this.#rejectPending(new Error(`the helper process for the backup folder ${how}`));
+    };
+    const startMs = this.#startMs;
+    const timer = this.#clock.after(startMs, () => {
+      this.#startMs = Math.min(2 * startMs, START_MS_MAX);
+      helper.kill('SIGKILL');
+      giveUp(`has not started within ${startMs / 1000} s; ${START_HINT}`);
+    });
+    helper.on('message', (reply: FromHelper | typeof STARTED) => {
+      if (reply !== STARTED) {
+        this.#pending.get(reply.id)?.(reply);
+        return;
+      }
+      hasStarted = true;
+      timer.cancel();
+      this.#startMs = START_MS;
+    });
     this.#exited = new Promise((resolve) => {
-      const ended = (how: string): void => {
-        resolve();
-        if (this.#helper !== helper) return;
-        this.#helper = undefined;
-        this.#rejectPending(new Error(`the helper process for the backup folder ${how}`));
-      };
       helper.on('error', (error) => {
-        ended(`failed: ${withSystemLimit(error.message)}`);
+        resolve();
+        giveUp(`failed: ${withSystemLimit(error.message)}`);
       });
       helper.once('exit', (code, signal) => {
-        ended(`exited with ${signal ?? `code ${String(code)}`}`);
+        resolve();
+        const hint =
+          signal === 'SIGABRT' || (!hasStarted && signal !== 'SIGKILL') ? `; ${START_HINT}` : '';
+        giveUp(`exited with ${signal ?? `code ${String(code)}`}${hint}`);
       });
     });
     return helper;

@@ -2,6 +2,7 @@
  * A database received from another member that has been verified, and is ready to replace the running
  * store.
  */
+import { isRefusedThread } from '@kv/threads';
 import type { Key, LeaseId } from '../model.js';
 import type { ConsistentIndex } from '../api/options.js';
 import { hasRecords, recover, recoverState, runWithYields } from '../recovery/recovery.js';
@@ -26,7 +27,10 @@ export async function recoverVerified(core: StoreCore): Promise<Map<Key, LeaseId
   const ended = verifying.catch(() => undefined);
   try {
     const leases = await recover(core);
-    await verifying;
+    await verifying.catch((error: unknown) => {
+      if (!isRefusedThread(error)) throw error;
+      return runWithYields(verifyRecords(backend, core.state));
+    });
     return leases;
   } finally {
     cancel.abort();

@@ -3,6 +3,7 @@
  * rebuilds the key index from the heads of all records (the parts without the value), and checks the rows and records
  * against the counts and checksum sums in the state row.
  */
+import { isRefusedThread } from '@kv/threads';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Backend } from '../backend/backend.js';
 import { HeadReader } from '../codec/record.js';
@@ -80,9 +81,13 @@ async function restoreIndex(core: StoreCore, indexFile?: string): Promise<Map<Ke
     state.records.count - found.count < core.limits.readAheadRecordsMin
       ? undefined
       : backend.headsAhead?.(position.after + 1, HEADS_PER_SCAN, BYTES_PER_SCAN);
-  for await (const bytes of ahead ?? scannedHeads(backend, position)) {
-    restoreHeads(core, bytes, position, { found, leases });
-  }
+  const restore = async (batches: AsyncIterable<Uint8Array>): Promise<void> => {
+    for await (const bytes of batches) restoreHeads(core, bytes, position, { found, leases });
+  };
+  await restore(ahead ?? scannedHeads(backend, position)).catch((error: unknown) => {
+    if (!isRefusedThread(error)) throw error;
+    return restore(scannedHeads(backend, position));
+  });
   assertComplete(core, found, position);
   return leases;
 }

@@ -6,6 +6,7 @@ export type { DaemonOptions } from './daemon.js';
 export { budgetBytes, heapLimit, MEMORY_BYTES_MIN, nearestLimit } from './memory-limits.js';
 export { provokeCollection } from '../threads/provoke-collection.js';
 export { processMemoryLimit } from './process-memory.js';
+export { logRefusedThreads } from './refused-threads.js';
 export { codesOf, hintFor, StartError } from './start-error.js';
 export { StoreReplaced } from './store-replaced.js';
 export { isRepairable } from '@kv/member';

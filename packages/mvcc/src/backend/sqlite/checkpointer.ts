@@ -15,8 +15,11 @@ import { closeSync, fdatasync, openSync } from 'node:fs';
 import { open, realpath } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { promisify } from 'node:util';
+import Database from 'better-sqlite3';
+import { isRefusedThread } from '@kv/threads';
 import { invariant } from '@kv/wire';
 import { MvccError } from '../../errors.js';
+import { DRIVE_CACHE_SETTINGS } from './drive-cache.js';
 import { engineError } from './sqlite-errors.js';
 import { WorkerHost } from './worker-host.js';
 import type { Checkpointed, WorkerReply } from './worker-protocol.js';
@@ -259,8 +262,39 @@ export class Checkpointer {
     };
   }
 
-  #moveInWorker(): Promise<WorkerReply> {
-    this.#worker ??= new WorkerHost(this.#path);
-    return this.#worker.ask({ type: 'checkpoint' });
+  async #moveInWorker(): Promise<WorkerReply> {
+    try {
+      this.#worker ??= new WorkerHost(this.#path);
+      return await this.#worker.ask({ type: 'checkpoint' });
+    } catch (error) {
+      if (!isRefusedThread(error)) throw error;
+      // The next move tries to start a worker again.
+      this.#worker = undefined;
+      return this.#moveHere();
+    }
+  }
+
+  /** Blocks the main thread, which is better than a WAL that grows for as long as the system refuses a thread. */
+  #moveHere(): Checkpointed {
+    let database: Database.Database | undefined;
+    try {
+      // The backend's own connection may be in a transaction.
+      database = new Database(this.#path, { fileMustExist: true, timeout: 1000 });
+      for (const setting of ['synchronous = NORMAL', ...DRIVE_CACHE_SETTINGS])
+        database.pragma(setting);
+      const [row] = database.pragma('wal_checkpoint(PASSIVE)') as {
+        readonly log: number;
+        readonly checkpointed: number;
+      }[];
+      return {
+        type: 'checkpointed',
+        logFrames: row?.log ?? -1,
+        movedFrames: row?.checkpointed ?? -1,
+      };
+    } catch (error) {
+      throw engineError(error, this.#path, 'checkpointing');
+    } finally {
+      database?.close();
+    }
   }
 }

@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { syncDirectory } from '@kv/base/files';
 import { checkString } from '@kv/wire';
 import Database from 'better-sqlite3';
+import { isRefusedThread } from '@kv/threads';
 import { MvccError } from '../../errors.js';
 import { engineError } from './sqlite-errors.js';
 import {
@@ -181,11 +182,15 @@ export class SqliteBackend extends SqliteContents implements Backend {
     } catch (error) {
       throw engineError(error, path, 'opening');
     }
-    const worker = new WorkerHost(path);
+    let worker: WorkerHost | undefined;
     try {
+      worker = new WorkerHost(path);
       await worker.ask({ type: 'use-log' });
+    } catch (error) {
+      // Without the worker, opening the file does the same on this thread.
+      if (!isRefusedThread(error)) throw error;
     } finally {
-      await worker.close();
+      await worker?.close();
     }
     return SqliteBackend.open(path, { locked: false });
   }

@@ -26,6 +26,8 @@ export interface WriterPlan {
   readonly settings: readonly string[];
 }
 
+const WRITER_RETRY_MS = 5000;
+
 export class SqliteContents {
   readonly name: string;
   readonly formats: MergedFormats;
@@ -54,6 +56,8 @@ export class SqliteContents {
   #isWriterSpare = false;
   /** Resolves when the writer threads that were stopped have exited. Never rejects. */
   #stoppedWriters: Promise<unknown> | undefined;
+  /** No writer thread is started before this time, because the system has refused one. */
+  #writerRetryMs = 0;
   #knownSize: BackendSize | undefined;
   /**
    * The WAL frames that were not yet checkpointed at the last check. SQLite reports the number only outside a
@@ -130,7 +134,9 @@ export class SqliteContents {
     }
     this.connection.commit();
     if (this.#isLookDue) this.#lookAtLog();
-    if (isBusy && this.writer === undefined) this.#startWriter();
+    const isWanted = isBusy || (this.keepsWriter && this.#load !== undefined);
+    if (isWanted && this.writer === undefined && performance.now() >= this.#writerRetryMs)
+      this.#startWriter();
   }
 
   rollback(): void {
@@ -418,12 +424,24 @@ export class SqliteContents {
     this.#isLookDue = false;
   }
 
+  /** If the system refuses the thread, the main thread goes on writing, and a later commit tries again. */
   #startWriter(): void {
+    const retryLater = (): void => {
+      this.writer = undefined;
+      this.#writerRetryMs = performance.now() + WRITER_RETRY_MS;
+    };
     try {
-      this.writer = new WriterHost(this.name, this.#plan.settings);
+      const writer = new WriterHost(this.name, this.#plan.settings);
+      this.writer = writer;
+      void writer.started.then(() => {
+        if (!writer.wasRefused || this.writer !== writer) return;
+        retryLater();
+        this.#stoppedWriters = Promise.allSettled([this.#stoppedWriters, writer.close()]).then(
+          () => undefined,
+        );
+      });
     } catch {
-      // The operating system refused a new thread, so the main thread goes on writing and does not try again.
-      this.#load = undefined;
+      retryLater();
     }
   }
 

@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module';
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
-import { decodeError, RequestThread, type EncodedError } from '@kv/threads';
+import { decodeError, isRefusedThread, RequestThread, type EncodedError } from '@kv/threads';
 import { MvccError } from '../../errors.js';
 import { Changes } from './changes.js';
 import { KUBERNETES_DICTIONARY } from './kubernetes-dictionary.js';
@@ -45,6 +45,8 @@ export class WriterHost {
   forgotten = 0;
   /** Resolves when the writer thread is ready, or has failed to start. */
   readonly started: Promise<void>;
+  /** Whether the system has refused to start the thread. It is known once `started` has resolved. */
+  wasRefused = false;
   readonly #path: string;
   readonly #thread: RequestThread<WriterRequest, WriterReply>;
   readonly #left = new Int32Array(new SharedArrayBuffer(4));
@@ -97,7 +99,9 @@ export class WriterHost {
         this.#isReady = this.#thread.isOpen;
       },
       // If the thread fails to start, that is no error: the main thread goes on writing transactions itself.
-      () => undefined,
+      (error: unknown) => {
+        this.wasRefused = isRefusedThread(error);
+      },
     );
   }
 
