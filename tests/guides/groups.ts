@@ -9,6 +9,14 @@ export const GROUPS = {
   leading: ['install', 'production', 'backup', 'members', 'recover', 'undo', 'restore'],
   kubernetes: ['bitnami', 'helm', 'kubeadm', 'kubernetes', 'namespace', 'tenants'],
   moving: ['embed', 'follow', 'migrate', 'promote', 'upgrade'],
-  operating: ['by-hand', 'encrypt-backups', 'monitor', 'troubleshoot', 'tune', 'two-machines'],
+  operating: [
+    'by-hand',
+    'encrypt-backups',
+    'monitor',
+    'salvage',
+    'troubleshoot',
+    'tune',
+    'two-machines',
+  ],
   using: ['connect', 'console', 'proxies', 'tour', 'users'],
 } as const;

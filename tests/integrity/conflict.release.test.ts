@@ -5,20 +5,9 @@
  */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  ctlArgs,
-  DaemonProcess,
-  eventually,
-  freePorts,
-  KVCTL,
-  KVUTL,
-  READY,
-  succeed,
-  temporaryDirectory,
-  type Member,
-} from '@kv/harness';
+import { eventually, type Member } from '@kv/harness';
 import { expect, it } from 'vitest';
-import { examine, expectCured, expectFound } from '../doctor/report.js';
+import { examine, expectCured, expectFound, succeedLine } from '../doctor/report.js';
 import { open } from './damaged-cluster.js';
 
 const PROBLEM = 'holds committed writes that other members have lost';
@@ -27,36 +16,16 @@ async function startAll(members: readonly Member[]): Promise<void> {
   await Promise.all(members.map((member) => member.start()));
 }
 
-/** Follows "Save writes that the cluster has lost", and returns the value of a key in the copy. */
-async function readFromCopy(saved: string, key: string): Promise<string> {
-  using directory = temporaryDirectory();
-  const dataDir = join(directory.path, 'lost-writes');
-  await succeed(KVUTL, [
-    'snapshot',
-    'restore',
-    `${saved}/member/snap/db`,
-    '--skip-hash-check',
-    `--data-dir=${dataDir}`,
-  ]);
-  const [client = '', peer = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-  // These are the flags of the manual, which gives the reader no name and no cluster.
-  const urls = [
-    `--listen-peer-urls=${peer}`,
-    `--listen-client-urls=${client}`,
-    `--advertise-client-urls=${client}`,
-  ];
-  await using reader = new DaemonProcess({ args: [`--data-dir=${dataDir}`, ...urls] });
-  await reader.line(READY);
-  return await eventually(() =>
-    succeed(KVCTL, [...ctlArgs([client]), 'get', key, '--print-value-only']),
-  );
-}
-
-it(
-  'names the member that holds lost writes, and keeps them readable',
+it.for(['sqlite', 'rocksdb', 'leveldb'])(
+  'names the member that holds lost writes, and brings them back from a copy, on %s',
   { timeout: 300_000 },
-  async () => {
-    const { cluster, victim: holder, other, third } = await open({ args: ['--autopilot'] });
+  async (engine) => {
+    const {
+      cluster,
+      victim: holder,
+      other,
+      third,
+    } = await open({ args: ['--autopilot', `--storage-engine=${engine}`] });
     const majority = [other, third];
     const copies = cluster.path('copies');
     await Promise.all(majority.map((member) => member.stop()));
@@ -88,7 +57,9 @@ it(
 
     await holder.stop();
     cpSync(holder.dataDir, join(copies, 'saved'), { recursive: true });
-    expect(await readFromCopy(join(copies, 'saved'), 'lost')).toBe('acknowledged\n');
+    const plan = await succeedLine(`${kvctl} salvage ${join(copies, 'saved')} --yes`);
+    expect(plan).toContain('+ "lost" "acknowledged"\nPlan: create 1, change 0, delete 0.');
+    expect(await other.client.get('lost')).toBe('acknowledged');
     await expectCured(kvctl, 'log-conflict');
     expect((await examine(kvctl)).examined).toHaveLength(2);
   },

@@ -43,6 +43,10 @@ export class Drill implements Disposable {
     return this.#run(KVUTL, `cluster ${line}`);
   }
 
+  kvutl(line: string): Promise<string> {
+    return this.#run(KVUTL, line);
+  }
+
   kvctl(line: string): Promise<string> {
     return this.#run(KVCTL, `--cluster-dir=prod --command-timeout=60s --dial-timeout=60s ${line}`);
   }

@@ -408,7 +408,7 @@ const REMARKS: readonly RegExp[] = [
   /^this member has no data|^a repair needs a quorum|^To found a new cluster instead|^The cause may also be/,
   /^Clients that use these endpoints|^Correct --endpoints, or the --data-dir|^--initial-cluster must name this member/,
   /^a learner that is joining frees its place|^--join adds the member itself|^A member with --join needs only|^A member that cannot be repaired exits|^It has been removed/,
-  /^Nothing repairs it|^Then run kvctl doctor again|^"Save writes that the cluster has lost" in the manual|^To found a new, empty cluster instead/,
+  /^Nothing repairs it|^Then run kvctl doctor again|^"Save writes that the cluster has lost" in the manual|^[`"]?kvctl salvage|^To found a new, empty cluster instead/,
   /^Wait, and leave|^It continues by itself|^Leave the member running|^Its own report|^The findings about|^First save the data|^Wait for autopilot/,
   /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,
   /^etcd and release \S+ do not respond|^Two clusters were founded|^Find out which one holds|^Once you have that, follow the finding/,

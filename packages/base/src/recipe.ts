@@ -176,3 +176,6 @@ export const variableOf = ({ flag }: Pick<RecipeSetting, 'flag'>): string =>
  * probations of a preferred member, which last one, two and four minutes.
  */
 export const OUTRANKED_MS_MAX: number = 10 * 60_000;
+
+/** For so long after a restore or a recovery, `kvutl cluster status` and `kvctl doctor` ask the machines that it has left behind for lost writes. */
+export const OLD_MACHINES_MS: number = 30 * 86_400_000;

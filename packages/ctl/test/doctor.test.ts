@@ -1360,6 +1360,16 @@ describe("with a cluster's folder", () => {
     expect(adviceFor(diagnosis, 'member-unreachable')).toContain('For b.');
   });
 
+  it('repeats the lost writes that status has found, although every member is healthy', () => {
+    const problem = { code: 'lost-writes', member: 'd', text: 'd has some', remedy: 'Salvage.' };
+    const status = { format: 1, hasQuorum: true, members: [], problems: [problem] };
+    const facts = { ...factsOf([{}, {}, {}]), folder: { dir: 'prod', status } };
+    expect(diagnose(facts, LIMITS, ['recipe'])).toMatchObject({
+      status: 'warning',
+      findings: [{ id: 'lost-writes', summary: 'D has some.', advice: 'Salvage.' }],
+    });
+  });
+
   it('advises a recovery after a lost quorum, even without status', () => {
     const facts = { ...factsOf([leaderless, silent, silent]), folder: { dir: 'DIR' } };
     expect(adviceFor(diagnose(facts, LIMITS), 'no-quorum').join()).toMatch(

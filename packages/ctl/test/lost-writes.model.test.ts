@@ -201,6 +201,24 @@ test('a key that an earlier run wrote, and that a client has deleted since, need
   expect(summaryOf(old, cluster)).toEqual([['job', 'lost', 'possible_conflict']]);
 });
 
+test('after a compaction, a choice creates the new keys, and still keeps what the cluster has changed or deleted', () => {
+  const old = new Side();
+  for (const key of ['changed', 'deleted', 'untouched']) put(old, key, 'shared');
+  const [cluster, recordedFork] = [old.forkAt(old.revision), old.revision];
+  for (const key of ['changed', 'deleted', 'new', 'untouched']) put(old, key, 'lost');
+  cluster.skip(SKIP);
+  put(cluster, 'changed', 'theirs');
+  cluster.commit([['deleted', undefined]]);
+  cluster.oldest = cluster.revision;
+  const chosen = (createsMissing: boolean): string[] => {
+    const options = { recordedFork, createsMissing };
+    const { steps } = findLostWrites(old.history(), cluster.history(), options);
+    const choices = { policy: 'fail', skipsLaterChanges: true } as const;
+    return chooseSteps(steps, new Set(), choices).map(({ key }) => key);
+  };
+  expect([chosen(false), chosen(true)]).toEqual([['untouched'], ['new', 'untouched']]);
+});
+
 test("a write that the other side's entries have overwritten on a conflicting member is listed", () => {
   const [old, cluster] = forked();
   put(old, 'k', 'acknowledged');

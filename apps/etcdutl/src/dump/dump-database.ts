@@ -22,7 +22,7 @@ const PIECE_BYTES: number = 64 * 1024;
 export interface DumpOptions {
   /** One character per byte. */
   readonly prefix: string;
-  readonly io: Io;
+  readonly io: Pick<Io, 'stdout'>;
   /** The default is the newest revision. */
   readonly revision?: number | undefined;
   /** If this is set, the versions of some keys are written instead of an export. */
@@ -48,7 +48,7 @@ export async function dumpDatabase(database: ByteSource, options: DumpOptions): 
   if (fd !== undefined) printAndClose(fd, options.io);
 }
 
-function printAndClose(fd: number, io: Io): void {
+function printAndClose(fd: number, io: DumpOptions['io']): void {
   try {
     for (;;) {
       const piece = Buffer.allocUnsafe(PIECE_BYTES);

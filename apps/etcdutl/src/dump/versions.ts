@@ -40,6 +40,7 @@ export async function writeVersions(
         revision: Number(pair.modRevision),
         key_base64: Buffer.from(pair.key).toString('base64'),
         value_base64: Buffer.from(pair.value).toString('base64'),
+        ...(pair.lease !== 0n && { lease: pair.lease.toString(16) }),
       });
     }
     return;

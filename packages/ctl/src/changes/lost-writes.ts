@@ -33,6 +33,8 @@ export interface LostWritesOptions extends ForkEvidence {
   readonly after?: bigint | undefined;
   /** Whether to make the steps with `only_in_cluster` like other conflicts. By default they are withheld. */
   readonly deletesUnknown?: boolean | undefined;
+  /** Whether to create the keys with `possible_conflict` without a further choice. That overwrites no value. */
+  readonly createsMissing?: boolean | undefined;
 }
 
 export interface LostWrites {
@@ -63,7 +65,12 @@ export function findLostWrites(
   cluster: History,
   options: LostWritesOptions = {},
 ): LostWrites {
-  const { after = 0n, deletesUnknown = false, isConflicting = false } = options;
+  const {
+    after = 0n,
+    deletesUnknown = false,
+    createsMissing = false,
+    isConflicting = false,
+  } = options;
   const fork = findFork(old, cluster, options);
   const present = stateAt(cluster, cluster.revision);
   const steps = new Map<Bytes, LostWrite>();
@@ -72,7 +79,8 @@ export function findLostWrites(
     if (isSame(before, content)) return;
     const isWithheld =
       conflict === 'earlier_value' || (conflict === 'only_in_cluster' && !deletesUnknown);
-    const choice = conflict && { conflict, losesLaterChange: true, isWithheld };
+    const isChosen = createsMissing && conflict === 'possible_conflict' && before === undefined;
+    const choice = conflict && { conflict, losesLaterChange: !isChosen, isWithheld };
     steps.set(key, { key, guard, before, after: content, ...choice });
   };
   const sorted = (): LostWrite[] => [...steps.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
@@ -91,11 +99,11 @@ export function findLostWrites(
   const theirs = cluster.versions.filter(({ revision }) => revision > fork.revision);
   const [changed, had] = [new Set(theirs.map(({ key }) => key)), new Set(theirs.map(nameOf))];
   const ours = changesAfter(old, fork.revision).filter(({ revision }) => revision > after);
-  const last = lastOfEach(ours);
+  const [last, common] = [lastOfEach(ours), stateAt(old, fork.revision)];
   for (const version of last.values()) {
     if (changed.has(version.key)) add(version, had.has(nameOf(version)) ? 'had_value' : 'conflict');
     else if (fork.isTraceable || present.has(version.key)) add(version);
-    else add(version, 'possible_conflict');
+    else add(version, common.has(version.key) ? 'conflict' : 'possible_conflict');
   }
   const ownRevision = isConflicting ? lastOwnRevision(ours, had) : 0n;
   const hidden = lastOfEach(ours.filter(({ revision }) => revision <= ownRevision))

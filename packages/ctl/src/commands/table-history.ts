@@ -136,4 +136,36 @@ export const historyCommands: readonly CommandEntry[] = [
     flags: planFlags,
     load: async () => (await import('./history/import.js')).importKeys,
   },
+  {
+    use: 'salvage [options] (<data directory or snapshot> | --member <name> [data directory])',
+    short: 'Shows the writes that an old disk has and the cluster lacks, then writes them',
+    group: KEY_VALUE,
+    flags: [
+      string(
+        'member',
+        "Read the disk of this member through ssh. It needs the cluster's folder. NAME=HOST chooses among its machines",
+      ),
+      repeated('ssh-option', 'An option for ssh, such as User=admin (may be repeated)'),
+      string('wal-dir', "The folder with the data directory's WAL, if it has one of its own"),
+      bool('skip-hash-check', 'Accept a snapshot without an integrity hash'),
+      repeated('prefix', 'Change only the keys with this prefix (may be repeated)'),
+      repeated('exact-key', 'Change only this key (may be repeated)'),
+      string(
+        'after',
+        "Leave out the old writes up to this revision (default: those that a restore through the cluster's folder gave up on purpose)",
+      ),
+      string('at', 'Read the old history only up to this revision'),
+      bool('overwrite', 'Also write the keys that the cluster has changed, or may have changed'),
+      bool(
+        'create-missing',
+        'Also create the missing keys whose history in the cluster was compacted',
+      ),
+      bool(
+        'delete-unknown',
+        'With --overwrite and an unknown fork, also delete the keys that only the cluster has',
+      ),
+      ...planFlags,
+    ],
+    load: async () => (await import('./history/salvage.js')).salvage,
+  },
 ];

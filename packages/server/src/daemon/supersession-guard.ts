@@ -54,7 +54,8 @@ const supersededError = (record: Supersession, place: string, name: string): Sta
     {
       code: 'superseded',
       hint:
-        `to bring this machine into the recovered cluster, run "kvutl cluster add DIR ${name}=HOST", or "replace" if the folder still lists ${name}. ` +
+        `"kvctl salvage --member ${name}" brings back any writes that only this member has. ` +
+        `To bring this machine into the recovered cluster, run "kvutl cluster add DIR ${name}=HOST", or "replace" if the folder still lists ${name}. ` +
         `Only if the old cluster must serve again, run "kvutl cluster start ${name} --overrule-recovery" on this machine`,
     },
   );

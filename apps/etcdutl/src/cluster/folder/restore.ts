@@ -22,6 +22,7 @@ import { BACKUP_KEY_FILE, hasExpired, withBackupTarget } from './keys.js';
 import { bucketSettingsOf, variablesOf } from './member-settings.js';
 import { aliasNotes, commandOf, doctorSteps, installSteps, type Report } from './next-steps.js';
 import { STAGED_SNAPSHOT, type Tried } from './ports.js';
+import { withPredecessor } from './predecessors.js';
 import { namesWith, surveyRestore, withoutRestore } from './prepared-restore.js';
 import { render } from './render.js';
 
@@ -126,7 +127,12 @@ export async function withBump(
     ? 'These data have authentication off. The restored cluster turns it on, so give each application its rights with `kvutl cluster issue --prefix`.'
     : 'Warning: these data have authentication off, so every client may read and write all keys.';
   return {
-    restore: { ...tried.restore, bumpRevision, startRevision },
+    restore: {
+      ...tried.restore,
+      bumpRevision,
+      startRevision,
+      backedUpRevision: tried.highestRevision,
+    },
     lines: [
       ...tried.lines,
       `The restored cluster begins at revision ${startRevision}. The highest known one is ${Math.max(highest, tried.revision)}. If clients may have seen one above ${startRevision}, repeat this command with --seen-revision.`,
@@ -247,6 +253,11 @@ export async function writeFounding(
       etcdId,
       joining: undefined,
       moved: undefined,
+      predecessors: await withPredecessor(
+        withoutRestore(present),
+        founding.restore,
+        draft.ports.nowMs,
+      ),
       supersedes: records ?? next.supersedes,
       beforeRestore: foundingOf(withoutRestore(present)),
     },

@@ -61,7 +61,7 @@ const openClient = (
   });
 
 /** An adopted cluster may not take root's certificate as a login. Root's password then comes from the variables of kvctl. */
-async function asLoggedIn<T>(
+export async function asLoggedIn<T>(
   connection: Connection,
   timeoutMs: number,
   work: (client: Client) => Promise<T>,

@@ -157,6 +157,7 @@ function withCaughtUp<T>(
 /** Data that were set aside count only if the member has none in use, as after a restore that could not finish. */
 export async function inspectDisk(source: DiskSource, places: Places): Promise<DiskCopy | null> {
   for (const location of locationsOf(source, places)) {
+    if (location.folder !== (source.folder ?? location.folder)) continue;
     if (!existsSync(storeIn(location.folder))) {
       if (!hasWal([location.walDir])) continue;
       throw problem('damaged', `${location.folder} has a WAL, but no store`);
@@ -174,10 +175,17 @@ export function withDiskDatabase<T>(
   work: (database: FileSource, last: Position) => Promise<T>,
 ): Promise<T> {
   const location = locationsOf(source, places).find(({ folder }) => folder === source.folder);
-  const gone = (): Error => failure(`${source.folder} no longer has data`);
-  if (location === undefined) throw gone();
+  if (location === undefined) throw failure(`${source.folder} no longer has data`);
+  return withDatabaseAt(location, (database, copy) => work(database, copy.last));
+}
+
+/** Runs `work` with any data directory as a database of etcd. */
+export function withDatabaseAt<T>(
+  location: Location,
+  work: (database: FileSource, copy: DiskCopy) => Promise<T>,
+): Promise<T> {
   return withCaughtUp(location, 3, (copy, store, scratch) => {
-    if (copy === null) throw gone();
-    return withDatabase(store, (database) => work(database, copy.last), undefined, scratch);
+    if (copy === null) throw failure(`${location.folder} has no data`);
+    return withDatabase(store, (database) => work(database, copy), undefined, scratch);
   });
 }

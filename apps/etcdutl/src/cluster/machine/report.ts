@@ -15,6 +15,7 @@ import type { Machine } from './machine.js';
 import { isInMaintenance } from './maintenance.js';
 import { backupFailureOf, conditionOf, metricsOf, tlsPathsOf, votersAtOnce } from './probes.js';
 import { readInstalled } from './read-installed.js';
+import { storesOn } from './stores.js';
 
 /** Returns the validity that the certificates for peers and for clients have in common. */
 function validityOf(settings: Settings): InstalledReport['certificate'] {
@@ -103,6 +104,7 @@ async function reportOnMember(
     isRunning,
     isInMaintenance: isInMaintenance(places),
     hasData,
+    stores: storesOn(dataDirOf(settings, places)),
     condition,
     isLeader,
     voters: voters.map((each) => (each.isSelf === true ? { ...each, hasLeader } : each)),

@@ -63,6 +63,8 @@ type Variables = Readonly<Record<string, string>>;
 /** `settings` are those of the member's folder. A machine without an install finds its data directory and the bucket by them. */
 export interface DiskSource {
   readonly settings: Variables;
+  /** Chooses the data directory, or one of the folders that were set aside in it. Release 0.8.0 ignores it in `inspectDisk`. */
+  readonly folder?: string | undefined;
 }
 
 export interface BackupSource {

@@ -37,6 +37,20 @@ export interface Restore {
   readonly recovered?: Copy | undefined;
   /** Whether the operator has named no source and no restore point, and so expects the newest data. */
   readonly meansNewest?: true | undefined;
+  /** The highest revision that the backups had when the restore was prepared. */
+  readonly backedUpRevision?: number | undefined;
+}
+
+/** A cluster that a restore or a recovery has replaced. Its disks may have writes that the present one lacks. */
+export interface Predecessor {
+  readonly etcdId: string;
+  /** When it was replaced, by the workstation's clock. */
+  readonly timeMs: number;
+  readonly members: readonly ListedMember[];
+  /** Its last revision that the next cluster has begun with, if that is known. */
+  readonly forkRevision?: number | undefined;
+  /** Its writes up to this revision were given up on purpose. */
+  readonly givenUpRevision?: number | undefined;
 }
 
 /** What `adopt` has found. Such a cluster keeps its own settings instead of the recipe, and its CA number 1 has no key. */
@@ -103,6 +117,8 @@ export interface Description {
   readonly restore?: Restore | undefined;
   /** The records of the clusters that a recovery has replaced, as `formatSupersession` writes them. */
   readonly supersedes?: readonly string[] | undefined;
+  /** Oldest first. */
+  readonly predecessors?: readonly Predecessor[] | undefined;
   /** The peer URLs of the members that `recover` has moved with their data, by their IDs in hexadecimal. */
   readonly moved?: Readonly<Record<string, string>> | undefined;
   /** The old cluster, from when a restore is prepared until it is cancelled or is known to have happened. */
@@ -112,7 +128,15 @@ export interface Description {
 /** What a restore changes. */
 export type Founding = Pick<
   Description,
-  'token' | 'etcdId' | 'members' | 'joining' | 'backup' | 'restore' | 'supersedes' | 'moved'
+  | 'token'
+  | 'etcdId'
+  | 'members'
+  | 'joining'
+  | 'backup'
+  | 'restore'
+  | 'supersedes'
+  | 'moved'
+  | 'predecessors'
 >;
 
 export function foundingOf({
@@ -124,8 +148,9 @@ export function foundingOf({
   restore,
   supersedes,
   moved,
+  predecessors,
 }: Founding): Founding {
-  return { token, etcdId, members, joining, backup, restore, supersedes, moved };
+  return { token, etcdId, members, joining, backup, restore, supersedes, moved, predecessors };
 }
 
 /** Throws unless each of the fields has the given `typeof`. */

@@ -34,6 +34,15 @@ export interface MachineProblem {
   readonly text: string;
 }
 
+/** A store in the data directory, or in a folder that was set aside in it. */
+export interface StoreReport {
+  readonly folder: string;
+  readonly isSetAside: boolean;
+  /** What its member has found out about it. */
+  readonly mark?: 'superseded' | 'conflict' | undefined;
+  readonly bytes: number;
+}
+
 /** The member that an install has put on the machine. */
 export interface InstalledReport {
   readonly name: string;
@@ -55,6 +64,8 @@ export interface InstalledReport {
   readonly isInMaintenance: boolean;
   /** Whether it has a WAL. */
   readonly hasData: boolean;
+  /** Absent in a partial report, and in one of release 0.8.0. */
+  readonly stores?: readonly StoreReport[] | undefined;
   /** Absent if it is not running. */
   readonly condition?: Condition | undefined;
   readonly isLeader?: boolean | undefined;

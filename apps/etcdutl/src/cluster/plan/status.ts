@@ -43,6 +43,7 @@ export interface Finding {
   readonly code:
     | 'no-quorum'
     | 'split'
+    | 'lost-writes'
     | 'member'
     | 'removed'
     | 'leader-outranked'

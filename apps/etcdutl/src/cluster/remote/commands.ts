@@ -52,4 +52,18 @@ export const remoteCommands: readonly CommandSpec<UtilityCommand>[] = [
     },
     load: async () => (await import('./handlers.js')).adopt,
   },
+  {
+    use: 'old-history [data directory or snapshot]',
+    short: 'Prints every version of every key on an old disk, for kvctl salvage',
+    isHidden: true,
+    flags: [
+      text('folder', "The cluster's folder"),
+      text('member', 'Read the disk of this member, as NAME or NAME=HOST'),
+      text('wal-dir', "The folder with the data directory's WAL"),
+      text('at', 'The last revision to print'),
+      yes('skip-hash-check', 'Accept a snapshot without an integrity hash'),
+      sshOption,
+    ],
+    load: async () => (await import('./old-history.js')).oldHistory,
+  },
 ];

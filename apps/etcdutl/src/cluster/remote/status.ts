@@ -13,6 +13,7 @@ import { memberNamed } from '../model/description.js';
 import type { Observation } from '../model/observation.js';
 import { verdictOf } from '../plan/standing.js';
 import { describeStatus, statusOf, type Status } from '../plan/status.js';
+import { lostWriteFindings } from './lost-writes.js';
 import { Hosts, observe } from './observe.js';
 import { hostsOf } from './open-hosts.js';
 import { oneSelectionOf } from './selection.js';
@@ -59,19 +60,18 @@ export const status: UtilityCommand = async (utility) => {
   const description = descriptionOf(draft);
   for (const name of names ?? []) memberNamed(description, name);
   const sshOptions = sshOptionsOf(flags, description.ssh);
-  await using hosts = new Hosts(
-    await hostsOf(dir, { sshOptions, connectSeconds: CONNECT_SECONDS }),
-  );
+  const open = await hostsOf(dir, { sshOptions, connectSeconds: CONNECT_SECONDS });
+  await using hosts = new Hosts(open);
+  // At a terminal, ssh may be waiting for a passphrase.
+  const reportMs = io.isInteractive === true ? undefined : REPORT_MS;
   const observation = await observe(draft, description, hosts, undefined, {
     requestMs: REQUEST_MS,
-    // At a terminal, ssh may be waiting for a passphrase.
-    reportMs: () => (io.isInteractive === true ? undefined : REPORT_MS),
+    reportMs: () => reportMs,
   });
   const isPracticeDown = isPracticeCluster(dir) && !isSupervised(machinesFolder(dir));
-  const found = narrowed(
-    statusOf(await withSecondLook(draft, { ...observation, isPracticeDown })),
-    names,
-  );
+  const whole = statusOf(await withSecondLook(draft, { ...observation, isPracticeDown }));
+  const lost = await lostWriteFindings(draft, observation, { hosts, open, reportMs, names });
+  const found = narrowed({ ...whole, problems: [...lost, ...whole.problems] }, names);
   const lines = format === 'json' ? [JSON.stringify(found)] : describeStatus(found);
   for (const line of lines) printer(utility)(line);
   return found.problems.length === 0 ? ExitCode.success : ExitCode.error;

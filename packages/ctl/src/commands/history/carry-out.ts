@@ -1,9 +1,10 @@
-/** What `undo` and `import` share: they collect a plan, decide which of its steps to make, show it, and resume a saved one. */
+/** What `undo`, `import` and `salvage` share: they collect a plan, decide which of its steps to make, show it, and resume a saved one. */
 import { quote, type ByteString } from '@kv/cli';
 import { decompressed } from '../../decompress.js';
 import { isSecret } from '../../kubernetes/recognize.js';
 import { chooseSteps, omissionOf, type Omission } from '../../changes/choose.js';
 import { bytesMember, contentMembers, lineOf, type JsonRecord } from '../../changes/json-lines.js';
+import type { LostWrite } from '../../changes/lost-writes.js';
 import { readPlan, type ResumedPlan, type SavedPlan } from '../../changes/plan-format.js';
 import { goneLeases, stepsWhere, type PlannedStep } from '../../changes/plan.js';
 import type { Content, Step } from '../../changes/store.js';
@@ -32,6 +33,11 @@ const NOTES = {
   overwrites: 'overwrites a later change',
   may_be_older: 'may be older than that time',
   outer_space: 'the key begins or ends with white space',
+  conflict: 'conflict: the cluster has changed it too',
+  had_value: 'conflict: the cluster has had this state, and has changed it since',
+  possible_conflict: 'conflict: the cluster may have changed it too',
+  only_in_cluster: 'conflict: the cluster may have created it',
+  earlier_value: "conflict: an earlier value, which the cluster's own write has replaced",
 } as const;
 type Note = keyof typeof NOTES;
 
@@ -47,8 +53,8 @@ export async function carryOut(
   context: CommandContext,
   cluster: Cluster,
   head: Pick<SavedPlan, 'clusterId' | 'revision'>,
-  planned: AsyncIterable<PlannedStep>,
-  review?: (steps: readonly Step[]) => void,
+  planned: AsyncIterable<PlannedStep> | Iterable<PlannedStep>,
+  review?: (steps: readonly PlannedStep[]) => void,
 ): Promise<ExitCode> {
   const all = await collect(context, planned);
   const gone = await goneLeases(cluster, all);
@@ -121,7 +127,7 @@ function withRewrites({ steps, allSteps }: ResumedPlan, deleted: readonly Step[]
 /** Returns the steps that `--exclude` leaves. */
 async function collect(
   { flags, io }: CommandContext,
-  planned: AsyncIterable<PlannedStep>,
+  planned: AsyncIterable<PlannedStep> | Iterable<PlannedStep>,
 ): Promise<readonly PlannedStep[]> {
   const bytesMax = Number(flags.uint('max-plan-bytes'));
   const excluded = flags.strings('exclude').map((prefix) => ({ prefix, count: 0 }));
@@ -153,14 +159,21 @@ function show(
   gone: ReadonlySet<bigint>,
 ): void {
   const choices = choicesOf(context);
-  printSteps(context, planned, (step) => {
+  printSteps(context, planned, (step: LostWrite) => {
     const omission = omissionOf(step, gone, choices);
-    if (omission !== undefined) return { isMade: false, notes: [OMISSION_NOTES[omission]] };
-    const notes: Note[] = [];
+    const { conflict } = step;
+    const notes: Note[] = conflict === undefined ? [] : [conflict];
+    if (omission !== undefined) {
+      const isExplained = conflict !== undefined && omission === 'laterChange';
+      return {
+        isMade: false,
+        notes: [...notes, isExplained ? 'left_out' : OMISSION_NOTES[omission]],
+      };
+    }
     if (gone.has(step.after?.lease ?? 0n)) {
       notes.push(choices.policy === 'detach' ? 'detached' : 'needs_lease');
     }
-    if (step.losesLaterChange === true) notes.push('overwrites');
+    if (step.losesLaterChange === true && conflict === undefined) notes.push('overwrites');
     if (step.isUncertain === true) notes.push('may_be_older');
     if (/^[ \t]|[ \t]$/.test(step.key)) notes.push('outer_space');
     return { isMade: true, notes };

@@ -57,7 +57,7 @@ export function choicesOf(context: CommandContext): Choices {
   if (live !== 'skip' && live !== 'write') {
     throw badArgs(`--live-leases must be skip or write, not ${quote(live)}`);
   }
-  // Only `undo` has --overwrite.
+  // `import` has no --overwrite.
   const overwrites = flags.isSet('overwrite') && flags.bool('overwrite');
   return {
     policy: policyOf(context),

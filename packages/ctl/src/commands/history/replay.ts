@@ -21,6 +21,11 @@ export interface Summary {
   readonly firstKeys: { readonly key: ByteString; readonly change: Change }[];
 }
 
+export interface Watching {
+  readonly client: Session['client'];
+  readonly config: Pick<Session['config'], 'commandTimeoutMs'>;
+}
+
 export interface RevisionQuery {
   readonly span: Span;
   /** Both are included. Without `last`, the list waits for new revisions and never ends. */
@@ -99,9 +104,9 @@ function* summariesOf({ events }: WatchResponse, keysMax: number): Generator<Sum
 }
 
 /** Yields the responses of one watch. It ends only with a response that reports a compaction, or by failing. */
-async function* responses(
-  { client, config }: Session,
-  { span, first, last }: RevisionQuery,
+export async function* responses(
+  { client, config }: Watching,
+  { span, first, last }: Pick<RevisionQuery, 'span' | 'first' | 'last'>,
 ): AsyncGenerator<WatchResponse> {
   const request = WatchCreateRequest.create({
     key: toBytes(span.start || OPEN_END),

@@ -132,7 +132,7 @@ async function* stepsOfAll(
   for (const span of spans) yield* plan(span);
 }
 
-function warnOfKubernetes(context: CommandContext, steps: readonly Step[]): void {
+export function warnOfKubernetes(context: CommandContext, steps: readonly Step[]): void {
   const prefix = kubernetesPrefixIn(context);
   const object = steps.find((step) => isKubernetesStep(step, prefix));
   if (object === undefined) return;

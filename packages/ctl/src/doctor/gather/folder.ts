@@ -1,7 +1,8 @@
 /** Finds out what the cluster's folder knows. Its machines are reached through kvutl, which lies above this package and so runs as a process. */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { OLD_MACHINES_MS } from '@kv/base/recipe';
 import { shellWord } from '@kv/base/shell';
 import { kvutlCommand } from '../../kvutl.js';
 import { clusterOf } from '../judge/cluster.js';
@@ -30,14 +31,30 @@ function statusOf(path: string, isInteractive: boolean): FolderStatus | undefine
   }
 }
 
-/** `path` is the folder of the cluster, or of one of its users. While all members respond, the machines have nothing to add, so a healthy cluster costs no login. */
+/** Whether the cluster has begun again of late, so that a machine may have writes that it lacks. */
+function hasBegunAgain(path: string, nowMs: number): boolean {
+  try {
+    const { members, predecessors = [] } = JSON.parse(
+      readFileSync(join(path, 'cluster.json'), 'utf8'),
+    ) as { members: { isEvicted?: true }[]; predecessors?: { timeMs: number }[] };
+    return (
+      members.some(({ isEvicted }) => isEvicted) ||
+      predecessors.some(({ timeMs }) => nowMs - timeMs < OLD_MACHINES_MS)
+    );
+  } catch {
+    return false;
+  }
+}
+
+/** `path` is the folder of the cluster, or of one of its users. While all members respond, the machines usually have nothing to add, so a healthy cluster costs no login. */
 export function folderFacts(path: string, facts: Facts, isInteractive: boolean): FolderFacts {
   if (!existsSync(join(path, 'cluster.json'))) return { dir: 'DIR' };
   const { hasQuorum, absent } = clusterOf(facts);
   const isSilent = facts.endpoints.some(
     ({ isGiven, failure, now }) => isGiven && (failure ?? now.status.failure),
   );
-  const isWhole = hasQuorum && absent.length === 0 && !isSilent;
+  const isWhole =
+    hasQuorum && absent.length === 0 && !isSilent && !hasBegunAgain(path, facts.nowMs);
   // cmd.exe does not understand single quotes, so a plain path of Windows stays bare.
   const dir = /^[\w:.\\-]+$/.test(path) ? path : shellWord(path);
   return { dir, status: isWhole ? undefined : statusOf(path, isInteractive) };

@@ -5,6 +5,7 @@ import { isConnectedToLeader } from './quorum.js';
 import { capitalized } from './text.js';
 
 const MANUAL = '"Save writes that the cluster has lost" in the manual';
+const SALVAGE = '`kvctl salvage COPY` brings the writes in that copy back.';
 
 export function findConflicts(cluster: Cluster, notes: Notes): void {
   const named = cluster.responders.flatMap(
@@ -46,11 +47,11 @@ function remedyFor(cluster: Cluster, id: string): Pick<Finding, 'advice' | 'step
   const absent = cluster.absent.find((member) => member.id === id);
   if (absent === undefined || isConnectedToLeader(cluster, absent) !== false) {
     return {
-      advice: `Stop it, and copy its data directory to a safe place, because that may be the only copy of those writes. Then run kvctl doctor again. ${MANUAL} shows how to read the copy.`,
+      advice: `Stop it, and copy its data directory to a safe place, because that may be the only copy of those writes. Then run kvctl doctor again. ${SALVAGE}`,
     };
   }
   return {
-    advice: `Once you have a copy of its data directory, remove it and add a new member with an empty data directory. A removed member cannot rejoin. ${MANUAL} shows how to read the copy.`,
+    advice: `Once you have a copy of its data directory, remove it and add a new member with an empty data directory. A removed member cannot rejoin. ${SALVAGE}`,
     steps: [clusterStep(cluster, ['member', 'remove', id])],
   };
 }

@@ -52,7 +52,7 @@ export interface FolderStatus {
 export interface FolderFacts {
   /** The cluster's folder as one argument of a shell, or `DIR` if the user has only an application's. */
   readonly dir: string;
-  /** It is asked for only while a member is missing, and needs the cluster's folder and kvutl. */
+  /** It is asked for only while a member is missing or after the cluster has begun again, and needs the cluster's folder and kvutl. */
   readonly status?: FolderStatus | undefined;
 }
 

@@ -63,6 +63,7 @@ export const SEVERITIES = {
   'members-diverged': 'critical',
   'disk-rolled-back': 'critical',
   'log-conflict': 'critical',
+  'lost-writes': 'warning',
   'autopilot-partial': 'warning',
   'repair-disabled': 'warning',
   'repair-in-progress': 'info',

@@ -36,7 +36,7 @@ function verdictWhere(
   const { members = [], problems = [] } = facts.folder?.status ?? {};
   const row = members.find(isMeant);
   if (row === undefined) return undefined;
-  const own = problems.filter(({ member }) => member === row.name);
+  const own = problems.filter(({ member, code }) => member === row.name && code !== 'lost-writes');
   const remedies = [...new Set(own.map(({ remedy }) => remedy))].filter((each) => each !== '');
   const isHeld = row.state === 'maintenance';
   // The member may have come back between the two observations.

@@ -11,6 +11,7 @@ import {
 import { findConflicts } from './conflict.js';
 import { findDivergence } from './divergence.js';
 import type { FindingId, Notes, Step } from './finding.js';
+import { findLostWrites } from './lost-writes.js';
 import { capitalized } from './text.js';
 
 const REPLACE =
@@ -71,6 +72,7 @@ export function checkIntegrity(cluster: Cluster, notes: Notes): void {
     notes.gap(`${metrics.isEtcd ? 'etcd' : label} does not check its data continuously`);
   }
   findConflicts(cluster, notes);
+  findLostWrites(cluster, notes);
   findDivergence(cluster, notes);
   for (const { memberId, kind, reporters } of reportedDamage(cluster)) {
     // The check of autopilot reports the repair.

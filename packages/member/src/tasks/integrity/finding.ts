@@ -48,7 +48,7 @@ export const FINDING_TEXTS: Readonly<
     problem: 'holds committed writes that other members have lost',
     remedy:
       'Stop it, and copy its data directory to a safe place, because it may be the only copy of those writes. Nothing repairs it ' +
-      'automatically. "Save writes that the cluster has lost" in the manual has the further steps. If so many voters are reported that the ' +
+      'automatically. "kvctl salvage COPY" brings the writes in that copy back. If so many voters are reported that the ' +
       'rest are no majority, choose one of the copies, and restore all members from it',
   },
 };
