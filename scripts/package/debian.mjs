@@ -1,15 +1,15 @@
-// The shared libraries that Node needs, and the program flock, from Debian's packages for any processor. Uses apt with folders of its own: no root, and
+// The shared libraries that Node needs, and the programs flock and env, from Debian's packages for any processor. Uses apt with folders of its own: no root, and
 // nothing on this machine changes.
 import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { architectures, run } from './run.mjs';
 
 const libraries = ['libc6', 'libgcc-s1', 'libstdc++6', 'libatomic1'];
-/** The takeover of a data directory locks etcd's database with `flock`. Nothing else of its package is unpacked. */
-const flock = {
-  name: 'util-linux',
-  files: ['./usr/bin/flock', './usr/share/doc/util-linux/copyright'],
-};
+/**
+ * The one program that is unpacked of each of these packages. The takeover of a data directory locks etcd's database with `flock`, and the
+ * launchers of the image filter NODE_OPTIONS with `env`.
+ */
+const programs = { 'util-linux': 'flock', coreutils: 'env' };
 /** Character sets that only iconv reads, and what is for developers. The licences stay. */
 const unused = ['usr/lib/*/gconv', 'usr/share/gcc', 'usr/share/gdb', 'usr/share/lintian'];
 
@@ -59,7 +59,7 @@ export function privateApt(work, arch) {
  */
 export function unpackLibraries(root, work, arch) {
   const { apt, debs } = privateApt(work, arch);
-  apt('download', ...libraries, flock.name);
+  apt('download', ...libraries, ...Object.keys(programs));
   // The licence of the compiler's libraries is in a package of its own, whose name has a version.
   const [gcc] = readdirSync(debs).filter((name) => name.startsWith('libgcc-s1_'));
   const depends = run('dpkg-deb', ['--field', join(debs, gcc), 'Depends']);
@@ -68,7 +68,11 @@ export function unpackLibraries(root, work, arch) {
   const names = readdirSync(debs).sort();
   for (const name of names) {
     const archive = run('dpkg-deb', ['--fsys-tarfile', join(debs, name)], { encoding: 'buffer' });
-    const files = name.startsWith(`${flock.name}_`) ? flock.files : kept;
+    const [from] = name.split('_');
+    const files =
+      from in programs
+        ? [`./usr/bin/${programs[from]}`, `./usr/share/doc/${from}/copyright`]
+        : kept;
     run('tar', ['-x', '-C', root, ...files], {
       input: archive,
       stdio: ['pipe', 'pipe', 'inherit'],

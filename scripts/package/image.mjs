@@ -1,5 +1,5 @@
 // A container image (OCI layout, which Docker reads as well) of the program folder, written directly: it is a few JSON files around tar
-// archives, and needs neither root nor a container engine. Its base is Debian's C and C++ libraries, flock, and nothing else: no shell, no
+// archives, and needs neither root nor a container engine. Its base is Debian's C and C++ libraries, flock, env, and nothing else: no shell, no
 // package manager. So the programs begin with the line that names their interpreter.
 import { createHash } from 'node:crypto';
 import {
@@ -31,6 +31,20 @@ export const containerConfig = {
 const users = 'root:x:0:0:root:/:/sbin/nologin\nnobody:x:65534:65534:nobody:/:/sbin/nologin\n';
 
 /**
+ * Like launcher.sh, this keeps only the heap's size of NODE_OPTIONS. Node applies the variable before any code runs, so `env` sets it aside,
+ * and Node is executed again if it has such an option. Old kernels cut the first line after 127 bytes.
+ */
+export function imageLauncher(program, folder = home) {
+  return `#!/usr/bin/env -S KV_OUTER_NODE_OPTIONS=\${NODE_OPTIONS} NODE_OPTIONS= ${folder}/node --disable-sigusr1
+const { env, execPath, execArgv, argv } = process;
+const heap = env.KV_OUTER_NODE_OPTIONS.split(/\\s+/).filter((option) => /^"?--max[-_](old|semi)[-_]space[-_]size.*=/.test(option));
+if (heap.length > 0 && env.NODE_OPTIONS === '')
+  process.execve(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, NODE_OPTIONS: heap.join(' ') });
+import('${folder}/${program}/dist/main.js');
+`;
+}
+
+/**
  * The files of the image, in two layers: `lower` has Debian's libraries already and gets Node, which changes less often than the programs
  * in `upper`.
  */
@@ -50,8 +64,7 @@ export function layFiles(folder, lower, upper) {
     renameSync(join(there, name), join(lower, home, name));
   }
   for (const [name, program] of Object.entries(programs)) {
-    const text = `#!${home}/node --disable-sigusr1\nimport('${home}/${program}/dist/main.js');\n`;
-    writeFileSync(join(upper, 'usr/local/bin', name), text, { mode: 0o755 });
+    writeFileSync(join(upper, 'usr/local/bin', name), imageLauncher(program), { mode: 0o755 });
   }
 }
 

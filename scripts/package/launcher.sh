@@ -25,5 +25,16 @@ if [ -r /proc/self/status ]; then
     case $line in SigIgn:*[13579bdf]) export KV_NOHUP=1 ;; esac
   done </proc/self/status
 fi
+# NODE_OPTIONS is meant for other programs, and may preload an agent. Only the heap's size is kept. A command that kvctl runs gets the rest back.
+if [ -n "${NODE_OPTIONS:-}" ]; then
+  export KV_OUTER_NODE_OPTIONS="$NODE_OPTIONS"
+  NODE_OPTIONS=
+  set -f
+  for option in $KV_OUTER_NODE_OPTIONS; do
+    case ${option#\"} in
+      --max[-_]old[-_]space[-_]size*=* | --max[-_]semi[-_]space[-_]size=*) NODE_OPTIONS="$NODE_OPTIONS $option" ;;
+    esac
+  done
+fi
 # Without the option, SIGUSR1 would open Node's debugger to every local user.
 exec "$lib/node" --disable-sigusr1 "$lib/PROGRAM/dist/main.js" "$@"

@@ -8,6 +8,7 @@ import { copyFileSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSy
 import { join } from 'node:path';
 import { BIN, DaemonProcess, memberArgs, need, needs, ROOT } from '@kv/harness';
 import { describe, expect, it } from 'vitest';
+import { imageLauncher } from '../../scripts/package/image.mjs';
 import { testFolder } from '../support/per-test.js';
 
 const env = { PATH: '/usr/bin:/bin' };
@@ -70,3 +71,34 @@ it.each([[[]], [['lib', 'lib/node']]])(
     expect(status).toBe(1);
   },
 );
+
+describe.each([
+  ['archive', () => readFileSync(join(ROOT, 'scripts/package/launcher.sh'), 'utf8')],
+  ['image', (lib: string) => imageLauncher('PROGRAM', lib)],
+])("the %s's launcher", (_, textOf) => {
+  const PROGRAM = `console.log(JSON.stringify({
+    args: process.argv.slice(2),
+    outer: process.env.KV_OUTER_NODE_OPTIONS ?? '',
+    isSmall: process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit < 4e8,
+  }))`;
+
+  it.each([
+    ['', false],
+    ['--require=/no/agent.js', false],
+    ['-r * --max-old-space-size=99 --import "no such agent"', true],
+  ])('keeps only the heap size of NODE_OPTIONS=%j', needs(need.linux()), (outer, isSmall) => {
+    const prefix = testFolder();
+    const [bin, lib] = [join(prefix, 'bin'), join(prefix, 'lib')];
+    mkdirSync(bin);
+    mkdirSync(join(lib, 'PROGRAM/dist'), { recursive: true });
+    symlinkSync(process.execPath, join(lib, 'node'));
+    writeFileSync(join(lib, 'PROGRAM/dist/main.js'), PROGRAM);
+    writeFileSync(join(bin, 'etcd'), textOf(lib), { mode: 0o755 });
+    const { stdout, stderr } = spawnSync(join(bin, 'etcd'), ['a b', '*'], {
+      env: outer === '' ? env : { ...env, NODE_OPTIONS: outer },
+      encoding: 'utf8',
+    });
+    expect(stderr).toBe('');
+    expect(JSON.parse(stdout)).toEqual({ args: ['a b', '*'], outer, isSmall });
+  });
+});

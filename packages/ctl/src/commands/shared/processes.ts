@@ -1,8 +1,12 @@
 /** Runs the programs that a command starts, and handles the signals that stop a command. */
 import { spawn, type ChildProcess } from 'node:child_process';
+import { accessSync, constants, statSync } from 'node:fs';
+import { resolve as resolvePath } from 'node:path';
 import { fromText, quote, toText, type ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../../exit.js';
 import type { Io, StopSignal } from '../../io.js';
+
+const SHELL = '/bin/sh';
 
 /** How a program has failed. `text` is the message that Go would print. */
 export type ProgramFailure =
@@ -15,15 +19,45 @@ export interface Program {
   readonly outcome: Promise<ProgramFailure | undefined>;
 }
 
+/** The launchers of the archive and the image filter `NODE_OPTIONS`, and keep what the caller had set in another variable. */
+function callersEnvironment(): NodeJS.ProcessEnv {
+  const { KV_OUTER_NODE_OPTIONS: outer, ...environment } = process.env;
+  if (outer !== undefined) environment['NODE_OPTIONS'] = outer === '' ? undefined : outer;
+  return environment;
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Under `nohup`, the command must inherit that SIGHUP is ignored. Node resets all signals of a child, so a shell ignores it again and then
+ * becomes the command. A program that cannot run is started directly, so that its error is the usual one.
+ */
+function underNohup(program: string, args: readonly string[]): [string, readonly string[]] {
+  if (process.env['KV_NOHUP'] !== '1' || !isExecutable(SHELL)) return [program, args];
+  const folders = program.includes('/') ? [''] : (process.env['PATH'] ?? '').split(':');
+  if (!folders.some((folder) => isExecutable(resolvePath(folder, program)))) return [program, args];
+  return [SHELL, ['-c', 'trap "" HUP; exec "$@"', 'sh', program, ...args]];
+}
+
 /** Standard input is empty; `variables` are added to the environment. */
 export function startProgram(
   command: readonly ByteString[],
   variables: Readonly<Record<string, ByteString>>,
 ): Program {
   const [program = '', ...args] = command.map((word) => toText(word));
-  const environment = { ...process.env };
+  const environment = callersEnvironment();
   for (const [name, value] of Object.entries(variables)) environment[name] = toText(value);
-  const child = spawn(program, args, { stdio: ['ignore', 'inherit', 'inherit'], env: environment });
+  const child = spawn(...underNohup(program, args), {
+    stdio: ['ignore', 'inherit', 'inherit'],
+    env: environment,
+  });
   const outcome = new Promise<ProgramFailure | undefined>((resolve) => {
     child.on('error', (error: NodeJS.ErrnoException) => {
       resolve({ kind: 'start', text: startFailure(program, error) });
