@@ -116,6 +116,21 @@ describe(
         expect([await hasPolicy('closed'), await secret()]).toEqual([true, password]);
       });
 
+      it.each([
+        ['kept-open', false],
+        ['kept-closed', true],
+      ])(
+        'and the gateway stay as they were in %s, when a restore replaces the volumes',
+        async (name, isOn) => {
+          const before = isOn ? [] : ['--set=networkPolicy.enabled=false,gatewayCertAuth=false'];
+          await inCluster('install', name, ...PRODUCTION, ...before);
+          await inCluster('uninstall', name);
+          const restore = '--set=restore.enabled=true,restore.s3Url=s3://bucket';
+          expect(await isOnAfter('install', name, ...PRODUCTION, restore)).toBe(isOn);
+          expect(await hasPolicy(name)).toBe(isOn);
+        },
+      );
+
       it('leaves an existing release open, and says so', async () => {
         await inCluster('install', 'open', CHART, auth, '--set=networkPolicy.enabled=false');
         expect(await inCluster('upgrade', 'open', CHART, auth)).toContain(

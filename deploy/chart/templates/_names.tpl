@@ -101,6 +101,11 @@ helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: 'Prune=false,Del
 {{- end -}}
 {{- end -}}
 
+{{/* Not empty if this install restores a release whose volumes were deleted. Its ConfigMap has stayed, and its clients are the same. */}}
+{{- define "etcd.isRestoredInPlace" -}}
+{{- if and .Values.restore.enabled (include "etcd.installed" . | fromYaml).members }}true{{ end -}}
+{{- end -}}
+
 {{/* The names of the pods that run after this install or upgrade. */}}
 {{- define "etcd.pods" -}}
 {{- $pods := list -}}
@@ -122,7 +127,7 @@ upgrade-check.yaml stops one that is not.
 {{- define "etcd.isClosedByDefault" -}}
 {{- if eq (toString .Values.networkPolicy.enabled) "ifNew" -}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "etcd.fullname" .) -}}
-{{- $exists := or $set (include "etcd.hasData" .) .Values.takeover.enabled (and .Release.IsUpgrade (include "etcd.isOffline" .)) -}}
+{{- $exists := or $set (include "etcd.hasData" .) (include "etcd.isRestoredInPlace" .) .Values.takeover.enabled (and .Release.IsUpgrade (include "etcd.isOffline" .)) -}}
 {{- if or (not $exists) (include "etcd.installed" . | fromYaml).closedByDefault }}true{{ end -}}
 {{- end -}}
 {{- end -}}

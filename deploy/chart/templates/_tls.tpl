@@ -22,7 +22,7 @@ ifNew never turns it on in an existing cluster. The members' ConfigMap remembers
 {{- else if eq $value "true" -}}
 true
 {{- else if eq $value "ifNew" -}}
-{{- $mayExist := or .Release.IsUpgrade .Values.takeover.enabled (include "etcd.isOffline" .) (include "etcd.hasData" .) -}}
+{{- $mayExist := or .Release.IsUpgrade .Values.takeover.enabled (include "etcd.isOffline" .) (include "etcd.hasData" .) (include "etcd.isRestoredInPlace" .) -}}
 {{- if or (not $mayExist) (include "etcd.installed" . | fromYaml).gatewayCertAuth }}true{{ end -}}
 {{- end -}}
 {{- end -}}
