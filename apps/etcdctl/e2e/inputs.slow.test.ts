@@ -69,7 +69,7 @@ describe('a transaction', { timeout: 120_000 }, () => {
 
   test('that was cut off is not run', async () => {
     const cut = await kvctl([`--endpoints=${endpoint}`, 'txn'], 'value("a") = "1"\n\nput a 2\n');
-    expect(cut).toBe('Error: EOF\n');
+    expect(cut).toMatch(/^Error: EOF\nHint: Standard input is empty or ended early.*\n$/);
   });
 });
 

@@ -5,7 +5,7 @@ import { brandError, CodedError } from '@kv/wire';
  * - `notADatabase`: neither of the two meta pages can be used: another kind of file, or one whose beginning is lost.
  * - `damaged`: a page is not what it should be, or is missing.
  * - `outOfOrder`: what is written does not come in the order of keys.
- * - `tooLarge`: a key or value beyond what the format holds.
+ * - `tooLarge`: a key or value beyond what the format holds, or a number beyond what its reader supports.
  * - `io`: a call of the file system failed.
  */
 export type BoltErrorCode = 'notADatabase' | 'damaged' | 'outOfOrder' | 'tooLarge' | 'io';

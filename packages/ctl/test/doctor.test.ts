@@ -595,6 +595,21 @@ describe('the judgement', () => {
     });
   });
 
+  it.each([
+    [HOUR_MS, ['compaction-denied']],
+    [60_000, []],
+  ])('names denied compactions, if the last one that succeeded is %i ms old', (ageMs, ids) => {
+    const page = [
+      'etcd_server_id{server_id="a"} 1',
+      'grpc_server_handled_total{grpc_code="PermissionDenied",grpc_method="Put"} 9',
+      'grpc_server_handled_total{grpc_code="PermissionDenied",grpc_method="Compact"} 3',
+    ].join('\n');
+    const { deniedCompactions = 0 } = metricsOf(parseMetrics(page)).value ?? {};
+    expect(deniedCompactions).toBe(3);
+    const { findings } = judge({ state: { deniedCompactions, compactedAtMs: NOW_MS - ageMs } });
+    expect(findings.map(({ id }) => id)).toEqual(ids);
+  });
+
   it('counts a member without a leader against the fault tolerance', () => {
     const { findings } = judge({}, { state: { hasLeader: false }, endpoint: { read: failed } });
     expect(findings.map(({ id }) => id)).toEqual(['no-fault-tolerance', 'member-cut-off']);

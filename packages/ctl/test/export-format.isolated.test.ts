@@ -138,7 +138,7 @@ test.each([
   ['{"kvs":[{"key":"YQ==","value":"YQ=="},{"key":"YQ=="}]}', 'entry 2: an earlier entry'],
   ['{"kvs":[{"key":"YQ==","value":"!"}]}', '"value" is not base64'],
   ['{\n"key": "a", "value": "b"\n}', 'neither one JSON object per line'],
-  ['[{"key":"a","value":"blue"}]', 'not from `consul kv export`'],
+  ['[{"key":"a","value":"blue"}]', 'a JSON array, but an export has one object on each line'],
   ['\n\n{"key":"a"}', 'line 3: '],
 ])('the import of %j is refused', (text, problem) => {
   expect(() => imported(text)).toThrow(problem);

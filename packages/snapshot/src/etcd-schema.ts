@@ -8,6 +8,7 @@
  * | `meta` | `consistent_index`, `term`                     | 8 bytes                                |
  * | `meta` | `scheduledCompactRev`, `finishedCompactRev`    | a revision, as in the keys of `key`    |
  */
+import { BoltError } from '@kv/bolt';
 import type { BucketName } from '@kv/mvcc';
 import { utf8Encoder } from '@kv/wire';
 
@@ -70,7 +71,7 @@ export class RevisionReader implements RevisionKey {
   sub = 0;
   isTombstone = false;
 
-  /** False for bytes that are no revision, or one above 2^53. `end` is exclusive. */
+  /** False for bytes that are no revision. Throws BoltError `tooLarge` for a revision that etcd allows and we do not. `end` is exclusive. */
   read(bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
     this.isTombstone = length === REVISION_BYTES + 1 && bytes[end - 1] === TOMBSTONE_MARK;
@@ -78,11 +79,17 @@ export class RevisionReader implements RevisionKey {
     if (bytes[start + SEPARATOR_AT] !== SEPARATOR) return false;
     this.main = readNumber(bytes, start);
     this.sub = readNumber(bytes, start + SEPARATOR_AT + 1);
-    return Number.isSafeInteger(this.main) && Number.isSafeInteger(this.sub);
+    if (Number.isSafeInteger(this.main)) return Number.isSafeInteger(this.sub);
+    const main = new DataView(bytes.buffer, bytes.byteOffset + start).getBigInt64(0);
+    if (main < 0n) return false;
+    throw new BoltError(
+      'tooLarge',
+      `the database has the revision ${main}, but this store supports revisions only up to ${Number.MAX_SAFE_INTEGER} (2^53 - 1). A huge --bump-revision of etcdutl causes that. Copy the keys into a new cluster instead, for example with "kvctl make-mirror"`,
+    );
   }
 }
 
-/** Undefined for bytes that are no revision, or one above 2^53. */
+/** Undefined for bytes that are no revision. Throws as `RevisionReader.read` does. */
 export function readRevisionKey(key: Uint8Array): RevisionKey | undefined {
   const reader = new RevisionReader();
   if (!reader.read(key, 0, key.length)) return undefined;

@@ -84,7 +84,9 @@ function addConsulExport(
   addEntries(contents, entries, (entry) => {
     // Other arrays of keys and values have plain text in "value", some of which would pass for base64.
     if (typeof entry['flags'] !== 'number' || !('value' in entry)) {
-      throw new LineError('it lacks "flags" or "value", so it is not from `consul kv export`');
+      throw new LineError(
+        'the input is a JSON array, but an export has one object on each line. If you have turned it into an array, `jq -c ".[]"` turns it back. Only `consul kv export` is read as an array, and its entries have "flags" and "value"',
+      );
     }
     if (entry['flags'] !== 0) flagged++;
     return [readBytes(entry, 'key'), { value: base64Of(entry, 'value'), lease: 0n }];

@@ -20,6 +20,10 @@ import { orFail, explicitTimeoutMs } from './shared/calls.js';
 import { getRequest } from './get.js';
 import { putRequest } from './put.js';
 
+/** The first line is etcdctl's. */
+const ENDED_EARLY =
+  'EOF\nHint: Standard input is empty or ended early, so nothing was run. txn reads three blocks from it, with an empty line after each of the first two: the comparisons, the requests for success, and those for failure.';
+
 export async function txn(context: CommandContext): Promise<ExitCode> {
   const { args, flags, io } = context;
   if (args.length > 0) throw badArgs('txn command does not accept argument');
@@ -58,7 +62,7 @@ function* block(io: Io, isLast = false): Generator<ByteString, void, undefined> 
     const text = trimSpace(line);
     if (text !== '') yield text;
     const isEnd = !line.endsWith('\n');
-    if (isEnd && !isLast) throw new ExitError(ExitCode.invalidInput, 'EOF');
+    if (isEnd && !isLast) throw new ExitError(ExitCode.invalidInput, ENDED_EARLY);
     if (isEnd || text === '') return;
   }
 }

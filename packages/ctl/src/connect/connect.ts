@@ -235,6 +235,8 @@ export class Clients {
   }
 
   #log(target: ByteString, { methodPath, attempt, endpoint, error }: FailedAttempt): void {
+    // The command itself has aborted a request that it no longer needs. Cron would mail a warning about that.
+    if (error.name === 'AbortError') return;
     // A follower refuses at once, so one command would otherwise print the same warning dozens of times.
     if (attempt > 0 && hasWireText(error.message, 'followerNotCurrent', 'followerLacksUsers'))
       return;

@@ -200,9 +200,12 @@ export function parseRecord(text: string, path: string, formatMax: number = 1): 
     record = JSON.parse(json);
   } catch {
     // The parser's message may quote a secret among the settings.
-    throw failure(
-      `${path} is damaged: it is not valid JSON in line ${faultyLineOf(json)}. Look for a missing or surplus comma there, or at the end of the line before`,
-    );
+    const number = faultyLineOf(json);
+    const outsideStrings = json.split('\n')[number - 1]?.replaceAll(/"(?:[^"\\]|\\.)*"?/g, '');
+    const advice = /\/[/*]|#/.test(outsideStrings ?? '')
+      ? 'Remove the comment there, because JSON allows none'
+      : 'Look for a missing or surplus comma there, or at the end of the line before';
+    throw failure(`${path} is damaged: it is not valid JSON in line ${number}. ${advice}`);
   }
   if (isDeeperThan(record, DEPTH_MAX))
     throw failure(`${path} is damaged: it is nested more than ${DEPTH_MAX} levels deep`);

@@ -133,6 +133,12 @@ export function metricsOf(families: Families): Observed<Metrics> {
     all('kv_follow_state').find((series) => series.value > 0),
     'state',
   );
+  const denied = all('grpc_server_handled_total').find(
+    (series) =>
+      series.value > 0 &&
+      labelOf(series, 'grpc_method') === 'Compact' &&
+      labelOf(series, 'grpc_code') === 'PermissionDenied',
+  );
   const value: Metrics = {
     id,
     ...(identity !== undefined && { identity }),
@@ -140,6 +146,7 @@ export function metricsOf(families: Families): Observed<Metrics> {
     ...(openAccess !== undefined && { isOpenCopy: openAccess > 0 }),
     version: labelOf(all('etcd_server_version')[0], 'server_version') ?? 'unknown',
     isEtcd: !families.has('nodejs_version_info') && !families.has('kv_server_memory_full'),
+    ...(denied && { deniedCompactions: denied.value }),
     hasLeader: one('etcd_server_has_leader') === 1,
     isLeader: one('etcd_server_is_leader') === 1,
     isLearner: one('etcd_server_is_learner') === 1,

@@ -223,6 +223,8 @@ export interface Metrics extends MemberState {
   readonly compactRevision: number | undefined;
   /** Zero if this process has not compacted. */
   readonly compactedAtMs: number | undefined;
+  /** The compactions that this process has refused for lack of a permission. */
+  readonly deniedCompactions?: number;
   readonly watchers: number | undefined;
   readonly slowWatchers: number | undefined;
   readonly memory: Usage | undefined;

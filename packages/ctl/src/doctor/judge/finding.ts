@@ -68,6 +68,7 @@ export const SEVERITIES = {
   'repair-disabled': 'warning',
   'repair-in-progress': 'info',
   'repair-refused': 'warning',
+  'compaction-denied': 'warning',
   'compaction-missing': 'warning',
   'task-overdue': 'warning',
   'tls-reload-failed': 'warning',

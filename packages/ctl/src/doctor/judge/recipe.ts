@@ -5,9 +5,7 @@ import type { Metrics } from './facts.js';
 import type { FindingId, Notes } from './finding.js';
 import { isReportedAsPlain } from './tls.js';
 import { isTlsUrl } from './urls.js';
-
-/** An API server of Kubernetes compacts every five minutes. */
-const RECENT_COMPACTION_MS: number = 15 * 60_000;
+import { RECENT_COMPACTION_MS } from './space.js';
 
 /** The summary names this setting by itself, because a cluster that lacks only this one does have mutual TLS. */
 const ON_GATEWAY = 'client certificates on /v3/';

@@ -17,6 +17,8 @@ import { counted, DAY_MS, durationText, usageText } from './text.js';
 const QUOTA_FRACTION_MAX = 0.8;
 /** Free pages are worth a defragmentation if they are most of the file, and at least this much or a quarter of the quota. */
 const FREE_BYTES_MIN = 100e6;
+/** An API server of Kubernetes compacts every five minutes. */
+export const RECENT_COMPACTION_MS: number = 15 * 60_000;
 /** A shorter history is harmless even if nothing compacts it. */
 const HISTORY_REVISIONS_MIN = 10_000;
 /** The remedy for a missing compaction keeps this many revisions, so that watchers that are slightly behind are not cancelled. */
@@ -163,10 +165,27 @@ const quotaOf = ({ state: { quotaBytes = 0 } }: Responder): number =>
   quotaBytes > 0 ? quotaBytes : Infinity;
 
 export function checkCompaction(cluster: Cluster, notes: Notes): void {
+  const members = everyMetrics(cluster, notes);
   // Compaction is replicated, so the member that has applied most speaks for all.
-  const [member] = everyMetrics(cluster, notes).toSorted(
-    (a, b) => b.metrics.revision - a.metrics.revision,
+  const [member] = members.toSorted((a, b) => b.metrics.revision - a.metrics.revision);
+  // The count lasts until a restart, so a recent compaction shows that the permission was granted since.
+  const denying = members.filter(
+    (each) =>
+      (each.metrics.deniedCompactions ?? 0) > 0 &&
+      memberTimeMs(cluster, each) - (each.metrics.compactedAtMs ?? 0) > RECENT_COMPACTION_MS,
   );
+  if (denying.length > 0) {
+    notes.find({
+      id: 'compaction-denied',
+      summary: 'A client tries to compact the history, but its user lacks the role root.',
+      evidence: denying.map(
+        ({ label, metrics }) =>
+          `${label} has denied ${counted(metrics.deniedCompactions ?? 0, 'compaction')} since its start`,
+      ),
+      advice:
+        "If that client is an API server of Kubernetes, which compacts every five minutes, grant its user the role with `kvctl user grant-role USER root`. Otherwise the store grows with every write. Ignore this if it was an operator's mistake.",
+    });
+  }
   if (member === undefined || isCompactedByAutopilot(cluster)) return;
   const { revision, keys, compactRevision, compactedAtMs = 0, startedAtMs = 0 } = member.metrics;
   if (keys === undefined || compactRevision === undefined) {
