@@ -20,6 +20,7 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/system-tests
         with:
+          programs: release
           command: npm run test:all -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
   search:
     runs-on: ubuntu-latest

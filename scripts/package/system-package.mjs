@@ -24,7 +24,7 @@ export function findNfpm() {
   const found = ['nfpm', join(root, '.toolchain/nfpm/bin/nfpm')].find(has);
   if (found !== undefined) return found;
   throw new Error(
-    'The .deb and the .rpm need nfpm (https://nfpm.goreleaser.com). Put it on the PATH, or run .ci/prepare, which builds it with Go.',
+    'The .deb and the .rpm need nfpm (https://nfpm.goreleaser.com). Put it on the PATH, or run `.ci/prepare release`, which builds it with Go.',
   );
 }
 

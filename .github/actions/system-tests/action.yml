@@ -4,6 +4,9 @@ inputs:
   command:
     description: The test command.
     required: true
+  programs:
+    description: The argument of .ci/prepare. With `release`, it also installs the programs of the release tests.
+    default: ''
 runs:
   using: composite
   steps:
@@ -30,7 +33,8 @@ runs:
     - run: |
         sudo apt-get update -qq
         sudo git config --system --add safe.directory '*'
-        sudo env PATH="$PATH" HOME="$HOME" CI=true CHROMIUM="$(command -v google-chrome)" bash -ec "source .ci/env; .ci/prepare; $COMMAND"
+        sudo env PATH="$PATH" HOME="$HOME" CI=true CHROMIUM="$(command -v google-chrome)" bash -ec "source .ci/env; .ci/prepare $PROGRAMS; $COMMAND"
       shell: bash
       env:
         COMMAND: ${{ inputs.command }}
+        PROGRAMS: ${{ inputs.programs }}
