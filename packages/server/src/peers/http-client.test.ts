@@ -1,12 +1,13 @@
 /** Tests that a slow peer, or a stall of this member, causes no extra work. The sockets are real, and the test controls the clock. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { PROBES_MAX } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
 import type { Pool } from './connection-pools.js';
 import { HttpClient } from './http-client.js';
-import { LATE_RESPONSE_MS_MAX, STREAM_IDLE_MS_MAX } from './limits.js';
+import { FIRST_RESPONSE_MS_MAX, LATE_RESPONSE_MS_MAX, STREAM_IDLE_MS_MAX } from './limits.js';
 
 const server = createServer();
 let clock: FakeClock;
@@ -125,4 +126,38 @@ it('closes a stream once it has been silent for the limit', async () => {
   await expect
     .poll(() => ended, { timeout: 60_000 })
     .toHaveBeenCalledWith(new Error('no data was received for 5000 ms'));
+});
+
+it('opens no further TLS connection to a peer that has not got to the waiting ones', async () => {
+  const queued: Socket[] = [];
+  let hellos = 0;
+  const starved = createTcpServer((socket) => {
+    queued.push(socket.on('data', () => hellos++).on('error', () => undefined));
+  });
+  onTestFinished(() => {
+    starved.close();
+    for (const socket of queued) socket.destroy();
+  });
+  await once(starved.listen(0, '127.0.0.1'), 'listening');
+  const url = `https://127.0.0.1:${(starved.address() as AddressInfo).port}/`;
+  const request = { method: 'GET', url, headers: {}, body: new Uint8Array() } as const;
+  const probe = () => client.send({ ...request, timeoutMs: 1000, pool: 'probes' }).catch(String);
+  const ended = vi.fn();
+  client.open(url, {}, { opened: vi.fn(), refused: vi.fn(), chunk: vi.fn(), ended });
+  const first = Array.from({ length: PROBES_MAX }, probe);
+  await expect.poll(() => hellos, { timeout: 60_000 }).toBe(PROBES_MAX + 1);
+
+  for (let ms = 1000; ms < FIRST_RESPONSE_MS_MAX; ms += 1000) {
+    const later = probe();
+    await clock.advance(1000);
+    for (const result of await Promise.all([...first, later]))
+      expect(result).toContain('no response within 1000 ms');
+  }
+  expect(queued).toHaveLength(PROBES_MAX + 1);
+  expect(ended).not.toHaveBeenCalled();
+
+  const waiting = [...queued];
+  await clock.advance(1000);
+  await expect.poll(() => waiting.every(({ closed }) => closed), { timeout: 60_000 }).toBe(true);
+  expect(ended).toHaveBeenCalledWith(new Error('no data was received for 30000 ms'));
 });

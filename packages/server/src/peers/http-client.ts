@@ -13,10 +13,11 @@ import { collect } from './collect-body.js';
 import { ConnectionPools, type Pool } from './connection-pools.js';
 import { proxyOfPeer } from './peer-proxy.js';
 import { StreamReader, type BodyListener } from './stream-reader.js';
-import { afterReading, watchSilence } from './timeouts.js';
+import { afterReading, watchSilence, type SilenceWatch } from './timeouts.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import {
   BODY_BYTES_MAX,
+  FIRST_RESPONSE_MS_MAX,
   LATE_RESPONSE_MS_MAX,
   SNAPSHOT_IDLE_MS_MAX,
   STREAM_IDLE_MS_MAX,
@@ -131,7 +132,10 @@ export class HttpClient {
         failed(new Error(`no response within ${Math.ceil(timeoutMs)} ms`));
         // A request that still waits for a connection is never sent. The next probe must not wait behind this one.
         const isUrgent = pool === 'probes' || pool === 'copies';
-        const lateMs = outgoing.socket === null || isUrgent ? 0 : LATE_RESPONSE_MS_MAX - timeoutMs;
+        let keptMs = outgoing.socket === null || isUrgent ? 0 : LATE_RESPONSE_MS_MAX;
+        // A copy gets a connection of its own, so a late one is of no use.
+        if (pool !== 'copies' && awaitsFirstResponse(outgoing)) keptMs = FIRST_RESPONSE_MS_MAX;
+        const lateMs = keptMs - timeoutMs;
         if (lateMs <= 0) outgoing.destroy();
         else timer = afterReading(this.#clock, lateMs, () => outgoing.destroy());
       });
@@ -205,9 +209,15 @@ export class HttpClient {
       agent: httpAgent(isSecure(url), this.#proxy),
     });
     // The idle timeout also applies while the socket is connecting.
-    const silence = watchSilence(this.#clock, STREAM_IDLE_MS_MAX, () => {
-      outgoing.destroy(new Error(`no data was received for ${STREAM_IDLE_MS_MAX} ms`));
-    });
+    let silentMs = 0;
+    const watch = (): SilenceWatch =>
+      watchSilence(this.#clock, STREAM_IDLE_MS_MAX, () => {
+        const limitMs = awaitsFirstResponse(outgoing) ? FIRST_RESPONSE_MS_MAX : STREAM_IDLE_MS_MAX;
+        silentMs += STREAM_IDLE_MS_MAX;
+        if (silentMs < limitMs) silence = watch();
+        else outgoing.destroy(new Error(`no data was received for ${limitMs} ms`));
+      });
+    let silence = watch();
     let over = false;
     const ended = (error: Error | undefined): void => {
       if (over) return;
@@ -257,6 +267,11 @@ export class HttpClient {
     const [, socketPath, host, path = '/'] = SOCKET_URL.exec(url) ?? [];
     return socketPath === undefined ? send(url, all) : send({ ...all, socketPath, host, path });
   }
+}
+
+/** Whether a request has a TLS connection that the peer's machine has accepted, but on which the peer has not responded yet. */
+function awaitsFirstResponse({ socket, protocol }: ClientRequest): boolean {
+  return protocol === 'https:' && socket !== null && !socket.connecting && socket.bytesRead === 0;
 }
 
 /**

@@ -19,6 +19,13 @@ export const REQUEST_TIMEOUT_MS = 5000;
  */
 export const LATE_RESPONSE_MS_MAX = 10_000;
 
+/**
+ * A TLS connection that the peer's machine has accepted is kept for this long without any response. A peer that is short of CPU time pays for
+ * the handshake of every connection in its queue, also of an abandoned one. If each timeout opened another, that queue would grow without
+ * end, and no connection would reach its front in time.
+ */
+export const FIRST_RESPONSE_MS_MAX = 30_000;
+
 /** The delay between attempts to open a stream. It starts at the minimum and doubles up to the maximum. */
 export const REDIAL_MS_MIN = 100;
 export const REDIAL_MS_MAX = 500;
