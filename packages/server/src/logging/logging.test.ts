@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -123,9 +123,12 @@ describe('sinks', () => {
   });
 
   it('discard everything for /dev/null, whatever else is named', () => {
-    const sink = openSink(['/dev/null', '/nope/x']);
+    const directory = mkdtempSync(join(tmpdir(), 'kv-logging-'));
+    const sink = openSink([join(directory, 'log'), '/dev/null']);
     sink.write('x');
     sink.close();
+    expect(readdirSync(directory)).toEqual([]);
+    rmSync(directory, { recursive: true });
   });
 
   it('name a path that cannot be opened', () => {
