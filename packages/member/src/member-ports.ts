@@ -60,8 +60,8 @@ export interface MemberPorts {
   readonly commitBatchesMax?: number;
   /**
    * Locks the WAL directory against other members. It needs a lock of its own because `--wal-dir` can put it outside
-   * the data directory. The default lock is released when the process exits. If `fileSystem` is given, the default is
-   * not to lock.
+   * the data directory. The default lock is released when the process exits. On a `fileSystem` without locks, the
+   * default is not to lock.
    */
   readonly lockLog?: (directory: string) => Lock;
   /** Opens the database at this path, and fails if another process has it open. The default opens it with SQLite. */
@@ -104,15 +104,16 @@ export type ResolvedPorts = Required<Omit<MemberPorts, OptionalPorts>> &
   Pick<MemberPorts, OptionalPorts>;
 
 export function withDefaults(ports: MemberPorts): ResolvedPorts {
+  const { fileSystem = nodeFileSystem } = ports;
   return {
     clock: ports.clock ?? systemClock,
     logger: ports.logger ?? silentLogger,
     metrics: ports.metrics ?? noMetrics,
     random: ports.random ?? systemRandom,
-    fileSystem: ports.fileSystem ?? nodeFileSystem,
+    fileSystem,
     walSegmentBytes: ports.walSegmentBytes ?? SEGMENT_BYTES,
     commitBatchesMax: ports.commitBatchesMax ?? defaultMvccLimits.commitBatchesMax,
-    lockLog: ports.lockLog ?? (ports.fileSystem === undefined ? lockLog : () => noLock),
+    lockLog: ports.lockLog ?? (fileSystem.lock === undefined ? () => noLock : lockLog),
     openBackend: ports.openBackend ?? ((path) => SqliteBackend.open(path)),
     openImage: ports.openImage ?? ((path) => SqliteBackend.openImage(path)),
     peers: ports.peers ?? noPeers,

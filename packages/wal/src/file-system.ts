@@ -31,6 +31,9 @@ export interface FileHandle {
   close(): void;
 }
 
+/** Releases a lock. It never throws, and may be called again. */
+export type Unlock = () => void;
+
 export interface FileSystem {
   /** Creates the directory and its parents (mode 0700), durable when this returns; no effect if it is there. */
   makeDirectory(path: string): void;
@@ -44,6 +47,8 @@ export interface FileSystem {
   removeLarge?(path: string): Promise<void>;
   /** Bytes that this user may still write to the disk that the directory is on. Without it, there is room for all. */
   freeBytes?(directory: string): number;
+  /** Keeps a second writer out of the directory until the lock is released or the process exits. Without it, the log opens unlocked. */
+  lock?(directory: string): () => void;
   /** Makes created, renamed and removed names of this directory durable. */
   syncDirectory(path: string): Promise<void>;
 }

@@ -3,13 +3,12 @@ import { join } from 'node:path';
 import { checkChoice, checkLimits, checkMethods, checkObject, checkString } from '@kv/wire';
 import { WalError } from './errors.js';
 import { attempt, listDirectory } from './file-io.js';
-import type { FileSystem } from './file-system.js';
+import type { FileSystem, Unlock } from './file-system.js';
 import { nodeFileSystem } from './node-file-system.js';
 import { SEGMENT_BYTES, type WalOptions } from './options.js';
 import { logExists } from './read-log.js';
 import { copiedSegment, isUnfinishedName, type SegmentId } from './segment-name.js';
 import type { SegmentSettings, SegmentWriter } from './segment-writer.js';
-import { lockWriter, type Unlock } from './writer-lock.js';
 
 export function settingsOf(directory: string, options: WalOptions): SegmentSettings {
   checkString(directory, 'directory');
@@ -75,7 +74,7 @@ export async function withLock<T>(
   { fileSystem, directory }: SegmentSettings,
   work: (unlock: Unlock) => Promise<T>,
 ): Promise<T> {
-  const unlock = lockWriter(fileSystem, directory);
+  const unlock = fileSystem.lock?.(directory) ?? (() => undefined);
   try {
     return await work(unlock);
   } catch (error) {

@@ -9,6 +9,7 @@ import {
   systemCode,
 } from '@kv/base/files';
 import type { FileHandle, FileSystem, OpenMode } from './file-system.js';
+import { lockWriter } from './writer-lock.js';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -107,6 +108,8 @@ export const nodeFileSystem: FileSystem = {
   freeBytes(directory) {
     return availableBytes(fs.statfsSync(directory));
   },
+
+  lock: lockWriter,
 
   async syncDirectory(path) {
     const descriptor = fs.openSync(path, 'r');

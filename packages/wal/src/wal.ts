@@ -49,7 +49,7 @@ import { findSegments, readContents } from './recovery.js';
 import { repairTail } from './repair.js';
 import { formatSegmentName, type SegmentId } from './segment-name.js';
 import { SegmentWriter, type SegmentSettings } from './segment-writer.js';
-import type { Unlock } from './writer-lock.js';
+import type { Unlock } from './file-system.js';
 
 /** Where a log goes on, and what its last records said. */
 interface WalState {

@@ -13,8 +13,7 @@ import { nodeProblem } from '@kv/base/node-version';
 import { system } from '@kv/base/system';
 import type * as FsExtensions from 'fs-native-extensions';
 import { ioError, isNoSpace, WalError } from './errors.js';
-import type { FileSystem } from './file-system.js';
-import { nodeFileSystem } from './node-file-system.js';
+import type { Unlock } from './file-system.js';
 
 /** A crash leaves the file behind. etcd ignores names that end with `.tmp`, but would warn about any other. */
 const LOCK_NAME = '.writer.tmp';
@@ -25,14 +24,10 @@ const [OFFSET, LENGTH] = system.fileLock === 'handle' ? [2 ** 30, 1] : [0, 0];
 /** The errors of file systems and sandboxes that lack the addon's kind of lock. */
 const UNSUPPORTED: readonly unknown[] = ['EINVAL', 'ENOSYS', 'ENOTSUP', 'ENOLCK'];
 
-/** Releases a lock. It never throws, and may be called again. */
-export type Unlock = () => void;
-
 const noLock: Unlock = () => undefined;
 
-/** Locks the directory, or throws WalError `io`. Other disks than Node's get no lock, because a simulated crash would not release it. */
-export function lockWriter(fileSystem: FileSystem, directory: string): Unlock {
-  if (fileSystem !== nodeFileSystem) return noLock;
+/** Locks the directory, or throws WalError `io`. */
+export function lockWriter(directory: string): Unlock {
   // On an older Node, the addon crashes the process without a message.
   const problem = nodeProblem(process.versions.node);
   if (problem !== undefined) throw new WalError('io', problem, { file: directory });

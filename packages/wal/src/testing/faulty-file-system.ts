@@ -214,6 +214,11 @@ export class FaultyDisk implements FileSystem {
     });
   }
 
+  async removeLarge(path: string): Promise<void> {
+    await this.#latency();
+    this.remove(path);
+  }
+
   freeBytes(): number {
     return this.#freeBytes;
   }
@@ -247,6 +252,10 @@ export class FaultyDisk implements FileSystem {
         return part.length;
       },
       write: (source, position) => this.#write(path, file, source, position),
+      writeLarge: async (source, position) => {
+        await this.#latency();
+        return this.#write(path, file, source, position);
+      },
       truncate: (size) => {
         this.#check('truncate', path);
         this.#step();
