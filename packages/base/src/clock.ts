@@ -20,13 +20,10 @@ export interface Clock {
    * durations.
    */
   wallMs(): number;
-  /**
-   * Returns the total time that this thread's event loop has been idle, in milliseconds. Absent where work takes no
-   * time, as in the simulator.
-   */
-  idleMs?(): number;
+  /** Returns the total time that this thread's event loop has been idle, in milliseconds. */
+  idleMs(): number;
   /** Blocks the thread for some tens of microseconds, so that the kernel runs another one that waits for the same core. */
-  yieldCore?(): void;
+  yieldCore(): void;
   /** Calls `callback` once, no earlier than `delayMs` from now. The timer does not keep the process alive. */
   after(delayMs: number, callback: () => void): Timer;
   /**

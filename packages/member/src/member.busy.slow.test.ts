@@ -11,7 +11,6 @@ import { put, seededRandom, type MemoryMember } from './testing/index.js';
 import { ProcessClock } from './testing/time/process-clock.js';
 
 afterEach(() => {
-  Reflect.deleteProperty(ProcessClock.prototype, 'idleMs');
   vi.restoreAllMocks();
 });
 
@@ -24,7 +23,8 @@ async function open(idleShare = 0) {
   const watched = await openWatched(3, {});
   const { clock } = watched.cluster;
   await clock.advance(1000);
-  Object.assign(ProcessClock.prototype, { idleMs: () => idleShare * clock.monotonicMs() });
+  const idle = vi.spyOn(ProcessClock.prototype, 'idleMs');
+  idle.mockImplementation(() => idleShare * clock.monotonicMs());
   const windows = new Set(lengths.mock.contexts as BusyWindow[]);
   lengths.mockRestore();
   expect(windows.size).toBe(3);

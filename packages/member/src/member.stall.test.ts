@@ -2,13 +2,14 @@
  * Tests members that are stalled, as under a CPU limit. Goal: a leader sends its heartbeats as soon as it runs again. Method: the monotonic
  * time jumps while no timer fires, as when the event loop resumes in the middle of an iteration.
  */
+import { MvccStore } from '@kv/mvcc';
 import { kvService } from '@kv/proto';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { HeartbeatWatch } from './replication/heartbeat-watch.js';
 import { MemoryCluster, type MemoryMember } from './testing/index.js';
-import { put } from './testing/requests.js';
+import { put, range } from './testing/requests.js';
+import { eventsOf } from './testing/time/fake-clock.js';
 import { MachineClock } from './testing/time/machine-clock.js';
-import { ProcessClock } from './testing/time/process-clock.js';
 
 let cluster: MemoryCluster;
 let leader: MemoryMember;
@@ -19,11 +20,9 @@ beforeEach(async () => {
   leader = await cluster.leader();
   [follower = leader] = cluster.others(leader);
   await cluster.clock.advance(1000);
-  Object.assign(ProcessClock.prototype, { idleMs: () => 0 });
 });
 
 afterEach(async () => {
-  Reflect.deleteProperty(ProcessClock.prototype, 'idleMs');
   await cluster.stop();
   vi.restoreAllMocks();
 });
@@ -54,4 +53,23 @@ it('a follower counts no tick for a stall', async () => {
   for (let n = 0; n < 25; n++) {
     expect(await putAfterStall(follower, 900)).not.toContain('MsgPreVote');
   }
+});
+
+it("a restarted member leaves the CPU to the store's writer thread until that has started", async () => {
+  await leader.call(kvService.put, put('k', 'v'));
+  await cluster.clock.advance(100);
+  await follower.powerOff({ disk: 'all' });
+  const start = Promise.withResolvers<undefined>();
+  vi.spyOn(MvccStore.prototype, 'writeInThread').mockReturnValue(start.promise);
+  const gate = vi.spyOn(MvccStore.prototype, 'gate').mockReturnValue(start.promise);
+  await follower.start();
+
+  const read = follower.begin(kvService.range, kvService.range.request.encode(range('k')));
+  await cluster.clock.turns(20);
+  expect(eventsOf(cluster.clock).hasTurns).toBe(false);
+
+  gate.mockRestore();
+  start.resolve(undefined);
+  await cluster.clock.advance(1000);
+  expect(read.response).toBeDefined();
 });

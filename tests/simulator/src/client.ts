@@ -66,6 +66,18 @@ export class Client {
     }
   }
 
+  /** Sends this many requests to a machine at once. Most are puts, which fill the window of proposals. */
+  burst(machine: Machine, count: number): void {
+    const { chance, workload } = this.#parts;
+    const before = this.#machine;
+    this.#machine = machine;
+    for (let n = 0; n < count; n++) {
+      if (chance.happens(0.1)) void this.#ask();
+      else void this.#call('put', kvService.put, workload.put());
+    }
+    this.#machine = before;
+  }
+
   /** Lets the current request finish, and sends no more. */
   stop(): void {
     this.#stopped = true;

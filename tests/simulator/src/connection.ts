@@ -123,7 +123,7 @@ export class Connections {
         const handler = find(member.services, method);
         if (handler.type !== 'unary') throw new TypeError(`${method.path} is not unary`);
         const sent = this.#sabotage?.request?.(method.path, bytes) ?? bytes;
-        server = new UnaryEnd(sent, metadata, process, answered);
+        server = new UnaryEnd(sent, metadata, process, answered, { address: client.name });
         handler.handler(server);
       });
     });
@@ -181,7 +181,7 @@ function find(
 /** The server side of a unary request. */
 export class UnaryEnd implements UnaryCall {
   readonly metadata: Metadata;
-  readonly peer: Peer = PEER;
+  readonly peer: Peer;
   readonly deadlineMs: undefined;
   cancelled = false;
   readonly request: Uint8Array;
@@ -195,7 +195,9 @@ export class UnaryEnd implements UnaryCall {
     metadata: Metadata,
     process: Process,
     answered: (answer: Uint8Array | RpcError) => void,
+    peer: Peer = PEER,
   ) {
+    this.peer = peer;
     this.request = request;
     this.metadata = metadata;
     this.#process = process;

@@ -31,6 +31,7 @@ import {
 import { eagerSync } from './planted-disk.js';
 import { cutsInMemoryOnly, featuresForAll, useInMemoryOnly } from './planted-feature.js';
 import { oneLine, waitingForOneOnly } from './planted-lock.js';
+import { agreementAfterStall, unsyncedWhenQuiet } from './planted-loop.js';
 import {
   forgottenVotes,
   reusedReadIds,
@@ -638,6 +639,28 @@ export const defects: readonly Defect[] = [
     seedsMax: 5,
     overrides: { ...calm, machines: 3, safetyMs: 2000, breaksMinority: true },
     install: () => ({ remove: logKeptForTheAbsent() }),
+  },
+  {
+    name: 'quiet-member-skips-its-sync',
+    row: '+',
+    caughtBy: ['log-matching', 'durability', 'linearizability', 'start', 'state-machine'],
+    seedsMax: 10,
+    overrides: crashes,
+    install: () => ({ remove: unsyncedWhenQuiet() }),
+  },
+  {
+    name: 'overdue-tick-counts-as-agreement',
+    row: '+',
+    caughtBy: ['log-matching', 'durability', 'linearizability', 'state-machine'],
+    seedsMax: 10,
+    overrides: {
+      machines: 3,
+      clients: 8,
+      thinkMs: 30,
+      syncMs: [5, 40],
+      faultEveryMs: often('starvation', 'oneWay', 'blackout'),
+    },
+    install: () => ({ remove: agreementAfterStall() }),
   },
 ];
 

@@ -34,6 +34,8 @@ export interface FaultParts {
   readonly damage: Pick<DiskDamage, 'inject'>;
   readonly options: SimulationOptions;
   readonly hashes: HashChecker;
+  /** Sends this many requests to the machine at once. */
+  readonly burst: (machine: Machine, count: number) => void;
   readonly note: (text: string) => void;
 }
 
@@ -132,6 +134,15 @@ export class Faults {
       case 'voteCut':
         this.#votesAwaited += 1;
         return;
+      case 'starvation':
+        this.#starve(this.#victim());
+        return;
+      case 'slowStore':
+        this.#slowStore(this.#victim());
+        return;
+      case 'burst':
+        this.#parts.burst(this.#victim(), chance.pick([50, 400, 800]));
+        return;
       default:
         assertNever(kind, 'a fault has a known kind');
     }
@@ -210,6 +221,27 @@ export class Faults {
     timeline.after(chance.pick([50, 500, 1000, 3000, 6000]), this.#actor, () => {
       machine.resume();
     });
+  }
+
+  /** The stalls range from less than a heartbeat interval to more than an election timeout. */
+  #starve(machine: Machine): void {
+    const { timeline, note } = this.#parts;
+    const chance = this.#parts.chance.fork();
+    const untilMs = timeline.nowMs + chance.between(1000, 5000);
+    const longestMs = chance.pick([80, 500, 900, 1500]);
+    const share = chance.pick([0.02, 0.1, 0.3]);
+    note(`${machine.name} stalls for up to ${longestMs} ms, until ${Math.round(untilMs)} ms`);
+    machine.stallMs = () =>
+      timeline.nowMs < untilMs && !this.#stopped && chance.happens(share)
+        ? chance.between(longestMs / 2, longestMs)
+        : 0;
+  }
+
+  #slowStore(machine: Machine): void {
+    const { chance, timeline, note } = this.#parts;
+    const ms = chance.pick([20, 200, 1500, 4000]);
+    note(`the store of ${machine.name} takes no transaction for ${ms} ms`);
+    machine.storeHeldUntilMs = timeline.nowMs + ms;
   }
 
   #linksOf(kind: 'isolation' | 'oneWay' | 'split'): readonly (readonly [number, number])[] {

@@ -30,7 +30,7 @@ import {
   type Witness,
 } from '@kv/member';
 import { restoreOn } from '@kv/member/internals';
-import { Actor, MachineClock, ProcessClock } from '@kv/member/testing';
+import { Actor, MachineClock, MainThread, ProcessClock, type Pace } from '@kv/member/testing';
 import type { Chance } from './chance.js';
 import type { Damage } from './disk-damage.js';
 import { freeBytesFor, prepareInitialState, repairHostOf, type Lost } from './repair-host.js';
@@ -71,6 +71,7 @@ export interface MachineParts {
   readonly timeline: Timeline;
   readonly chance: Chance;
   readonly clockRate: number;
+  readonly pace: Pace;
   readonly isOlder: boolean;
   readonly config: Partial<MemberConfig>;
   readonly commitBatchesMax: number;
@@ -175,6 +176,10 @@ export class Machine {
   damage: Damage | undefined;
   /** The range of a sync's duration in milliseconds, with both ends inclusive. */
   syncMs: readonly [number, number] = [1, 3];
+  /** Returns how long the process gets no CPU time before its next event. */
+  stallMs: () => number = () => 0;
+  /** The simulated time until which the store applies backpressure. */
+  storeHeldUntilMs = 0;
   readonly #parts: MachineParts;
   /** The process that ran when the last disk fault ended. */
   #survivorOfDiskFault: Process | undefined;
@@ -247,11 +252,13 @@ export class Machine {
   start(failure?: Error): void {
     if (this.process !== undefined || this.standing === 'lost' || this.standing === 'spare') return;
     this.#lives += 1;
+    const thread = new MainThread(this.#parts.timeline, this.#parts.pace);
+    thread.stallMs = () => this.stallMs();
     const process: Process = {
       machine: this,
       clock: this.clock,
       links: new Links(),
-      actor: new Actor(`${this.name}.${this.#lives}`),
+      actor: new Actor(`${this.name}.${this.#lives}`, thread),
       life: this.#lives,
       member: undefined,
       earlyTexts: new Map(),
@@ -416,6 +423,13 @@ export class Machine {
     this.#backendOperationsLeft = undefined;
   }
 
+  /** Resolves when the store's backpressure has ended. Returns undefined if there is none. */
+  #storeHold(actor: Actor): Promise<void> | undefined {
+    const { timeline } = this.#parts;
+    const leftMs = this.storeHeldUntilMs - timeline.nowMs;
+    return leftMs > 0 ? timeline.wait(Math.ceil(leftMs), actor) : undefined;
+  }
+
   #backendOptions(): ConstructorParameters<typeof MemoryBackend>[0] {
     const readFile = (path: string): Uint8Array => this.disk.content(path);
     return this.isOlder ? { readFile, newestFormat: 1 } : { readFile };
@@ -543,7 +557,8 @@ export class Machine {
       this.#spendPower();
     };
     const newestFormat = this.isOlder ? 1 : undefined;
-    const common = { actor, power, spend, newestFormat };
+    const hold = (): Promise<void> | undefined => this.#storeHold(actor);
+    const common = { actor, power, spend, hold, newestFormat };
     if (openStore === undefined) {
       this.#memory = this.#memory.crash(this.#memory.unsyncedCommits, this.#backendOptions());
       this.#opened = new ProcessBackend(this.#memory, { ...common, latency });

@@ -4,9 +4,11 @@
  * a few kinds of faults, so that each kind is explored deeply. Some have all of them.
  */
 import type { MemberConfig } from '@kv/member';
-import type { Chance } from './chance.js';
+import type { Pace } from '@kv/member/testing';
+import { Chance } from './chance.js';
 import type { NetworkConditions } from './network.js';
 import { mistakes, type OperatorOptions } from './operator/actions.js';
+import { drawPace } from './pace.js';
 
 export const faultKinds = [
   /** Power fails between two events, and later returns. */
@@ -48,6 +50,12 @@ export const faultKinds = [
   'voteCut',
   /** The links of a machine are cut, and senders get "connection refused", as from a firewall that rejects packets. */
   'reject',
+  /** The process gets little CPU time: it stalls again and again, in the middle of its queue of events. */
+  'starvation',
+  /** The store applies backpressure, as SQLite does while its writer thread lags. */
+  'slowStore',
+  /** One client sends hundreds of requests to one member at once, while the others go on. */
+  'burst',
 ] as const;
 
 /** The faults that damage a disk. They hit only a minority of the members. */
@@ -114,6 +122,8 @@ export interface SimulationOptions {
   readonly syncMs: readonly [number, number];
   /** The speed of each machine's clock, in local milliseconds per simulated millisecond. */
   readonly clockRates: readonly number[];
+  /** How long the work of each machine takes. */
+  readonly paces: readonly Pace[];
   /** The mean time between two faults of each kind. Kinds that are not in the map never occur. */
   readonly faultEveryMs: ReadonlyMap<FaultKind, number>;
   /** The same for damage to disks. A caller that overrides `faultEveryMs` gets no damage unless it sets this too. */
@@ -142,6 +152,8 @@ export interface SimulationOptions {
  */
 const FAULT_EVERY_MS: readonly [number, number] = [1500, 8000];
 const CHURN_EVERY_MS: readonly [number, number] = [300, 3000];
+/** A burst has as many requests as the rest of a seed, so bursts are rare. */
+const BURST_EVERY_MS: readonly [number, number] = [5000, 15_000];
 const UPGRADE_EVERY_MS: readonly [number, number] = [500, 4000];
 const USERS_EVERY_MS: readonly [number, number] = [50, 500];
 const FEATURE_SWITCH_EVERY_MS: readonly [number, number] = [300, 4000];
@@ -150,7 +162,7 @@ const CLOCK_RATES: readonly number[] = [0.8, 0.9, 1, 1, 1.1, 1.2];
 export function drawOptions(seed: number, chance: Chance): SimulationOptions {
   // Quotas and a broken minority follow from the seed alone, so that they change no other option.
   const drawn = {
-    ...drawUndamaged(seed, chance),
+    ...withLoad(drawUndamaged(seed, chance), new Chance(seed, 1)),
     ...(seed % 5 === 2 && { quotaEveryMs: 300 }),
     ...(seed % 19 === 4 && { breaksMinority: true }),
   };
@@ -219,7 +231,19 @@ export function withFaults(
   return { ...options, faultEveryMs, damageEveryMs };
 }
 
-function drawUndamaged(seed: number, chance: Chance): SimulationOptions {
+type Unloaded = Omit<SimulationOptions, 'paces'>;
+
+/** Adds the speed of the machines, and the faults that make them busy. Half of the clusters have machines of equal speed. */
+function withLoad(options: Unloaded, chance: Chance): SimulationOptions {
+  const paces = Array.from({ length: chance.pick([1, options.machines]) }, () => drawPace(chance));
+  const faultEveryMs = new Map(options.faultEveryMs);
+  if (chance.happens(0.35)) faultEveryMs.set('starvation', chance.between(...FAULT_EVERY_MS));
+  if (chance.happens(0.25)) faultEveryMs.set('slowStore', chance.between(...FAULT_EVERY_MS));
+  if (chance.happens(0.1)) faultEveryMs.set('burst', chance.between(...BURST_EVERY_MS));
+  return { ...options, paces, faultEveryMs };
+}
+
+function drawUndamaged(seed: number, chance: Chance): Unloaded {
   const cluster = drawCluster(seed, chance);
   const drawn = chance.happens(0.3) ? { ...cluster, lockers: chance.between(2, 4) } : cluster;
   // This is drawn after the rest, so that it does not change the seed's other options.
@@ -227,7 +251,7 @@ function drawUndamaged(seed: number, chance: Chance): SimulationOptions {
   return { ...drawn, featureSwitchEveryMs: chance.between(...FEATURE_SWITCH_EVERY_MS) };
 }
 
-function drawCluster(seed: number, chance: Chance): SimulationOptions {
+function drawCluster(seed: number, chance: Chance): Unloaded {
   const machines = chance.pick([1, 3, 3, 3, 3, 5]);
   const drifts = chance.happens(0.3);
   const options = {
@@ -283,8 +307,15 @@ function drawNetwork(chance: Chance): NetworkConditions {
   };
 }
 
-/** The kinds of faults that `drawCluster` draws separately, so that they do not change the seed's other choices. */
-const DRAWN_LATER: ReadonlySet<FaultKind> = new Set(['churn', 'voteCut', 'reject']);
+/** The kinds of faults that are drawn separately, so that they do not change the seed's other choices. */
+const DRAWN_LATER: ReadonlySet<FaultKind> = new Set([
+  'churn',
+  'voteCut',
+  'reject',
+  'starvation',
+  'slowStore',
+  'burst',
+]);
 
 function drawFaults(chance: Chance): ReadonlyMap<FaultKind, number> {
   // One seed in ten has none of these faults, and one in five has all of them.

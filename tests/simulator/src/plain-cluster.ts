@@ -7,6 +7,7 @@ import { Connections } from './connection.js';
 import { findingIn } from './findings.js';
 import { Machine, machineName, peerUrlOf } from './machine.js';
 import { CALM_NETWORK, Network } from './network.js';
+import { drawPace } from './pace.js';
 import { Timeline } from './timeline.js';
 import { Trace } from './trace.js';
 import { Violation } from './violation.js';
@@ -55,12 +56,15 @@ export abstract class PlainCluster<Counts> {
   protected readonly connections: Connections;
   /** See `MachineParts.startsAsDaemon`. */
   protected readonly startsAsDaemon: boolean = false;
+  /** The paces have a generator of their own, so that they change no other choice. */
+  readonly #paces: Chance;
   readonly #trace: Trace;
   readonly #defect: PlainDefect | undefined;
 
   constructor(seed: number, { defect, print }: PlainSettings) {
     const chance = new Chance(seed);
     this.chance = chance;
+    this.#paces = new Chance(seed, 1);
     this.#trace = new Trace(print);
     this.#defect = defect;
     const conditions = {
@@ -158,6 +162,7 @@ export abstract class PlainCluster<Counts> {
       timeline,
       chance: chance.fork(),
       clockRate: 1,
+      pace: drawPace(this.#paces),
       isOlder: false,
       startsAsDaemon: this.startsAsDaemon,
       commitBatchesMax: chance.pick([1, 8]),

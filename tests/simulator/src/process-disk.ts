@@ -43,11 +43,11 @@ class Guard {
     }
   }
 
-  async wait(call: () => Promise<void>): Promise<void> {
+  async wait<T>(call: () => Promise<T>): Promise<T> {
     this.check();
     try {
       this.#spend();
-      await call();
+      return await call();
     } catch (error) {
       if (error instanceof PowerLoss) this.#listener.powerFailed();
       throw error;
@@ -99,6 +99,8 @@ export class ProcessDisk implements FileSystem {
       size: () => guard.run(() => handle.size()),
       read: (target, position) => guard.run(() => handle.read(target, position)),
       write: (source, position) => guard.run(() => handle.write(source, position)),
+      writeLarge: (source, position) =>
+        guard.wait(async () => handle.writeLarge?.(source, position) ?? 0),
       truncate: (size) => {
         guard.run(() => {
           handle.truncate(size);
@@ -131,6 +133,10 @@ export class ProcessDisk implements FileSystem {
     });
   }
 
+  removeLarge(path: string): Promise<void> {
+    return this.#guard.wait(() => this.#disk().removeLarge(path));
+  }
+
   syncDirectory(path: string): Promise<void> {
     return this.#guard.wait(() => this.#disk().syncDirectory(path));
   }
@@ -141,6 +147,8 @@ export interface ProcessStoreParts {
   readonly power: PowerListener;
   /** Called before each store operation, to inject a power failure. */
   readonly spend: SpendPower;
+  /** Returns a promise while the store is to apply backpressure. */
+  readonly hold: () => Promise<void> | undefined;
   /** A delay before each checkpoint, for stores whose operations take no simulated time themselves. */
   readonly latency?: () => Promise<void>;
   /** The newest data format that the store supports. It is lowered to simulate an older release. */
@@ -174,12 +182,17 @@ export class ProcessBackend implements Backend {
   readonly verify: Backend['verify'] = this.#guarded('verify');
   readonly #guard: Guard;
   readonly #latency: () => Promise<void>;
+  readonly #hold: ProcessStoreParts['hold'];
+  /** The start of the writer thread that SQLite would have. It is undefined before and after. */
+  #threadStart: Promise<void> | undefined;
+  #hasThread = false;
 
   constructor(inner: SimulatedStore, parts: ProcessStoreParts) {
     const { actor, power, spend, latency = () => Promise.resolve(), newestFormat } = parts;
     this.inner = inner;
     this.#guard = new Guard(actor, power, spend);
     this.#latency = latency;
+    this.#hold = parts.hold;
     this.formats = this.#guardedFormats(newestFormat ?? inner.formats.newest);
     if (inner.compact !== undefined) {
       this.compact = () => this.#guard.wait(async () => this.inner.compact?.());
@@ -192,7 +205,16 @@ export class ProcessBackend implements Backend {
   }
 
   gate(): Promise<void> | undefined {
-    return this.inner.gate();
+    return this.#threadStart ?? this.#hold() ?? this.inner.gate();
+  }
+
+  writeInThread(): Promise<void> | undefined {
+    if (this.#hasThread) return this.#threadStart;
+    this.#hasThread = true;
+    this.#threadStart = this.#latency().then(() => {
+      this.#threadStart = undefined;
+    });
+    return this.#threadStart;
   }
 
   size(): BackendSize {

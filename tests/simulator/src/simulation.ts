@@ -50,6 +50,7 @@ import {
   type FaultKind,
   type SimulationOptions,
 } from './options.js';
+import { QUIET } from './pace.js';
 import { noDetection } from './planted-detection.js';
 import { QuotaOperator } from './quota-operator.js';
 import { Recovery, type RecoveryEnd } from './recovery.js';
@@ -156,10 +157,11 @@ class Simulation {
     const chance = new Chance(seed);
     this.#chance = chance;
     this.#trace = new Trace(print);
-    // With a planted defect, lockers, feature switches and quotas are off unless the defect asks for them, so that its known
+    // With a planted defect, lockers, feature switches, quotas and busy members are off unless the defect asks for them, so that its known
     // seeds keep catching it.
     const asked = {
       ...(defect && {
+        paces: [QUIET],
         lockers: 0,
         featureSwitchEveryMs: 0,
         quotaEveryMs: 0,
@@ -223,6 +225,10 @@ class Simulation {
       churn: this.#churn,
       options: this.#options,
       hashes: this.#hashes,
+      burst: (machine, count) => {
+        this.#note(`${count} requests go to ${machine.name} at once`);
+        this.#clients[0]?.burst(machine, count);
+      },
     });
     this.#administrator = this.#makeAdministrator();
     this.#connections.credentials = this.#administrator;
@@ -458,7 +464,7 @@ class Simulation {
 
   #machine(index: number): Machine {
     const { clockRates, operator, upgrades, config, commitBatchesMax, syncMs } = this.#options;
-    const { featureSwitchEveryMs = 0, priorities } = this.#options;
+    const { featureSwitchEveryMs = 0, priorities, paces } = this.#options;
     const initialCluster: MemberConfig['initialCluster'] = Array.from(
       { length: this.#founders },
       (_, n) => ({ name: machineName(n), peerUrls: [peerUrlOf(n)] }),
@@ -468,6 +474,7 @@ class Simulation {
       timeline: this.#timeline,
       chance: this.#chance.fork(),
       clockRate: clockRates[index % clockRates.length] ?? 1,
+      pace: paces[index % paces.length] ?? QUIET,
       isOlder: index < Math.min(this.#founders, upgrades?.olderMachines ?? 0),
       config: {
         ...(featureSwitchEveryMs > 0 && { revisionTimesIntervalMs: 200 }),

@@ -34,6 +34,7 @@ class World {
     const clock: Clock = {
       monotonicMs: () => this.nowMs,
       wallMs: () => this.nowMs,
+      idleMs: () => 0,
       yieldCore: () => (this.yields += 1),
       soon: (callback) => this.#soon.push(callback),
       after: (delayMs, callback) => {

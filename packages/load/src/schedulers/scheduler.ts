@@ -28,8 +28,8 @@ export interface Client {
 const WRITE_COST_FACTOR = 4;
 
 /**
- * The time added to the cost of each piece of work, to cover the transport's overhead. It also makes a time slice end
- * when a simulated clock stands still.
+ * The time added to the cost of each piece of work, to cover the transport's overhead. It also ends a time slice whose
+ * work is too short for the clock to measure.
  */
 const OVERHEAD_MS = 0.002;
 
@@ -281,7 +281,7 @@ export class Scheduler {
     if (nowMs - this.#yieldedAtMs < SLICE_MS) return;
     this.#hasAnswered = false;
     this.#yieldedAtMs = nowMs;
-    clock.yieldCore?.();
+    clock.yieldCore();
   }
 
   #serve(queues: FairQueue, sliceMs: number): void {

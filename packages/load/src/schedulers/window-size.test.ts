@@ -68,13 +68,3 @@ it('allows large batches during a bulk load', () => {
 it('never exceeds its maximum', () => {
   expect(saturatedMember()(1000).window).toBe(WINDOW_PROPOSALS_MAX);
 });
-
-it('stays at its maximum with a clock that cannot tell idle time', () => {
-  let nowMs = 0;
-  const size = new WindowSize(
-    { monotonicMs: () => (nowMs += 100) },
-    () => 0,
-    () => false,
-  );
-  for (let i = 0; i < 100; i++) expect(size.isReachedBy(WINDOW_PROPOSALS_MAX - 1)).toBe(false);
-});

@@ -56,7 +56,7 @@ export class WindowSize {
     this.#clock = clock;
     this.#otherWorkMs = otherWorkMs;
     this.#adjustedAtMs = clock.monotonicMs();
-    this.#spareMs = clock.idleMs?.() ?? 0;
+    this.#spareMs = clock.idleMs();
   }
 
   isReachedBy(proposals: number): boolean {
@@ -70,7 +70,7 @@ export class WindowSize {
     const clock = this.#clock;
     const nowMs = clock.monotonicMs();
     const elapsedMs = nowMs - this.#adjustedAtMs;
-    if (elapsedMs < PERIOD_MS || clock.idleMs === undefined) return;
+    if (elapsedMs < PERIOD_MS) return;
     const spareMs = clock.idleMs() + this.#otherWorkMs();
     const busy = Math.max(0, 1 - (spareMs - this.#spareMs) / elapsedMs);
     const wanted = this.#size * Math.min(GROWTH_MAX, BUSY_TARGET / busy);

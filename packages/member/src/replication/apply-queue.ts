@@ -64,6 +64,10 @@ export class ApplyQueue {
     return this.#isBusy;
   }
 
+  get isEmpty(): boolean {
+    return this.#queue.length === 0;
+  }
+
   /** Whether entries are waiting for the store's backpressure. */
   get isHeld(): boolean {
     return this.#heldFromMs !== undefined && this.#ports.clock.monotonicMs() >= this.#heldFromMs;

@@ -28,7 +28,6 @@ export class BusyWindow {
   #fruitlessWindows = 0;
   #suspendedUntilMs = -Infinity;
 
-  /** On a clock without idle time, the thread is never busy. */
   constructor(clock: Pick<Clock, 'monotonicMs' | 'idleMs'>) {
     this.#clock = clock;
   }
@@ -48,8 +47,7 @@ export class BusyWindow {
     const passedMs = nowMs - sample.startedMs;
     sample.steps++;
     if (passedMs < SAMPLE_MS) return;
-    const idleMs = this.#clock.idleMs?.();
-    if (idleMs === undefined) return;
+    const idleMs = this.#clock.idleMs();
     this.#sample = { startedMs: nowMs, idleMs, steps: 0 };
     const isBusy =
       sample.steps >= (STEPS_MIN * passedMs) / SAMPLE_MS &&

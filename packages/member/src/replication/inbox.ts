@@ -3,6 +3,7 @@
  * bytes. In each iteration, the loop takes a bounded amount from them in arrival order.
  */
 import type { Message } from '@kv/raft';
+import { invariant } from '@kv/wire';
 import {
   INBOX_BYTES_MAX,
   INBOX_MESSAGE_BYTES_MAX,
@@ -103,6 +104,8 @@ export class Inbox {
       taken.push(proposal);
     }
     if (this.#next === this.#proposals.length) {
+      // A count that drifted would refuse every write as too many, or lift the limit on memory.
+      invariant(this.#bytes === 0, 'an empty inbox counts no bytes');
       this.#proposals = [];
       this.#next = 0;
     }

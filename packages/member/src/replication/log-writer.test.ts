@@ -44,6 +44,8 @@ beforeEach(() => {
       },
     },
     log: {
+      initialState: () =>
+        ({ hardState: { term: toTerm(1), vote: SELF, commit: toIndex(0) } }) as never,
       append: (entries) => {
         if (entries.length > 0) told.push(`log has ${entries.at(-1)?.index ?? 0}`);
       },
@@ -77,7 +79,12 @@ function entries(...all: readonly Entry[]): StorageAppend {
     entries: all,
     snapshot: undefined,
     responses: [
-      { type: 'MsgAppResp', from: SELF, to: OTHER } as StorageAppend['responses'][number],
+      {
+        type: 'MsgAppResp',
+        from: SELF,
+        to: OTHER,
+        term: toTerm(1),
+      } as StorageAppend['responses'][number],
       {
         type: 'MsgStorageAppendResp',
         to: SELF,
@@ -194,5 +201,24 @@ describe('a lone entry', () => {
     expect([writer.syncNow(), syncsNow]).toEqual([false, 0]);
     store.isDiskBusy = false;
     expect([writer.syncNow(), syncsNow]).toEqual([true, 1]);
+  });
+});
+
+describe('a broken invariant', () => {
+  it('stops entries that would not be synced', () => {
+    expect(() => {
+      writer.write(entries(entry(1)), false);
+    }).toThrow('entries are synced before they count as stored');
+  });
+
+  it.each([
+    { type: 'MsgAppResp', term: toTerm(2) },
+    { type: 'MsgVoteResp', term: toTerm(1) },
+  ] as const)('stops a $type whose term or vote is not stored', ({ type, term }) => {
+    const response = { type, term, from: SELF, to: OTHER, reject: false } as never;
+    expect(() => {
+      writer.write({ ...commit(1), responses: [response] }, false);
+    }).toThrow('are stored before it is sent');
+    expect(told).not.toContain(`others hear ${type}`);
   });
 });

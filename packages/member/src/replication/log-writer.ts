@@ -12,9 +12,9 @@
  */
 import type { Clock } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
-import type { RawNode, StorageAppend } from '@kv/raft';
+import type { HardState, Message, RawNode, StorageAppend } from '@kv/raft';
 import type { StableLog, Wal } from '@kv/wal';
-import { invariant } from '@kv/wire';
+import { invariant, unreachable } from '@kv/wire';
 import { InlineSyncs } from './inline-sync.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 
@@ -38,7 +38,7 @@ export interface EndedSync {
 export interface LogWriterParts {
   readonly node: Pick<RawNode, 'id' | 'step'>;
   readonly wal: Pick<Wal, 'append' | 'sync' | 'syncNow'>;
-  readonly log: Pick<StableLog, 'append' | 'setHardState'>;
+  readonly log: Pick<StableLog, 'append' | 'setHardState' | 'initialState'>;
   readonly store: Pick<MvccStore, 'isDiskBusy'>;
   readonly isAlone: () => boolean;
   readonly clock: Clock;
@@ -108,6 +108,7 @@ export class LogWriter {
   write(append: StorageAppend, mustSync: boolean): void {
     const { wal, clock, metrics } = this.#parts;
     const { entries, hardState } = append;
+    invariant(mustSync || entries.length === 0, 'entries are synced before they count as stored');
     const startedMs = clock.monotonicMs();
     wal.append({ entries, hardState });
     metrics.written(clock.monotonicMs() - startedMs);
@@ -196,8 +197,32 @@ export class LogWriter {
     const { node, log, send } = this.#parts;
     log.append(entries);
     if (hardState !== undefined) log.setHardState(hardState);
+    const stored = hardState ?? log.initialState().hardState;
+    for (const response of responses) assertStored(response, stored);
     deliver(responses, node, send);
   }
+}
+
+/** Whether the receiver of a message relies on the sender's disk: it is a granted vote, or an acknowledgement of entries. */
+export function vouchesForDisk(message: Message): boolean {
+  return (message.type === 'MsgVoteResp' || message.type === 'MsgAppResp') && !message.reject;
+}
+
+/**
+ * Asserts that a crash cannot make this member forget the term or the vote of a response. Peers cannot break this: the stored term never
+ * falls, and the vote never changes within a term.
+ */
+function assertStored(response: StorageAppend['responses'][number], stored: HardState): void {
+  if (response.type === 'MsgStorageAppendResp' || !vouchesForDisk(response)) return;
+  const { type, term, to } = response;
+  if (term < stored.term) return;
+  if (term === stored.term && (type !== 'MsgVoteResp' || stored.vote === to)) return;
+  unreachable('the term and the vote of a response are stored before it is sent', {
+    type,
+    term,
+    to,
+    stored,
+  });
 }
 
 /**

@@ -30,6 +30,7 @@ import type {
   Term,
 } from '@kv/raft';
 import { WalError } from '@kv/wal';
+import { invariant, unreachable } from '@kv/wire';
 import type { AppliedBatch } from '../state/applier.js';
 import type { ConfChangeProposal, Proposal } from '../requests/proposal.js';
 import { ApplyQueue } from './apply-queue.js';
@@ -37,7 +38,7 @@ import { CommitWindow, type Waiting } from './commit-window.js';
 import { CommitHistory } from './conflict/commit-history.js';
 import { DeferredCommitIndex } from './deferred-commit-index.js';
 import type { DiskWaits, LoopListener, LoopParts } from './loop-parts.js';
-import { deliver, LogWriter, type EndedSync } from './log-writer.js';
+import { deliver, LogWriter, vouchesForDisk, type EndedSync } from './log-writer.js';
 import { isRelaxedRead } from './relaxed-reads.js';
 import { RepeatedAcks } from './repeated-acks.js';
 import { NOT_STARTED, type StateFollower } from './state-follower.js';
@@ -201,13 +202,9 @@ export class ReplicaLoop implements DiskWaits {
     this.wake();
   }
 
-  /**
-   * Whether input is handled in the callback that brings it, which saves a turn of the event loop. On a clock without idle time, a turn
-   * costs nothing.
-   */
+  /** Whether input is handled in the callback that brings it, which saves an iteration of the event loop. */
   #isQuiet(): boolean {
-    if (this.#scheduled || this.#isActive || this.#parts.clock.idleMs === undefined) return false;
-    return this.#hasFewIterations();
+    return !this.#scheduled && !this.#isActive && this.#hasFewIterations();
   }
 
   #hasFewIterations(): boolean {
@@ -242,8 +239,7 @@ export class ReplicaLoop implements DiskWaits {
    */
   #tickIfOverdue(): boolean {
     const { node, clock, heartbeatIntervalMs } = this.#parts;
-    // On a clock without idle time, work takes no time, so nothing can get ahead of the timer.
-    if (node.role !== 'leader' || clock.idleMs === undefined) return false;
+    if (node.role !== 'leader') return false;
     if (clock.monotonicMs() - this.#tickedMs <= OVERDUE_INTERVALS * heartbeatIntervalMs)
       return false;
     this.#markTick();
@@ -305,7 +301,10 @@ export class ReplicaLoop implements DiskWaits {
     if (this.#state !== 'running') return;
     this.#iterations++;
     this.#tickIfOverdue();
+    const isNested = this.#isActive;
     this.#guarded(() => {
+      // An inner iteration would write the entries of a later `Ready` before those of the one that the outer iteration holds.
+      invariant(!isNested, 'an iteration of the Raft loop never begins inside another');
       this.#applySynced();
       this.#takeInput();
       const isDurable = this.#handleNextReady();
@@ -322,7 +321,9 @@ export class ReplicaLoop implements DiskWaits {
     const { node, inbox, readIndex } = this.#parts;
     if (this.#state !== 'running') return false;
     if (node.hasReady()) return true;
-    if (node.applied < this.#replayTo && this.#isBackedUp()) return false;
+    // Input waits for the end of the replay, and the apply queue wakes the loop then. If waiting input counted as work, the loop would spin
+    // while the store's writer thread starts, and take the CPU time that this thread needs.
+    if (node.applied < this.#replayTo) return false;
     if (readIndex.wantsRound) return true;
     if (inbox.hasMessages && !this.#isBackedUp()) return true;
     // Queued proposals count as work only if they can be proposed now. Otherwise the loop would spin while it waits for
@@ -511,6 +512,7 @@ export class ReplicaLoop implements DiskWaits {
   #handleReady(ready: Ready): boolean {
     const { peers, readIndex, relaxedReads } = this.#parts;
     const { messages, storageAppend: append, storageApply: apply } = ready;
+    invariant(!messages.some(vouchesForDisk), 'votes and acknowledgements wait for the WAL');
     if (ready.softState !== undefined) this.#listener.leadership(ready.softState);
     const outgoing =
       messages.length === 0
@@ -521,6 +523,11 @@ export class ReplicaLoop implements DiskWaits {
       relaxedReads.confirmed(context, index);
     }
     if (append?.snapshot !== undefined) {
+      // An entry that was applied after the snapshot would take effect twice.
+      invariant(
+        apply === undefined && this.#awaitingSync.length === 0 && this.#applying.isEmpty,
+        'no entry waits to be applied when a snapshot is installed',
+      );
       peers.send(outgoing);
       this.#install(append, append.snapshot);
       return false;
@@ -614,6 +621,15 @@ export class ReplicaLoop implements DiskWaits {
    * the package's DESIGN.md).
    */
   #applied(batch: AppliedBatch, entries: readonly Entry[], tookMs: number): void {
+    const { node, log } = this.#parts;
+    const index = entries.at(-1)?.index ?? 0;
+    if (index > node.commit || index > log.lastIndex()) {
+      unreachable('an applied entry is committed, and durable on this member', {
+        index,
+        commit: node.commit,
+        durable: log.lastIndex(),
+      });
+    }
     this.#parts.metrics.applied(batch, tookMs);
     this.#parts.history.append(entries);
     this.#compactLog(batch, entries);

@@ -7,6 +7,7 @@ export { EventQueue } from './time/event-queue.js';
 export type { EventTimer } from './time/event-queue.js';
 export { FakeClock } from './time/fake-clock.js';
 export { MachineClock } from './time/machine-clock.js';
+export { MainThread, type Pace } from './time/main-thread.js';
 export { ProcessClock } from './time/process-clock.js';
 export { realTurn } from './time/real-turn.js';
 export { FakeStreamCall, FakeUnaryCall, metadataOf } from './fake-calls.js';

@@ -10,6 +10,7 @@ export { placeRules } from '../autopilot/founding-and-repair/rules.js';
 export { Feed } from '../follow/feed.js';
 export { Resumption } from '../follow/resumption.js';
 export { LOST_LEADER } from '../replication/fast-failover.js';
+export { ReplicaLoop } from '../replication/loop.js';
 export { Proposer } from '../replication/proposer.js';
 export { Replica } from '../replication/replica.js';
 export { ReadIndexRounds } from '../replication/read-index-rounds.js';

@@ -6,6 +6,7 @@ import type { Feed, FollowSettings, Source } from '@kv/member/follow';
 import { MemoryFollowerFiles } from '@kv/member/internals';
 import type { Chance } from '../chance.js';
 import { Machine, WAL_SEGMENT_BYTES, type Process } from '../machine.js';
+import { drawPace } from '../pace.js';
 import type { Network } from '../network.js';
 import { promised, Violation } from '../violation.js';
 import type { FollowingCounts } from './counts.js';
@@ -48,6 +49,7 @@ export class FollowerMachine {
       timeline,
       chance,
       clockRate: chance.pick([1, 1, 4]),
+      pace: drawPace(chance),
       isOlder: false,
       commitBatchesMax: chance.pick([1, 8]),
       sabotage: undefined,

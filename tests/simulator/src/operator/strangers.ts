@@ -5,6 +5,7 @@
 import { foundingMemberId, noPeers, type MemberConfig } from '@kv/member';
 import type { Chance } from '../chance.js';
 import { Machine, peerUrlOf, type Process } from '../machine.js';
+import { QUIET } from '../pace.js';
 import type { Network } from '../network.js';
 import type { Timeline } from '../timeline.js';
 import { Violation } from '../violation.js';
@@ -44,6 +45,7 @@ export class Strangers {
       timeline,
       chance: chance.fork(),
       clockRate: 1,
+      pace: QUIET,
       isOlder: false,
       config,
       commitBatchesMax: 1,

@@ -26,6 +26,8 @@ class World {
     const clock: Clock = {
       monotonicMs: () => this.nowMs,
       wallMs: () => this.nowMs,
+      idleMs: () => 0,
+      yieldCore: () => undefined,
       soon: (callback) => this.#soon.push(callback),
       after: (delayMs, callback) => {
         this.#timers.push({ dueMs: this.nowMs + delayMs, callback });

@@ -6,13 +6,26 @@
  */
 export type ActorState = 'running' | 'paused' | 'ended';
 
+/** Gives the events of a process a duration. */
+export interface Thread {
+  /** The total time that the thread has worked or stalled. */
+  readonly busyMs: number;
+  /** Returns the simulated time that the process's work has reached. */
+  readTime(): number;
+  /** Runs an event now or later, in the order of the calls. Both functions return whether any code of the process has run. */
+  execute(event: () => boolean): boolean;
+}
+
 export class Actor {
   readonly name: string;
+  /** Without a thread, the process's work takes no time. */
+  readonly thread: Thread | undefined;
   #state: ActorState = 'running';
   #aside: (() => void)[] = [];
 
-  constructor(name: string) {
+  constructor(name: string, thread?: Thread) {
     this.name = name;
+    this.thread = thread;
   }
 
   get state(): ActorState {

@@ -6,6 +6,7 @@
  * 2. Timers run in the order of their due times, and in the order of their creation if those are equal.
  * 3. Turns run in order, and in a later batch than the one that scheduled them.
  * 4. The events of a paused actor wait until it resumes. Those of an actor that has exited never run.
+ * 5. A timer of an actor with a thread waits until that thread is free.
  */
 import { Heap, NO_SLOT, type HeapItem } from '@kv/wire';
 import type { Actor } from './actor.js';
@@ -115,7 +116,7 @@ export class EventQueue {
     this.#timers.remove(next);
     if (next.actor.hasEnded) return false;
     this.passTo(next.dueMs);
-    return this.#run(next);
+    return next.actor.thread?.execute(() => this.#run(next)) ?? this.#run(next);
   }
 
   passTo(atMs: number): void {
@@ -163,7 +164,7 @@ export class EventQueue {
 
   #run(event: TimedEvent): boolean {
     const { actor, run, periodMs } = event;
-    if (event.cancelled) return false;
+    if (event.cancelled || actor.hasEnded) return false;
     if (actor.isPaused) {
       this.#putAside(actor, () => this.#run(event));
       return false;

@@ -59,6 +59,14 @@ export class FakeClock implements Clock {
     return this.#process.wallMs();
   }
 
+  idleMs(): number {
+    return this.#process.idleMs();
+  }
+
+  yieldCore(): void {
+    this.#process.yieldCore();
+  }
+
   after(delayMs: number, callback: () => void): Timer {
     return this.#process.after(delayMs, callback);
   }

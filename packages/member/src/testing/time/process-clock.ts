@@ -25,7 +25,18 @@ export class ProcessClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.#machine.monotonicMs();
+    const { thread } = this.actor;
+    return thread ? this.#machine.monotonicAt(thread.readTime()) : this.#machine.monotonicMs();
+  }
+
+  idleMs(): number {
+    const { thread } = this.actor;
+    const idleMs = thread ? thread.readTime() - thread.busyMs : this.#events.nowMs;
+    return idleMs * this.#machine.rate;
+  }
+
+  yieldCore(): void {
+    // Each simulated process has a core of its own.
   }
 
   /** Returns the value of `monotonicMs` at a past or future simulated time. */
