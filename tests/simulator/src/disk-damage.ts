@@ -215,7 +215,13 @@ export class DiskDamage implements NetworkObserver {
   ended(machine: Machine, error: Error): boolean {
     const { timeline } = this.#parts;
     const { damage } = machine;
-    if (damage === undefined || !isAboutDamage(error)) return false;
+    // A wiped founder whose peer URL has changed since the founding is refused for its flags, which still name the old URL.
+    const isStranger =
+      damage?.kind === 'rollback' &&
+      !machine.joins &&
+      error instanceof MemberError &&
+      error.code === 'bootstrap_failed';
+    if (damage === undefined || !(isAboutDamage(error) || isStranger)) return false;
     if (this.#parts.repairs !== undefined) return false;
     const hasFinding =
       damage.foundMs !== undefined && error instanceof MemberError && damage.isRecorded !== true;
