@@ -226,7 +226,10 @@ const crashesAfterVotes: Partial<SimulationOptions> = {
 const manyChanges: Partial<SimulationOptions> = {
   machines: 3,
   network: { ...CALM_NETWORK, delayMs: [0.5, 2] },
-  faultEveryMs: new Map([['churn', 150]]),
+  faultEveryMs: new Map([
+    ['churn', 150],
+    ['membership', 300],
+  ]),
   config: { strictReconfigCheck: false },
 };
 
@@ -417,7 +420,6 @@ export const defects: readonly Defect[] = [
     row: '+',
     caughtBy: ['membership'],
     seedsMax: 20,
-    foundBySeed: 14,
     overrides: manyChanges,
     install: () => ({ remove: updatesThatMakeVoters() }),
   },
@@ -612,7 +614,7 @@ export const defects: readonly Defect[] = [
   {
     name: 'stale-read-in-handover',
     row: '+',
-    caughtBy: ['linearizability'],
+    caughtBy: ['linearizability', 'history-read'],
     seedsMax: 40,
     foundBySeed: 10,
     overrides: {
@@ -657,8 +659,11 @@ export const defects: readonly Defect[] = [
       machines: 3,
       clients: 8,
       thinkMs: 30,
-      syncMs: [5, 40],
-      faultEveryMs: often('starvation', 'oneWay', 'blackout'),
+      safetyMs: 8000,
+      syncMs: [1, 3],
+      // The defect does harm only if the followers lack an entry of the stalled leader.
+      network: { ...CALM_NETWORK, delayMs: [0.5, 10], loss: 0.3 },
+      faultEveryMs: new Map([['starvation', 300]]),
     },
     install: () => ({ remove: agreementAfterStall() }),
   },
