@@ -93,6 +93,9 @@ catalogs:
     fs-native-extensions:
       specifier: 1.6.0
       version: 1.6.0
+    immer:
+      specifier: 11.2.28
+      version: 11.2.28
     ioredis:
       specifier: 6.2.0
       version: 6.2.0
@@ -1318,6 +1321,9 @@ importers:
       arktype:
         specifier: 'catalog:'
         version: 3.0.11
+      immer:
+        specifier: 'catalog:'
+        version: 11.2.28
       valibot:
         specifier: 'catalog:'
         version: 1.6.0(typescript@7.1.2)
@@ -3073,6 +3079,9 @@ packages:
   ignore@7.0.21:
     resolution: {integrity: sha512-UJEelZyeA5D96Y8howxJxUW31LgBJ8my7vmgNBo8VFZRvvkcxi5ziSksv8UL+XhPW0VW79USS+WE+Vb03520rA==}
     engines: {node: '>= 4'}
+
+  immer@11.2.28:
+    resolution: {integrity: sha512-/yy7+yjF5cwNmKTCtdt3tqT6XF1obc6kyQPlnlzwlE5Xl8zOWn9t6faFMpR40zP7IU/dXjnRd3Pp1rKUsCrneg==}
 
   import-meta-resolve@4.2.0:
     resolution: {integrity: sha512-Iqv2fzaTQN28s/FwZAoFq0ZSs/7hMAHJVX+w8PZl3cY19Pxk6jFFalxQoIfW2826i/fDLXv8IiEZRIT0lDuWcg==}
@@ -5221,6 +5230,8 @@ snapshots:
   ignore@5.3.2: {}
 
   ignore@7.0.21: {}
+
+  immer@11.2.28: {}
 
   import-meta-resolve@4.2.0: {}
 

@@ -48,6 +48,7 @@ catalog:
   etcd3: 1.1.2
   fast-check: 5.0.1
   fs-native-extensions: 1.6.0
+  immer: 11.2.28
   ioredis: 6.2.0
   jose: 6.3.3
   preact: 11.3.1

@@ -1,19 +1,21 @@
 /**
- * Goal: `update` and `stm` store what the caller has not changed as it was, or fail and write nothing. Method: seeded documents with
- * schemas of zod, valibot and ArkType, against a model that applies the same change to the stored text; then the cases at the edges.
+ * Goal: `update` and `stm` store what the function returns, or fail and write nothing. Method: the cases at the edges of the three
+ * rules, with schemas of zod and ArkType. `client-exact.model.test.ts` generates the ordinary ones.
  */
+import { readFileSync } from 'node:fs';
 import {
+  del,
   json,
+  prefix,
+  put,
   text,
   type Codec,
   type KvError,
   type Namespace,
   type StandardSchema,
 } from '@kv/client';
-import { newSeeds } from '@kv/harness/campaign';
-import { seededRandom } from '@kv/member/testing';
 import { type } from 'arktype';
-import * as v from 'valibot';
+import { produce } from 'immer';
 import { afterAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { createTestCluster } from '../src/index.js';
@@ -28,6 +30,18 @@ const stored = async (key = 'k'): Promise<string | undefined> =>
   (await client.kv.find(key))?.text();
 const view = (codec: unknown): Namespace<Doc, Doc> => client.withCodec(codec as Codec<Doc>);
 
+class Money {
+  readonly #sum: number;
+
+  constructor(sum: number) {
+    this.#sum = sum;
+  }
+
+  get sum(): number {
+    return this.#sum;
+  }
+}
+
 /** The two ways to change the key `k`. */
 const ways = {
   update: (kv: Namespace<Doc, Doc>, change: (old: Doc) => Doc) =>
@@ -37,186 +51,6 @@ const ways = {
       stm.put('k', change((await stm.get('k')) ?? {}));
     }),
 };
-
-describe('generated documents and schemas', () => {
-  type Leaf = 'number' | 'defaulted' | 'trimmed' | 'cents';
-  type Shape = Leaf | { readonly items: Shape } | { readonly fields: Record<string, Shape> };
-  type Random = (bound: number) => number;
-  const pick = <T>(random: Random, all: readonly T[]): T => all[random(all.length)] as T;
-  const mapValues = <T>(
-    fields: Record<string, Shape>,
-    map: (shape: Shape) => T,
-  ): Record<string, T> =>
-    Object.fromEntries(Object.entries(fields).map(([name, shape]) => [name, map(shape)]));
-
-  const exact = JSON as unknown as {
-    rawJSON(text: string): unknown;
-    parse(text: string, reviver: (...all: [string, unknown, { source: string }]) => unknown): Doc;
-  };
-  /** Numbers become strings of their digits, so the comparison is stricter than by decimal value. */
-  const digitsOf = (json: string): Doc =>
-    exact.parse(json, (_name, value, { source }) =>
-      typeof value === 'number' ? `#${source}` : value,
-    );
-  const NUMBERS = [
-    '7',
-    '-0.5',
-    '2.0',
-    '1e21',
-    '0.1000000000000000055511',
-    '3.14159265358979323846',
-  ];
-  const UNKNOWN = [ID, `-${ID}`, '"new"', 'null', ...NUMBERS];
-
-  function shapeOf(random: Random, depth: number): Shape {
-    if (depth > 0 && (depth > 2 || random(10) < 6))
-      return pick(random, [
-        'number',
-        'number',
-        'number',
-        'defaulted',
-        'defaulted',
-        'trimmed',
-        'trimmed',
-        'cents',
-      ] as const);
-    const names = ['a', 'b', 'c'].slice(0, 1 + random(3));
-    const fields = Object.fromEntries(names.map((name) => [name, shapeOf(random, depth + 1)]));
-    return depth > 0 && random(10) < 4 ? { items: { fields } } : { fields };
-  }
-
-  function documentOf(random: Random, shape: Shape, extras: readonly string[]): unknown {
-    if (shape === 'trimmed') return pick(random, ['word', ' word ']);
-    if (shape === 'defaulted') return pick(random, [undefined, 1]);
-    if (shape === 'cents') return pick(random, [undefined, undefined, 5]);
-    if (shape === 'number') return exact.rawJSON(pick(random, NUMBERS));
-    if ('items' in shape) {
-      const length = pick(random, [0, 1, 2, 3]);
-      return Array.from({ length }, (_, n) => ({
-        ...(documentOf(random, shape.items, extras) as Doc),
-        n,
-      }));
-    }
-    const doc: Doc = mapValues(shape.fields, (each) => documentOf(random, each, extras));
-    if (random(3) === 0) doc['extra'] = { deep: [exact.rawJSON(pick(random, extras))] };
-    return doc;
-  }
-
-  const cents = (euros: number): number => euros * 100;
-  const zodOf = (shape: Shape): z.ZodType => {
-    if (shape === 'number') return z.number().optional();
-    if (shape === 'defaulted') return z.number().default(9);
-    if (shape === 'trimmed') return z.string().trim().optional();
-    if (shape === 'cents') return z.number().transform(cents).optional();
-    if ('items' in shape) return z.array(zodOf(shape.items)).optional();
-    return z.object({ ...mapValues(shape.fields, zodOf), n: z.number().optional() });
-  };
-  const valibotOf = (shape: Shape): v.GenericSchema => {
-    if (shape === 'number') return v.optional(v.number());
-    if (shape === 'defaulted') return v.optional(v.number(), 9);
-    if (shape === 'trimmed') return v.optional(v.pipe(v.string(), v.trim()));
-    if (shape === 'cents') return v.optional(v.pipe(v.number(), v.transform(cents)));
-    if ('items' in shape) return v.optional(v.array(valibotOf(shape.items)));
-    return v.object({ ...mapValues(shape.fields, valibotOf), n: v.optional(v.number()) });
-  };
-  const arkOf = (shape: Shape, undeclared: string): unknown => {
-    if (shape === 'number') return ['number', '?'];
-    if (shape === 'defaulted') return 'number = 9';
-    if (shape === 'trimmed') return ['string.trim', '?'];
-    if (shape === 'cents') return [['number', '=>', cents], '?'];
-    if ('items' in shape) return [[arkOf(shape.items, undeclared), '[]'], '?'];
-    return {
-      ...mapValues(shape.fields, (each) => arkOf(each, undeclared)),
-      'n?': 'number',
-      '+': undeclared,
-    };
-  };
-  const libraries: Record<string, (shape: Shape) => unknown> = {
-    'no schema': () => undefined,
-    zod: zodOf,
-    valibot: valibotOf,
-    'ArkType, which strips': (shape) => type.raw(arkOf(shape, 'delete')),
-    'ArkType, which does not': (shape) => type.raw(arkOf(shape, 'ignore')),
-  };
-
-  interface Change {
-    /** Works on the argument of the function and on the stored document alike. */
-    readonly apply: (doc: Doc) => void;
-    /** The outermost array that the change touches. */
-    readonly array: unknown;
-  }
-
-  function changeOf(random: Random, shape: Shape, doc: unknown): Change {
-    if (typeof shape === 'string') throw new Error('a leaf has no parts');
-    if ('items' in shape) {
-      const at = random(Math.max(1, (doc as Doc[]).length));
-      const element = (doc as Doc[])[at];
-      const inner = element && changeOf(random, shape.items, element);
-      const changes: ((list: Doc[]) => unknown)[] = [
-        (list) => list.reverse(),
-        (list) => list.splice(at, 1),
-        (list) => inner?.apply(list[at] ?? {}),
-        (list) => inner?.apply(list[at] ?? {}),
-      ];
-      const apply = pick(random, changes);
-      return { apply: (list) => void apply(list as unknown as Doc[]), array: doc };
-    }
-    const [name, field] = pick(random, Object.entries(shape.fields));
-    if (typeof field !== 'string') {
-      const inner = changeOf(random, field, (doc as Doc)[name]);
-      return {
-        apply: (outer) => {
-          inner.apply(outer[name] as Doc);
-        },
-        array: inner.array,
-      };
-    }
-    const value = pick(random, [undefined, field === 'trimmed' ? 'other' : 42]);
-    const apply = (outer: Doc): void => {
-      if (value === undefined) Reflect.deleteProperty(outer, name);
-      else outer[name] = value;
-    };
-    return { apply, array: undefined };
-  }
-
-  test.each(Object.entries(libraries))('%s', async (library, schemaOf) => {
-    const seeds = newSeeds(120, 300);
-    let written = 0;
-    for (const seed of seeds) {
-      const random = seededRandom(seed);
-      const shape = shapeOf(random, 0);
-      const hasSchema = library !== 'no schema';
-      const doc = documentOf(random, shape, hasSchema ? UNKNOWN : NUMBERS) as Doc;
-      const before = JSON.stringify(doc, undefined, pick(random, [0, 2]));
-      const { apply, array } = changeOf(random, shape, doc);
-      // Only two things are ambiguous: a changed array with stripped fields, and an output that is another valid input.
-      const hasCents = /#500\b/.test(
-        JSON.stringify(digitsOf(JSON.stringify(zodOf(shape).parse(JSON.parse(before))))),
-      );
-      const mayFail = hasSchema && (hasCents || JSON.stringify(array ?? null).includes('extra'));
-      apply(doc);
-      await client.kv.put('k', before);
-      const kv = view(json(schemaOf(shape) as StandardSchema));
-      const error = await pick(random, Object.values(ways))(kv, (old) => {
-        apply(old);
-        return old;
-      }).then(
-        () => undefined,
-        (reason: unknown) => reason,
-      );
-      const context = `seed ${seed}: ${before} ${String(error)}`;
-      if (error === undefined) written++;
-      else
-        expect({ mayFail, error }, context).toMatchObject({
-          mayFail: true,
-          error: { code: 'codec' },
-        });
-      const expected = error === undefined ? JSON.stringify(doc) : before;
-      expect(digitsOf((await stored()) ?? ''), context).toEqual(digitsOf(expected));
-    }
-    expect(written).toBeGreaterThan(seeds.length / 2);
-  });
-});
 
 describe('64-bit integers', () => {
   const user = `{"id":${ID},"visits":1}`;
@@ -243,6 +77,15 @@ describe('64-bit integers', () => {
     const value = `[9007199254740992,1e21,1700000000000000000,1.7976931348623157e308,0.1000000000000000055,"${ID}"]`;
     expect(await read(json, value)).toEqual(JSON.parse(value));
     expect(await read(json(z.array(z.number().or(z.string()))), value)).toEqual(JSON.parse(value));
+  });
+
+  test('a double that C has printed with all its digits is read, and an update keeps them', async () => {
+    const value = '{"mol":6.0221407599999999e+23,"far":-1.000000000000000025e+25,"n":1}';
+    const exact = value.replace('1.000000000000000025', (1e25).toExponential(18).slice(0, -4));
+    expect(await read(json, exact)).toEqual({ mol: 6.02214076e23, far: -1e25, n: 1 });
+    await view(json).update('k', (old) => ({ ...old, n: 2 }));
+    expect(await stored()).toBe(exact.replace('"n":1', '"n":2'));
+    await expect(read(json, value)).rejects.toThrow('"far" has an integer');
   });
 
   test('`bigints` reads and writes them', async () => {
@@ -299,6 +142,11 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
   const n = z.number();
   const setA = (old: Doc): Doc => ({ ...old, a: 2 });
   let reads = 0;
+  const priced = z.object({ price: n.transform((euros) => euros * 100) });
+  const addCent = (old: Doc): Doc => ({ ...old, price: (old['price'] as number) + 1 });
+  const listed = z.object({ l: z.array(z.object({ a: n })) });
+  const listOf = (old: Doc): Doc[] => old['l'] as Doc[];
+  const toSet = (numbers: number[]): Set<number> => new Set(numbers);
 
   test.each<[string, unknown, string, (old: Doc) => Doc, string | RegExp]>([
     ['a 64-bit id without a schema', undefined, `{"a":1,"id":${ID}}`, setA, /would round/],
@@ -321,8 +169,8 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       'a default that differs at each read',
       z.object({ a: n, id: n.default(() => reads++) }),
       '{"a":1}',
-      setA,
-      '{"a":2}',
+      (old) => ({ ...old, a: old['id'] }),
+      /^{"a":(\d+),"id":\1}$/,
     ],
     [
       'a stripped field that is set to undefined',
@@ -332,15 +180,18 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       '{"a":1}',
     ],
     [
-      'fields that the schema turns into undefined',
-      z.object({
-        a: n,
-        kind: z.literal('old').optional().catch(undefined),
-        none: n.nullish().transform((value) => value ?? undefined),
-      }),
-      '{"a":1,"kind":"new","none":null}',
+      'null, which the schema turns into undefined',
+      z.object({ a: n, none: n.nullish().transform((value) => value ?? undefined) }),
+      '{"a":1,"none":null}',
       setA,
-      '{"a":2,"kind":"new","none":null}',
+      '{"a":2,"none":null}',
+    ],
+    [
+      'a value that the schema replaces by undefined',
+      z.object({ a: n, kind: z.literal('old').optional().catch(undefined) }),
+      '{"a":1,"kind":"new"}',
+      setA,
+      /"kind" was replaced by the schema/,
     ],
     [
       'swapped objects with stripped fields',
@@ -351,10 +202,10 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
     ],
     [
       'a renamed and changed object',
-      z.record(z.string(), z.object({ a: n, b: n.default(1), c: n.optional().catch(undefined) })),
+      z.record(z.string(), z.object({ a: n, b: n.default(1) })),
       `{"x":{"a":1,"c":"new","id":${ID}}}`,
       (old) => ({ y: Object.assign(old['x'] as Doc, { a: 2 }) }),
-      `{"y":{"a":2,"c":"new","id":${ID}}}`,
+      `{"y":{"a":2,"b":1,"c":"new","id":${ID}}}`,
     ],
     [
       'an object that moves into an array',
@@ -375,14 +226,14 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       z.object({ x: z.object({ a: n }).optional(), y: z.looseObject({ a: n }).optional() }),
       '{"x":{"a":1,"b":1}}',
       (old) => ({ y: old['x'] }),
-      /"y.b"/,
+      /would show a stored field/,
     ],
     [
       'a change within a default',
       z.object({ o: z.object({ a: n, b: n }).default({ a: 1, b: 1 }), c: n.default(3) }),
       '{}',
       (old) => ({ ...old, o: setA(old['o'] as Doc) }),
-      '{"o":{"a":2,"b":1}}',
+      '{"o":{"a":2,"b":1},"c":3}',
     ],
     [
       'a default that the new variant lacks',
@@ -399,28 +250,163 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       z.union([z.object({ a: z.literal(1) }), z.object({ a: z.literal(2), b: n.optional() })]),
       '{"a":1,"b":7}',
       setA,
-      /"b" comes from a transform/,
+      /would show a stored field/,
     ],
     [
       'a new element beside defaults',
       z.object({ l: z.array(z.object({ a: n, b: n.default(1) })) }),
       '{"l":[{"a":1}]}',
       (old) => ({ l: [{ a: 0 }, ...(old['l'] as Doc[])] }),
-      '{"l":[{"a":0},{"a":1}]}',
+      '{"l":[{"a":0},{"a":1,"b":1}]}',
     ],
     [
       'a changed array with stripped fields',
       z.object({ l: z.array(z.object({ a: n })) }),
       '{"l":[{"a":1,"b":1}]}',
       (old) => ({ l: (old['l'] as Doc[]).map(setA) }),
-      /"l" is a changed array with fields that the schema strips/,
+      '{"l":[{"a":2,"b":1}]}',
     ],
     [
       'transformed elements that are changed and reordered',
       z.array(z.object({ a: n, price: n.transform((euros) => euros * 100) })),
       '[{"a":1,"price":5},{"a":1,"price":6}]',
       (old) => (old as unknown as Doc[]).map(setA).reverse() as unknown as Doc,
-      /changed array with values that were converted/,
+      /"0.price" would be converted a second time/,
+    ],
+    [
+      'a demotion to the value of `catch`',
+      z.object({ role: z.enum(['viewer']).catch('viewer') }),
+      '{"role":"owner"}',
+      () => ({ role: 'viewer' }),
+      /"role" was replaced by the schema/,
+    ],
+    [
+      'an append to an array that the schema has replaced',
+      z.object({ l: z.array(n).catch([]) }),
+      '{"l":[1,"two"]}',
+      (old) => ({ l: [...(old['l'] as number[]), 3] }),
+      /"l" was replaced by the schema/,
+    ],
+    ['a sum in cents', priced, '{"price":5}', addCent, /"price" would be converted a second/],
+    ['a sum in cents that was 0', priced, '{"price":0}', addCent, /"price" would be converted/],
+    [
+      'a sum in cents that the schema takes only once',
+      z.object({ price: n.max(100).transform((euros) => euros * 100) }),
+      '{"price":0.5}',
+      addCent,
+      /"price" would be converted/,
+    ],
+    [
+      'a new value that the schema rounds',
+      z.object({ a: n.transform(Math.round) }),
+      '{"a":1}',
+      () => ({ a: 2.4 }),
+      '{"a":2.4}',
+    ],
+    [
+      'output that is no input, beside a default',
+      z.object({ a: n, on: z.stringbool(), s: z.array(n).transform(toSet), d: n.default(4) }),
+      '{"a":1,"on":"yes","s":[1,1]}',
+      setA,
+      '{"a":2,"on":"yes","s":[1,1],"d":4}',
+    ],
+    [
+      'output that is no input, beside a replaced value',
+      z.object({ a: n, on: z.stringbool(), b: z.boolean().catch(false) }),
+      '{"a":1,"on":"yes","b":"auto"}',
+      setA,
+      /"b" was replaced/,
+    ],
+    [
+      'a default that would be read as the value of `catch`',
+      z.object({ a: n, on: z.stringbool().default(true).catch(false) }),
+      '{"a":1}',
+      setA,
+      /"on" would be converted/,
+    ],
+    [
+      'an instance with private fields',
+      z.object({ a: n, sum: n.transform((sum) => new Money(sum)) }),
+      '{"a":1,"sum":5}',
+      (old) => ({ ...old, sum: new Money(6) }),
+      /cannot represent Money in "sum"/,
+    ],
+    [
+      'a new payee',
+      z.object({ payee: z.object({ a: n }) }),
+      '{"payee":{"a":1,"account":1}}',
+      (old) => ({ ...old, payee: { a: 2 } }),
+      /"payee" has a new object in place of one with fields that the schema hides/,
+    ],
+    [
+      'a rebuilt object that comes to equal another one',
+      z.record(z.string(), z.object({ a: n })),
+      '{"sms":{"a":1,"to":"555"},"mail":{"a":2,"to":"ann@"}}',
+      (old) => ({ ...old, sms: { a: 2 } }),
+      /"sms" has a new object/,
+    ],
+    [
+      'a spread of a frozen object',
+      z.object({ l: z.array(z.object({ a: n }).readonly()).readonly() }).readonly(),
+      '{"l":[{"a":1,"b":1}],"c":1}',
+      (old) => ({ ...old, l: listOf(old).map(setA) }),
+      '{"l":[{"a":2,"b":1}],"c":1}',
+    ],
+    [
+      'a spread with a schema of ArkType',
+      type({ l: type({ a: 'number', d: 'number = 9', '+': 'delete' }).array(), '+': 'delete' }),
+      '{"l":[{"a":1,"b":1}],"c":1}',
+      (old) => ({ ...old, l: listOf(old).map(setA) }),
+      '{"l":[{"a":2,"d":9,"b":1}],"c":1}',
+    ],
+    [
+      'a filter, and a spread of the elements that hide nothing',
+      listed,
+      '{"l":[{"a":0,"b":1},{"a":1}]}',
+      (old) => ({ l: listOf(old).slice(1).map(setA) }),
+      '{"l":[{"a":2}]}',
+    ],
+    [
+      'an append of an element that equals another one',
+      listed,
+      '{"l":[{"a":1,"b":1}]}',
+      (old) => ({ l: [...listOf(old), { a: 1 }] }),
+      '{"l":[{"a":1,"b":1},{"a":1}]}',
+    ],
+    [
+      'a filter and an append, which may be one replacement',
+      listed,
+      '{"l":[{"a":1,"b":1},{"a":2}]}',
+      (old) => ({ l: [...listOf(old).slice(1), { a: 3 }] }),
+      /"l" has a new object/,
+    ],
+    [
+      'a filter of elements that look alike',
+      listed,
+      '{"l":[{"a":1,"b":1},{"a":1,"b":2}]}',
+      (old) => ({ l: listOf(old).slice(1) }),
+      '{"l":[{"a":1,"b":2}]}',
+    ],
+    [
+      'a filter of copies that look alike',
+      listed,
+      '{"l":[{"a":1,"b":1},{"a":1,"b":2}]}',
+      (old) => ({ l: listOf(structuredClone(old)).slice(1) }),
+      /"l" may be a copy of several values/,
+    ],
+    [
+      'the digits in rebuilt and reordered elements',
+      undefined,
+      '{"l":[{"x":1.0},{"x":0.1000000000000000055511},{"x":3}]}',
+      (old) => ({ l: [1, 0].map((at) => ({ x: listOf(old)[at]?.['x'], a: 2 })) }),
+      '{"l":[{"x":0.1000000000000000055511,"a":2},{"x":1.0,"a":2}]}',
+    ],
+    [
+      'a result of `push`',
+      undefined,
+      '[1,2]',
+      (old) => (old as unknown as number[]).push(3) as never,
+      /has changed its argument but returned a value of another type/,
     ],
   ])('%s', async (_what, schema, before, change, expected) => {
     const result = await outcome(schema, before, change);
@@ -435,8 +421,29 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
         (error: unknown) => (error as KvError).remedy,
       );
     const renaming = z.object({ a: n }).transform(({ a }) => ({ b: a }));
-    expect(await remedyFor(renaming, (old) => old)).toContain('`kv.json()`');
+    expect(await remedyFor(renaming, (old) => old)).toContain('kv.json()');
     expect(await remedyFor(z.object({ a: n.max(1) }), setA)).toContain('Pass a value');
+  });
+
+  test('a mark does not show, survives immer, and is removed afterwards', async () => {
+    let kept: unknown;
+    const result = await outcome(listed, '{"l":[{"a":1,"b":1}],"c":1}', (old) => {
+      const plain = { l: [{ a: 1 }] };
+      expect([Object.keys(old), JSON.stringify(old)]).toEqual([['l'], JSON.stringify(plain)]);
+      expect(structuredClone(old)).toStrictEqual(plain);
+      kept = old;
+      return produce(old, (draft) => void Object.assign(listOf(draft)[0] ?? {}, { a: 2 }));
+    });
+    expect(result).toBe('{"l":[{"a":2,"b":1}],"c":1}');
+    expect(kept).toStrictEqual({ l: [{ a: 1 }] });
+  });
+
+  test('a spread that the function has kept compares as equal afterwards', async () => {
+    let kept: unknown;
+    await outcome(listed, '{"l":[{"a":1,"b":1}],"c":1}', (old) => {
+      return (kept = { ...old, l: listOf(old).map(setA) });
+    });
+    expect(kept).toEqual({ l: [{ a: 2 }] });
   });
 
   test('bytes do not turn into text by accident', async () => {
@@ -464,6 +471,25 @@ describe('a function that starts from the stored value', () => {
   const change = (edit: (doc: Doc & { l: Doc[] }) => Doc): Promise<unknown> =>
     kv.update('k', (_old, pair) => edit(pair?.json() as Doc & { l: Doc[] }));
 
+  test('is not one that only looks at it', async () => {
+    await client.kv.put('k', '{"l":[{"a":1,"b":1}]}');
+    const peeking = (make: (old: Doc) => Doc): Promise<unknown> =>
+      kv.update('k', (old = {}, pair) => (pair?.json() === undefined ? old : make(old)));
+    await expect(peeking(structuredClone)).rejects.toThrow('"l.0.b" is missing');
+    await expect(peeking((old) => ({ ...old, l: [{ a: 2 }] }))).rejects.toThrow('a new object');
+  });
+
+  test('may overwrite what the schema replaces, and delete what it hides', async () => {
+    await client.kv.put('k', '{"role":"owner","old":1}');
+    const users = view(json(z.object({ role: z.enum(['viewer']).catch('viewer') })));
+    await users.update('k', (_old, pair) => {
+      const user = pair?.json() as Doc;
+      delete user['old'];
+      return { ...user, role: 'viewer' };
+    });
+    expect(await stored()).toBe('{"role":"viewer"}');
+  });
+
   test('can change an array with stripped fields, and deletes a stripped field only explicitly', async () => {
     await client.kv.put('k', '{"l":[{"a":1,"b":0.10000000000000001},{"a":2,"b":2}],"old":1}');
     await change((doc) => ({ ...doc, l: [{ ...doc.l[0], a: 3 }, { a: 4 }, ...doc.l.slice(1)] }));
@@ -485,14 +511,227 @@ test('an update whose function only changes its argument fails', async () => {
 });
 
 test('a write that stm would lose, because its function has not waited for it, throws', async () => {
-  let late: Promise<void> | undefined;
-  await view(text).stm((stm) => {
-    late = stm.get('k').then(() => {
-      stm.put('k', 'late' as never);
+  const { value } = await view(text).stm((stm) => Promise.resolve({ stm }));
+  expect(() => {
+    value.stm.put('k', 'late' as never);
+  }).toThrow('await everything');
+});
+
+describe('an stm whose function has not awaited a read', () => {
+  test.each(['get', 'find'] as const)('rejects if %s is pending', async (method) => {
+    await client.kv.put('k', '1');
+    const call = client.withCodec(json).stm((stm) => {
+      void stm[method]('k');
+      stm.put('k', 2);
+      return Promise.resolve();
     });
-    return Promise.resolve();
+    await expect(call).rejects.toThrow('its read of key "k" was pending');
+    expect(await stored()).toBe('1');
   });
-  await expect(late).rejects.toThrow('await everything');
+
+  test('rejects if it spreads the promise, even one that has settled', async () => {
+    await client.kv.put('k', '{"a":1}');
+    const call = view(json).stm(async (stm) => {
+      const flag: object = stm.get('k');
+      await stm.get('another');
+      stm.put('k', { ...flag, paused: true });
+    });
+    await expect(call).rejects.toThrow('await it first');
+    expect(await stored()).toBe('{"a":1}');
+  });
+});
+
+describe('a value is taken when it is passed', () => {
+  const kv = view(json);
+
+  test('by stm.put, so a saved version does not follow later changes', async () => {
+    await kv.put('k', { a: 1 });
+    await kv.stm(async (stm) => {
+      const doc = (await stm.get('k')) ?? {};
+      stm.put('previous', doc);
+      doc['a'] = 2;
+      stm.put('k', doc);
+    });
+    expect([await stored('previous'), await stored()]).toEqual(['{"a":1}', '{"a":2}']);
+  });
+
+  test('by stm.put, also if it reuses the bytes of the key and the value', async () => {
+    await client.kv.stm((stm) => {
+      const both = Buffer.alloc(1);
+      for (const letter of 'pq') stm.put(both.fill(letter), both);
+      return Promise.resolve();
+    });
+    expect([await stored('p'), await stored('q')]).toEqual(['p', 'q']);
+  });
+
+  test('by the writes that wait for a lease', async () => {
+    await using lock = await client.lock('guard');
+    const [doc, expiry] = [{ a: 1 }, { ttlSeconds: 60 }];
+    const writes = [
+      kv.put('t/put', doc, expiry),
+      kv.create('t/create', doc, expiry),
+      lock.withCodec(json).put('t/guarded', doc, expiry),
+    ];
+    doc.a = 2;
+    await Promise.all(writes);
+    expect((await kv.get(prefix('t/'))).kvs.map(({ value }) => value['a'])).toEqual([1, 1, 1]);
+  });
+
+  test('by the terms of an election, and by a campaign with bytes', async () => {
+    const [doc, name] = [{ a: 1 }, Buffer.from('a')];
+    const terms = client.election('e').withCodec(json).terms(doc);
+    const campaign = client.election('f').campaign(name);
+    doc.a = 2;
+    name.fill('b');
+    await Promise.all([terms.next(), campaign]);
+    expect((await client.election('e').withCodec(json).leader())?.value).toEqual({ a: 1 });
+    expect((await client.election('f').withCodec(text).leader())?.value).toBe('a');
+    await terms.return();
+  });
+});
+
+test.each([
+  ['an instance with private fields', new Money(5), 'Money'],
+  ['a Buffer', Buffer.from('a'), 'Buffer'],
+])('json refuses %s', async (_what, value, name) => {
+  await expect(view(json).put('k', { value })).rejects.toThrow(`represent ${name} in "value"`);
+  await expect(view(json).put('k', value as never)).rejects.toThrow(`represent ${name}:`);
+});
+
+test('a transaction that writes a key twice names it', async () => {
+  const shop = client.namespace('shop/');
+  const either = shop.txn.then(put('x', '')).else(put('x', '')).nested();
+  for (const then of [
+    [put('a', ''), put('b', ''), put('b', '')],
+    [del('a'), del('a'), either, put('b', ''), del(prefix('b'))],
+    [put('b', ''), shop.txn.else(put('b', '')).nested()],
+  ]) {
+    await expect(shop.transact({ then })).rejects.toMatchObject({
+      code: 'duplicateKey',
+      message: 'etcdserver: duplicate key given in txn request: "shop/b"',
+      details: 'etcdserver: duplicate key given in txn request',
+    });
+  }
+});
+
+describe('stm with several keys', () => {
+  const kv = view(json(z.object({ sum: z.number(), payee: z.object({ name: z.string() }) })));
+  const anna = '{"sum":1,"payee":{"name":"Anna","account":1},"note":"a"}';
+  const run = async (other: string, change: (own: Doc, other: Doc) => Doc): Promise<unknown> => {
+    await client.kv.put('k', anna);
+    await client.kv.put('other', other);
+    await kv.stm(async (stm) => {
+      stm.put('k', change((await stm.get('k')) ?? {}, (await stm.get('other')) ?? {}));
+    });
+    return stored();
+  };
+
+  test.each(['{"name":"Bob","account":2}', '{"name":"Bob"}'])(
+    'moves %s, alone or in the whole value, with no hidden fields but its own',
+    async (bob) => {
+      const other = `{"sum":2,"payee":${bob}}`;
+      expect(await run(other, (own, { payee }) => ({ ...own, payee }))).toBe(
+        `{"sum":1,"payee":${bob},"note":"a"}`,
+      );
+      expect(await run(other, (_own, whole) => whole)).toBe(other);
+    },
+  );
+
+  test('returns values without marks', async () => {
+    await client.kv.put('k', anna);
+    const { value } = await kv.stm(async (stm) => [{ ...(await stm.get('k')) }]);
+    expect(value).toStrictEqual([{ sum: 1, payee: { name: 'Anna' } }]);
+  });
+
+  test('refuses a rebuilt value that may be a copy of another key', async () => {
+    const other = '{"sum":2,"payee":{"name":"Anna"},"note":"b"}';
+    await expect(run(other, ({ payee }) => ({ sum: 2, payee }))).rejects.toThrow('may be a copy');
+  });
+
+  test('does not convert a value a second time for a key that it has not read', async () => {
+    const shop = view(json(z.object({ price: z.number().transform((euros) => euros * 100) })));
+    await shop.put('k', { price: 5 });
+    const copy = shop.stm(async (stm) => {
+      stm.put('new', { price: (await stm.get('k'))?.['price'] });
+    });
+    await expect(copy).rejects.toThrow('a second time');
+  });
+});
+
+test('the ways out that a refusal names compile, and do what it says', async () => {
+  const Invoice = z.object({ sum: z.number(), payee: z.object({ name: z.string() }) });
+  type Input = z.input<typeof Invoice>;
+  const invoices = client.withCodec(json(Invoice));
+  const name = 'Bob';
+  await client.kv.put('k', '{"sum":1,"payee":{"name":"Anna","account":1},"note":"a"}');
+  const { remedy = '' } = (await invoices
+    .update('k', (old) => old && { ...old, payee: { name } })
+    .catch((error: unknown) => error)) as KvError;
+
+  await invoices.update('k', (old) => old && { ...old, payee: { ...old.payee, name } });
+  expect(await stored()).toBe('{"sum":1,"payee":{"name":"Bob","account":1},"note":"a"}');
+  await invoices.update('k', (_old, kv) => kv && { ...(kv.json() as Input), payee: { name } });
+  expect(await stored()).toBe('{"sum":1,"payee":{"name":"Bob"},"note":"a"}');
+
+  // The type check of the tests compiles this file, and so every expression of the remedy.
+  const expressions = remedy.match(/(?<=`){.*?}(?=`)/g) ?? [];
+  expect(expressions).toHaveLength(2);
+  for (const each of expressions)
+    expect(readFileSync(import.meta.filename, 'utf8')).toContain(each);
+});
+
+test('an old and a new replica update the same record, and neither loses what the other wrote', async () => {
+  const line = { sku: z.string(), count: z.number() };
+  const order = { id: z.coerce.string(), at: z.coerce.date(), gift: z.stringbool() };
+  const older = view(
+    json(
+      z.object({ ...order, to: z.object({ city: z.string() }), lines: z.array(z.object(line)) }),
+    ),
+  );
+  const newer = view(
+    json(
+      z.object({
+        ...order,
+        to: z.object({ city: z.string(), zip: z.string().optional() }),
+        lines: z.array(z.object({ ...line, batch: z.bigint().optional() })),
+        notes: z.array(z.number()).default([]),
+      }),
+      { bigints: ['batch'] },
+    ),
+  );
+  const fixed = `{"id":${ID},"at":"2026-01-01T01:00:00.123456789+01:00","gift":"yes"`;
+  await client.kv.put('k', `${fixed},"to":{"city":""},"lines":[]}`);
+  const linesOf = (old: Doc): Doc[] => old['lines'] as Doc[];
+  const rounds = [0, 1, 2, 3, 4, 5];
+
+  const runNewer = async (): Promise<void> => {
+    for (const round of rounds) {
+      await ways.update(newer, (old) => ({
+        ...old,
+        to: { ...(old['to'] as Doc), zip: `zip ${round}` },
+        lines: [...linesOf(old), { sku: `new ${round}`, count: 1, batch: BigInt(ID) }],
+        notes: [...(old['notes'] as number[]), round],
+      }));
+    }
+  };
+  const runOlder = async (): Promise<void> => {
+    for (const round of rounds) {
+      const write = round % 2 === 0 ? ways.update : ways.stm;
+      const changes: ((old: Doc) => Doc)[] = [
+        (old) => ({ ...old, lines: [...linesOf(old), { sku: 'old', count: 1 }] }),
+        (old) => ({ ...old, to: { ...(old['to'] as Doc), city: `city ${round}` } }),
+        (old) => ({ ...old, lines: linesOf(old).map((each) => ({ ...each, count: 2 })) }),
+        (old) => ({ ...old, lines: linesOf(old).filter(({ sku }) => sku !== 'old') }),
+      ];
+      for (const change of changes) await write(older, change);
+    }
+  };
+  await cluster.waitFor(Promise.all([runNewer(), runOlder()]));
+
+  const lines = rounds.map((round) => `{"sku":"new ${round}","count":2,"batch":${ID}}`);
+  expect(await stored()).toBe(
+    `${fixed},"to":{"city":"city 5","zip":"zip 5"},"lines":[${lines.join()}],"notes":[0,1,2,3,4,5]}`,
+  );
 });
 
 test('stm stays exact when it reads its own writes or moves a value, and a delete starts afresh', async () => {

@@ -60,7 +60,7 @@ describe.each(prices)('a schema of %s', (_name, schema) => {
   test('is not applied twice by an update', async () => {
     const shop = client.withCodec(json(schema));
     await shop.put('tea', tea);
-    await expect(shop.update('tea', (old) => old)).rejects.toThrow(/"amount" .* twice/);
+    await expect(shop.update('tea', (old) => old)).rejects.toThrow(/"amount" .* a second time/);
     const renamed = shop.update('tea', (old) => old && { ...old, name: 'chai' });
     await expect(renamed).rejects.toMatchObject(refusal);
     await shop.update('tea', (_old, kv) => ({ ...(kv?.json() as Price), name: 'chai' }));
@@ -78,14 +78,14 @@ test('a codec has the types of the input and the output', async () => {
 });
 
 test('an update may return defaults and derived fields', async () => {
-  let reads = 0;
   const schema = z
     .object({ a: z.number(), b: z.number().default(5) })
-    .transform((sum) => ({ ...sum, total: sum.a + sum.b, readAs: reads++ }));
+    .transform((sum) => ({ ...sum, total: sum.a + sum.b }));
   const sums = client.withCodec(json(schema));
   await sums.put('sum', { a: 1 });
-  for (const a of [2, 3]) await sums.update('sum', (old) => ({ ...old, a }));
-  expect((await sums.find('sum'))?.value.total).toBe(8);
+  // The second update changes no term, and so stores the total, which the later ones must keep current.
+  for (const a of [2, 2, 3, 4]) await sums.update('sum', (old) => ({ ...old, a }));
+  expect(await stored('sum')).toEqual({ a: 4, b: 5, total: 9 });
 });
 
 test('a checking function guards writes too', async () => {
@@ -114,6 +114,12 @@ describe('a check that cannot work is refused with the reason', () => {
   test.each<[string, unknown, RegExp]>([
     ['parseAsync', (parsed: unknown) => number.parseAsync(parsed), /asynchronous/],
     ['a check of zod that throws', z.string().refine(broken), /the check has a bug/],
+    ['a message of zod that throws', z.number({ error: broken }), /the check has a bug/],
+    [
+      'a check that throws in a schema of zod without `safeParse`',
+      { '~standard': z.string().refine(broken)['~standard'] },
+      /a check of the schema has thrown/,
+    ],
     ['safeParse', (parsed: unknown) => number.safeParse(parsed), /must return the value or throw/],
     ['a type guard', (parsed: unknown) => v.is(v.number(), parsed), /must return the value/],
     ['an assertion', () => undefined, /must return the value/],

@@ -82,12 +82,22 @@ export interface JsonCodec extends Codec<Json> {
   <Value>(check?: (parsed: unknown) => Value, options?: JsonOptions): Codec<Value>;
 }
 
-/** Links the `decode` of a JSON codec to its `encode`. The symbol is shared by all copies of this library. */
-const JSON_ENCODER = Symbol.for('@kv/client/json');
+/** The two steps of the `encode` of a JSON codec. */
+export interface JsonParts {
+  readonly encode: unknown;
+  readonly hasSchema: boolean;
+  readonly stringify: (value: unknown) => string;
+  /** Returns what the JSON reads as, or throws. It is undefined if the codec reads any JSON as it is. */
+  readonly check: ((text: string) => unknown) | undefined;
+}
 
-/** Whether the codec comes from `json`. A copy with another name does, and one that wraps `encode` or `decode` does not. */
-export function isJson({ encode, decode }: { encode: unknown; decode: object }): boolean {
-  return Reflect.get(decode, JSON_ENCODER) === encode;
+/** The property of `decode` that has the `JsonParts`. The symbol is shared by all copies of this library. */
+const JSON_PARTS = Symbol.for('@kv/client/json');
+
+/** Undefined unless the codec comes from `json`. A copy with another name does, and one that wraps `encode` or `decode` does not. */
+export function jsonPartsOf({ encode, decode }: { encode: unknown; decode: object }): JsonParts | undefined {
+  const parts = Reflect.get(decode, JSON_PARTS) as JsonParts | undefined;
+  return parts?.encode === encode ? parts : undefined;
 }
 
 /**
@@ -110,15 +120,22 @@ function jsonCodec(check?: unknown, options?: JsonOptions): Codec<never, unknown
     validate === undefined
       ? parseJson(text, options)
       : parseAndValidate(text, options, (parsed) => validate(parsed, isWrite));
+  const isChecked = validate !== undefined || bigints !== undefined;
+  const stringify = (value: unknown): string => strictJson(value, isChecked);
   const encode = (value: unknown): string => {
-    const isChecked = validate !== undefined || bigints !== undefined;
-    const encoded = strictJson(value, isChecked);
+    const encoded = stringify(value);
     // Readers see the JSON and not the value, so that is what must be valid: a Date has become a string, for example.
     if (isChecked) parse(encoded, true);
     return encoded;
   };
+  const parts: JsonParts = {
+    encode,
+    hasSchema: validate !== undefined,
+    stringify,
+    check: isChecked ? (text) => parse(text, true) : undefined,
+  };
   const decode = (value: Uint8Array): never => parse(utf8.decode(value), false) as never;
-  return { name: 'json', encode, decode: Object.assign(decode, { [JSON_ENCODER]: encode }) };
+  return { name: 'json', encode, decode: Object.assign(decode, { [JSON_PARTS]: parts }) };
 }
 
 /**

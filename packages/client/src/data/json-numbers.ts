@@ -49,7 +49,13 @@ export function decimalOf(number: string): string {
 }
 
 export const isDigits = (number: string): boolean => /^-?\d+$/.test(number);
-export const isFraction = (number: string): boolean => decimalOf(number).includes('e-');
+const isFraction = (number: string): boolean => decimalOf(number).includes('e-');
+
+/** Whether this is a double in exponent notation, as C prints it with `%.17g`: every digit is right, so reading it loses nothing. */
+function isPrintedDouble(number: string): boolean {
+  const count = decimalOf(number).replace('-', '').indexOf('e');
+  return /e/i.test(number) && count <= 100 && decimalOf(Number(number).toExponential(count - 1)) === decimalOf(number);
+}
 
 /** Whether the value, or anything in it at any depth, passes the test. */
 export function holds(root: unknown, test: (value: unknown) => boolean): boolean {
@@ -96,7 +102,8 @@ export function parseJson(
     const number = Number(digits);
     const isChosen = names?.includes(field) ?? (bigints === true && isUnsafe(number));
     if (isChosen && isDigits(digits)) return BigInt(digits);
-    if (!isUnsafe(number) || (isFraction(digits) && Number.isFinite(number))) return number;
+    if (!isUnsafe(number)) return number;
+    if (Number.isFinite(number) && (isFraction(digits) || isPrintedDouble(digits))) return number;
     onLarge?.(digits, field);
     return decimalOf(digits) === decimalOf(String(number)) ? number : convert(digits, field);
   };
@@ -109,7 +116,9 @@ export function parseJson(
 
 /** Parses JSON so that `JSON.stringify` writes each number as it was. A number that would be spelt differently becomes a `Literal`. */
 export function parseKeepingNumbers(text: string): unknown {
-  if (exactJson.rawJSON === undefined && !LONG_NUMBER.test(text)) return JSON.parse(text);
+  // A reviver is several times slower, and short integers have only one spelling.
+  const mayChange = exactJson.rawJSON === undefined ? LONG_NUMBER : /(^|[\s:,[])(-0|-?\d+[.eE]|-?\d{16})/;
+  if (!mayChange.test(text)) return JSON.parse(text);
   return exactJson.parse(text, (_name, value, context) => {
     if (typeof value !== 'number') return value;
     const source = context?.source ?? unsupported();

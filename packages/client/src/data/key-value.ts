@@ -51,10 +51,10 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
   readonly lease: bigint;
   readonly #codec: Codec<Value, never>;
   #decoded: { readonly value: Value } | undefined;
-  #wasParsed = false;
+  #onJson: JsonObserver | undefined;
 
-  static wasParsed(kv: object): boolean {
-    return #wasParsed in kv && kv.#wasParsed;
+  static observeJson(kv: object, observer: JsonObserver | undefined): void {
+    if (#onJson in kv) kv.#onJson = observer;
   }
 
   constructor(kv: WireKeyValue, prefixBytes: number, codec: Codec<Value, never>) {
@@ -106,7 +106,7 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
   json(options?: JsonOptions): unknown {
     try {
       const parsed = parseJson(this.text(), options);
-      this.#wasParsed = true;
+      this.#onJson?.(parsed);
       return parsed;
     } catch (cause) {
       throw cause instanceof RangeError ? this.#undecodable('json', cause) : cause;
@@ -153,9 +153,11 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
   }
 }
 
-/** Whether the holder of this pair has called `json()`, and so has seen the value as it is stored. */
-export function wasParsed(kv: KeyValue<unknown>): boolean {
-  return StoredKeyValue.wasParsed(kv);
+type JsonObserver = (parsed: unknown) => void;
+
+/** Calls `observer` with each result of the pair's `json()`, by which its holder sees the value as it is stored. */
+export function observeJson(kv: KeyValue<unknown>, observer: JsonObserver | undefined): void {
+  StoredKeyValue.observeJson(kv, observer);
 }
 
 function readable(value: unknown): unknown {

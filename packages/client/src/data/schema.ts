@@ -74,20 +74,24 @@ const asynchronousError = (): TypeError =>
 
 function validate(schema: StandardSchema, parsed: unknown): unknown {
   const verdict = schema['~standard'].validate(parsed) as Verdict;
-  if (isDiscardedPromise(verdict)) {
-    // zod also returns a promise when a synchronous check throws. Its own `safeParse` throws that error directly.
-    try {
-      (schema as { safeParse?(parsed: unknown): unknown }).safeParse?.(parsed);
-    } catch (error) {
-      if (describe(error) !== '$ZodAsyncError') throw error;
-    }
-    throw asynchronousError();
-  }
+  if (isDiscardedPromise(verdict)) throw causeOfPromise(schema, parsed);
   if (verdict.issues === undefined) return verdict.value;
   const issues = [...verdict.issues];
   const shown = issues.slice(0, ISSUES_SHOWN_MAX).map(describeIssue);
   if (issues.length > shown.length) shown.push(`and ${issues.length - shown.length} more`);
   throw Object.assign(new TypeError(shown.join('; ')), { issues });
+}
+
+/** zod also returns a promise when a synchronous check throws, or the function that makes a check's message. */
+function causeOfPromise(schema: StandardSchema, parsed: unknown): unknown {
+  if (Reflect.get(schema['~standard'], 'vendor') !== 'zod') return asynchronousError();
+  try {
+    // `safeParse` throws the error directly. It makes the messages only when `error` is read.
+    const cause = (schema as { safeParse?(parsed: unknown): { error?: unknown } }).safeParse?.(parsed).error;
+    return new TypeError('a check of the schema has thrown, or is asynchronous', { cause });
+  } catch (error) {
+    return describe(error) === '$ZodAsyncError' ? asynchronousError() : error;
+  }
 }
 
 function describeIssue({ message, path = [] }: Issue): string {

@@ -6,6 +6,7 @@ import { codecError, type Codec } from './codec.js';
 import {
   bytesOf,
   concat,
+  copyOf,
   rangeOf,
   startsWith,
   type KeySelector,
@@ -69,6 +70,12 @@ export class Scope<Value, Input> {
       throw codecError(this.codec.name, 'encode', where, cause);
     }
     return bytesOf('value', encoded);
+  }
+
+  /** Takes a value now for a write that is sent later, so that the caller may change its object or reuse its bytes. */
+  encoded<Given extends Input>(key: unknown, value: Given): Given {
+    if (value instanceof Encoded) return value;
+    return new Encoded(copyOf(this.valueToWire(this.keyToWire(key), value))) as Given;
   }
 
   kvFromWire(kv: WireKeyValue): KeyValue<Value> {

@@ -6,6 +6,7 @@ import type { CallSettings, RawClient } from '../calls/raw.js';
 import type { Ambient } from '../calls/wait.js';
 import { checkCodec, type Codec } from '../data/codec.js';
 import { KvError } from '../calls/errors.js';
+import { namingDuplicate } from '../operations/duplicate-key.js';
 import { isMarked, lessened, probesOf, withoutRepeats } from '../operations/amended.js';
 import {
   bytesOf,
@@ -124,10 +125,15 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
    */
   static withExpiry<Result, Value, Input>(
     kv: KvClient<Value, Input>,
+    key: Bytes,
+    value: Input,
     options: PutOptions,
-    write: (options: PutOptions) => Promise<Result>,
+    write: (value: Input, options: PutOptions) => Promise<Result>,
   ): Promise<Result> {
-    return kv.#leases.withExpiry(options, write);
+    // The caller may change the value while the write waits for its lease.
+    const waits = (options.ttlSeconds ?? options.ttl) !== undefined && options.ignoreValue !== true;
+    const taken = waits ? kv.#scope.encoded(key, value) : value;
+    return kv.#leases.withExpiry(options, (own) => write(taken, own));
   }
 
   /**
@@ -199,7 +205,9 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
    */
   async put(key: Bytes, value: Input, options: PutOptions = none): Promise<PutResult<Value>> {
     if (options !== none && (checked(options, 'put').ttlSeconds ?? options.ttl) !== undefined) {
-      return this.#leases.withExpiry(options, (own) => this.put(key, value, own));
+      return KvClient.withExpiry(this, key, value, options, (taken, own) =>
+        this.put(key, taken, own),
+      );
     }
     const request = putRequest(this.#scope, key, value, options);
     const answer = await this.#raw.call(kvService.put, request, options);
@@ -232,8 +240,8 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     value: Input,
     options: PutOptions = {},
   ): Promise<SwapResult<Value>> {
-    return this.#leases.withExpiry(checked(options, 'put'), (own) =>
-      compareAndPut(this, key, modRevision, value, own),
+    return KvClient.withExpiry(this, key, value, checked(options, 'put'), (taken, own) =>
+      compareAndPut(this, key, modRevision, taken, own),
     );
   }
 
@@ -254,8 +262,8 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
    * called again after a conflict. If it returns undefined, nothing is written. The key keeps its lease unless the
    * options name one (`0n` for none). Concurrent updates of one key in this client run one after another. Rejects with `conflict` after `attemptsMax` conflicts (default 100).
    *
-   * With a `json` codec, what the function has not changed is stored as it was, including fields that the schema strips.
-   * Where that is ambiguous, the update rejects with `codec`.
+   * With a `json` codec, every field that the function returns is stored, and an unchanged one keeps its spelling. A field that
+   * the schema hides stays with its object. What has two meanings rejects with `codec`.
    */
   async update(
     key: Bytes,
@@ -267,7 +275,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   ): Promise<PutResult<Value> | undefined> {
     checkFunction('change', change);
     const settings = checked(options, 'update');
-    const exact = exactly(this.#scope.codec, change);
+    const exact = exactly(this.#scope, change);
     const position = new Position(this.#raw, this.#scope.keyToWire(key), settings);
     try {
       // The turn comes first, because a lease for `ttlSeconds` could expire in the queue.
@@ -330,6 +338,8 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     try {
       answer = await this.#raw.call(kvService.txn, request, checked(settings, 'write'));
     } catch (error) {
+      if (error instanceof KvError && error.code === 'duplicateKey')
+        throw namingDuplicate(error, request);
       const isDenied =
         error instanceof KvError &&
         error.code === 'permissionDenied' &&

@@ -8,8 +8,8 @@ import { latin1 } from '../calls/bytes.js';
 import { callSettings, checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
-import { bytesOf, type Bytes } from '../data/data.js';
-import { Edit } from '../data/edit.js';
+import { bytesOf, copyOf, type Bytes } from '../data/data.js';
+import { Edits, type Edit } from '../data/edit.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { Scope } from '../data/scope.js';
 import { ATTEMPTS_MAX_DEFAULT, conflict, keepingLease } from './compare-and-swap.js';
@@ -63,7 +63,8 @@ export interface StmResult<Result> {
 
 /**
  * The reads and writes of one attempt of `stm`. The server's `--max-txn-ops` (default 128) limits the number of keys
- * that it reads and writes. A write after the body has returned throws a `TypeError`.
+ * that it reads and writes. A write after the body has returned throws a `TypeError`. If the body returns while a
+ * read is pending, `stm` rejects with a `TypeError` and writes nothing.
  */
 export interface Stm<Value = Uint8Array, Input = Bytes> {
   /**
@@ -74,7 +75,8 @@ export interface Stm<Value = Uint8Array, Input = Bytes> {
   find(key: Bytes): Promise<KeyValue<Value> | undefined>;
   /**
    * Buffers a put until the commit. A key that this attempt has read keeps its lease, unless `options` name one (`0n`
-   * for none). With a `json` codec, it also keeps what the body has not changed, as in `update`.
+   * for none). The value is encoded at once, so this throws `codec` if it is refused. With a `json` codec, the rules of
+   * `update` apply.
    */
   put(key: Bytes, value: Input, options?: WriteOptions): void;
   /** Buffers a delete until the commit. */
@@ -88,9 +90,18 @@ interface Read<Value> {
   readonly kv: KeyValue<Value> | undefined;
 }
 type Write<Input> = { readonly key: Bytes } & (
-  | { readonly type: 'put'; readonly value: () => Input; readonly options: WriteOptions }
+  | { readonly type: 'put'; readonly value: Input; readonly options: WriteOptions }
   | { readonly type: 'delete' }
 );
+
+/** `{ ...stm.get(key), paused: true }` would erase every other field, so spreading the promise throws. */
+const NOT_AWAITED = Symbol('not awaited');
+const REFUSE_SPREAD: PropertyDescriptor = {
+  enumerable: true,
+  get() {
+    throw new TypeError('the promise of stm.get or stm.find was spread: await it first');
+  },
+};
 
 class Attempt<Value, Input> implements Stm<Value, Input> {
   readonly #kv: KvClient<Value, Input>;
@@ -104,9 +115,10 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   readonly added: NestedOperation<never>[] = [];
   readonly #deleted = new Set<string>();
   /** What the body has last read of each key. A put is a change of that. */
-  readonly #edits = new Map<string, Edit<Value, Input>>();
-  /** The same by the objects that `get` has returned, so that a value stays exact if the body moves it to another key. */
-  readonly #origins = new Map<unknown, Edit<Value, Input>>();
+  readonly #edits = new Map<string, Edit<Value>>();
+  readonly values: Edits<Value, Input>;
+  /** The calls of `get` and `find` that have not settled, with their keys. */
+  readonly pending = new Map<Promise<unknown>, Bytes>();
   readonly #prefetched: ReadonlyMap<string, Read<Value>>;
   /** The revision of the first read, or 0 before it. */
   revision: number;
@@ -123,6 +135,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   ) {
     this.#kv = kv;
     this.#scope = scope;
+    this.values = new Edits(scope);
     this.#options = options;
     this.#turn = turn;
     this.#isSnapshot = isSnapshot(options);
@@ -130,30 +143,46 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     this.revision = revision;
   }
 
-  async get(key: Bytes): Promise<Value | undefined> {
+  get(key: Bytes): Promise<Value | undefined> {
+    return this.#track(key, this.#get(key));
+  }
+
+  find(key: Bytes): Promise<KeyValue<Value> | undefined> {
+    return this.#track(key, this.#find(key));
+  }
+
+  #track<Result>(key: Bytes, read: Promise<Result>): Promise<Result> {
+    const settled = (): boolean => this.pending.delete(read);
+    this.pending.set(read, key);
+    read.then(settled, settled);
+    // A read that was not awaited may well have settled when the body returns, for example after `prefetch`.
+    return Object.defineProperty(read, NOT_AWAITED, REFUSE_SPREAD);
+  }
+
+  async #get(key: Bytes): Promise<Value | undefined> {
     const name = nameOf(key);
     const write = this.writes.get(name);
     if (write?.type === 'delete') return undefined;
     if (write === undefined) {
-      const kv = await this.find(key);
+      const kv = await this.#find(key);
       if (this.writes.has(name)) return kv?.value;
     } else {
       const scope = this.#scope;
       const wireKey = scope.keyToWire(key);
-      const value = scope.valueToWire(wireKey, write.value());
+      const value = scope.valueToWire(wireKey, write.value);
       const written = scope.kvFromWire(WireKeyValue.create({ key: wireKey, value }));
-      this.#edits.set(name, new Edit(scope.codec, written));
+      this.#edits.set(name, this.values.open(written));
     }
     const edit = this.#edits.get(name);
-    if (typeof edit?.value === 'object' && edit.value !== null) this.#origins.set(edit.value, edit);
-    return edit?.value;
+    // The pair throws the error for a value that the codec refuses.
+    return edit?.value ?? edit?.kv.value;
   }
 
-  async find(key: Bytes): Promise<KeyValue<Value> | undefined> {
+  async #find(key: Bytes): Promise<KeyValue<Value> | undefined> {
     const name = nameOf(key);
-    const kv = await this.#read(name, key);
+    const kv = await this.#read(name, ownKey(key));
     if (kv !== undefined && !this.#edits.has(name) && !this.writes.has(name))
-      this.#edits.set(name, new Edit(this.#scope.codec, kv));
+      this.#edits.set(name, this.values.open(kv));
     return kv;
   }
 
@@ -179,18 +208,17 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
 
   put(key: Bytes, value: Input, options: WriteOptions = {}): void {
     this.#refuseLate('put');
-    const edit = this.#origins.get(value) ?? this.#edits.get(nameOf(key));
-    this.writes.set(nameOf(key), {
-      type: 'put',
-      key,
-      value: () => (edit === undefined ? value : edit.apply(value)),
-      options: checked(options, 'put'),
-    });
+    const [name, own] = [nameOf(key), { ...checked(options, 'put') }];
+    const taken =
+      own.ignoreValue === true
+        ? value
+        : this.#scope.encoded(key, this.values.encode(key, value, this.#edits.get(name)));
+    this.writes.set(name, { type: 'put', key: ownKey(key), value: taken, options: own });
   }
 
   delete(key: Bytes): void {
     this.#refuseLate('delete');
-    this.writes.set(nameOf(key), { type: 'delete', key });
+    this.writes.set(nameOf(key), { type: 'delete', key: ownKey(key) });
     this.#deleted.add(nameOf(key));
     this.#edits.delete(nameOf(key));
   }
@@ -254,7 +282,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     return [...this.writes.values()].map((write) => {
       if (write.type === 'delete') return del(write.key);
       const hasLease = this.#leasedPair(write) !== undefined;
-      return put(write.key, write.value(), hasLease ? keepingLease(write.options) : write.options);
+      return put(write.key, write.value, hasLease ? keepingLease(write.options) : write.options);
     });
   }
 }
@@ -312,15 +340,24 @@ async function tryOnce<Value, Input, Result>(
   body: (stm: Stm<Value, Input>) => Promise<Result>,
   options: StmOptions,
 ): Promise<Tried<Value, Result>> {
-  let value: Result;
+  let value!: Result;
   try {
     value = await body(attempt);
-    attempt.hasReturned = true;
   } catch (error) {
     // The revision of the snapshot is gone, after a compaction or a restore: start again at the current one.
     const isGone = error instanceof KvError && ['compacted', 'futureRevision'].includes(error.code);
     if (!isGone) throw error;
     return { succeeded: false, reads: new Map(), revision: 0 };
+  } finally {
+    attempt.hasReturned = true;
+    attempt.values.close(value);
+  }
+  const [unread] = attempt.pending.values();
+  if (unread !== undefined) {
+    const key = new TextDecoder().decode(bytesOf('key', unread));
+    throw new TypeError(
+      `the function of the transaction has returned while its read of key "${key}" was pending, so nothing was written: await every stm.get and stm.find`,
+    );
   }
   // An attempt without writes has nothing to commit, so its reads are not checked again.
   if (attempt.writes.size + attempt.added.length === 0)
@@ -363,6 +400,11 @@ async function fetchTogether<Value, Input>(
 
 function isSnapshot({ isolation }: StmOptions): boolean {
   return isolation !== 'repeatableReads' && isolation !== 'readCommitted';
+}
+
+/** The body may reuse the bytes of a key before the commit. */
+function ownKey(key: Bytes): Bytes {
+  return typeof key === 'string' ? key : copyOf(key);
 }
 
 function nameOf(key: Bytes): string {

@@ -100,8 +100,10 @@ export class Election<Value = Uint8Array, Input = Bytes> {
    * also rejects if that lease is lost.
    */
   async campaign(value: Input, options: CampaignOptions = {}): Promise<Leadership<Input>> {
-    const encoded = this.#encode(value);
-    checked(options, 'acquire');
+    return this.#campaign(this.#encode(value), checked(options, 'acquire'));
+  }
+
+  async #campaign(encoded: Uint8Array, options: CampaignOptions): Promise<Leadership<Input>> {
     const what = `election "${this.name}" was not won`;
     const waiting = underLease(this.#client, options, what, async (attempt) => {
       const position = await waitInLine(attempt, this.name, encoded);
@@ -124,19 +126,19 @@ export class Election<Value = Uint8Array, Input = Bytes> {
     value: Input,
     options: CampaignOptions = {},
   ): AsyncGenerator<Leadership<Input>, void, undefined> {
-    this.#encode(value);
+    const encoded = this.#encode(value);
     checked(options, 'acquire');
     return untilClosed(this.#client.raw, options.signal, (signal) =>
-      this.#terms(value, { ...options, signal }),
+      this.#terms(encoded, { ...options, signal }),
     );
   }
 
   async *#terms(
-    value: Input,
+    encoded: Uint8Array,
     options: CampaignOptions,
   ): AsyncGenerator<Leadership<Input>, void, undefined> {
     for (;;) {
-      await using term = await this.campaign(value, options);
+      await using term = await this.#campaign(encoded, options);
       yield term;
     }
   }

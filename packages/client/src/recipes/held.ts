@@ -149,8 +149,8 @@ export class Held implements AsyncDisposable {
         `cannot put "${text}": keys below "${line}" are reserved for the recipe of that name. Use another key, or another name for the recipe, such as "locks/${line.slice(0, -1)}"`,
       );
     }
-    return KvClient.withExpiry(kv, checked(options, 'put'), async (own) => {
-      const { results } = await this.#guarded(kv, [put(key, value, own)], callSettings(own));
+    return KvClient.withExpiry(kv, key, value, checked(options, 'put'), async (taken, own) => {
+      const { results } = await this.#guarded(kv, [put(key, taken, own)], callSettings(own));
       return results[0];
     });
   }

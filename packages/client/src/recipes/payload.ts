@@ -16,7 +16,10 @@ export function encodePayload<Input>(
   } catch (cause) {
     throw codecError(codec.name, 'encode', where, cause);
   }
-  return bytesOf('value', encoded);
+  // The write may wait, and the caller may reuse its bytes meanwhile.
+  return typeof encoded === 'string'
+    ? bytesOf('value', encoded)
+    : copyOf(bytesOf('value', encoded));
 }
 
 /**
