@@ -29,7 +29,7 @@ const options: ts.CompilerOptions = {
 
 for (const binary of SERVERS)
   describe(`examples, on ${binary.name}`, needs(binary.skipReason), () => {
-    const examples = readExamples(['docs/opentelemetry.md']);
+    const examples = readExamples(['docs/opentelemetry.md'], true);
     const pathOf = (name: string, end: string): string =>
       join(folder, `${name}-${binary.name}.${end}`);
     let server: Member;

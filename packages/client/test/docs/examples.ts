@@ -21,9 +21,9 @@ const documents = (): readonly string[] => [
     .map((name) => `docs/recipes/${name}`),
 ];
 
-/** The examples that need no other package, and those of the pages in `more`. */
-export function readExamples(more: readonly string[] = []): readonly Example[] {
-  return [...documents(), ...more].flatMap((path) => {
+/** The examples that need no other package, and those of the pages in `more`. With `hasZod`, also those that import zod. */
+export function readExamples(more: readonly string[] = [], hasZod = false): readonly Example[] {
+  const all = [...documents(), ...more].flatMap((path) => {
     const text = readFileSync(`${packageDir}${path}`, 'utf8');
     const blocks = text.matchAll(/^```ts\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?/gms);
     return [...blocks].map(([, code = '', prints], i) => ({
@@ -32,6 +32,7 @@ export function readExamples(more: readonly string[] = []): readonly Example[] {
       prints,
     }));
   });
+  return all.filter(({ code }) => hasZod || !code.includes("from 'zod'"));
 }
 
 /** The example with `endpoint` in place of the one that it names. */
