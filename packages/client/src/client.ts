@@ -17,6 +17,7 @@ import { openFolder, type FolderOptions } from './issued-folder.js';
 import type { Counter } from './kv/counter.js';
 import { Barrier, DoubleBarrier } from './recipes/barrier.js';
 import { Election } from './recipes/election.js';
+import { acquireLocks, type LockSet } from './recipes/lock-set.js';
 import { acquireLock, tryAcquireLock, type Lock, type LockOptions } from './recipes/lock.js';
 import { Namespace } from './recipes/namespace.js';
 import { Queue } from './recipes/queue/queue.js';
@@ -125,6 +126,21 @@ export class Client extends BaseClient {
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this, name, options);
+  }
+
+  /**
+   * Waits for several locks, and takes all or none. Callers cannot deadlock each other, in whatever order they give the names. A name that is given twice
+   * counts once. `timeoutMs` limits the whole wait.
+   *
+   * @throws As `lock` does, after it has given up the locks that it had already.
+   * @example
+   * ```ts
+   * await using locks = await client.lockAll([`locks/${from}`, `locks/${to}`], { timeoutMs: 10_000 });
+   * await locks.put('transfers/7', 'done'); // Applied only while both locks are held.
+   * ```
+   */
+  lockAll(names: readonly string[], options: LockOptions = {}): Promise<LockSet> {
+    return acquireLocks(this, names, options);
   }
 
   /**

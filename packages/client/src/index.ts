@@ -99,6 +99,7 @@ export type {
 export type { CampaignOptions, Leader } from './recipes/election.js';
 export type { GuardedWrites } from './recipes/held.js';
 export type { LeaseOptions } from './recipes/lease-scope.js';
+export type { LockSet } from './recipes/lock-set.js';
 export type { LockOptions } from './recipes/lock.js';
 export type {
   ActiveJob,

@@ -41,6 +41,8 @@ export interface GuardedWrites<Value, Input = Value> {
 export class Held implements AsyncDisposable {
   readonly #client: RecipeClient;
   readonly #position: QueuePosition;
+  /** The first is `#position`. Only a set of locks has more, and they all have one lease. */
+  readonly #positions: readonly QueuePosition[];
   /** Whether the lease belongs to this object alone, and is revoked when it is released. */
   readonly #ownsLease: boolean;
   /** The signal and its reason are made only for a caller that asks for them, because a worker runs thousands of jobs a second. */
@@ -52,9 +54,15 @@ export class Held implements AsyncDisposable {
   #released: Promise<void> | undefined;
 
   /** @internal Without `isWatched`, the caller reports a loss through `lose`. */
-  constructor(client: RecipeClient, position: QueuePosition, ownsLease: boolean, isWatched = true) {
+  constructor(
+    client: RecipeClient,
+    position: QueuePosition | readonly [QueuePosition, ...QueuePosition[]],
+    ownsLease: boolean,
+    isWatched = true,
+  ) {
     this.#client = client;
-    this.#position = position;
+    this.#position = 'key' in position ? position : position[0];
+    this.#positions = 'key' in position ? [position] : position;
     this.#ownsLease = ownsLease;
     if (isWatched) this.watch();
   }
@@ -71,7 +79,7 @@ export class Held implements AsyncDisposable {
       signal.removeEventListener('abort', onLeaseLost);
     });
     if (signal.aborted) onLeaseLost();
-    void this.#watchKey(watching.signal);
+    for (const position of this.#positions) void this.#watchKey(position, watching.signal);
   }
 
   /** @internal */
@@ -111,7 +119,7 @@ export class Held implements AsyncDisposable {
       this.lose(this.#position.lease.signal.reason);
       // A caller that reads the signal in order to add a listener would miss that abort event, so it is dispatched once
       // more in a microtask.
-      queueMicrotask(() => signal.dispatchEvent(new Event('abort')));
+      void Promise.resolve().then(() => signal.dispatchEvent(new Event('abort')));
     }
     return signal;
   }
@@ -126,6 +134,15 @@ export class Held implements AsyncDisposable {
   /** A condition for your own transactions, in any namespace. It is true exactly as long as this is held. */
   get guard(): Condition<never> {
     return bound(stillThere(this.#position), { prefix: KvClient.prefixOf(this.#client.kv) });
+  }
+
+  /** @internal `guard`, and the conditions for the further locks of a set. */
+  get guards(): Condition<never>[] {
+    const binding = { prefix: KvClient.prefixOf(this.#client.kv) };
+    return [
+      this.guard,
+      ...this.#positions.slice(1).map((each) => bound(stillThere(each), binding)),
+    ];
   }
 
   /**
@@ -143,8 +160,9 @@ export class Held implements AsyncDisposable {
     options: PutOptions,
   ): Promise<PutResult<Value>> {
     const text = new TextDecoder().decode(bytesOf('key', key));
-    const line = this.#position.key.slice(0, this.#position.key.lastIndexOf('/') + 1);
-    if (text.startsWith(line) && text !== this.#position.key) {
+    for (const { key: own } of this.#positions) {
+      const line = own.slice(0, own.lastIndexOf('/') + 1);
+      if (!text.startsWith(line) || text === own) continue;
       throw new TypeError(
         `cannot put "${text}": keys below "${line}" are reserved for the recipe of that name. Use another key, or another name for the recipe, such as "locks/${line.slice(0, -1)}"`,
       );
@@ -206,7 +224,7 @@ export class Held implements AsyncDisposable {
     then: Then,
     settings: CallSettings,
   ): Promise<TransactionResult<Then, readonly [], Value> & { readonly succeeded: true }> {
-    const answer = await kv.transact({ if: [this.guard], then }, settings);
+    const answer = await kv.transact({ if: this.guards, then }, settings);
     if (answer.succeeded) return answer;
     const error = this.notHeldError();
     this.lose(error);
@@ -232,12 +250,17 @@ export class Held implements AsyncDisposable {
 
   /** @internal The error for a guarded write that was refused. */
   protected notHeldError(): KvError {
-    return this.#released === undefined ? lost(this.key) : this.releasedError();
+    return this.#released === undefined ? lost(this.#title()) : this.releasedError();
   }
 
   /** @internal */
   protected releasedError(): KvError {
-    return lost(`${this.key}, which was released,`);
+    return lost(`${this.#title()}, which was released,`);
+  }
+
+  #title(): string {
+    const keys = this.#positions.map(({ key }) => key);
+    return keys.length === 1 ? this.key : `the set of ${keys.join(', ')}`;
   }
 
   /** Stops watching the key. Call it before deleting the key on purpose. */
@@ -259,22 +282,22 @@ export class Held implements AsyncDisposable {
   protected async leave(): Promise<void> {
     const { lease } = this.#position;
     if (this.#ownsLease) await lease.close();
-    // If the lease is lost, the key is gone or soon will be.
-    else if (lease.signal.aborted) await abandonQueue(this.#client, this.#position);
-    else await this.#deleteKey(lease.signal);
+    else await Promise.all(this.#positions.map((position) => this.#deleteKey(position)));
   }
 
   /** Keeps trying to delete the key for as long as the lease lives, because other callers are waiting for it. */
-  async #deleteKey(signal: AbortSignal): Promise<void> {
+  async #deleteKey(position: QueuePosition): Promise<void> {
+    const { signal } = position.lease;
     try {
-      await leaveQueue(this.#client, this.#position, signal);
+      // If the lease is lost, the key is gone or soon will be.
+      if (signal.aborted) await abandonQueue(this.#client, position);
+      else await leaveQueue(this.#client, position, signal);
     } catch (error) {
       if (!signal.aborted) throw error;
     }
   }
 
-  #watchKey(signal: AbortSignal): Promise<void> {
-    const { key, createRevision } = this.#position;
+  #watchKey({ key, createRevision }: QueuePosition, signal: AbortSignal): Promise<void> {
     return watchForLoss(this.#client, key, createRevision, signal, async () => {
       const { kvs, revision } = await this.#client.kv.get(key, { signal, keysOnly: true });
       if (kvs[0]?.createRevision !== createRevision) this.lose(undefined);
@@ -284,8 +307,9 @@ export class Held implements AsyncDisposable {
 
   /** @internal */
   lose(cause: unknown): void {
-    this.#end(() => lost(this.#position.key, cause));
-    this.#position.unreserve?.();
+    this.#end(() => lost(this.#title(), cause));
+    // The other keys of a set may still exist, so they stay reserved until the release.
+    if (this.#positions.length === 1) this.#position.unreserve?.();
   }
 
   #end(reason: () => unknown): void {

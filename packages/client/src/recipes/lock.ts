@@ -29,7 +29,7 @@ export async function acquireLock(
   options: LockOptions = {},
 ): Promise<Lock> {
   const client = recipeClientOf(parts);
-  const lockName = checkName('the name of a lock', name);
+  const lockName = checkLockName(name);
   checkLockOptions(options);
   const what = `lock "${lockName}" was not acquired`;
   const waiting = underLease(client, options, what, async (attempt) => {
@@ -49,7 +49,7 @@ export async function tryAcquireLock(
   options: LockOptions = {},
 ): Promise<Lock | undefined> {
   const client = recipeClientOf(parts);
-  const lockName = checkName('the name of a lock', name);
+  const lockName = checkLockName(name);
   checkLockOptions(options);
   const what = `the attempt to acquire lock "${lockName}" did not finish`;
   const act = async (attempt: Attempt): Promise<Lock | undefined> => {
@@ -60,6 +60,14 @@ export async function tryAcquireLock(
     return undefined;
   };
   return underLease(client, options, what, act, true);
+}
+
+function checkLockName(name: unknown): string {
+  if (Array.isArray(name))
+    throw new TypeError(
+      'the name of a lock must be a string: for several locks, use `lockAll(names)`',
+    );
+  return checkName('the name of a lock', name);
 }
 
 export function checkLockOptions(options: unknown): void {

@@ -11,6 +11,7 @@ import { KvClient } from '../kv/kv.js';
 import type { LeaseClient } from '../lease/lease.js';
 import { Barrier, DoubleBarrier } from './barrier.js';
 import { Election } from './election.js';
+import { acquireLocks, type LockSet } from './lock-set.js';
 import { acquireLock, tryAcquireLock, type Lock, type LockOptions } from './lock.js';
 import { Queue } from './queue/queue.js';
 import { ReadWriteLock } from './read-write-lock.js';
@@ -64,6 +65,11 @@ export class Namespace<Value = Uint8Array, Input = Bytes> extends KeySpace<Value
   /** Waits for a lock in this namespace. See `Client.lock`. */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this.#forRecipes(), name, options);
+  }
+
+  /** Waits for several locks in this namespace, and takes all or none. See `Client.lockAll`. */
+  lockAll(names: readonly string[], options: LockOptions = {}): Promise<LockSet> {
+    return acquireLocks(this.#forRecipes(), names, options);
   }
 
   /** Acquires a lock in this namespace if it is free. See `Client.tryLock`. */
