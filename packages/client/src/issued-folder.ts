@@ -91,6 +91,6 @@ function followEndpoints(raw: RawClient, folder: string, first: readonly string[
   };
   // The update may close the channel that is reporting, so it waits until that call has returned.
   raw.onConnectionProblem = () => {
-    queueMicrotask(update);
+    void Promise.resolve().then(update);
   };
 }

@@ -5,7 +5,7 @@
 import { refusingAddresses } from '@kv/rpc/testing';
 import { expect, test, vi } from 'vitest';
 import { parseEndpoint } from '../src/calls/endpoint.js';
-import { wireTransport } from '@kv/rpc/client';
+import { realTime, wireTransport } from '@kv/rpc/client';
 
 /** Connections to it are refused. */
 const [dead = ''] = await refusingAddresses(1);
@@ -15,7 +15,7 @@ const [dead = ''] = await refusingAddresses(1);
  * number.
  */
 async function pausesMs(drawn: number): Promise<readonly number[]> {
-  const timers = vi.spyOn(globalThis, 'setTimeout');
+  const timers = vi.spyOn(realTime, 'setTimeout');
   let drawnCount = 0;
   const channel = wireTransport.channel(parseEndpoint(dead, false), {
     tls: {},

@@ -22,7 +22,7 @@ function describe(value: unknown): string {
 const isPromise = (value: object): boolean => 'then' in value;
 
 /** `instanceof` alone would refuse the bytes of another realm, such as the sandbox in which Jest runs a test. */
-function isBytes(value: unknown): boolean {
+export function isBytes(value: unknown): value is Uint8Array {
   if (value instanceof Uint8Array) return true;
   return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === 'Uint8Array';
 }

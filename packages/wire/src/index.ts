@@ -16,6 +16,7 @@ export {
   checkString,
   checkWhole,
   copyBytes,
+  isBytes,
   wrongArgument,
 } from './arguments.js';
 export type { Brand } from './brand.js';

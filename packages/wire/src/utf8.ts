@@ -7,6 +7,15 @@ declare const TextDecoder: new (
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 
+type Codecs = Record<'TextDecoder' | 'TextEncoder', unknown>;
+
+// The exception is Jest's jsdom environment, which hides them although it runs on Node. Without them, an application's test could not even load the client.
+const host = globalThis as Partial<Codecs> & {
+  process?: { getBuiltinModule(name: 'util'): Codecs };
+};
+host.TextDecoder ??= host.process?.getBuiltinModule('util').TextDecoder;
+host.TextEncoder ??= host.process?.getBuiltinModule('util').TextEncoder;
+
 /** Throws a TypeError for bytes that are not UTF-8. A byte order mark is text like any other. */
 export const utf8Decoder: { decode(bytes: Uint8Array): string } = new TextDecoder('utf-8', {
   fatal: true,

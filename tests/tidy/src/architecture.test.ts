@@ -252,6 +252,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   '@kv/load': ['identity.ts', 'budget', 'queue', 'iteration', 'schedulers', 'index.ts'],
   '@kv/rpc': [
     'errors.ts',
+    'clock.ts',
     'tls',
     'certificates',
     'network',

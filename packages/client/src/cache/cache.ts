@@ -9,6 +9,7 @@ import { checkFunction } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import type { Timer } from '../calls/clock.js';
 import { withOwnContext } from '../calls/own-context.js';
+import { platform } from '../calls/platform.js';
 import { bytesOf, revisionToWire, type Bytes } from '../data/data.js';
 import { KvError } from '../calls/errors.js';
 import { FreshnessTracker, type Freshness } from '../calls/freshness.js';
@@ -412,7 +413,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
       try {
         listener({ revision, changes, listed });
       } catch (error) {
-        queueMicrotask(() => {
+        platform.clock.soon(() => {
           throw error;
         });
       }

@@ -1,4 +1,5 @@
 /** Creates a cache for a client or a namespace. */
+import { isBytes } from '@kv/wire';
 import { checked } from '../calls/call-options.js';
 import { rangeOf, type KeySelector } from '../data/data.js';
 import type { KvClient } from '../kv/kv.js';
@@ -27,7 +28,7 @@ export function cacheOf<Value, Input>(
 function nameOf(keys: KeySelector): string {
   const text = (bytes: string | Uint8Array): string =>
     JSON.stringify(typeof bytes === 'string' ? bytes : new TextDecoder().decode(bytes));
-  if (typeof keys === 'string' || keys instanceof Uint8Array) return `key ${text(keys)}`;
+  if (typeof keys === 'string' || isBytes(keys)) return `key ${text(keys)}`;
   if ('prefix' in keys) return `prefix ${text(keys.prefix)}`;
   return 'from' in keys ? `keys from ${text(keys.from)}` : 'all keys';
 }

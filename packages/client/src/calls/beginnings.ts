@@ -2,6 +2,7 @@
  * Watches that are being created. After `watch(…)` and then `put(…)`, the watch must yield the event of the put, also if two members serve the
  * two. So later writes wait until the watch is created, or until its start revision is fixed in another way.
  */
+import { systemClock } from './clock.js';
 
 /** After this much real time, a write no longer waits for the watch alone: a member that hangs must not stop the writes to all others. */
 const HOLD_MS_MAX = 500;
@@ -23,9 +24,10 @@ export class Beginnings {
   add(beginning: Promise<unknown>, secure?: () => Promise<unknown>): void {
     const wait = (): Promise<void> =>
       new Promise((resolve) => {
-        const timer = secure && setTimeout(() => void secure().then(done, done), HOLD_MS_MAX);
+        const timer =
+          secure && systemClock.after(HOLD_MS_MAX, () => void secure().then(done, done));
         const done = (): void => {
-          clearTimeout(timer);
+          timer?.cancel();
           remove();
           resolve();
         };

@@ -4,6 +4,7 @@
  * A write refuses every name that it does not know, because any of them may be a condition or an expiry without which it must not happen. A read
  * refuses misspellings and the names of other clients, and otherwise warns once: TypeScript lets a program pass a wider object, such as a request context.
  */
+import { isBytes } from '@kv/wire';
 import { checkChoice, checkName, checkRecord, isMisspelling, wrongArgument } from './arguments.js';
 import { refuseForeignNames } from './foreign-names.js';
 import { refuseIdempotencyKey } from './metadata.js';
@@ -46,7 +47,7 @@ const callback = must('a function', (value) => typeof value === 'function');
 const list = must('an array', Array.isArray);
 const bytes = must(
   'a string or Uint8Array',
-  (value) => typeof value === 'string' || value instanceof Uint8Array,
+  (value) => typeof value === 'string' || isBytes(value),
 );
 const whole = must(
   'a whole number from 0 to 2^53-1',

@@ -28,20 +28,15 @@ export type CompleteClock = Required<Clock>;
 /** Largest delay of `setTimeout`; a longer one would fire at once. */
 export const DELAY_MS_MAX: number = 2 ** 31 - 1;
 
-/** The clock of the machine. */
+/** The clock of the machine. In Node, it keeps real time also while a test fakes the global timers. */
 export const systemClock: CompleteClock = {
-  monotonicMs: () => platform.monotonicMs(),
-  after: (delayMs, callback, isBackground) => {
-    const timer = setTimeout(callback, Math.min(DELAY_MS_MAX, Math.max(0, Math.ceil(delayMs))));
-    if (isBackground === true) platform.unref(timer);
-    return {
-      cancel: () => {
-        clearTimeout(timer);
-      },
-    };
-  },
-  wallMs: () => Date.now(),
-  soon: platform.soon,
+  ...platform.clock,
+  after: (delayMs, callback, isBackground) =>
+    platform.clock.after(
+      Math.min(DELAY_MS_MAX, Math.max(0, Math.ceil(delayMs))),
+      callback,
+      isBackground,
+    ),
 };
 
 /** Takes the methods that `clock` lacks from the clock of the machine. */

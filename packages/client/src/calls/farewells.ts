@@ -3,7 +3,7 @@
  * expire.
  */
 import type { UnaryMethod } from '@kv/proto';
-import type { Clock, Timer } from './clock.js';
+import { systemClock, type Clock, type Timer } from './clock.js';
 
 /** How long `close` waits for the responses. */
 const FAREWELL_MS_MAX = 1_000;
@@ -38,13 +38,7 @@ export class Farewells {
   async say(call: LastCall, clock: Clock): Promise<void> {
     const timers: Timer[] = [];
     const limit = new Promise<void>((resolve) => {
-      timers.push(clock.after(FAREWELL_MS_MAX, resolve));
-      const timer = setTimeout(resolve, FAREWELL_MS_MAX);
-      timers.push({
-        cancel: () => {
-          clearTimeout(timer);
-        },
-      });
+      for (const each of [clock, systemClock]) timers.push(each.after(FAREWELL_MS_MAX, resolve));
     });
     const said = Promise.allSettled([...this.#all].map((farewell) => farewell(call)));
     this.#all.clear();

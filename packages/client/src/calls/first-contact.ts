@@ -2,8 +2,8 @@
  * Warns a program that waits without a time limit on a client that has never connected. Without the warning, a wrong
  * port would look like a store that has not started yet.
  */
+import { systemClock, type Timer } from './clock.js';
 import type { ConnectionInfo } from './hooks.js';
-import { platform } from './platform.js';
 
 /** How long connections may fail before the warning, which gives the store time to start. */
 const PATIENCE_MS = 10_000;
@@ -46,7 +46,7 @@ const EARLY_GRACE_MS = 500;
 export class EarlyWarning {
   readonly #delayMs: number;
   readonly #warn: () => void;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
 
   /** `warn` is called when the time is up, and checks whether the client is still waiting. */
   constructor(timeoutMs: number, warn: () => void) {
@@ -56,14 +56,14 @@ export class EarlyWarning {
 
   waiting(): void {
     if (this.#timer !== undefined) return;
-    this.#timer = setTimeout(() => {
+    const warn = (): void => {
       this.#timer = undefined;
       this.#warn();
-    }, this.#delayMs);
-    platform.unref(this.#timer);
+    };
+    this.#timer = systemClock.after(this.#delayMs, warn, true);
   }
 
   stop(): void {
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
   }
 }

@@ -2,6 +2,7 @@
 import { checkFunction } from './arguments.js';
 import type { CompleteClock, Timer } from './clock.js';
 import { withOwnContext } from './own-context.js';
+import { platform } from './platform.js';
 
 /** Whether a client or a cache follows the store. */
 export interface Freshness {
@@ -78,7 +79,7 @@ export class FreshnessTracker {
       try {
         listener(value);
       } catch (error) {
-        queueMicrotask(() => {
+        platform.clock.soon(() => {
           throw error;
         });
       }

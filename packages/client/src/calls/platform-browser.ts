@@ -8,10 +8,21 @@ export const platform: Platform = {
       throw new TypeError('in a browser, import the client from `@kv/client/browser`');
     },
   },
-  monotonicMs: () => performance.now(),
-  // Browsers lack `setImmediate`, and they throttle the timers of a page in the background.
-  soon: (callback) => {
-    queueMicrotask(callback);
+  clock: {
+    monotonicMs: () => performance.now(),
+    wallMs: () => Date.now(),
+    after: (delayMs, callback) => {
+      const timer = setTimeout(callback, delayMs);
+      return {
+        cancel: () => {
+          clearTimeout(timer);
+        },
+      };
+    },
+    // Browsers lack `setImmediate`, and they throttle the timers of a page in the background.
+    soon: (callback) => {
+      queueMicrotask(callback);
+    },
   },
   asyncContext: () => ({ runInAsyncScope: (run) => run() }),
   warn: (text) => {
@@ -19,6 +30,5 @@ export const platform: Platform = {
   },
   // The browser client has already refused the option `tls`.
   withTlsFiles: (options) => options,
-  unref: () => undefined,
   latin1: toByteString,
 };

@@ -5,7 +5,7 @@
  */
 import type { Channel, ChannelOptions, ChannelState, Endpoint, Transport } from '@kv/rpc/client';
 import { ConnectionError, isLasting, obstacleOf } from '@kv/rpc/port';
-import { DELAY_MS_MAX, type CompleteClock, type Timer } from './clock.js';
+import { DELAY_MS_MAX, type CompleteClock, type Timer, systemClock } from './clock.js';
 import { KvError, type Unconnected } from './errors.js';
 import { EndpointHealth } from './health/endpoint-health.js';
 import type { Spare } from './health/hedge.js';
@@ -75,7 +75,7 @@ export class Pool {
   readonly #waiting = new Set<() => void>();
   readonly #oneCluster: OneCluster;
   #fallbackKeys: readonly string[] = [];
-  #hold: NodeJS.Timeout | undefined;
+  #hold: Timer | undefined;
   #next = 0;
   /** Whether a connection has ever been lent. */
   wasUsed = false;
@@ -402,7 +402,7 @@ export class Pool {
       const wake = (): void => {
         this.#waiting.delete(wake);
         if (this.#waiting.size === 0) {
-          clearInterval(this.#hold);
+          this.#hold?.cancel();
           this.#hold = undefined;
         }
         signal.removeEventListener('abort', wake);
@@ -410,7 +410,10 @@ export class Pool {
       };
       this.#waiting.add(wake);
       // Connection attempts do not keep the process alive, but a caller that waits for one must.
-      this.#hold ??= setInterval(() => undefined, DELAY_MS_MAX);
+      const hold = (): void => {
+        this.#hold = systemClock.after(DELAY_MS_MAX, hold);
+      };
+      if (this.#hold === undefined) hold();
       signal.addEventListener('abort', wake, { once: true });
     });
   }

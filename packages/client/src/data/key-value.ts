@@ -1,5 +1,6 @@
 /** Key-value pairs as the application sees them. */
 import type { KeyValue as WireKeyValue } from '@kv/proto/kv';
+import { isBytes } from '@kv/wire';
 import { isUtf8, toBase64 } from '../calls/bytes.js';
 import { codecError, type Codec } from './codec.js';
 import { copyOf, counterFromWire } from './data.js';
@@ -132,12 +133,12 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
   toJSON(): object {
     const { createRevision, modRevision, version } = this;
     const value = this.#shownValue();
-    const isBytes = value instanceof Uint8Array;
+    const isRaw = isBytes(value);
     return {
       key: this.keyText(),
       ...(isUtf8(this.key) ? {} : { keyBase64: toBase64(this.key) }),
-      value: isBytes ? this.text() : withoutBigints(value),
-      ...(isBytes && !isUtf8(this.bytes) ? { valueBase64: toBase64(this.bytes) } : {}),
+      value: isRaw ? this.text() : withoutBigints(value),
+      ...(isRaw && !isUtf8(this.bytes) ? { valueBase64: toBase64(this.bytes) } : {}),
       createRevision,
       modRevision,
       version,
@@ -161,7 +162,7 @@ export function observeJson(kv: KeyValue<unknown>, observer: JsonObserver | unde
 }
 
 function readable(value: unknown): unknown {
-  return value instanceof Uint8Array && isUtf8(value) ? utf8.decode(value) : value;
+  return isBytes(value) && isUtf8(value) ? utf8.decode(value) : value;
 }
 
 /** Removes the first `prefixBytes` bytes of the key. */

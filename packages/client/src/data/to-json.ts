@@ -3,6 +3,7 @@
  * as in the server's JSON.
  */
 
+import { isBytes } from '@kv/wire';
 import { holds } from './json-numbers.js';
 
 /** Returns a decoded value in a form that `JSON.stringify` accepts. */
@@ -26,6 +27,6 @@ function plain(this: object): Readonly<Record<string, unknown>> {
 
 function plainValue(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
-  if (value instanceof Uint8Array) return new TextDecoder().decode(value);
+  if (isBytes(value)) return new TextDecoder().decode(value);
   return Array.isArray(value) ? value.map(plainValue) : value;
 }

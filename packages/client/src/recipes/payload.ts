@@ -1,4 +1,5 @@
 /** The values of jobs, messages and leaders, through the codec of their recipe. */
+import { isBytes } from '@kv/wire';
 import { isUtf8, toBase64 } from '../calls/bytes.js';
 import { codecError, type Codec } from '../data/codec.js';
 import { bytesOf, copyOf } from '../data/data.js';
@@ -46,7 +47,7 @@ export function withPayload<Target extends object, Value>(
     const value: unknown = 'value' in property ? property.value : stored;
     return {
       ...target,
-      ...(value instanceof Uint8Array ? readableBytes(value) : { value: withoutBigints(value) }),
+      ...(isBytes(value) ? readableBytes(value) : { value: withoutBigints(value) }),
     };
   };
   if (!('toJSON' in target))

@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import ts from 'typescript';
 
 export const packageDir: string = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -38,4 +39,19 @@ export function readExamples(more: readonly string[] = [], hasZod = false): read
 /** The example with `endpoint` in place of the one that it names. */
 export function at(endpoint: string, code: string): string {
   return code.replaceAll('127.0.0.1:2379', endpoint);
+}
+
+/** Rewrites an example as a CommonJS program. */
+export function required(code: string): string {
+  const imports = /^import (\{[^}]*\}) from ('[^']*');$/gm;
+  const wanted = [...code.matchAll(imports)].map(
+    ([, names = '', from = '']) => `const ${names.replaceAll(' as ', ': ')} = require(${from});\n`,
+  );
+  return `${wanted.join('')}(async () => {\n${code.replaceAll(imports, '')}\n})();\n`;
+}
+
+/** Removes the types and `await using` from an example. */
+export function javascript(code: string): string {
+  const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext };
+  return ts.transpileModule(code, { compilerOptions }).outputText;
 }

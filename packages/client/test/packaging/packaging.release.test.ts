@@ -10,10 +10,9 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DAEMON, etcdPath, Member, need, succeed } from '@kv/harness';
-import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { allKeys, Client } from '../../src/index.js';
-import { at, packageDir, readExamples } from '../docs/examples.js';
+import { at, javascript, packageDir, readExamples, required } from '../docs/examples.js';
 import { closeExpectingNoCrash } from '../no-crash.js';
 
 const nodeFloor = '26.0.0';
@@ -24,20 +23,6 @@ const typescripts = ['5.8', '5.9', '6.0', '7.0', '7.1'];
 
 const outputOf = (command: string, words: readonly string[], cwd: string): Promise<string> =>
   succeed(command, words, { cwd, timeoutMs: 300_000 });
-
-/** Rewrites an example as a CommonJS program. */
-function required(code: string): string {
-  const imports = /^import (\{[^}]*\}) from ('[^']*');$/gm;
-  const wanted = [...code.matchAll(imports)].map(
-    ([, names = '', from = '']) => `const ${names.replaceAll(' as ', ': ')} = require(${from});\n`,
-  );
-  return `${wanted.join('')}(async () => {\n${code.replaceAll(imports, '')}\n})();\n`;
-}
-
-function javascript(code: string): string {
-  const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext };
-  return ts.transpileModule(code, { compilerOptions }).outputText;
-}
 
 describe('the packed client', { timeout: 300_000 }, () => {
   let [folder, app, tools, node, tarball] = ['', '', '', '', ''];

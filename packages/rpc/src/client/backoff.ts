@@ -1,4 +1,5 @@
 /** Decides when a channel makes its next attempt to connect, and how long that may take. A round tries each address of the endpoint once. */
+import { realTime } from '../clock.js';
 
 /**
  * The pause after a round doubles from the first value to the last, with 20% jitter. gRPC's own backoff of 1 s to
@@ -17,9 +18,6 @@ export interface FailedAttempt {
   readonly wasSilent: boolean;
 }
 
-/** The first use of `performance` would load a dozen of Node's modules. */
-export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
-
 export class Backoff {
   readonly #random: () => number;
   #triedCount = 0;
@@ -34,7 +32,9 @@ export class Backoff {
 
   /** The rest of the pause after the last round, in milliseconds. */
   get remainingMs(): number {
-    return this.#pauseEndsAtMs === 0 ? 0 : Math.max(0, this.#pauseEndsAtMs - monotonicMs());
+    return this.#pauseEndsAtMs === 0
+      ? 0
+      : Math.max(0, this.#pauseEndsAtMs - realTime.monotonicMs());
   }
 
   /**
@@ -54,7 +54,7 @@ export class Backoff {
     const baseMs = Math.min(PAUSE_LAST_MS, PAUSE_FIRST_MS * 2 ** this.roundCount);
     const pauseMs = baseMs * (0.8 + 0.4 * this.#random());
     this.roundCount += 1;
-    this.#pauseEndsAtMs = monotonicMs() + pauseMs;
+    this.#pauseEndsAtMs = realTime.monotonicMs() + pauseMs;
     return pauseMs;
   }
 

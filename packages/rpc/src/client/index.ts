@@ -1,4 +1,5 @@
 /** The client's half of gRPC: connections that carry calls, bytes in and bytes out. Nothing of the server's half is loaded. */
+export { realTime } from '../clock.js';
 export { RpcCode } from '../errors.js';
 export { ConnectionError } from './connection-error.js';
 export type { ConnectionErrorCode } from './connection-error.js';

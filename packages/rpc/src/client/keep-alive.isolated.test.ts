@@ -3,10 +3,13 @@
  * controls the timers.
  */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { realTime } from '../clock.js';
 import { KeepAlive } from './keep-alive.js';
 
 beforeEach(() => {
   vi.useFakeTimers();
+  vi.spyOn(realTime, 'setTimeout').mockImplementation(setTimeout);
+  vi.spyOn(realTime, 'clearTimeout').mockImplementation(clearTimeout);
 });
 afterEach(() => {
   vi.useRealTimers();

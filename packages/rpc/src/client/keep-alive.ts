@@ -1,6 +1,7 @@
 /**
  * Detects a dead connection. It pings after a silence with open calls, and ends the connection if no response arrives.
  */
+import { realTime } from '../clock.js';
 
 /** Largest delay of `setTimeout`; a longer one would fire at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
@@ -56,7 +57,7 @@ export class KeepAlive {
     this.heardCount += 1;
     this.isSilent = false;
     if (this.#answer !== undefined) {
-      clearTimeout(this.#answer);
+      realTime.clearTimeout(this.#answer);
       this.#answer = undefined;
       const onAnswer = this.#onAnswer;
       this.#onAnswer = undefined;
@@ -84,11 +85,11 @@ export class KeepAlive {
   }
 
   stop(): void {
-    clearTimeout(this.#silence);
-    clearTimeout(this.#answer);
+    realTime.clearTimeout(this.#silence);
+    realTime.clearTimeout(this.#answer);
   }
 }
 
 function timer(delayMs: number, callback: () => void): NodeJS.Timeout {
-  return setTimeout(callback, Math.min(DELAY_MS_MAX, delayMs)).unref();
+  return realTime.setTimeout(callback, Math.min(DELAY_MS_MAX, delayMs)).unref();
 }

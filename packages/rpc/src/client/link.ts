@@ -1,8 +1,9 @@
 /** One socket with its HTTP/2 connection: what is written, how silence is noticed, and whether it keeps the process alive. */
 import type { Duplex } from 'node:stream';
+import { realTime } from '../clock.js';
 import { withObstacle } from '../network/obstacle.js';
 import type { AddressChoice } from './address-choice.js';
-import { monotonicMs, type FailedAttempt } from './backoff.js';
+import type { FailedAttempt } from './backoff.js';
 import { Http2Connection } from './connection.js';
 import { KeepAlive, type KeepAliveOptions } from './keep-alive.js';
 import { Outbox } from './outbox.js';
@@ -100,7 +101,7 @@ export class Link {
       },
       ready: () => {
         socket.setTimeout(0);
-        this.#readyAtMs = monotonicMs();
+        this.#readyAtMs = realTime.monotonicMs();
         this.#keepAlive = new KeepAlive(options, this.connection, (error) => socket.destroy(error));
         this.#linger();
         events.ready(this);
@@ -139,7 +140,7 @@ export class Link {
     socket.on('close', () => {
       reason ??= withObstacle(new Error('connection closed by the server'), 'closedByServer');
       this.#keepAlive?.stop();
-      clearTimeout(this.#lingering);
+      realTime.clearTimeout(this.#lingering);
       this.connection.end(reason);
       this.#events.closed(this, reason);
     });
@@ -150,7 +151,7 @@ export class Link {
   }
 
   get wasUseful(): boolean {
-    return this.hasDelivered || monotonicMs() - this.#readyAtMs >= USEFUL_MS_MIN;
+    return this.hasDelivered || realTime.monotonicMs() - this.#readyAtMs >= USEFUL_MS_MIN;
   }
 
   /** Makes later connections try the host's other addresses first, and describes this connection as a failed attempt. */
@@ -181,13 +182,15 @@ export class Link {
   }
 
   #linger(): void {
-    this.#lingering ??= setTimeout(() => {
-      this.#lingering = undefined;
-      if (this.connection.streamCount > 0) return;
-      this.#isHeld = false;
-      this.#socket.unref();
-      this.#events.quiet(this);
-    }, LINGER_MS).unref();
+    this.#lingering ??= realTime
+      .setTimeout(() => {
+        this.#lingering = undefined;
+        if (this.connection.streamCount > 0) return;
+        this.#isHeld = false;
+        this.#socket.unref();
+        this.#events.quiet(this);
+      }, LINGER_MS)
+      .unref();
   }
 
   /**

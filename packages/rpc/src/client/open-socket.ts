@@ -1,5 +1,6 @@
 /** Opens the socket of a channel. Each module is loaded only when it is needed, so that a short command to 127.0.0.1 loads none. */
 import type { Socket } from 'node:net';
+import { withRealTicks } from '../clock.js';
 import type { HttpProxy } from '../network/proxy-variables.js';
 import type { Endpoint, TlsOptions } from './port.js';
 
@@ -22,7 +23,8 @@ export async function openSocket(
   const net = process.getBuiltinModule('node:net');
   const connectTls = endpoint.secure ? (await import('./tls.js')).connectTls : undefined;
   const { address } = endpoint;
-  const open = (where: Place): Socket => connectTls?.(where, endpoint, tls) ?? net.connect(where);
+  const open = (where: Place): Socket =>
+    withRealTicks(() => connectTls?.(where, endpoint, tls) ?? net.connect(where));
   if (address.kind === 'unix') return open({ path: address.path });
   const { host, port } = address;
   if (proxy !== undefined) {

@@ -5,6 +5,7 @@
  * the calls that follow them share one write. A single call waits for no timer: the write is scheduled with
  * `process.nextTick`.
  */
+import { realTime } from '../clock.js';
 export class Outbox {
   readonly #write: () => void;
   #isDue = false;
@@ -18,7 +19,7 @@ export class Outbox {
   schedule(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    process.nextTick(() => {
+    realTime.nextTick(() => {
       this.flush();
     });
   }

@@ -4,6 +4,7 @@ import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from 'n
 import { createServer as createSocketServer, type AddressInfo, type Socket } from 'node:net';
 import { need, needs } from '@kv/harness';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { realTime } from '../clock.js';
 import { FrameType } from '../http2/frame.js';
 import { resolveName } from '../network/name-resolver.js';
 import { frame } from '../testing/frame-socket.js';
@@ -141,7 +142,7 @@ test('a channel that is closed after `reconnect` moves the next one', needsAddre
 });
 
 test('backs off from a server that sends GOAWAY with its SETTINGS', needsAddresses, async () => {
-  using timers = vi.spyOn(globalThis, 'setTimeout');
+  using timers = vi.spyOn(realTime, 'setTimeout');
   const members = await cluster('goaway');
   const channel = members.open();
   while (members.visits.length < 4) await channel.whenReady(signal);

@@ -4,6 +4,7 @@ import type { ServerHttp2Session, ServerHttp2Stream, Settings } from 'node:http2
 import { createServer as createSocketServer, type AddressInfo, type Socket } from 'node:net';
 import { need, needs } from '@kv/harness';
 import { afterEach, expect, test, vi } from 'vitest';
+import { realTime } from '../clock.js';
 import { RpcCode } from '../errors.js';
 import { FrameType } from '../http2/frame.js';
 import { frame } from '../testing/frame-socket.js';
@@ -175,7 +176,7 @@ test('after a call in vain on a connection that is silent, the next goes by anot
 });
 
 test('a server that was pinged too often is left in peace for twice as long', async () => {
-  using timers = vi.spyOn(globalThis, 'setTimeout');
+  using timers = vi.spyOn(realTime, 'setTimeout');
   const open: ServerHttp2Stream[] = [];
   const onSession = (session: ServerHttp2Session): void => {
     session.once('ping', () => {

@@ -6,6 +6,7 @@
  * supports TCP and Unix sockets, and imports `node:tls` only for TLS. It has no compression, load balancing or
  * channelz.
  */
+import { realTime } from '../clock.js';
 import type {
   CallOptions,
   Channel,
@@ -152,7 +153,7 @@ class WireChannel implements Channel {
 
   skipBackoff(): void {
     if (this.#retry === undefined) return;
-    clearTimeout(this.#retry);
+    realTime.clearTimeout(this.#retry);
     this.#retry = undefined;
     this.#backoff.endPause();
     this.#connect();
@@ -177,7 +178,7 @@ class WireChannel implements Channel {
   /** Cancels the next attempt if no caller is waiting any more. */
   #stopWaiting(): void {
     if (this.#isWanted) return;
-    clearTimeout(this.#retry);
+    realTime.clearTimeout(this.#retry);
     this.#retry = undefined;
   }
 
@@ -202,7 +203,7 @@ class WireChannel implements Channel {
   }
 
   #connectAfter(pauseMs: number): void {
-    this.#retry = setTimeout(() => {
+    this.#retry = realTime.setTimeout(() => {
       this.skipBackoff();
     }, pauseMs);
     if (this.#options.isBackground === true) this.#retry.unref();
@@ -460,7 +461,7 @@ class WireChannel implements Channel {
     this.#isClosed = true;
     this.#closing.abort();
     this.#current = undefined;
-    clearTimeout(this.#retry);
+    realTime.clearTimeout(this.#retry);
     for (const waiter of [...this.#waiters]) waiter.reject(closedError());
     for (const link of this.#links) link.close(closedError());
   }

@@ -7,6 +7,7 @@
  *   the second may the next server be asked: after the first, a public server would be asked for the IPv6 address of every internal name.
  * - A stray datagram that it cannot parse ends the query with `EBADRESP`, although the response follows.
  */
+import { realTime } from '../clock.js';
 import {
   codeOf,
   decodeResponse,
@@ -70,14 +71,18 @@ function roundTrip(
   return new Promise<Outcome>((settle) => {
     const close = send(query, server, settle);
     // After a stall of this process, timers run before sockets are read. A response that has arrived meanwhile must win.
-    const timer = setTimeout(() => setImmediate(settle, 'ETIMEOUT'), server.timeoutMs);
+    const timer = realTime.setTimeout(() => {
+      realTime.setImmediate(() => {
+        settle('ETIMEOUT');
+      });
+    }, server.timeoutMs);
     const cancel = (): void => {
       settle('ECANCELLED');
     };
     signal.addEventListener('abort', cancel);
     release = () => {
       signal.removeEventListener('abort', cancel);
-      clearTimeout(timer);
+      realTime.clearTimeout(timer);
       close();
     };
   }).finally(() => release?.());
@@ -99,11 +104,11 @@ const overUdp: Send = (query, { address, port, timeoutMs }, settle) => {
   });
   const start = (): void => {
     send();
-    if (timeoutMs > RESEND_MS) timer = setTimeout(send, RESEND_MS);
+    if (timeoutMs > RESEND_MS) timer = realTime.setTimeout(send, RESEND_MS);
   };
   socket.once('connect', start).connect(port, address);
   return () => {
-    clearTimeout(timer);
+    realTime.clearTimeout(timer);
     socket.off('connect', start).close();
   };
 };

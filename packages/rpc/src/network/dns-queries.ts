@@ -1,5 +1,6 @@
 /** Decides which name servers are asked for one full name, and whose response counts (compare Go's net/dnsclient_unix.go). */
 import type { ResolvConf } from '@kv/wire/dns-search';
+import { realTime } from '../clock.js';
 import type { exchange } from './dns-exchange.js';
 import { codeOf, dnsError, type Question, type Records } from './dns-message.js';
 
@@ -80,9 +81,9 @@ export function raceAfter<T>(
   alternative: () => T | Promise<T>,
 ): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
-  const due = new Promise((resolve) => (timer = setTimeout(resolve, delayMs)));
+  const due = new Promise<void>((resolve) => (timer = realTime.setTimeout(resolve, delayMs)));
   return Promise.race([main, due.then(alternative)]).finally(() => {
-    clearTimeout(timer);
+    realTime.clearTimeout(timer);
   });
 }
 

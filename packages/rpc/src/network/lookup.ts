@@ -4,6 +4,7 @@ import type { Resolver } from 'node:dns/promises';
 import type { LookupFunction } from 'node:net';
 import { system } from '@kv/base/system';
 import { searchDns } from '@kv/wire/dns-search';
+import { realTime } from '../clock.js';
 import { exchange } from './dns-exchange.js';
 import { HostLookups } from './host-lookups.js';
 import { listedNames } from './name-files.js';
@@ -26,15 +27,12 @@ const ATTEMPT_MS = 1000;
 /** How long IPv4 addresses wait for the IPv6 ones before the caller is asked whether it needs those. */
 const IPV6_WAIT_MS = 300;
 
-const library = new HostLookups(
-  (host) => {
-    const { promises, ADDRCONFIG } = process.getBuiltinModule('node:dns');
-    // The hint is the one with which Node's sockets look names up.
-    const hints = system.usesAddressHint ? ADDRCONFIG : 0;
-    return promises.lookup(host, { all: true, hints });
-  },
-  { monotonicMs: () => performance.now() },
-);
+const library = new HostLookups((host) => {
+  const { promises, ADDRCONFIG } = process.getBuiltinModule('node:dns');
+  // The hint is the one with which Node's sockets look names up.
+  const hints = system.usesAddressHint ? ADDRCONFIG : 0;
+  return promises.lookup(host, { all: true, hints });
+}, realTime);
 
 const sources: NameSources = {
   read(file) {

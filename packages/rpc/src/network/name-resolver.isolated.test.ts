@@ -1,5 +1,6 @@
 /** Goal: names resolve as in Go, and the C library is asked only where it knows more. Method: fake files, timers, name servers and C library. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { realTime } from '../clock.js';
 import { codeOf, dnsError } from './dns-message.js';
 import { resolveAddress, resolveName, resolveService, type NameSources } from './name-resolver.js';
 import { reverseName } from './name-syntax.js';
@@ -16,7 +17,11 @@ interface Host {
   readonly dns?: Readonly<Record<string, Reply>>;
 }
 
-beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  vi.spyOn(realTime, 'setTimeout').mockImplementation(setTimeout);
+  vi.spyOn(realTime, 'clearTimeout').mockImplementation(clearTimeout);
+});
 afterEach(() => void vi.useRealTimers());
 
 const sourcesOf = (host: Host, asked = new Set<string>()): NameSources => ({

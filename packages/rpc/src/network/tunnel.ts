@@ -1,5 +1,6 @@
 /** Connects to an HTTP proxy, and opens a tunnel through it with the method CONNECT (RFC 9110, section 9.3.6). */
 import type { Socket } from 'node:net';
+import { realTime } from '../clock.js';
 import { connectVerified } from '../tls/connect.js';
 import { withLookup } from './lookup.js';
 import { withObstacle } from './obstacle.js';
@@ -66,7 +67,7 @@ async function setUp(
     const cancel = (): void => {
       socket.destroy(new Error('the attempt was cancelled'));
     };
-    const timer = setTimeout(giveUp, SETUP_MS_MAX).unref();
+    const timer = realTime.setTimeout(giveUp, SETUP_MS_MAX).unref();
     signal?.addEventListener('abort', cancel);
     await new Promise<void>((resolve, reject) => {
       socket.on('error', reject).once('close', () => {
@@ -74,7 +75,7 @@ async function setUp(
       });
       begin(socket, resolve);
     }).finally(() => {
-      clearTimeout(timer);
+      realTime.clearTimeout(timer);
       signal?.removeEventListener('abort', cancel);
     });
     return socket;

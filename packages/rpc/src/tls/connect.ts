@@ -1,7 +1,7 @@
 /** Opens TLS connections whose server is judged by {@link verifyChain}. */
 import * as tls from 'node:tls'; // In a browser, import '@kv/client/browser'.
+import { realTime } from '../clock.js';
 import { TrustedAuthorities } from './authorities.js';
-import { wallMs } from './clock.js';
 import { replaceVerdict } from './handshake.js';
 import { presentedCertificates, presentedChain } from './presented.js';
 import { systemAuthorities } from './system-authorities.js';
@@ -46,7 +46,13 @@ function serverProblem(socket: tls.TLSSocket, options: VerifiedOptions): Error |
     options.authorities ??
     (ca === undefined ? TrustedAuthorities.system() : new TrustedAuthorities(...[ca].flat()));
   const chain = presentedChain(socket);
-  const verdict = verifyChain({ chain, authorities, usage: 'server', host, nowMs: wallMs() });
+  const verdict = verifyChain({
+    chain,
+    authorities,
+    usage: 'server',
+    host,
+    nowMs: realTime.wallMs(),
+  });
   const [leaf] = presentedCertificates(socket);
   if (verdict.ok) return leaf && options.checkServerIdentity?.(host, leaf.toLegacyObject());
   if (leaf === undefined || verdict.code !== 'ERR_TLS_CERT_ALTNAME_INVALID')

@@ -21,8 +21,9 @@ export function replaceVerdict(socket: TLSSocket, verdict: () => Error | undefin
   socket.prependListener('secure', () => {
     handshakes += 1;
     const error = handshakes === 1 ? verdict() : new Error('tls: no renegotiation');
-    const { _handle: handle } = socket as unknown as Partial<Internals>;
-    if (handle !== undefined) handle.verifyError = () => error ?? null;
+    const { _handle: handle } = socket as unknown as { _handle?: Internals['_handle'] | null };
+    // Bun emits the event also after it has refused the server and closed the socket, whose handle is then null.
+    if (handle) handle.verifyError = () => error ?? null;
   });
 }
 
