@@ -98,3 +98,20 @@ test('the hooks of a request see the context of its caller, and do not change it
   });
   expect(found).toEqual(['caller', 'caller', 'caller']);
 });
+
+test('an attempt of `update` or `stm` does not start with the context of the attempt before it', async () => {
+  const { kv } = await cluster.client();
+  const conflictOnce = async (): Promise<string> => {
+    enter();
+    if (found.length % 2 === 1) await kv.put('a', 'other');
+    return 'own';
+  };
+  await cluster.waitFor(kv.update('a', conflictOnce));
+  await cluster.waitFor(
+    kv.stm(async (stm) => {
+      const [, value] = await Promise.all([stm.get('a'), conflictOnce()]);
+      stm.put('a', value);
+    }),
+  );
+  expect(found).toEqual(Array(4).fill(undefined));
+});

@@ -1,4 +1,5 @@
 /** The values that one run of the function of `update` or `stm` reads and writes. */
+import { isBytes } from '@kv/wire';
 import { latin1 } from '../calls/bytes.js';
 import { KvError } from '../calls/errors.js';
 import { bytes, codecError, jsonPartsOf, type JsonParts } from './codec.js';
@@ -144,7 +145,7 @@ const kindOf = (value: unknown): string => (Array.isArray(value) ? 'array' : val
 
 /** A text that differs whenever the value does. It is the value's own JSON where that exists, and undefined for a cycle. */
 function snapshotOf(value: unknown): string | undefined {
-  if (value instanceof Uint8Array) return `\0${latin1(value)}`;
+  if (isBytes(value)) return `\0${latin1(value)}`;
   return attempt(() => strictJson(value, true)) ?? attempt(() => `\0${textOf(value)}`);
 }
 

@@ -2,6 +2,7 @@
 import { CompactionRequest, kvService } from '@kv/proto/kv';
 import { checkFunction } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
+import { withOwnContext } from '../calls/own-context.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
 import type { Ambient } from '../calls/wait.js';
 import { checkCodec, type Codec } from '../data/codec.js';
@@ -275,7 +276,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   ): Promise<PutResult<Value> | undefined> {
     checkFunction('change', change);
     const settings = checked(options, 'update');
-    const exact = exactly(this.#scope, change);
+    const exact = exactly(this.#scope, withOwnContext(change));
     const position = new Position(this.#raw, this.#scope.keyToWire(key), settings);
     try {
       // The turn comes first, because a lease for `ttlSeconds` could expire in the queue.
@@ -306,7 +307,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     options: StmOptions = {},
   ): Promise<StmResult<Result>> {
     checkFunction('body', body);
-    return runStm(this, this.#scope, this.#raw, body, checked(options, 'stm'));
+    return runStm(this, this.#scope, this.#raw, withOwnContext(body), checked(options, 'stm'));
   }
 
   /**

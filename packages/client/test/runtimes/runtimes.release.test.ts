@@ -15,7 +15,7 @@ import { at, javascript, packageDir, readExamples, required } from '../docs/exam
 import { closeExpectingNoCrash } from '../no-crash.js';
 
 describe('the client', { timeout: 300_000 }, () => {
-  const examples = readExamples();
+  const examples = readExamples([], true);
   let app = '';
   let plain: Member, secure: Member;
   /** The options of `Client.open`, as source code. */
@@ -38,6 +38,7 @@ describe('the client', { timeout: 300_000 }, () => {
     await succeed('npm', ['install', ...quiet, ...tools], { cwd: app, timeoutMs: 500_000 });
     mkdirSync(join(app, 'node_modules', '@kv'));
     symlinkSync(packageDir, join(app, 'node_modules', '@kv', 'client'));
+    symlinkSync(join(packageDir, 'node_modules', 'zod'), join(app, 'node_modules', 'zod'));
     cpSync(join(import.meta.dirname, 'application.cjs'), join(app, 'application.cjs'));
   }, 600_000);
 
