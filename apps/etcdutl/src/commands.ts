@@ -1,4 +1,5 @@
 /** Every command of kvutl: usage, help texts and flags as etcdutl 3.7.1 has them. What is ours stands under a title of its own. */
+import { BUMP_STEP } from '@kv/base/revision-bump';
 import { FlagError, pathText, type CommandSpec, type FlagSpec } from '@kv/ctl/grammar';
 import { acceptingClusterDir } from './cluster-backup.js';
 import { clusterCommand } from './cluster/commands.js';
@@ -89,7 +90,7 @@ const restoreFlags: readonly FlagSpec[] = [
     usage: 'How much to increase the latest revision after restore',
     type: 'uint',
     // Each member is restored on its own, so only a constant gives all of them the same revision.
-    default: 1_000_000_000n,
+    default: BigInt(BUMP_STEP),
   },
   yes(
     'mark-compacted',

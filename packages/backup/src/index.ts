@@ -19,7 +19,6 @@ export { lineageFile, lineageOfRestore } from './lineage.js';
 export { outlineFile } from './listing/saved-outlines.js';
 export { storeIn } from './replay-run.js';
 export {
-  bumpAbove,
   checkAlarms,
   checkFounderUrls,
   checkLaterUsers,
@@ -48,3 +47,4 @@ export {
   writeSupersession,
 } from './supersession.js';
 export type { ClusterName, Supersession } from './supersession.js';
+export { bumpAbove } from '@kv/base/revision-bump';

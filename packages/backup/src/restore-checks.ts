@@ -1,6 +1,7 @@
 /** The checks before a restore, which `kvutl snapshot restore` and `--initial-restore-from` share. None of them asks a peer. */
 import { errorOf, textOf } from '@kv/base';
 import { checkFreeSpace, checkPeerUrls, resultsOf, type CheckResult } from '@kv/base/preflight';
+import { bumpAbove } from '@kv/base/revision-bump';
 import type { MemberConfig } from '@kv/member';
 import { describeUserChange, FEATURE_VERSION, storedAlarmOf } from '@kv/member/offline';
 import { freeSpace } from '@kv/mvcc/offline';
@@ -14,8 +15,6 @@ import type { BackupTarget } from './target/target.js';
 const SEARCH_BYTES_MAX: number = 64 * 1024 * 1024;
 const SEARCH_FILES_MAX = 200;
 const CHANGES_NAMED = 10;
-/** A bump is a multiple of this, unless the operator chooses one. */
-const BUMP_STEP = 1_000_000_000;
 
 /** A restore gives a cluster a new ID but the same clients, so the histories of all clusters count. */
 export function highestRevision(histories: readonly BackupHistory[]): number {
@@ -23,14 +22,6 @@ export function highestRevision(histories: readonly BackupHistory[]): number {
   for (const { files } of histories)
     for (const { revision } of files) most = Math.max(most, revision);
   return most;
-}
-
-/**
- * Returns the lowest multiple of `step` that raises `revision` to at least half a step above `highest`. That margin is for revisions that
- * never reached the backup. Rounding lets founders agree although another cluster writes to the same backup between their listings.
- */
-export function bumpAbove(highest: number, revision: number, step: number = BUMP_STEP): number {
-  return step * Math.max(1, Math.ceil((highest - revision) / step + 0.5));
 }
 
 /**

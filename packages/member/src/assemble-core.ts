@@ -18,7 +18,7 @@ export function assembleCore(environment: MemberEnvironment, deposed: () => void
   const { store } = storage;
   const { clusterId, memberId } = storage.identity;
   // The seed has no influence on any outcome, and clients must not be able to guess it, so it does not come from the port.
-  const state = loadReplicatedState(store, config, randomInt(2 ** 32));
+  const state = storage.completion?.state ?? loadReplicatedState(store, config, randomInt(2 ** 32));
   // etcd counts free pages too, so that a compaction alone never makes room. Writes reuse them before the file grows.
   const measureSize = (): number => store.size().inUseBytes;
   const quota = new Quota(

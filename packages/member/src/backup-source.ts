@@ -10,7 +10,7 @@ import { linearizableRead } from './pipeline/linearizable-read.js';
 import type { StoreHasher } from './tasks/integrity/hashes/store-hash.js';
 
 export function backupSource(
-  { store, log, wal, identity }: Storage,
+  { store, log, wal, identity, completion }: Storage,
   replica: Replica,
   hasher: StoreHasher,
   laggingSinceMs: () => number | undefined,
@@ -22,6 +22,11 @@ export function backupSource(
     await linearizableRead(relaxedReads.rounds, signal);
     return round.begunMs;
   };
+  // The backup only compares the entries from before a forced start. It never copies them, because that start begins a new history.
+  const logWith = (index: number): Storage['log'] =>
+    completion && index < log.firstIndex() && index <= completion.formerLog.lastIndex()
+      ? completion.formerLog
+      : log;
   return {
     ...identity,
     position: () => ({
@@ -36,10 +41,11 @@ export function backupSource(
     confirmLeader: (signal) => linearizableRead(readIndex, signal),
     ...(heartbeatIntervalMs <= RELAXED_INTERVAL_MS_MAX && { confirmLeaderLater }),
     entries: (from, to, bytesMax) => {
-      const isThere = from >= log.firstIndex() && from <= to && to <= appliedIndex.index;
-      return isThere ? log.entries(toIndex(from), toIndex(to + 1), bytesMax) : undefined;
+      const source = logWith(to);
+      const isThere = from >= source.firstIndex() && from <= to && to <= appliedIndex.index;
+      return isThere ? source.entries(toIndex(from), toIndex(to + 1), bytesMax) : undefined;
     },
-    termOf: (index) => log.term(toIndex(index)),
+    termOf: (index) => logWith(index).term(toIndex(index)),
     keepFrom: (index) => {
       retention.keepForBackup(index === undefined ? undefined : toIndex(index));
     },

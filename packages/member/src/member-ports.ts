@@ -82,6 +82,11 @@ export interface MemberPorts {
   readonly signedTokens?: SignedTokens;
   /** Receives the audit records. Without it, nothing is audited. */
   readonly audit?: AuditLog;
+  /**
+   * Resolves with the highest revision that the cluster is known to have reached, for example by its backup, or with 0. A forced start asks
+   * for it, and skips beyond it. It must not reject.
+   */
+  readonly highestRevision?: () => Promise<number>;
   readonly witness?: Witness;
 }
 
@@ -120,6 +125,7 @@ export function withDefaults(ports: MemberPorts): ResolvedPorts {
     bootstrap: ports.bootstrap ?? noNetwork,
     passwords: ports.passwords ?? noPasswords,
     budget: ports.budget ?? new MemoryBudget({ limitBytes: Infinity }),
+    highestRevision: ports.highestRevision ?? (() => Promise.resolve(0)),
     collectYoungGarbage: ports.collectYoungGarbage ?? (() => undefined),
     ...(ports.signedTokens === undefined ? {} : { signedTokens: ports.signedTokens }),
     ...(ports.audit === undefined ? {} : { audit: ports.audit }),

@@ -1,6 +1,7 @@
 /** `snapshot restore`: a new member out of a backup. This file reads the arguments and reports; `restore-operation.ts` does the work. */
 import { join } from 'node:path';
 import { parseUrlList, silentLogger, systemClock, type Parsed } from '@kv/base';
+import { BUMP_MAX } from '@kv/base/revision-bump';
 import { ExitCode } from '@kv/ctl';
 import { ExitError } from '@kv/ctl/internal';
 import { Progress, toText } from '@kv/ctl/grammar';
@@ -85,9 +86,6 @@ export const restore: UtilityCommand = async (utility) => {
   );
   return ExitCode.success;
 };
-
-/** Revisions are doubles in the store, and this leaves half of their exact range to the restored cluster. */
-const BUMP_MAX = 2n ** 52n;
 
 /** Returns the number of revisions to skip. As in etcdutl, a bump that the operator chooses needs `--mark-compacted`. */
 function bumpOf({ flags }: Utility): number {

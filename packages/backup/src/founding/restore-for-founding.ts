@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { readIdentities } from '@kv/age';
 import { hexOf } from '@kv/base';
 import type { CheckResult } from '@kv/base/preflight';
+import { bumpAbove } from '@kv/base/revision-bump';
 import { FileSink, FileSource } from '@kv/bolt';
 import type { InitialState } from '@kv/member';
 import { foundingClusterId, initialStateFolder, writeInitialState } from '@kv/member/offline';
@@ -19,7 +20,6 @@ import type { BackupHistory } from '../history.js';
 import { lineageOfRestore } from '../lineage.js';
 import { storeIn } from '../replay-run.js';
 import {
-  bumpAbove,
   checkAlarms,
   checkFounderUrls,
   checkLaterUsers,

@@ -1,4 +1,5 @@
 /** The commands for a follower (`etcd --follow`). See `table.ts`. */
+import { BUMP_STEP } from '@kv/base/revision-bump';
 import type { CommandEntry } from '../context.js';
 import { bool, CLUSTER_MAINTENANCE } from './table-parts.js';
 
@@ -29,7 +30,7 @@ export const promoteCommand: CommandEntry = {
     {
       name: 'bump-revision',
       type: 'uint',
-      default: 1_000_000_000n,
+      default: BigInt(BUMP_STEP),
       usage: 'With --source-lost, the number of revisions to skip',
     },
     bool('yes', 'With --source-lost, go on without asking', 'y'),

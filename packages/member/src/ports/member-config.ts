@@ -64,6 +64,13 @@ export interface MemberConfig {
    * have a leader and `strictReconfigCheck` is on.
    */
   readonly forceNewCluster: boolean;
+  /** Lets `forceNewCluster` act even if the previous start had it too. */
+  readonly forceNewClusterAgain?: boolean;
+  /**
+   * The number of revisions that `forceNewCluster` skips if it removes another voter. With 0, revisions repeat, as in etcd. The default is
+   * a multiple of a billion that passes `MemberPorts.highestRevision`.
+   */
+  readonly forceNewClusterBumpRevision?: number | undefined;
 
   /** The interval between the leader's heartbeats, which is also the length of a Raft tick. */
   readonly heartbeatIntervalMs: number;

@@ -214,7 +214,11 @@ export class Replica {
     const { index, term } = state.store.consistentIndex;
     this.appliedIndex = new AppliedIndex(toIndex(index), toTerm(term));
     this.#log = storage.log;
-    this.#etcdIndex = storage.recovered.etcdIndex ?? 0;
+    // The entries before a forced start are treated alike, because replaying them would not repeat its skip of revisions.
+    this.#etcdIndex = Math.max(
+      storage.recovered.etcdIndex ?? 0,
+      storage.recovered.forcedIndex ?? 0,
+    );
     this.#node = new RawNode(raftConfigOf(config, storage, logger), storage.log, random);
 
     const metrics = new ReplicaMetrics(ports.metrics, ports.logger);

@@ -56,9 +56,9 @@ export const forceGuard = {
       await fileSystem.syncDirectory(memberDir);
       return false;
     }
-    if (previous !== undefined && previous !== REFUSED) {
+    if (previous !== undefined && previous !== REFUSED && config.forceNewClusterAgain !== true) {
       logger.log('warn', '--force-new-cluster is ignored, because the previous start had it too', {
-        hint: 'remove the flag. To force a new cluster again, start this member once without it, and then with it',
+        hint: 'remove the flag. To force a new cluster again, add --force-new-cluster-again, or set ETCD_FORCE_NEW_CLUSTER_AGAIN=true',
       });
       return false;
     }

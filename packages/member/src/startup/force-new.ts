@@ -1,7 +1,7 @@
 /**
  * Implements `--force-new-cluster`, with which a member continues alone after its cluster has permanently lost its
- * quorum. The other members are removed by appending ordinary configuration changes to the log, so the rest of startup
- * needs no special case (etcd v3.7.1 etcdserver/bootstrap.go, server/storage/util.go `CreateConfigChangeEnts`).
+ * quorum. The other members are removed by appending ordinary configuration changes to the log (etcd v3.7.1 etcdserver/bootstrap.go,
+ * server/storage/util.go `CreateConfigChangeEnts`). `force-completion.ts` applies them.
  *
  * etcd drops the entries after the member's commit index. We keep them, up to the first membership change. The commit
  * index is not synced on its own, so those entries may include the last acknowledged writes. Keeping the others is also
@@ -28,6 +28,12 @@ export interface ForcedStart {
    */
   readonly appended: readonly Entry[];
   readonly hardState: HardState;
+}
+
+/** Returns the member that an entry of a forced start removes. Any other removal has the ID of the request that asked for it. */
+export function forcedRemovalIn({ type, data }: Entry): MemberId | undefined {
+  const change = type === 'confChange' ? decodeConfChange(data) : undefined;
+  return change?.type === 'removeNode' && change.id === 0n ? change.nodeId : undefined;
 }
 
 /** The members in the store, and the index of the last entry that the store has applied. */

@@ -20,7 +20,7 @@ import { RequestIds } from '../requests/request-id.js';
 import { isDoubtful } from './doubtful-entries.js';
 
 /** The maximum number of entries that are applied in one store transaction. */
-const BATCH_ENTRIES_MAX = 500;
+export const BATCH_ENTRIES_MAX = 500;
 
 const unobserved: ApplyObserver = {
   started: () => undefined,
@@ -29,7 +29,8 @@ const unobserved: ApplyObserver = {
   committed: () => undefined,
 };
 
-function applierOf(state: ReplicatedState, observer = unobserved): Applier {
+/** Returns an applier for a store on which no member runs. */
+export function applierOf(state: ReplicatedState, observer: ApplyObserver = unobserved): Applier {
   const { store } = state;
   return new Applier(
     state,

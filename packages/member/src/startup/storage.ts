@@ -30,8 +30,14 @@ import {
 } from './founding.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { Membership } from '../state/membership.js';
+import {
+  completeForcedStart,
+  unfinishedRemovals,
+  type Completion,
+  type CompletionPorts,
+} from './force-completion.js';
 import { forceGuard, nothingToForce, type ForcePorts } from './force-guard.js';
-import { forceNewCluster } from './force-new.js';
+import { forcedRemovalIn, forceNewCluster } from './force-new.js';
 import { takeInitialState } from './initial-state.js';
 import { logStartOf } from './log-start.js';
 import { checkDataIsOwn, warnIfMoved } from './own-data.js';
@@ -52,7 +58,7 @@ export type Beginning =
   | { readonly type: 'prepared' }
   | { readonly type: 'joining'; readonly joining: Joining };
 
-export interface StoragePorts extends ForcePorts {
+export interface StoragePorts extends ForcePorts, CompletionPorts {
   /** Decides how a member without a WAL begins. It is called while the data directory is locked. */
   begin(): Promise<Beginning>;
   readonly walSegmentBytes: number;
@@ -82,6 +88,8 @@ export interface RecoveredSummary extends Pick<Recovered, 'hardState' | 'snapsho
   readonly outline?: readonly Entry[];
   /** The last entry of etcd whose result the store holds, or 0 if the WAL has none. No peer is sent the entries up to it. */
   readonly etcdIndex?: number;
+  /** Likewise the last applied entry of a forced start, at which the store may have skipped revisions. */
+  readonly forcedIndex?: number;
 }
 
 export interface Storage {
@@ -98,8 +106,10 @@ export interface Storage {
    * until it has read the membership from the log. Empty in all other cases.
    */
   readonly introduced: readonly MemberRecord[];
-  /** Whether `--force-new-cluster` has acted at this start. */
+  /** Whether `--force-new-cluster` has acted at this start, or this start has completed a forced one that a crash had interrupted. */
   readonly isForced: boolean;
+  /** Set if that has removed other members. */
+  readonly completion?: Completion | undefined;
 }
 
 /**
@@ -172,10 +182,11 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
         members: stored.members(),
         unapplied: found.entries.slice(store.consistentIndex.index - found.snapshot.index),
       };
-      const isForced = await forceGuard.acts(config, survivor, ports);
+      const acts = await forceGuard.acts(config, survivor, ports);
+      const isForced = acts || unfinishedRemovals(store, found).length > 0;
       // With --force-new-cluster the other members are gone, so a survivor's data may be started on any machine.
       if (!isForced) checkDataIsOwn(config, identity.memberId, stored.members());
-      // The other members of a forced start are removed only when its entries are applied.
+      // The other members of a forced start are not removed yet.
       const remaining = stored.members().filter(({ id }) => !isForced || id === identity.memberId);
       warnIfMoved(
         isForced ? { ...config, initialCluster: [] } : config,
@@ -183,12 +194,16 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
         remaining,
         ports.logger,
       );
-      const recovered = isForced
+      const recovered = acts
         ? await continueAlone(identity, found, store, stored, wal, ports)
         : found;
+      const files = { store, wal, snapDir: dirs.snapDir };
+      const completion = await completeForcedStart(config, files, recovered, ports);
       await syncIfWithoutIdentity(store);
-      const log = StableLog.fromRecovered(recovered, confStateOf(stored.members()));
+      const members = (completion?.state.membership ?? stored).members();
+      const log = StableLog.fromRecovered(recovered, confStateOf(members));
       const { hardState, snapshot, entries, abridged } = recovered;
+      const applied = entries.slice(0, store.consistentIndex.index - snapshot.index);
       const entriesBytes = entries.reduce(
         (bytes, { data }) => bytes + data.length,
         abridged?.bytes ?? 0,
@@ -199,9 +214,21 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
         entriesCount: entries.length,
         entriesBytes,
         outline: outlineOf(recovered),
-        etcdIndex: lastEntryOfEtcd(entries.slice(0, store.consistentIndex.index - snapshot.index)),
+        etcdIndex: lastEntryOfEtcd(applied),
+        forcedIndex: applied.findLast((entry) => forcedRemovalIn(entry) !== undefined)?.index ?? 0,
       };
-      return { dirs, identity, store, wal, logLock, log, recovered: summary, introduced, isForced };
+      return {
+        dirs,
+        identity,
+        store,
+        wal,
+        logLock,
+        log,
+        recovered: summary,
+        introduced,
+        isForced,
+        completion,
+      };
     } catch (error) {
       await wal.close();
       throw error;

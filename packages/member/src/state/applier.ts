@@ -222,15 +222,16 @@ export class Applier {
   /**
    * Applies consecutive entries as one batch. Entries at or below the store's consistent index were applied before a
    * restart and are skipped. That includes configuration changes, because Raft was started with the configuration that
-   * they produced. Any error thrown here is fatal to the member.
+   * they produced. Any error thrown here is fatal to the member. If any entry is applied, `finish` runs last in the same transaction.
    */
-  apply(entries: readonly Entry[]): AppliedBatch | undefined {
+  apply(entries: readonly Entry[], finish?: (txn: PausableTxn) => void): AppliedBatch | undefined {
     const fresh = entries.filter((entry) => entry.index > this.#applied);
     const last = fresh.at(-1);
     if (last === undefined) return undefined;
     const txn = this.#beginBatch();
     try {
       for (const entry of fresh) this.#applyEntry(txn, entry, UNLIMITED);
+      finish?.(txn);
     } catch (error) {
       txn.abort(error);
       throw error;

@@ -26,7 +26,10 @@ const STEP_MS = 50;
 const LOOKUP_TURNS_MAX = 1000;
 
 /** The injected dependencies that all members of the cluster share. */
-type SharedPorts = Pick<MemoryMemberOptions, 'signedTokens' | 'metrics' | 'memory'>;
+type SharedPorts = Pick<
+  MemoryMemberOptions,
+  'signedTokens' | 'metrics' | 'memory' | 'highestRevision'
+>;
 
 /** A member that has failed has closed its store, and responds to nobody. */
 function respondsAs(member: MemoryMember, id: MemberId): boolean {

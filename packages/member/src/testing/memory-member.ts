@@ -50,6 +50,7 @@ export interface MemoryMemberOptions {
   readonly budget?: MemoryBudget;
   readonly memory?: MemoryGauge;
   readonly signedTokens?: SignedTokens;
+  readonly highestRevision?: () => Promise<number>;
   /** The simulated clock. Members of one cluster share a clock; by default the member gets its own. */
   readonly clock?: FakeClock;
   /** Creates the peer transport, once for each start of the member. By default the member has no peers. */
@@ -139,6 +140,7 @@ export class MemoryMember {
       ...(this.#options.budget && { budget: this.#options.budget }),
       ...(this.#options.audit && { audit: this.#options.audit }),
       ...(this.#options.signedTokens && { signedTokens: this.#options.signedTokens }),
+      ...(this.#options.highestRevision && { highestRevision: this.#options.highestRevision }),
       ...(this.#options.memory && { memory: this.#options.memory }),
     });
     this.#isOpen = true;

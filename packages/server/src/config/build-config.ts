@@ -36,6 +36,9 @@ export function memberConfig(
     ...(settings.given('join') &&
       !isJoiningFounder(settings) && { initialClusterState: 'existing' }),
     requestTimeoutMs: 5000 + 2 * fields.member.electionTimeoutMs,
+    ...(settings.given('force-new-cluster-bump-revision') && {
+      forceNewClusterBumpRevision: Number(settings.integer('force-new-cluster-bump-revision')),
+    }),
     watchRestMsMax: defaultMemberConfig.watchRestMsMax,
     leaseCheckpointIntervalMs: defaultMemberConfig.leaseCheckpointIntervalMs,
     autoCompaction: autoCompaction(settings),

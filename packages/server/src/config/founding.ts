@@ -1,6 +1,7 @@
 /** Validates the flags that give a founding its initial state, and builds their settings. */
 import { parseQuery, type FoundingRestore } from '@kv/backup';
 import { quote } from '@kv/base';
+import { BUMP_MAX } from '@kv/base/revision-bump';
 import { isJoiningFounder } from './join.js';
 import { invalid, type Problem } from './report.js';
 import type { Settings } from './settings.js';
@@ -14,9 +15,6 @@ export interface InitialStateConfig {
     'address' | 'history' | 'at' | 'bumpRevision' | 'repeatsBump' | 'identityFile'
   >;
 }
-
-/** Revisions must stay exact as JavaScript numbers, with room to grow. */
-const BUMP_MAX = 2n ** 52n;
 
 /** Returns undefined if the cluster begins empty. The settings must have passed validation. */
 export function initialStateConfig(settings: Settings): InitialStateConfig | undefined {
@@ -76,8 +74,11 @@ function* errorsIn(settings: Settings): Iterable<string> {
   if (at !== '' && parseQuery(at) === undefined) {
     yield `--initial-restore-at is a revision, or a time like 2030-01-31T12:00:00Z, or entry:INDEX, and not ${quote(at)}`;
   }
-  if (settings.integer('initial-restore-bump-revision') > BUMP_MAX) {
-    yield `--initial-restore-bump-revision must be at most ${BUMP_MAX}`;
+  for (const name of [
+    'initial-restore-bump-revision',
+    'force-new-cluster-bump-revision',
+  ] as const) {
+    if (settings.integer(name) > BUMP_MAX) yield `--${name} must be at most ${BUMP_MAX}`;
   }
   for (const name of ['instance-id', 'join-allowed-names'] as const) {
     if (settings.text(name) !== '' && !isJoiningFounder(settings)) {

@@ -2,9 +2,17 @@
 import { access } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { AgeError, BackupError, openTarget, parseRecipients } from '@kv/backup';
-import type { ContinuousBackup } from '@kv/backup';
-import { systemClock, type Logger, type Metrics } from '@kv/base';
+import {
+  AgeError,
+  BackupError,
+  Catalogue,
+  highestRevision,
+  openPlace,
+  openTarget,
+  parseRecipients,
+} from '@kv/backup';
+import type { BackupTarget, ContinuousBackup } from '@kv/backup';
+import { errorOf, systemClock, type Logger, type Metrics } from '@kv/base';
 import { isMounted, UNKNOWN_MOUNT } from '@kv/base/mounts';
 import { system } from '@kv/base/system';
 import type { Member, MemberConfig } from '@kv/member';
@@ -16,6 +24,9 @@ import { StartError } from './start-error.js';
 
 /** How long a standalone member may take to complete its backup when it stops. */
 const FINISH_MS = 60_000;
+
+/** How long a forced start waits for the listing of the backup. The disaster may have hit the backup too. */
+const LISTING_MS = 20_000;
 
 class IncompleteBackupError extends CodedError<'io'> {}
 
@@ -75,6 +86,40 @@ export async function awaitBackupMount(
   });
   report({ reason: `it has no data, and ${mount}, which holds its backup, is not mounted`, hint });
   while (!(await mounts(mount))) await wait(MOUNT_POLL_MS);
+}
+
+/**
+ * Resolves with the highest revision in any history of the backup, as a restore computes it. The survivor of a forced start may be older
+ * than an earlier recovery. Without a usable backup, it resolves with 0.
+ */
+export async function highestRevisionInBackup({
+  daemon: { backup },
+  logger,
+}: Pick<BackupOptions, 'daemon' | 'logger'>): Promise<number> {
+  if (backup === undefined) return 0;
+  const { promise: overdue, reject } = Promise.withResolvers<never>();
+  let target: BackupTarget | undefined;
+  let timer: { cancel(): void } | undefined;
+  try {
+    target = await openPlace({ ...backup, below: '' });
+    timer = systemClock.after(LISTING_MS, () => {
+      reject(new Error(`it was not listed within ${LISTING_MS / 1000} s`));
+    });
+    return highestRevision(new Catalogue(await Promise.race([target.list(), overdue])).histories);
+  } catch (error) {
+    logger.log(
+      'warn',
+      'cannot read the highest revision in the backup, so the default number of revisions is skipped',
+      {
+        error: errorOf(error).message,
+        hint: 'revisions can repeat if the cluster was restored or recovered after this member last ran in it',
+      },
+    );
+    return 0;
+  } finally {
+    timer?.cancel();
+    target?.close();
+  }
 }
 
 function refuseTarget(error: unknown): never {

@@ -104,3 +104,11 @@ it('writes its records until the target takes them, but none that names its own 
   await pass(60_000);
   expect(attempts).toEqual(['a0', 'a0']);
 });
+
+it('supersedes the old cluster after a forced start, with one record across restarts', () => {
+  const parts = { dataDir: newDataDir(), own: () => ({ clusterId: 'a1', identity: 'new' }) };
+  const { records } = guarded({}, { ...parts, forcedFrom: 'old' }).guard;
+  expect(records).toMatchObject([{ clusterId: 'a1', identity: 'old' }]);
+  expect(guarded({}, { ...parts, forcedFrom: 'old' }).guard.records).toEqual(records);
+  expect(guarded({}, parts).guard.records).toEqual(records);
+});

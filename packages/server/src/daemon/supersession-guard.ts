@@ -4,6 +4,7 @@
  * Lost machines may boot again, and a majority of them would serve as a second cluster. Only an explicit record stops a member. A newer
  * history in the backup, or a peer with another identity, may just as well be a copy for staging.
  */
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -28,6 +29,8 @@ export interface SupersessionParts {
   readonly own: () => ClusterName;
   /** The records in the member's settings. */
   readonly configured: string;
+  /** After a forced start, the identity of the cluster whose other members it has removed. */
+  readonly forcedFrom?: string | undefined;
   /** Returns a reader for the target and for each peer, by a description of the place. */
   readonly sources: () => ReadonlyMap<string, () => Promise<readonly Supersession[]>>;
   /** Writes a record into the backup's target. Absent without a backup. */
@@ -36,7 +39,7 @@ export interface SupersessionParts {
   readonly logger: Logger;
 }
 
-/** `kvutl cluster start` writes `supersedes` after a forced start, and moves the records of `superseded` to `overruled`. */
+/** A forced start adds to `supersedes`, and `kvutl cluster start` moves the records of `superseded` to `overruled`. */
 type RecordFile = 'superseded' | 'overruled' | 'supersedes';
 
 function recordsIn(dataDir: string, file: RecordFile): Supersession[] {
@@ -45,6 +48,21 @@ function recordsIn(dataDir: string, file: RecordFile): Supersession[] {
   } catch {
     return [];
   }
+}
+
+/** Returns the records of this member's forced starts, and saves that of the present one. */
+function recordsOfForcedStarts({ dataDir, own, forcedFrom }: SupersessionParts): Supersession[] {
+  const earlier = recordsIn(dataDir, 'supersedes');
+  const old = { clusterId: own().clusterId, identity: forcedFrom };
+  if (forcedFrom === undefined || earlier.some((record) => supersedes(record, old))) return earlier;
+  const records = [...earlier, { ...old, by: randomBytes(8).toString('hex') }];
+  const text = records.map((record) => `${formatSupersession(record)}\n`).join('');
+  try {
+    replaceFileNow(join(dataDir, 'member', 'supersedes'), text);
+  } catch {
+    // This process still spreads the record, and the backup then keeps it.
+  }
+  return records;
 }
 
 const supersededError = (record: Supersession, place: string, name: string): StartError =>
@@ -80,9 +98,9 @@ export class SupersessionGuard {
   #isClosed = false;
 
   constructor(parts: SupersessionParts) {
-    const { dataDir, configured, clock } = parts;
+    const { configured, clock } = parts;
     this.#parts = parts;
-    this.#records = [...parseSupersessions(configured), ...recordsIn(dataDir, 'supersedes')];
+    this.#records = [...parseSupersessions(configured), ...recordsOfForcedStarts(parts)];
     this.failed = new Promise((resolve) => (this.#fail = resolve));
     this.hasLooked = new Promise((resolve) => {
       this.#timers.push(clock.after(FIRST_LOOK_MS, resolve));

@@ -38,7 +38,7 @@ async function publish(
   }
 }
 
-/** Only `kvutl cluster` leaves records, so a member that it has not installed gets no guard. The guard ends when `signal` aborts. */
+/** Only `kvutl cluster` can overrule a record, so a member that it has not installed gets no guard. The guard ends when `signal` aborts. */
 export function guardSupersession(
   { options, peers }: Host,
   member: Member,
@@ -69,6 +69,7 @@ export function guardSupersession(
     name: config.name,
     own: () => ({ clusterId: hexOf(api.clusterId), identity: api.clusterIdentity() }),
     configured: supersedes,
+    forcedFrom: member.isForced ? member.context().state.identity.former : undefined,
     sources,
     publish: backup && ((record) => publish(backup, record, signal)),
     clock: systemClock,

@@ -1,4 +1,5 @@
 /** Declares the flags that say with which state a strict founding begins. `config/founding.ts` reads them. */
+import { BUMP_STEP } from '@kv/base/revision-bump';
 
 export const FOUNDING_FLAGS = [
   {
@@ -39,7 +40,7 @@ export const FOUNDING_FLAGS = [
   {
     name: 'initial-restore-bump-revision',
     type: 'uint',
-    default: '1000000000',
+    default: String(BUMP_STEP) as string,
     text: 'Number of revisions that the restored cluster skips and marks as compacted, so that watchers and caches start over. If the flag is not set, the default is added as often as it takes to pass the revisions of all histories in the backup. With 0, it keeps the revisions of the backup.',
     isOwn: true,
   },

@@ -1,5 +1,6 @@
 /** Declares the flags for monitoring, logging, tracing and optional features, and the unsafe flags. */
 import { formatDuration, toMs } from '@kv/base';
+import { BUMP_STEP } from '@kv/base/revision-bump';
 import type { Note } from '../report.js';
 import { countOrDefault, toCount } from './counts.js';
 
@@ -307,8 +308,23 @@ export const UNSAFE_FLAGS = [
     name: 'force-new-cluster',
     type: 'bool',
     default: 'false',
-    text: 'Start a cluster of this member alone from its existing data, and remove all other members. Writes that only the other members had are lost. It acts only if the previous start lacked it. The member exits if it has no data, or if the others have a leader and --strict-reconfig-check is on.',
+    text: 'Start a cluster of this member alone from its existing data, and remove all other members. Writes that only the other members had are lost. If it removes a voter, it skips revisions and compacts the history. It acts only if the previous start lacked it. The member exits if it has no data, or if the others have a leader and --strict-reconfig-check is on.',
     fields: { member: 'forceNewCluster' },
+  },
+  {
+    name: 'force-new-cluster-again',
+    type: 'bool',
+    default: 'false',
+    text: 'Let --force-new-cluster act even if the previous start had it too, as in etcd. It is meant for an agent that passes that flag only to recover a lost quorum. A flag that is left in place then removes the other members whenever they have no leader.',
+    isOwn: true,
+    fields: { member: 'forceNewClusterAgain' },
+  },
+  {
+    name: 'force-new-cluster-bump-revision',
+    type: 'uint',
+    default: String(BUMP_STEP) as string,
+    text: 'Number of revisions that --force-new-cluster skips and marks as compacted if it removes another voter, so that fencing tokens keep rising and watchers start over. If the flag is not set, the default is added as often as it takes to pass the revisions of all histories in --backup-dir. With 0, the history is kept and revisions repeat, as in etcd.',
+    isOwn: true,
   },
   {
     name: 'assume-etcd-stopped',

@@ -16,7 +16,7 @@ import { openAuditFile } from '../../logging/audit-file.js';
 import { clusterRoutes } from '../../peers/cluster-routes.js';
 import type { Tracing } from '../../tracing/tracing.js';
 import type { clientTransport } from '../../transport/client-transport.js';
-import { backupPort } from '../backup.js';
+import { backupPort, highestRevisionInBackup } from '../backup.js';
 import { CopyAccess } from '../copy-access.js';
 import { inUseError } from '../data-dir.js';
 import { guardFounding } from '../second-founding.js';
@@ -70,6 +70,7 @@ export async function loadMember(
     ...audit,
     memory: options.memory,
     budget,
+    highestRevision: () => highestRevisionInBackup(options),
     ...(collectYoungGarbage && { collectYoungGarbage }),
     ...(options.collectGarbage && { collectGarbage: options.collectGarbage }),
     openBackend: (path) =>

@@ -106,7 +106,8 @@ export class Cluster {
     const { name } = machine;
     const process = new MemberProcess({
       world,
-      config: { ...this.configOf(machine), forceNewCluster },
+      // The model compares every revision of the history, which a bump would compact.
+      config: { ...this.configOf(machine), forceNewCluster, forceNewClusterBumpRevision: 0 },
       machineClock: machine.clock,
       network: this.#network,
       timeline: this.timeline,
