@@ -2,7 +2,7 @@
  * Goal: `--join` turns one founder into a cluster, survives crashes, and refuses mistakes without changing the cluster. Method: real
  * processes. `packages/server/src/join/model.test.ts` covers a crash at every single step.
  */
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster, READY, type TlsFiles } from '@kv/harness';
 import { describe, expect, it, vi } from 'vitest';
@@ -183,5 +183,37 @@ describe.concurrent('--join', { timeout: 600_000 }, () => {
     // A restart does not serve the empty store either, although no other member is running now.
     await joiner.end();
     expect(await a.launch().refusal()).toBe(refusal);
+  });
+
+  it('stops such a founder also after it has served its empty store and was restarted', async () => {
+    await using cluster = await Cluster.create({ members: 0 });
+    const [a, b] = [await cluster.prepare(), await cluster.prepare()];
+    await a.start();
+    await b.start(`--join=${a.clientUrl}`);
+    const warned = async ({ clientUrl }: typeof a) =>
+      /^kv_server_may_found_again (\d)$/m.exec(
+        await (await fetch(`${clientUrl}/metrics`)).text(),
+      )?.[1];
+    expect([await warned(a), await warned(b)]).toEqual(['1', '0']);
+    await Promise.all([a.stop(), b.stop()]);
+    a.deleteData();
+    await a.start();
+    await a.stop();
+    const empty = a.launch();
+    await empty.line(READY);
+    b.launch();
+    expect(await empty.refusal()).toContain('has founded its cluster before');
+  });
+
+  it("founds no cluster beside etcd's kept files", async () => {
+    await using cluster = await Cluster.create({ members: 0 });
+    const a = await cluster.prepare();
+    const kept = join(a.dataDir, 'member.etcd');
+    mkdirSync(kept, { recursive: true });
+    expect(await a.launch().refusal()).toContain(
+      `${kept} shows that a member of a cluster has run here`,
+    );
+    rmSync(kept, { recursive: true });
+    await a.start();
   });
 });

@@ -28,6 +28,7 @@ const ACCEPTED = [
   ...[
     'recipe',
     'mixed-versions',
+    'may-found-again',
     'autopilot-partial',
     'repair-disabled',
     'backup-partial',

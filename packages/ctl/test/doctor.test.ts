@@ -894,6 +894,23 @@ describe('autopilot', () => {
   });
 });
 
+describe('a member that may found its cluster again', () => {
+  it('is read from the metrics', () => {
+    const page = 'etcd_server_id{server_id="a"} 1\nkv_server_may_found_again 1';
+    expect(metricsOf(parseMetrics(page)).value?.mayFoundAgain).toBe(true);
+  });
+
+  it('is a warning, unless it is the only member', () => {
+    const founder = { state: { mayFoundAgain: true } };
+    expect(judge(founder, {}, {}).findings).toMatchObject([
+      { id: 'may-found-again', evidence: [expect.stringContaining('lists only itself')] },
+    ]);
+    const facts = factsOf([founder]);
+    const members = { value: facts.members.value?.slice(0, 1) ?? [] };
+    expect(idsOf(diagnose({ ...facts, members }, LIMITS, []))).not.toContain('may-found-again');
+  });
+});
+
 describe('a repair', () => {
   const ofB = { repairsInProgress: ['b'], connectedPeers: ['c'] };
   const ofRemoved = { state: { repairsInProgress: ['e', 'f'] } };

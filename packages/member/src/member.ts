@@ -9,6 +9,7 @@ import type { PrefixQuota } from './state/prefix-quotas.js';
 import { findStorageVersion } from './state/storage-version.js';
 import { isRepairable } from './autopilot/founding-and-repair/member-io/damage.js';
 import { sealFounding } from './autopilot/founding-and-repair/founding-file.js';
+import { loneFounder, pastOf } from './autopilot/founding-and-repair/lone-founder.js';
 import { bootstrap } from './autopilot/founding-and-repair/member-io/bootstrap.js';
 import { REMOVED_LINGER_MS } from './tasks/membership/limits.js';
 import { backupSource } from './backup-source.js';
@@ -303,6 +304,11 @@ export class Member implements MemberHandle, RevisionSource {
   /** Whether `--force-new-cluster` has acted at this start. */
   get isForced(): boolean {
     return this.#storage.isForced;
+  }
+
+  /** Whether a request of a peer would show that this member has founded its cluster a second time. Call it before `start`. */
+  needsFoundingGuard(): boolean {
+    return loneFounder.needsGuard(pastOf(this.#storage, this.#parts.state.membership));
   }
 
   linearizableRead(signal: AbortSignal): Promise<void> {

@@ -8,7 +8,13 @@ import { MemberError, type MemberErrorFields } from '../ports/errors.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import type { BootstrapNetwork, Joining } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
-import { describeCluster, findCluster, type RemoteCluster } from './remote-cluster.js';
+import {
+  ASKING_ROUNDS,
+  askCluster,
+  describeCluster,
+  findCluster,
+  type RemoteCluster,
+} from './remote-cluster.js';
 import { findDifference } from './same-urls.js';
 import { checkVersion } from './version-window.js';
 
@@ -60,6 +66,9 @@ export async function joinCluster(config: MemberConfig, ports: BootstrapPorts): 
   if (cluster.members.filter(({ isLearner }) => isLearner).length > maxLearners) {
     throw failed('membership: too many learner members in cluster');
   }
+  if (!own.isLearner && config.strictFounding !== false) {
+    await confirmUnused(own, cluster, network);
+  }
   logger.log('info', 'joining a running cluster', {
     'local-member-id': own.id,
     'cluster-id': hexOf(cluster.clusterId),
@@ -77,6 +86,42 @@ function refuseIfUsed(place: MemberRecord | undefined): void {
     reason: 'already_bootstrapped',
     memberId: place.id,
   });
+}
+
+/**
+ * One member cannot say that a voter has never run, because it may lag. A majority of the other voters can: whatever the cluster has
+ * committed with this voter's help, one of them has it too. A learner has helped to commit nothing.
+ */
+async function confirmUnused(
+  own: MemberRecord,
+  { clusterId, members }: RemoteCluster,
+  network: BootstrapNetwork,
+): Promise<void> {
+  const voters = members.filter(({ id, isLearner }) => id !== own.id && !isLearner);
+  const silent = new Set(voters);
+  const hasMajority = (): boolean => 2 * silent.size < voters.length;
+  const { promise: confirmed, resolve } = Promise.withResolvers<undefined>();
+  const ask = async (voter: MemberRecord, url: string): Promise<void> => {
+    for (let round = 0; round < ASKING_ROUNDS && silent.has(voter) && !hasMajority(); round++) {
+      const seen = await askCluster(network, url, ASK_MS_MAX).catch(() => undefined);
+      if (seen?.clusterId !== clusterId) continue;
+      refuseIfUsed(seen.members.find(({ id }) => id === own.id));
+      silent.delete(voter);
+      if (hasMajority()) resolve(undefined);
+    }
+  };
+  const asked = voters.flatMap((voter) => voter.peerUrls.map((url) => ask(voter, url)));
+  await Promise.race([confirmed, Promise.all(asked)]);
+  if (hasMajority()) return;
+  const urls = [...silent].flatMap(({ peerUrls }) => peerUrls).join(', ');
+  throw Object.assign(
+    failed(`these members have not confirmed that this member has never run: ${urls}`),
+    {
+      hint:
+        'start the other members. If this member should have data, check --data-dir, and that its disk is mounted. ' +
+        'Only if it has never run in this cluster, use --strict-founding=false, or ETCD_STRICT_FOUNDING=false, for this one start',
+    },
+  );
 }
 
 /**

@@ -61,10 +61,7 @@ export class Process {
     const { process, disk } = slotAt(world, this.#at);
     if (process?.type === 'starting') yield* this.#continue(world, process);
     else if (process?.type === 'running') yield* this.#guard(world, process);
-    else if (disk.secondFounding === undefined) yield this.#move('starts', this.#start(world));
-    else if (disk.secondFounding === 'unnoticed') {
-      yield this.#move('starts', { gap: 'a second founding is restarted before it is noticed' });
-    }
+    else if (disk.secondFounding !== 'marked') yield this.#move('starts', this.#start(world));
   }
 
   /** Each running member that lists this address dials it. The real guard of a lone founder judges the request. */
@@ -113,8 +110,13 @@ export class Process {
     return withSlot(world, this.#at, { process: { ...process, ...change } });
   }
 
-  #run(world: World, guard?: Running['guard']): World {
+  #run(world: World): World {
     const { disk } = slotAt(world, this.#at);
+    const { members = [], removed = [] } = disk.log?.applied ?? {};
+    const everyId = [...members.map(({ id }) => id), ...removed];
+    const past = { memberId: disk.log?.id ?? 0n, everyId, isChosen: false };
+    const isGuarded = this.#scenario.setting.checksGuard && loneFounder.needsGuard(past);
+    const guard = isGuarded ? 'alone' : undefined;
     const record = disk.record && { nonces: disk.record.nonces };
     // A founder of another cluster is alone, and so leads it.
     const isLeader = disk.log?.applied.clusterId !== world.raft.committed.clusterId;
@@ -488,9 +490,7 @@ export class Process {
       log,
       ...(isReused && { secondFounding: 'unnoticed' }),
     });
-    const { config } = this.#scenario.programOf(this.#at, slot.role);
-    const isGuarded = checksGuard && loneFounder.needsGuard(config, log.id);
-    yield this.#move('founds', to ?? this.#run(founded, isGuarded ? 'alone' : undefined));
+    yield this.#move('founds', to ?? this.#run(founded));
     if (to === undefined)
       yield this.#move('crashes after it has created its WAL', stopped(founded, this.#at), 'crash');
   }
@@ -509,7 +509,7 @@ export class Process {
     return this.#run(withDisk(world, this.#at, { log: { id, applied } }));
   }
 
-  /** The model of `joinCluster`, which may believe any member that responds. `hasList` says that a survey has replaced the list of the flags. */
+  /** The model of `joinCluster`, which believes any member that responds about a learner, and about a voter only both others. `hasList` says that a survey has replaced the list of the flags. */
   *#joinListed(world: World, hasList: boolean): Iterable<Move> {
     yield this.#move('fails to join', stopped(world, this.#at), 'loss');
     const asksNobody = !hasList && this.#flags(world, false).listedUrls.length === 0;
@@ -517,10 +517,14 @@ export class Process {
       const { disk, process } = slotAt(world, to);
       return process?.type === 'running' && disk.log ? [disk.log.applied] : [];
     });
+    const isStrict = !this.#scenario.setting.notStrict.includes(this.#at);
     for (const list of lists) {
       const own = memberAt(list, this.#at);
+      const confirms = ({ members }: Replicated): boolean =>
+        members.every(({ id, clientUrls }) => id !== own?.id || clientUrls.length === 0);
+      const isDoubted = isStrict && own?.isLearner === false && lists.filter(confirms).length < 2;
       const hasRun = own !== undefined && own.clientUrls.length > 0;
-      if (own === undefined || list.members.length < 3 || (hasRun && !own.isLearner)) {
+      if (own === undefined || list.members.length < 3 || (hasRun && !own.isLearner) || isDoubted) {
         yield this.#move('is refused', stopped(world, this.#at));
       } else if (
         !hasRun &&

@@ -69,7 +69,7 @@ export function inspectDataDir(dataDir: string, walDir: string, logger: Logger):
   }
   const initialized = names.includes('member');
   const original = names.find(isKeptOriginal);
-  // This is no error, because a member that was removed and added again starts like this.
+  // This is no error, because a member that was removed and added again starts like this. But it founds no cluster.
   if (!initialized && original !== undefined) {
     logger.log('warn', 'the data directory has no member; this member starts without data', {
       'data-dir': dataDir,
@@ -79,6 +79,12 @@ export function inspectDataDir(dataDir: string, walDir: string, logger: Logger):
   const logDir = walDir === '' ? join(dataDir, 'member', 'wal') : walDir;
   const hasLog = (list(logDir) ?? []).some((name) => name.endsWith('.wal'));
   return { initialized, hasLog };
+}
+
+/** Returns the path of a folder in which a takeover has kept etcd's files. */
+export function keptOriginalIn(dataDir: string): string | undefined {
+  const name = list(dataDir)?.find(isKeptOriginal);
+  return name === undefined ? undefined : join(dataDir, name);
 }
 
 /** Creates the data and WAL directories if necessary, and checks that they are writable. */

@@ -7,6 +7,7 @@ import type { BackupConfig } from '../config/backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { withPublished } from '../join/addresses.js';
 import type { JoinSettings } from '../join/credentials.js';
+import { keptOriginalIn } from './data-dir.js';
 import type { LateRoutes } from './late-routes.js';
 import { setAside } from './set-aside.js';
 import { StartError } from './start-error.js';
@@ -26,6 +27,8 @@ export function repairHost(
     callers: () => routes.callers,
     setAside: (lost) => setAside({ dataDir, walDir, lost, now: new Date() }),
     ...(repairLogin && { logIn: (urls) => logIn(repairLogin, config, urls) }),
+    // A restore replaces the cluster on purpose.
+    keptOriginal: daemon.initialState?.restore === undefined ? keptOriginalIn(dataDir) : undefined,
     // A restore looks at the backup itself, because that may be the one that it restores.
     ...(backup &&
       daemon.initialState?.restore === undefined && {

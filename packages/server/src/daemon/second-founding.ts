@@ -5,10 +5,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { join } from 'node:path';
-import { hexOf } from '@kv/base';
+import { hexOf, type Metrics } from '@kv/base';
 import { writeDurablyNow } from '@kv/base/files';
 import { CLUSTER_ID_HEADER, loneFounder } from '@kv/member';
-import type { LoneFounderState, MemberId, PeerApi } from '@kv/member';
+import type { LoneFounderState, MemberConfig, MemberId, PeerApi } from '@kv/member';
+import type { DaemonConfig } from '../config/daemon-config.js';
 import { memberIdOf } from '../peers/headers.js';
 import { refuse } from '../peers/refusal.js';
 import { StartError } from './start-error.js';
@@ -23,7 +24,8 @@ function secondFounding(dataDir: string, id: string): StartError {
     {
       hint:
         `check --data-dir, and that its disk is mounted. If the data is lost, run "kvctl member remove ${id}" against the other members, move ` +
-        `${join(dataDir, 'member')} away, and start this member with --join. To found a new cluster instead, move that folder away and use another --initial-cluster-token`,
+        `${join(dataDir, 'member')} away, and start this member with --join. To found a new cluster instead, move that folder away and use another --initial-cluster-token. ` +
+        `To keep serving the data of this second founding, stop the other members for good, and delete ${markPath(dataDir)}`,
     },
   );
 }
@@ -34,6 +36,20 @@ export function refuseMarkedDataDir(dataDir: string): void {
   if (existsSync(path)) throw secondFounding(dataDir, readFileSync(path, 'utf8').trim());
 }
 
+/** Tells `kvctl doctor` whether the member would found its cluster again if it lost its data while the other members were down. */
+export function foundingMetric(metrics: Metrics, member: MemberConfig, daemon: DaemonConfig): void {
+  const { initialCluster, initialClusterState, strictFounding } = member;
+  const asksNobody = initialCluster.length === 1 || strictFounding === false;
+  // The files in a backup show the cluster, and a follower gets its store from its source.
+  const hasOtherSign = daemon.backup !== undefined || daemon.follow !== undefined;
+  metrics
+    .gauge(
+      'kv_server_may_found_again',
+      "Whether the member's flags let it found an empty cluster if it loses its data while the other members are down (1) or not (0).",
+    )
+    .set(Number(initialClusterState === 'new' && asksNobody && !hasOtherSign));
+}
+
 export interface FoundingGuard {
   /** Serves the peer listeners. From the first request of a former peer on, it lets no request reach the member. */
   readonly listener: RequestListener;
@@ -41,7 +57,7 @@ export interface FoundingGuard {
   readonly failed: Promise<Error>;
 }
 
-/** Guards a member that has founded a cluster of one at this start, until that cluster gets another member. */
+/** Guards a member that has founded a cluster of one, until that cluster gets another member. */
 export function guardFounding(
   dataDir: string,
   memberId: bigint,

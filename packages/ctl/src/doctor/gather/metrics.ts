@@ -196,6 +196,7 @@ export function metricsOf(families: Families): Observed<Metrics> {
     authRevision: one('etcd_debugging_auth_revision'),
     hasDiverged: isOn('kv_integrity_diverged'),
     hasAutopilot: isOn('kv_autopilot_enabled'),
+    mayFoundAgain: isOn('kv_server_may_found_again'),
     keepsHistory: isOn('kv_server_keeps_history'),
     ...(families.has('kv_auth_enabled') && { hasAuthentication: one('kv_auth_enabled') === 1 }),
     ...(families.has(RECIPE) && {

@@ -19,6 +19,7 @@ import {
 } from './finding.js';
 import { throughFolder } from './folder-advice.js';
 import { checkFollower } from './follower.js';
+import { checkFounding } from './founding.js';
 import { checkFreeSpace } from './free-space.js';
 import { checkIntegrity } from './integrity.js';
 import { checkMembers } from './members.js';
@@ -66,7 +67,10 @@ const CHECKS: Readonly<Record<string, Check>> = {
   versions: checkVersions,
   alarms: checkAlarms,
   integrity: checkIntegrity,
-  autopilot: checkAutopilot,
+  autopilot: (cluster, notes) => {
+    checkFounding(cluster, notes);
+    checkAutopilot(cluster, notes);
+  },
   quota: (cluster, notes) => {
     checkQuota(cluster, notes);
     checkPrefixQuotas(cluster, notes);

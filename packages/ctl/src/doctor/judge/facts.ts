@@ -238,6 +238,8 @@ export interface Metrics extends MemberState {
   readonly hasAutopilot: boolean | undefined;
   /** Whether the member runs with `--keep-history`. Undefined for a member that makes room only with `--autopilot`, or never. */
   readonly keepsHistory: boolean | undefined;
+  /** Whether the member's flags let it found an empty cluster after it has lost its data. Undefined for etcd and earlier releases. */
+  readonly mayFoundAgain?: boolean | undefined;
   /** The old and, if it gets one, the new ID of the member that the cluster is repairing. Either may be missing from the member list. */
   readonly repairsInProgress: readonly string[];
   /** The IDs of the members that needed too many repairs to get another. Only the leader reports them. */

@@ -64,6 +64,7 @@ export const SEVERITIES = {
   'disk-rolled-back': 'critical',
   'log-conflict': 'critical',
   'lost-writes': 'warning',
+  'may-found-again': 'warning',
   'autopilot-partial': 'warning',
   'repair-disabled': 'warning',
   'repair-in-progress': 'info',

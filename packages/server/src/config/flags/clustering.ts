@@ -36,7 +36,7 @@ export const CLUSTERING_FLAGS = [
     name: 'strict-founding',
     type: 'bool',
     default: 'true',
-    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty. Turn it off only for a first start without a listed member, or together with members of etcd.',
+    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty, and start as an added voter only when most other voters confirm that this member has never run. Turn it off only for a first start without a listed member, or together with members of etcd.',
     overrules: true,
     isOwn: true,
     fields: { member: 'strictFounding' },

@@ -21,6 +21,7 @@ import { allOf, openListeners, type Listeners } from '../listeners.js';
 import { systemResolver } from '../names.js';
 import { serveProbes, type Probes } from '../probes.js';
 import { recipeMetrics } from '../recipe-metrics.js';
+import { foundingMetric } from '../second-founding.js';
 import { engineSetAside } from '../set-aside.js';
 import { StartError } from '../start-error.js';
 import { damageOf } from './decide.js';
@@ -91,6 +92,7 @@ export function answerProbes(
 ): Probes {
   processMetrics(metrics, options.daemon.effectiveGates);
   recipeMetrics(metrics, options.member, options.daemon);
+  foundingMetric(metrics, options.member, options.daemon);
   metrics.counterOf(
     'kv_log_dropped_lines_total',
     'Log lines that could not be written, because an output was stalled, closed or full.',

@@ -2,14 +2,7 @@
 import type { ContinuousBackup } from '@kv/backup';
 import { systemClock, type Logger } from '@kv/base';
 import { findEngine, openStore } from '@kv/engine';
-import {
-  Member,
-  loneFounder,
-  noPeers,
-  type MemberConfig,
-  type MemberPorts,
-  type Withdrawal,
-} from '@kv/member';
+import { Member, noPeers, type MemberConfig, type MemberPorts, type Withdrawal } from '@kv/member';
 import type { DaemonConfig } from '../../config/daemon-config.js';
 import { peerRoutes } from '../../http/peer-routes.js';
 import { openAuditFile } from '../../logging/audit-file.js';
@@ -103,7 +96,7 @@ export async function refuseOldPeers(member: Member, { window }: Prepared): Prom
 /** Attaches the follower, the peer routes with their guards, and the backup, and collects the ways in which the member can fail. */
 export async function connectMember(
   host: Host,
-  { plan, config, following }: Prepared,
+  { config, following }: Prepared,
   { member, tracing }: Loaded,
 ): Promise<Running> {
   const { options, metrics, probes, peers, peerHttp, peerPorts: ports } = host;
@@ -114,7 +107,7 @@ export async function connectMember(
   const copy = new CopyAccess(member, daemon, following?.isStoreNew === true);
   const routes = copy.guardPeers(peerRoutes({ member, raft: peers.routes, cluster }));
   const guard =
-    plan.phase !== 'starting' && loneFounder.needsGuard(config, memberId)
+    following === undefined && member.needsFoundingGuard()
       ? guardFounding(config.dataDir, memberId, member.peerApi, routes)
       : following?.guard(member, routes);
   peerHttp.set(guard?.listener ?? routes);

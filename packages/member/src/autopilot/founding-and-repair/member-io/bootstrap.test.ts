@@ -120,7 +120,8 @@ describe('a founder', () => {
   });
 
   it('that was added to a running cluster joins it', async () => {
-    says(B, [record(1n, A, { name: 'a' }), record(2n, B, { name: 'b' }), record(5n, C)]);
+    for (const url of [A, B])
+      says(url, [record(1n, A, { name: 'a' }), record(2n, B, { name: 'b' }), record(5n, C)]);
     expect(await begin(configOf('new'))).toMatchObject({ joining: { memberId: 5n } });
   });
 
@@ -158,7 +159,8 @@ describe('a founder', () => {
     });
     expect(await refusal({ ...config, forceNewCluster: true })).toBe(first);
     // The remedy of that error still works on this data directory.
-    says(B, [record(1n, A, { name: 'a' }), record(2n, B, { name: 'b' }), record(3n, C)]);
+    for (const url of [A, B])
+      says(url, [record(1n, A, { name: 'a' }), record(2n, B, { name: 'b' }), record(3n, C)]);
     expect(await begin(configOf('existing'))).toMatchObject({ joining: { memberId: 3n } });
   });
 
@@ -213,6 +215,7 @@ describe('a member that joins', () => {
   const members = [record(1n, A, { name: 'a' }), record(2n, B, { name: 'b' }), record(3n, C)];
 
   it('learns from the others who it is, and who they are', async () => {
+    says(A, members);
     says(B, members);
     expect(await begin(configOf('existing'))).toEqual({
       type: 'joining',
@@ -239,9 +242,27 @@ describe('a member that joins', () => {
     expect(await refusal(configOf('existing'))).toBe('none');
   });
 
+  it('as a voter does not believe a single member, which may lag', async () => {
+    says(A, members);
+    expect(await refusal(configOf('existing'))).toBe(
+      `these members have not confirmed that this member has never run: ${B}`,
+    );
+    expect(await refusal(configOf('existing', { strictFounding: false }))).toBe('none');
+    says(B, [...members.slice(0, 2), record(3n, C, { clientUrls: ['http://10.0.0.3:2379'] })]);
+    expect(await refusal(configOf('existing'))).toBe('member 3 has already been bootstrapped');
+  });
+
+  it('does not wait for a silent voter once a majority of the others has responded', async () => {
+    const D = 'http://10.0.0.4:2380';
+    for (const url of [A, B]) says(url, [...members, record(4n, D)]);
+    silent.add(`${D}/members`);
+    const initialCluster = [...configOf('existing').initialCluster, { name: 'd', peerUrls: [D] }];
+    expect(await refusal(configOf('existing', { initialCluster }))).toBe('none');
+  });
+
   it('is matched by address, whatever the others are called, and through names of hosts', async () => {
     says(A, [record(1n, 'http://a.example:2380'), record(2n, B), record(3n, C)]);
-    says('http://a.example:2380', []);
+    for (const url of ['http://a.example:2380', B]) says(url, members);
     hosts.set('a.example', '10.0.0.1');
     expect(await begin(configOf('existing'))).toMatchObject({ joining: { memberId: 3n } });
   });
@@ -304,6 +325,8 @@ describe('a member that joins', () => {
     ['not_decided', 'false', 'incompatible with current running cluster'],
   ])('of version %s, downgrade enabled %s: %s', async (version, downgrade, outcome) => {
     says(A, members, version);
+    says(B, members, version);
+    answers.delete(`${B}/downgrade/enabled`);
     answers.set(`${A}/downgrade/enabled`, downgrade);
     expect(await refusal(configOf('existing'))).toBe(outcome);
   });

@@ -59,8 +59,13 @@ export async function runWithoutData(
     hasHost,
     hasBackup: host.findBackup !== undefined,
     canLogIn: host.logIn !== undefined,
+    keptOriginal: host.keptOriginal,
   });
-  const known = readClusterFile(ports.fileSystem, flags.memberDir);
+  const recorded = readClusterFile(ports.fileSystem, flags.memberDir);
+  const isShown = entry.type === 'found' && host.keptOriginal !== undefined;
+  const known = isShown
+    ? { ...recorded, clusterId: recorded.clusterId ?? entry.clusterId }
+    : recorded;
   const record = readFoundingFile(ports.fileSystem, flags.memberDir);
   const instance = readInstance(ports.fileSystem, config);
   const start = { known, record, instance, damage: undefined, nonce: host.newSecret() };

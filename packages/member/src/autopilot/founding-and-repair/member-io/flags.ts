@@ -11,6 +11,7 @@ export interface Abilities {
   readonly hasHost: boolean;
   readonly hasBackup: boolean;
   readonly canLogIn: boolean;
+  readonly keptOriginal?: string | undefined;
 }
 
 /** Whether no other machine can reach this URL. */
@@ -57,6 +58,7 @@ export function flagsOf(config: MemberConfig, entry: Entry, abilities: Abilities
     listens: hasAutopilot || (abilities.hasHost && !config.initialAdvertisePeerUrls.every(isLocal)),
     hasBackup: abilities.hasBackup,
     canLogIn: abilities.canLogIn,
+    keptOriginal: abilities.keptOriginal,
     electionTimeoutMs: config.electionTimeoutMs,
   };
 }

@@ -20,6 +20,8 @@ export interface RepairHost {
   setAside(lost: Lost): Promise<string>;
   /** Logs in as the configured user, and resolves with the token. It is absent if no user is configured. */
   readonly logIn?: (clientUrls: readonly string[]) => Promise<string>;
+  /** The folder in which a takeover has kept etcd's files, if the data directory has one. It shows that a cluster has run here. */
+  readonly keptOriginal?: string | undefined;
   /** Resolves with the address of the configured backup if it has files of this cluster, or with `isAny` of any cluster. */
   readonly findBackup?: (clusterId: ClusterId, isAny?: boolean) => Promise<string | undefined>;
   /**

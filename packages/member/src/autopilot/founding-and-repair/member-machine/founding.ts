@@ -200,7 +200,7 @@ function neverFound(move: Move, sightings: readonly Sighting[]): MemberStep {
   const refusal = clusterExists(flags, memory.known.clusterId, address);
   if (memory.urls.length === 0) return move.refuse(refusal);
   const silence = silenceIn(sightings);
-  return address === undefined
+  return address === undefined && flags.keptOriginal === undefined
     ? move.waiting(silence, NO_DATA_HINT).survey()
     : move.waiting(`${refusal.message}, and ${silence}`, refusal.hint, STUCK_PAUSE_MS).survey();
 }

@@ -85,23 +85,30 @@ export function cannotRepair(
 
 /** `address` is that of the backup, if it is what shows the cluster. */
 export function clusterExists(
-  { memberDir, entry, hasBackup }: Flags,
+  { memberDir, entry, hasBackup, keptOriginal }: Flags,
   clusterId: ClusterId | undefined,
   address: string | undefined,
 ): Refusal & { readonly hint: string } {
   const cluster = clusterId === undefined ? 'its cluster' : `its cluster ${hexOf(clusterId)}`;
   const isStrict = entry.type === 'found' && entry.isStrict;
   const change = `another --initial-cluster-token${hasBackup ? ' and an empty --backup-dir' : ''}`;
+  const [sign, folders] =
+    keptOriginal === undefined
+      ? [`it has learned that ${cluster} exists`, memberDir]
+      : [
+          `${keptOriginal} shows that a member of a cluster has run here`,
+          `${memberDir} and ${keptOriginal}`,
+        ];
   return {
     code: 'damaged_data',
     message:
       address === undefined
-        ? `this member has no data, but it has learned that ${cluster} exists`
+        ? `this member has no data, but ${sign}`
         : `this member has no data, but ${address} has a backup of ${isStrict ? 'an existing cluster' : cluster}`,
     hint:
       `${CHECK_MOUNT}, and start the other members if there are any. If all members have lost their data, restore a backup: with "kvutl cluster recover" if the cluster has a folder, ` +
       `and otherwise stop them, move ${memberDir} away, and use "kvutl snapshot restore" (see "Restore a cluster" in the manual). ` +
-      `To found a new, empty cluster instead, stop all members, move ${memberDir} away on each, and use ${change}`,
+      `To found a new, empty cluster instead, stop all members, move ${folders} away on each, and use ${change}`,
   };
 }
 

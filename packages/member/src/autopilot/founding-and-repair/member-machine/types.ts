@@ -57,6 +57,8 @@ export interface Flags {
   readonly listens: boolean;
   readonly hasBackup: boolean;
   readonly canLogIn: boolean;
+  /** See `RepairHost.keptOriginal`. */
+  readonly keptOriginal?: string | undefined;
   readonly electionTimeoutMs: number;
 }
 
