@@ -99,6 +99,8 @@ it('without autopilot, all history stays until the store has nine tenths of its 
   expect((await readFirst()).kvs).toHaveLength(1);
   await overwrite(5);
   await expect(readFirst()).rejects.toThrow('compacted');
+  // Only the oldest history has gone.
+  await member.call(kvService.range, range('k', '', { revision: 10n }));
 });
 
 describe('a NOSPACE that a member raised', () => {

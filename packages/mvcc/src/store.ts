@@ -66,6 +66,7 @@ import {
 } from './copies/prepared-store.js';
 import { NewestView, PastView, RevisionPin } from './reads/read-view.js';
 import { raiseFormat } from './writes/raise-format.js';
+import { measureHistory } from './reads/history-sizes.js';
 import { visitRecordSizes, type SizeVisitor } from './reads/record-sizes.js';
 import { recover, hasRecords, restoreIndexNow } from './recovery/recovery.js';
 import { shrinkInSteps } from './maintenance/shrink.js';
@@ -452,6 +453,14 @@ export class MvccStore {
    */
   visitSizes(prefix: Key, visit: SizeVisitor, afterRevision = 0): Steps<void> {
     return visitRecordSizes(this.#core, prefix, visit, afterRevision);
+  }
+
+  /**
+   * Estimates how many bytes a compaction would free at each of these ascending revisions, which may end with Infinity. It counts values
+   * before their compression, reads only the key index, and works in steps of about half a millisecond.
+   */
+  measureHistory(revisions: readonly number[]): Steps<number[]> {
+    return measureHistory(this.#core, revisions);
   }
 
   /**

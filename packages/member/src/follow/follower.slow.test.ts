@@ -245,6 +245,11 @@ describe('room for history', () => {
     const { state, ports } = bench.context;
     reportSource(bench, 0, 3);
     state.store.size = () => ({ bytes: 3 * GIB, inUseBytes: 3 * GIB, logBytes: 0 });
+    state.store.measureHistory = function* (revisions) {
+      yield;
+      return revisions.map(() => GIB);
+    };
+    await write(bench.source, 'd', 'e');
     ports.fileSystem.freeBytes = () => 4 * GIB;
     await bench.clock.advance(3000);
     expect(await bench.status()).toMatchObject({ state: 'following', oldestRevision: 1n });
@@ -263,6 +268,10 @@ describe('room for history', () => {
     await bench.source.call(kvService.put, put('live', 'x'.repeat(240_000)));
     await write(bench.source, 'a', 'b', 'c');
     await bench.clock.advance(10_000);
+    // Discarding so little history would not help.
+    expect((await bench.status()).oldestRevision).toBe(1n);
+    await write(bench.source, 'x'.repeat(50_000), 'e', 'f');
+    await bench.clock.advance(10_000);
     expect(bench.logged.filter(({ message }) => message.includes('is shorter'))).toHaveLength(1);
     await expect(bench.call(followService.compare, {})).rejects.toThrow(
       'larger --quota-backend-bytes',
@@ -276,7 +285,7 @@ describe('room for history', () => {
     bench.config = { ...bench.config, quotaBackendBytes: 600_000 };
     await bench.follow();
     await write(bench.source, 'd');
-    await compact(bench.source, 5);
+    await compact(bench.source, 8);
     await bench.clock.advance(2000);
     expect((await bench.status()).historyProblem).toBeUndefined();
     expect((await bench.call(followService.compare, {})).difference).toBeUndefined();

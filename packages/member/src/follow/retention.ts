@@ -1,10 +1,11 @@
 /** Decides how much history a follower keeps, and whether it has room for more. The source's compactions play no part in that. */
-import { errorOf, humanBytes, SteadyClock } from '@kv/base';
+import { errorOf, humanBytes, sleep, SteadyClock } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import type { HistoryLimit } from '../requests/features/following.js';
 import { RequestField } from '../requests/request-field.js';
 import { encodeCompact } from '../requests/state-codec.js';
 import { DEFAULT_QUOTA_BYTES } from '../state/quota.js';
+import { findRoom, WORTHWHILE_PART_MIN } from '../tasks/compaction/room.js';
 import { change, propose, recordOf, type FollowerParts } from './parts.js';
 import { FollowError } from './ports.js';
 import { shortHistoryOf } from './short-history.js';
@@ -20,12 +21,15 @@ const RAISED_FACTOR = 1.1;
 const QUOTA_PART = 0.7;
 /** History is also given up above this part of the memory use at which a member refuses data. */
 const MEMORY_PART = 0.9;
-/** A compaction for space removes this part of the revisions. */
+/** Memory does not follow the size of the history, so a compaction for memory removes this part of the revisions. */
 const REMOVED_PART = 0.25;
 /** Freed memory shows only after a garbage collection, so compactions for memory are this many checks apart. */
 const MEMORY_CHECKS = 3;
 /** A compaction examines every record below its revision, so old history is removed in this many steps per retention period. */
 const STEPS_PER_PERIOD = 24;
+
+/** The limit that is exceeded, and the revision at which to compact for it. */
+type Cut = readonly [limit: HistoryLimit, revision: number];
 
 export class Retention {
   /** Why the follower must not apply more, or undefined if it has room. */
@@ -35,6 +39,9 @@ export class Retention {
   #timeDueMs = 0;
   #memoryDueMs = 0;
   #surveyDueMs = 0;
+  /** The last search for room, if it has found none. */
+  #futile:
+    { readonly atMs: number; readonly revision: number; readonly excessBytes: number } | undefined;
   /** The limit of which this process has last warned. */
   #warnedOf: HistoryLimit['of'] | undefined;
 
@@ -51,10 +58,10 @@ export class Retention {
     const { inUseBytes } = store.size();
     this.shortage = await this.#findShortage(inUseBytes);
     if (store.finishedCompactRevision < store.compactRevision) return;
-    const exceeded = this.#exceededLimit(inUseBytes);
-    if (exceeded === undefined) await this.#reviewCut();
     const oldest = Math.max(1, store.compactRevision);
-    const forSpace = exceeded ? oldest + Math.ceil(REMOVED_PART * (store.revision - oldest)) : 0;
+    const [exceeded, forSpace = 0] =
+      (await this.#cutForSize(inUseBytes)) ?? this.#cutForMemory() ?? [];
+    if (exceeded === undefined) await this.#reviewCut();
     // The events of the newest revision must stay, because a new watch is compared with them.
     const revision = Math.min(
       Math.max(forSpace, this.#revisionForAge(currentMs)),
@@ -115,14 +122,46 @@ export class Retention {
     return { of: 'memory', bytes: Math.round(bytes) };
   }
 
-  #exceededLimit(inUseBytes: number): HistoryLimit | undefined {
-    const { context, settings, clock } = this.#parts;
+  async #cutForSize(usedBytes: number): Promise<Cut | undefined> {
+    const { context, settings, clock, signal } = this.#parts;
+    const { store } = context.state;
     const limit = this.#sizeLimit();
-    if (inUseBytes > limit.bytes) return limit;
+    const excessBytes = usedBytes - limit.bytes;
+    if (excessBytes <= 0) return undefined;
+    // A search visits the whole key index. A deletion frees much more than it writes, so time makes another one due too.
+    const search = { atMs: clock.monotonicMs(), revision: store.revision, excessBytes };
+    const last = this.#futile;
+    const isDue =
+      last === undefined ||
+      excessBytes - last.excessBytes >= (WORTHWHILE_PART_MIN * limit.bytes) / 2 ||
+      (search.revision > last.revision && search.atMs - last.atMs >= settings.checkIntervalMs);
+    if (!isDue) return undefined;
+    const quotaBytes = context.quota.limitBytes;
+    const steps = findRoom(store, store.revision - 1, {
+      usedBytes,
+      markBytes: limit.bytes,
+      limitBytes: limit.of === 'quota' ? quotaBytes : limit.bytes,
+      resumeBytes: quotaBytes,
+    });
+    let step = steps.next();
+    while (step.done !== true) {
+      await sleep(clock, 0);
+      signal.throwIfAborted();
+      step = steps.next();
+    }
+    const { compactAt } = step.value;
+    this.#futile = compactAt === undefined ? search : undefined;
+    return compactAt === undefined ? undefined : [limit, compactAt];
+  }
+
+  #cutForMemory(): Cut | undefined {
+    const { context, settings, clock } = this.#parts;
     if (context.quota.memoryPart <= MEMORY_PART || clock.monotonicMs() < this.#memoryDueMs)
       return undefined;
     this.#memoryDueMs = clock.monotonicMs() + MEMORY_CHECKS * settings.checkIntervalMs;
-    return this.#memoryLimit();
+    const { revision, compactRevision } = context.state.store;
+    const oldest = Math.max(1, compactRevision);
+    return [this.#memoryLimit(), oldest + Math.ceil(REMOVED_PART * (revision - oldest))];
   }
 
   /** Forgets the last cut once its limit was raised, or the history has its full length again. */

@@ -259,6 +259,29 @@ export class KeyHistories {
     }
   }
 
+  /**
+   * Visits a key's older records whose sequence numbers are below `seq`, from the newest to the oldest, until `visit` returns false. A size
+   * of 0 is unknown.
+   */
+  forEachBelow(
+    history: number,
+    seq: number,
+    visit: (main: number, signedSeq: number, bytes: number) => boolean,
+  ): void {
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      const { numbers, words } = this.#pool.slab(block);
+      const first = unitOf(block) + HEAD_UNITS;
+      if (Math.abs(numbers[first + 1] ?? 0) >= seq) continue;
+      for (let position = this.#count(block) - 1; position >= 0; position--) {
+        const unit = first + REVISION_UNITS * position;
+        const signedSeq = numbers[unit + 1] ?? 0;
+        if (Math.abs(signedSeq) >= seq) continue;
+        const bytes = (words[2 * unit + VERSION_AND_SIZE_WORD] ?? 0) & SIZE_MAX;
+        if (!visit(numbers[unit] ?? 0, signedSeq, bytes)) return;
+      }
+    }
+  }
+
   #count(block: number): number {
     return this.#pool.slab(block).words[wordOf(block) + COUNT_WORD] ?? 0;
   }

@@ -216,6 +216,21 @@ export class KeyIndex {
     this.#histories.forEach(this.#entries.history(entry), visit);
   }
 
+  /**
+   * Visits a key's records whose sequence numbers are below `seq`, newest first, until `visit` returns false. `bytes` is as in `bytesOf`.
+   */
+  forEachRecordBelow(
+    entry: number,
+    seq: number,
+    visit: (main: number, signedSeq: number, bytes: number) => boolean,
+  ): void {
+    const entries = this.#entries;
+    const newest = entries.signedSeq(entry);
+    if (Math.abs(newest) >= seq || visit(entries.main(entry), newest, entries.newestBytes(entry))) {
+      this.#histories.forEachBelow(entries.history(entry), seq, visit);
+    }
+  }
+
   /** Visits the signed sequence numbers of a key's records in the revisions `[from, to]`, newest first, until `visit` returns false. */
   forEachRecordIn(
     entry: number,

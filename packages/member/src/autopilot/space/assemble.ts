@@ -12,7 +12,7 @@ export interface SpaceTasks {
 
 export function assembleSpace(context: MemberContext, scheduler: Scheduler): SpaceTasks {
   const warning = new SpaceWarning(context, scheduler);
-  const keeper = new SpaceKeeper(context);
+  const keeper = new SpaceKeeper(context, scheduler);
   const clearer = new AlarmClearer(context);
   const { config, ports } = context;
   ports.metrics

@@ -1,7 +1,10 @@
 /**
  * Goal: autopilot never removes protected history, and no write is refused while the live data and the protected history fit the quota.
+ * It discards only as much history as is needed, and only if that helps.
  * Method: seeded workloads on a model of a store that knows the exact age of every version, and whose compactions take time.
  */
+import type { Steps } from '@kv/mvcc';
+import { finishSteps } from '@kv/mvcc/internal';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ALLOWANCE_PART_MAX, CompactionPolicy } from './compaction-policy.js';
@@ -18,6 +21,7 @@ class Model {
   putBytes = 0;
   usedBytes = 0;
   memoryPart = 0;
+  hasAlarm = false;
   compactions = 0;
   allowanceBytes = 0;
   policy: CompactionPolicy;
@@ -32,7 +36,7 @@ class Model {
 
   constructor(compactionMs = 0, isEarly = true) {
     this.isEarly = isEarly;
-    this.policy = new CompactionPolicy(QUOTA, AGE_MS, isEarly);
+    this.policy = new CompactionPolicy(this, QUOTA, AGE_MS, isEarly);
     this.compactionMs = compactionMs;
   }
 
@@ -40,6 +44,19 @@ class Model {
   get neededBytes(): number {
     const old = this.#history.filter(({ atMs }) => this.nowMs - atMs >= AGE_MS);
     return this.usedBytes - old.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  get historyBytes(): number {
+    return this.#history.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  *measureHistory(revisions: readonly number[]): Steps<number[]> {
+    yield;
+    let [sum, at] = [0, 0];
+    return revisions.map((revision) => {
+      for (let old; (old = this.#history[at]) && old.revision <= revision; at++) sum += old.bytes;
+      return sum;
+    });
   }
 
   /** Returns false if the quota refuses the write. With 0 bytes, it is a deletion, which is never refused. */
@@ -58,7 +75,7 @@ class Model {
   }
 
   restart(): void {
-    this.policy = new CompactionPolicy(QUOTA, AGE_MS, this.isEarly);
+    this.policy = new CompactionPolicy(this, QUOTA, AGE_MS, this.isEarly);
     this.putBytes = this.allowanceBytes = 0;
   }
 
@@ -78,8 +95,9 @@ class Model {
     const { nowMs, revision, compactRevision, putBytes, usedBytes, memoryPart } = this;
     const isCompacting = this.#removesAtMs !== undefined;
     const now = { nowMs, revision, compactRevision, putBytes, usedBytes, memoryPart, isCompacting };
-    const { compactAt, allowanceBytes } = this.policy.observe(now);
-    this.allowanceBytes = allowanceBytes;
+    const decision = this.policy.observe({ ...now, hasAlarm: this.hasAlarm, isBusy: false });
+    this.allowanceBytes = decision.allowanceBytes;
+    const compactAt = decision.search ? finishSteps(decision.search) : decision.compactAt;
     if (compactAt === undefined) return;
     const youngest = this.#history.findLast((version) => version.revision <= compactAt);
     expect(nowMs - (youngest?.atMs ?? -Infinity)).toBeGreaterThanOrEqual(AGE_MS);
@@ -145,21 +163,65 @@ it('live data alone are refused at the quota, and deleting them makes room', () 
   for (; model.put(keys, 10_000); keys++) model.tick();
   expect(model.usedBytes).toBeGreaterThan(0.99 * QUOTA);
   expect(model.usedBytes).toBeLessThan(1.01 * QUOTA);
+  expect(model.compactions).toBe(0);
   for (let key = 0; key < keys; key++) model.put(key, 0);
   for (let ms = 0; ms < AGE_MS + 2000; ms += TICK_MS) model.tick();
-  expect(model.usedBytes).toBeLessThan(0.1 * QUOTA);
+  expect(model.usedBytes).toBeLessThan(0.9 * QUOTA);
 });
 
-it('a large store with few writes is compacted once per protected age, and an idle one is left alone', () => {
+it.each([5, 40, 70, 85, 92].flatMap((live) => [[live, false] as const, [live, true] as const]))(
+  'history keeps half of the room that live data of %i %% leave, early: %s',
+  (livePercent, isEarly) => {
+    const model = new Model(200, isEarly);
+    model.put(0, (livePercent * QUOTA) / 100);
+    const fitsBytes = QUOTA - model.usedBytes;
+    let leastBytes = Infinity;
+    while (model.compactions < 10) {
+      expect(model.put(1, Math.floor(fitsBytes / 1000))).toBe(true);
+      model.tick();
+      if (model.compactions > 0) leastBytes = Math.min(leastBytes, model.historyBytes);
+    }
+    expect(leastBytes).toBeGreaterThan(fitsBytes / 2);
+  },
+);
+
+it('a few large versions among many small ones are not discarded together', () => {
+  const model = new Model(0, false);
+  for (let n = 0; n < 20_000; n++) model.put(0, 1);
+  while (model.usedBytes < 0.9 * QUOTA) model.put(1, QUOTA / 100);
+  const burst = model.revision;
+  for (let n = 0; n < 2000; n++) model.put(0, 1);
+  model.compact(20_001);
+  model.tick();
+  while (model.usedBytes < 0.9 * QUOTA) model.put(2, QUOTA / 100);
+  for (let n = 0; n < 3; n++) model.tick(AGE_MS);
+  expect(model.compactRevision).toBeLessThan(burst);
+  expect(model.usedBytes).toBeGreaterThan(0.835 * QUOTA);
+  expect(model.usedBytes).toBeLessThan(0.85 * QUOTA);
+});
+
+it.each([
+  [88, true],
+  [92, false],
+])('during an alarm beside live data of %i %%, history goes to end it: %s', (livePercent, ends) => {
   const model = new Model();
-  model.put(0, 0.8 * QUOTA);
+  model.put(0, (livePercent * QUOTA) / 100);
+  while (model.usedBytes < 0.95 * QUOTA) model.put(1, 10_000);
+  for (let n = 0; n < 3; n++) model.tick(AGE_MS);
+  expect(model.compactions).toBe(0);
+  model.hasAlarm = true;
+  for (let n = 0; n < 3; n++) model.tick(AGE_MS);
+  expect([model.compactions > 0, model.usedBytes < 0.9 * QUOTA]).toEqual([ends, ends]);
+});
+
+it('a store that its live data fill is not compacted for a little history', () => {
+  const model = new Model();
+  model.put(0, 0.95 * QUOTA);
   for (let ms = 0; ms < 10 * AGE_MS; ms += TICK_MS) {
     model.put(1, 10);
     model.tick();
   }
-  for (let ms = 0; ms < 10 * AGE_MS; ms += TICK_MS) model.tick();
-  expect(model.compactions).toBeGreaterThanOrEqual(9);
-  expect(model.compactions).toBeLessThanOrEqual(11);
+  expect(model.compactions).toBe(0);
 });
 
 it('a store far below its quota is compacted only when memory is short', () => {

@@ -3,11 +3,15 @@
  * pages to the file system. Every member does so for its own store, because sizes and quotas can differ between members.
  */
 import { errorOf, formatDuration, PeriodicTask, type Counter } from '@kv/base';
+import type { Scheduler } from '@kv/load';
+import type { Steps } from '@kv/mvcc';
+import { MEMBER_ITSELF } from '../../pipeline/fairness/assemble.js';
+import { isReplaced } from '../../pipeline/status.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeCompact } from '../../requests/state-codec.js';
 import type { MemberContext } from '../../context/context.js';
 import { sizeFields } from '../../tasks/compaction/size-fields.js';
-import { CompactionPolicy, LOWER_MARK } from './compaction-policy.js';
+import { CompactionPolicy, LOWER_MARK, type Decision } from './compaction-policy.js';
 
 /** Kubernetes expects to find five minutes of history. */
 const DEFAULT_PROTECTED_MS = 300_000;
@@ -21,6 +25,7 @@ const RETRY_MS = 1000;
 
 export class SpaceKeeper {
   readonly #context: MemberContext;
+  readonly #scheduler: Scheduler;
   readonly #protectedMs: number;
   /** Undefined with `--keep-history`. */
   readonly #policy: CompactionPolicy | undefined;
@@ -29,14 +34,20 @@ export class SpaceKeeper {
   #compactFromMs = -Infinity;
   readonly #defragmentation: PeriodicTask;
 
-  constructor(context: MemberContext) {
+  constructor(context: MemberContext, scheduler: Scheduler) {
     this.#context = context;
+    this.#scheduler = scheduler;
     this.#defragmentation = new PeriodicTask(context.ports.clock);
     const { autopilot = false, autopilotProtectedHistoryMs, keepHistory = false } = context.config;
     this.#protectedMs = autopilotProtectedHistoryMs ?? DEFAULT_PROTECTED_MS;
     this.#policy = keepHistory
       ? undefined
-      : new CompactionPolicy(context.quota.limitBytes, this.#protectedMs, autopilot);
+      : new CompactionPolicy(
+          context.storage.store,
+          context.quota.limitBytes,
+          this.#protectedMs,
+          autopilot,
+        );
     this.#compactions = context.ports.metrics.counter(
       'kv_autopilot_compactions_total',
       'Compactions that this member has started because it was near its quota or its memory limit.',
@@ -46,20 +57,23 @@ export class SpaceKeeper {
   tick(nowMs: number): void {
     const { storage, state } = this.#context;
     const isCompacting = storage.store.finishedCompactRevision < storage.store.compactRevision;
-    const compactAt = this.#observe(nowMs, isCompacting);
     // During CORRUPT, compactions are refused, and the store is evidence.
-    if (state.alarms.inForce('corrupt')) return;
-    if (compactAt !== undefined && nowMs >= this.#compactFromMs) this.#compact(compactAt);
+    const isCorrupt = state.alarms.inForce('corrupt');
+    const isBusy = isCorrupt || nowMs < this.#compactFromMs;
+    const { compactAt, search } = this.#observe(nowMs, isCompacting, isBusy);
+    if (isCorrupt) return;
+    if (compactAt !== undefined) this.#compact(compactAt);
+    else if (search !== undefined) this.#search(search);
     else if (!isCompacting && this.#defragmentation.isDue) this.#defragmentIfDue();
   }
 
-  /** Passes the policy's decision on to the quota, and returns the revision at which to compact, if any. */
-  #observe(nowMs: number, isCompacting: boolean): number | undefined {
-    if (this.#policy === undefined) return undefined;
-    const { quota, storage } = this.#context;
+  /** Passes the policy's decision on to the quota, and returns it. */
+  #observe(nowMs: number, isCompacting: boolean, isBusy: boolean): Partial<Decision> {
+    if (this.#policy === undefined) return {};
+    const { quota, storage, state } = this.#context;
     const { store } = storage;
     this.#policy.quotaBytes = quota.limitBytes;
-    const { compactAt, allowanceBytes } = this.#policy.observe({
+    const decision = this.#policy.observe({
       nowMs,
       revision: store.revision,
       compactRevision: store.compactRevision,
@@ -67,10 +81,29 @@ export class SpaceKeeper {
       putBytes: store.work.putBytes,
       usedBytes: quota.sizeBytes,
       memoryPart: quota.memoryPart,
+      hasAlarm: state.alarms.isAny && state.alarms.automatic('nospace').length > 0,
+      isBusy,
     });
-    quota.allowanceBytes = allowanceBytes;
+    quota.allowanceBytes = decision.allowanceBytes;
     quota.needsCompaction = quota.diskPart >= (1 + LOWER_MARK) / 2;
-    return compactAt;
+    return decision;
+  }
+
+  #search(steps: Steps<number | undefined>): void {
+    this.#compactFromMs = Infinity;
+    this.#scheduler.step(MEMBER_ITSELF, () => {
+      if (this.#context.signal.aborted) return;
+      this.#compactFromMs = -Infinity;
+      try {
+        const step = steps.next();
+        if (step.done !== true) this.#search(steps);
+        else if (step.value !== undefined) this.#compact(step.value);
+      } catch (error) {
+        // Unless a snapshot merely replaced the store, the member must stop, because it cannot read its data.
+        if (isReplaced(error)) this.#policy?.retry();
+        else this.#context.fail(error);
+      }
+    });
   }
 
   #compact(revision: number): void {
@@ -95,6 +128,7 @@ export class SpaceKeeper {
       },
       failed: (failure) => {
         this.#compactFromMs = clock.monotonicMs() + RETRY_MS;
+        this.#policy?.retry();
         logger.log('warn', 'failed to compact old history', { ...fields, error: failure });
       },
     });

@@ -74,7 +74,7 @@ export class SpaceWarning {
       'measured-over': secondsText(now.atMs - since.atMs),
       hint:
         config.keepHistory !== true
-          ? 'history older than --autopilot-protected-history is compacted near the quota; if the keys or the newer history do not fit, delete keys or raise --quota-backend-bytes'
+          ? 'near the quota, the oldest history is compacted, but none within --autopilot-protected-history; if the keys or the newer history do not fit, delete keys or raise --quota-backend-bytes'
           : 'compact history, delete keys, or raise --quota-backend-bytes; `kvctl top` shows the space of each prefix',
     });
   }

@@ -251,7 +251,7 @@ export const FEATURE_FLAGS = [
     name: 'autopilot-protected-history',
     type: 'duration',
     default: '5m0s',
-    text: 'History older than this is compacted when the store is near its quota, with or without --autopilot. Kubernetes needs at least 5m. Set the same value on all members.',
+    text: 'History older than this may be compacted, oldest first, when the store is near its quota, with or without --autopilot. Kubernetes needs at least 5m. Set the same value on all members.',
     isOwn: true,
     fields: { member: 'autopilotProtectedHistoryMs' },
     min: '1s',
