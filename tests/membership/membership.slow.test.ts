@@ -93,7 +93,7 @@ describe('a cluster of ours', () => {
       expect(evicted.lines.at(-1)?.['hint']).toContain('the only copy of acknowledged writes');
       cluster.members = [survivor];
       expect((await survivor.client.members()).map(({ ID }) => ID)).toEqual([survivor.id]);
-      expect((await survivor.client.hash()).revision).toBe(revision);
+      expect((await survivor.client.hash()).revision).toBe(revision + 1_000_000_000n);
       await survivor.kill();
       await survivor.start();
       await cluster.add({ through: survivor });

@@ -906,8 +906,10 @@ describe('a member that may found its cluster again', () => {
       { id: 'may-found-again', evidence: [expect.stringContaining('lists only itself')] },
     ]);
     const facts = factsOf([founder]);
-    const members = { value: facts.members.value?.slice(0, 1) ?? [] };
-    expect(idsOf(diagnose({ ...facts, members }, LIMITS, []))).not.toContain('may-found-again');
+    const endpoints = facts.endpoints
+      .slice(0, 1)
+      .map((each) => ({ ...each, members: { value: each.members.value?.slice(0, 1) ?? [] } }));
+    expect(idsOf(diagnose({ ...facts, endpoints }, LIMITS, []))).not.toContain('may-found-again');
   });
 });
 

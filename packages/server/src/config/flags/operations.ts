@@ -316,6 +316,7 @@ export const UNSAFE_FLAGS = [
     type: 'bool',
     default: 'false',
     text: 'Let --force-new-cluster act even if the previous start had it too, as in etcd. It is meant for an agent that passes that flag only to recover a lost quorum. A flag that is left in place then removes the other members whenever they have no leader.',
+    overrules: true,
     isOwn: true,
     fields: { member: 'forceNewClusterAgain' },
   },
@@ -324,6 +325,7 @@ export const UNSAFE_FLAGS = [
     type: 'uint',
     default: String(BUMP_STEP) as string,
     text: 'Number of revisions that --force-new-cluster skips and marks as compacted if it removes another voter, so that fencing tokens keep rising and watchers start over. If the flag is not set, the default is added as often as it takes to pass the revisions of all histories in --backup-dir. With 0, the history is kept and revisions repeat, as in etcd.',
+    overrules: true,
     isOwn: true,
   },
   {
