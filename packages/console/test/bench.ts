@@ -122,6 +122,40 @@ export class Tab {
     await this.page.evaluate('releaseMessages()');
   }
 
+  /** Holds back the page's HTTP requests whose address contains `path`. */
+  async holdRequests(path: string): Promise<void> {
+    await this.page.evaluate((part) => {
+      const send = fetch;
+      const released = new Promise((resolve) =>
+        Reflect.set(globalThis, 'releaseRequests', resolve),
+      );
+      globalThis.fetch = async (target, options) => {
+        if ((target instanceof Request ? target.url : String(target)).includes(part))
+          await released;
+        return send(target, options);
+      };
+    }, path);
+  }
+
+  async releaseRequests(): Promise<void> {
+    await this.page.evaluate('releaseRequests()');
+  }
+
+  /** The matching elements of which the top or the bottom is outside of the window, scrolled away or covered. */
+  outOfSight(selector: string): Promise<string[]> {
+    return this.page.$$eval(selector, (all) =>
+      all
+        .filter((each) => {
+          const { left, width, top, bottom } = each.getBoundingClientRect();
+          const heights = [top + 2, bottom - 2];
+          return heights.some(
+            (y) => !each.contains(document.elementFromPoint(left + width / 2, y)),
+          );
+        })
+        .map((each) => each.textContent),
+    );
+  }
+
   /** The text in a field, or undefined while there is no such field. */
   value(selector: string): Promise<string | undefined> {
     return this.page.evaluate(

@@ -67,6 +67,7 @@ describe('the cluster in the console', needs(needChromium()), () => {
     await tab.press(id);
     await tab.lists('.lease-keys', [holder.key]);
     await tab.press('Revoke');
+    await tab.sees('deletes its 1 key', 'dialog');
     await tab.press('Revoke lease');
     await (await waiting).release();
     await tab.sees('No lease has this ID');

@@ -111,7 +111,7 @@ describe('the view of queues', needs(needChromium()), () => {
     expect(await tab.texts('.gap')).toEqual([expect.stringContaining('below far/shop/ that may')]);
     for (const name of ['far/shop', 'misspelled']) {
       await tab.go(`queues?name=${name}`);
-      await tab.sees(new RegExp(`Queue ${name} .*No queue has keys under this name`));
+      await tab.sees(new RegExp(`Queue ${name} .*No jobs or schedules`));
     }
   });
 
@@ -127,7 +127,7 @@ describe('the view of queues', needs(needChromium()), () => {
       await tab.sees(new RegExp(`Queue ${name} .*below ${name}/ that may be jobs.*as far as`));
     }
     await tab.go('queues?name=unsure/shop');
-    await tab.sees(/Queue unsure\/shop .*No queue has keys under this name An empty/);
+    await tab.sees(/Queue unsure\/shop .*No jobs or schedules A queue has no keys/);
   });
 
   it('lists the jobs of every state, and finds each by its ID', async () => {

@@ -133,6 +133,9 @@ export function identityOf({
 
 const PREVIEW_BYTES = 120;
 
+/** Whether `previewOf` shows only the beginning of a value. */
+export const isCut = ({ length }: Bytes | Uint8Array): boolean => length > PREVIEW_BYTES;
+
 /** Describes a value in one short line. Its first 256 bytes suffice. */
 export function previewOf(bytes: Bytes, key: Bytes = ''): string {
   const kind = protobufKindOf(bytes);

@@ -2,7 +2,7 @@
 import { QueueSurvey, type SurveyedJob } from '@kv/client/browser-admin';
 import { spanOfPrefix, type Bytes } from '@kv/ctl/browser';
 import { pause } from '../data/clock.js';
-import { isOutage } from './problems.js';
+import { isInDoubt, isOutage } from './problems.js';
 import { inspectorOf } from './queues.js';
 import type { Session } from './session.js';
 
@@ -40,51 +40,87 @@ export interface Progress {
   readonly isWaiting: boolean;
 }
 
+/** What became of the jobs that a run has come to. */
+export interface Tally {
+  /** The store has confirmed that this run changed them. */
+  readonly done: number;
+  /** They had left the failed jobs when the run's request arrived. */
+  readonly gone: number;
+  /** Their ID is in use in the queue. */
+  readonly blocked: number;
+  /** The response to their request was lost. */
+  readonly unconfirmed: number;
+  /** Set if the run has ended early. */
+  readonly failure?: { readonly error: unknown };
+}
+
 /**
  * Settles the jobs that have failed so far, and goes on after an outage. A job that fails again meanwhile has a later revision, and is left alone.
- * Resolves with how many of them have left the failed jobs, and how many are still there.
+ * `stop` prevents further pages of jobs. It aborts no write, because the outcome of that write would then be unknown. Never rejects.
  */
 export async function settleAll(
   session: Session,
   name: Bytes,
   verb: Verb,
   report: (progress: Progress) => void,
-  signal: AbortSignal,
-): Promise<{ readonly done: number; readonly left: number }> {
-  const queue = inspectorOf(session, name);
-  const reached = new Set<string>();
+  stop: AbortSignal,
+): Promise<Tally> {
+  const jobs = new Map<string, 'sent' | 'done' | 'refused' | 'blocked'>();
+  const inDoubt = new Set<string>();
+  let failure: Tally['failure'];
   const throughOutages = async <Result>(work: () => Promise<Result>): Promise<Result> => {
     for (;;) {
       try {
         return await work();
       } catch (error) {
-        if (signal.aborted || session.closed.aborted || !isOutage(error)) throw error;
-        report({ reached: reached.size, isWaiting: true });
-        await pause(RETRY_MS, signal);
+        if (isInDoubt(error))
+          for (const [job, state] of jobs) if (state === 'sent') inDoubt.add(job);
+        if (session.closed.aborted || !isOutage(error)) throw error;
+        report({ reached: jobs.size, isWaiting: true });
+        await pause(RETRY_MS, stop);
+        stop.throwIfAborted();
       }
     }
   };
-  const { revision: last } = await throughOutages(() =>
-    session.storeUntil(signal).head(spanOfPrefix(`${name}/`)),
-  );
-  const isMeant = ({
-    reason,
-    revision = Infinity,
-  }: Pick<SurveyedJob, 'reason' | 'revision'>): boolean => reason !== undefined && revision <= last;
-  const choose = (job: Identified & Pick<SurveyedJob, 'reason'>): boolean => {
-    if (!isMeant(job)) return false;
-    reached.add(identityOf(job));
-    report({ reached: reached.size, isWaiting: false });
-    return true;
+  const queue = inspectorOf(session, name);
+  try {
+    const { revision: last } = await throughOutages(() =>
+      session.storeUntil(stop).head(spanOfPrefix(`${name}/`)),
+    );
+    const filter = (job: Identified & Pick<SurveyedJob, 'reason'>): boolean => {
+      if (job.reason === undefined || (job.revision ?? Infinity) > last) return false;
+      stop.throwIfAborted();
+      jobs.set(identityOf(job), 'sent');
+      report({ reached: jobs.size, isWaiting: false });
+      return true;
+    };
+    const onResult = (job: Identified, isChanged: boolean): void => {
+      jobs.set(identityOf(job), isChanged ? 'done' : 'refused');
+    };
+    await throughOutages(() => queue[`${verb}All`]({ filter, onResult }));
+  } catch (error) {
+    failure = { error };
+  }
+  const count = (wanted: string): number =>
+    [...jobs].filter(([job, state]) => state === wanted && !inDoubt.has(job)).length;
+  try {
+    // A refusal does not say why. A job that is still there is blocked, and this pass writes nothing because it chooses no job.
+    const note = (job: Identified): boolean => {
+      if (jobs.get(identityOf(job)) === 'refused') jobs.set(identityOf(job), 'blocked');
+      return false;
+    };
+    if (verb === 'retry' && [...jobs.values()].includes('refused'))
+      await throughOutages(() => queue.retryAll({ filter: note }));
+  } catch (error) {
+    failure ??= { error };
+    for (const [job, state] of jobs) if (state === 'refused') jobs.set(job, 'sent');
+  }
+  for (const [job, state] of jobs) if (state === 'done' || state === 'blocked') inDoubt.delete(job);
+  return {
+    done: count('done'),
+    gone: count('refused'),
+    blocked: count('blocked'),
+    unconfirmed: inDoubt.size,
+    ...(failure && { failure }),
   };
-  const count = await throughOutages(() => queue[`${verb}All`]({ filter: choose, signal }));
-  if (count === reached.size) return { done: count, left: 0 };
-  // A response may have been lost, so the store is asked which jobs are still there. This pass chooses none, and so writes nothing.
-  const left = new Set<string>();
-  const note = (job: Identified): boolean => {
-    if (reached.has(identityOf(job))) left.add(identityOf(job));
-    return false;
-  };
-  await throughOutages(() => queue.retryAll({ filter: note, signal }));
-  return { done: reached.size - left.size, left: left.size };
 }

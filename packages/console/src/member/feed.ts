@@ -41,8 +41,8 @@ export class Feed {
   version = 0;
   #revisions = new Revisions(1);
   #hidden: readonly Gap[] = [];
-  /** The last revision that was left out, because the store was written faster than the feed reads. */
-  #skipped = 0;
+  /** The last revision of each stretch that was left out, because the store was written faster than the feed reads. */
+  #skipped: number[] = [];
   /** Whether the member has confirmed the watches, and they have not broken since. */
   #isWatching = false;
   /** Whether the member has shown that the feed has all earlier changes, since its stream last broke. */
@@ -61,12 +61,12 @@ export class Feed {
 
   /** Newest first. Undefined while the feed is catching up. */
   get listed(): Listed<Revision> | undefined {
-    const { rows: items, gaps: older, from } = this.#revisions;
+    const { rows: items, gaps: older } = this.#revisions;
     const isInDoubt = !this.#isConfirmed && this.#shownAtMs < Infinity;
     if (!this.#hasCaughtUp) return undefined;
-    const text = `Some revisions up to ${this.#skipped} are left out, because there were too many.`;
-    const skipped: Gap[] =
-      this.#skipped >= from ? [{ type: 'cutOff', text, next: this.#skipped }] : [];
+    const places = this.#holes();
+    const text = `Some revisions up to ${places[0]} are left out, because there were too many. The list marks where.`;
+    const skipped: Gap[] = places.length > 0 ? [{ type: 'skipped', text, places }] : [];
     return {
       items,
       gaps: [...this.#hidden, ...skipped, ...older, ...(isInDoubt ? [UNCONFIRMED] : [])],
@@ -111,6 +111,20 @@ export class Feed {
     }
   }
 
+  /** Newest first. Stretches without a row between them count as one, so there are never more of them than rows. */
+  #holes(): number[] {
+    const { rows, from } = this.#revisions;
+    return this.#skipped
+      .filter((last) => last >= from)
+      .sort((a, b) => b - a)
+      .filter((last, at, all) => {
+        const newer = all[at - 1];
+        return (
+          newer === undefined || rows.some(({ revision }) => last < revision && revision <= newer)
+        );
+      });
+  }
+
   #confirm(): void {
     this.#isConfirmed = true;
     this.version++;
@@ -121,12 +135,12 @@ export class Feed {
     // A store that was restored from a backup is behind the feed, whose revisions then no longer exist.
     if (cursors.some(({ next }) => next === 0 || next > head + 1)) {
       this.#revisions = new Revisions(Math.max(1, head - FIRST_REVISIONS));
-      [this.#skipped, this.#isConfirmed] = [0, false];
+      [this.#skipped, this.#isConfirmed] = [[], false];
       for (const cursor of cursors) cursor.next = this.#revisions.from;
     }
     for (const cursor of cursors.filter(({ next }) => next < head - behind)) {
       cursor.next = head - behind;
-      this.#skipped = cursor.next - 1;
+      this.#skipped = [cursor.next - 1, ...this.#holes()];
     }
     this.version++;
   }

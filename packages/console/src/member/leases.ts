@@ -1,7 +1,7 @@
 /** Reads leases and their keys. */
 import { ALL_KEYS, scan, type Bytes, type Grants } from '@kv/ctl/browser';
 import { fromBytes } from '../data/bytes.js';
-import { countText } from '../data/format.js';
+import { countText, leaseText } from '../data/format.js';
 import { inTurns } from './in-turns.js';
 import { forbiddenInPart, gapIf, type Listed } from './listed.js';
 import { isDenied } from './problems.js';
@@ -71,6 +71,28 @@ export async function listLeases(
     }
   }
   return result(true);
+}
+
+/** Takes a part of the ID in hexadecimal, as kvctl prints it, or all of it in decimal, as JSON and the client libraries have it. */
+export function matchesLease(id: bigint, text: string): boolean {
+  const isDecimal = [id, BigInt.asUintN(64, id)].some((each) => String(each) === text);
+  return isDecimal || leaseText(id).includes(text.replace(/^0x/, ''));
+}
+
+/** The keys that a lease has now. `hidden` if the user may not read all of them, because the member then names none. */
+export async function keysOfLease(
+  session: Session,
+  id: bigint,
+  signal: AbortSignal,
+): Promise<readonly Bytes[] | 'hidden'> {
+  try {
+    const state = await session.client.lease.find(id, { keys: true, signal });
+    if (state === undefined) throw new Error('The lease has expired or was revoked.');
+    return state.keys.map(fromBytes).sort();
+  } catch (error) {
+    if (!isDenied(error)) throw error;
+    return 'hidden';
+  }
 }
 
 /** Leaves out the leases that have ended since they were listed. */

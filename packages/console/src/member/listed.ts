@@ -8,6 +8,8 @@ export type Gap =
   | { readonly type: 'forbidden'; readonly isWhole: boolean; readonly text: string }
   /** The list ends early, and the view can go on. `next` says where, if a higher limit is not the way. */
   | { readonly type: 'cutOff'; readonly text: string; readonly next?: number }
+  /** The list has holes. `places` has the last revision that is missing from each, newest first. */
+  | { readonly type: 'skipped'; readonly text: string; readonly places: readonly number[] }
   /** The list was right at that time, and has not been confirmed since. */
   | { readonly type: 'stale'; readonly sinceMs: number }
   /** Other members would add to the list. */

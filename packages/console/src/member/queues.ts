@@ -96,15 +96,15 @@ export async function findQueues(
   return { items, gaps: [...hidden, ...ambiguous(unsure), ...gaps] };
 }
 
-/** The list has the queue, or nothing if no queue is known to have written a key below that name. */
+/** The list has the queue, or nothing if no queue is known to have written a key below that name. `isKnown` says that one was before. */
 export async function findQueue(
   session: Session,
   name: Bytes,
-  pages: number,
+  { pages, isKnown }: { readonly pages: number; readonly isKnown: boolean },
   signal: AbortSignal,
 ): Promise<Listed<Queue>> {
   if (!mayRead(session, name)) return { items: [], gaps: [FORBIDDEN] };
-  const verdict = await surveyOf(session, name).recognize({ signal });
+  const verdict = isKnown ? 'queue' : await surveyOf(session, name).recognize({ signal });
   if (verdict === 'queue')
     return { items: [await readQueue(session, name, pages, signal)], gaps: [] };
   return { items: [], gaps: ambiguous(verdict === 'ambiguous' ? [name] : []) };
@@ -151,6 +151,7 @@ export async function listJobs(
   return { items: jobs, gaps: gapIf(more, 'cutOff', `These are the first jobs by ${order}.`) };
 }
 
+/** A pasted ID often has spaces around it, but an ID may contain them too. So this finds the jobs of both. */
 export async function findJobs(
   session: Session,
   name: Bytes,
@@ -159,10 +160,16 @@ export async function findJobs(
   signal: AbortSignal,
 ): Promise<Listed<SurveyedJob>> {
   const limit = pages * PAGE_PRIORITIES;
-  const { jobs, more } = await surveyOf(session, name).find(nameText(id), { limit, signal });
+  const survey = surveyOf(session, name);
+  const ids = [...new Set([nameText(id), nameText(id).trim()])].filter((each) => each !== '');
+  const found = await Promise.all(ids.map((each) => survey.find(each, { limit, signal })));
   return {
-    items: jobs,
-    gaps: gapIf(more, 'cutOff', `Only the first ${limit} priorities were searched.`),
+    items: found.flatMap(({ jobs }) => jobs),
+    gaps: gapIf(
+      found.some(({ more }) => more),
+      'cutOff',
+      `Only the first ${limit} priorities were searched.`,
+    ),
   };
 }
 

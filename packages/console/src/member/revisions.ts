@@ -48,6 +48,8 @@ export interface Revision {
   readonly seenMs: number | undefined;
   /** The number of earlier revisions that changed only the same key, and that this one stands for. */
   repeats: number;
+  /** The earliest revision that the row stands for. */
+  earliest: number;
 }
 
 /** Keeps the newest page of the revisions that it is given. */
@@ -95,6 +97,7 @@ export class Revisions {
         span: { start: key, end },
         seenMs: seenAt?.(revision),
         repeats: 0,
+        earliest: revision,
       };
       this.#rows.set(revision, row);
       row.count++;
@@ -130,6 +133,7 @@ export class Revisions {
       if (kept === undefined) newest.set(change.key, each);
       else {
         kept.repeats += each.repeats + 1;
+        kept.earliest = Math.min(kept.earliest, each.earliest);
         this.#rows.delete(each.revision);
       }
     }

@@ -2,11 +2,11 @@
 import { ALL_KEYS, scan, spanOfPrefix, type Bytes, type Pair } from '@kv/ctl/browser';
 import { encodingOf, isFrame } from '@kv/ctl/kubernetes-recognize';
 import { fromText, textOf } from '../data/bytes.js';
-import { pause } from '../data/clock.js';
+import { nowMs, pause } from '../data/clock.js';
 import { counted } from '../data/format.js';
 import { inspect, linesOf, loadDecoder, needsDecoder } from '../data/value.js';
 import { gapIf, hiddenIn, type Listed } from './listed.js';
-import { countKeys, pagerOf } from './reads.js';
+import { countKeys, pagerOf, readHead } from './reads.js';
 import type { Session } from './session.js';
 
 const REPORT_EVERY_KEYS = 4096;
@@ -16,6 +16,8 @@ const SLICE_MS = 50;
 export interface Found extends Listed<Bytes> {
   /** Set while the search runs. Its items then say nothing about the rest. */
   readonly progress?: { readonly scanned: number; readonly total: number };
+  /** Set once it has ended: when it began. It may have missed any write after that revision. */
+  readonly began?: { readonly revision: number; readonly timeMs: number };
 }
 
 export interface Search {
@@ -33,6 +35,9 @@ export async function search(
 ): Promise<void> {
   const pattern = patternOf(text);
   const hidden = hiddenIn(session, ALL_KEYS);
+  const [first] = session.readable(ALL_KEYS);
+  const timeMs = nowMs();
+  const began = { revision: first ? await readHead(session, first, signal) : Infinity, timeMs };
   const total = await countKeys(session, ALL_KEYS, signal);
   const keys: Bytes[] = [];
   let [scanned, sliceEndMs] = [0, 0];
@@ -61,7 +66,7 @@ export async function search(
         if (!matches) continue;
         if (keys.length === wanted) {
           const cutOff = gapIf(true, 'cutOff', `These are the first ${counted(wanted, 'key')}.`);
-          report({ items: keys, gaps: [...hidden, ...cutOff] });
+          report({ items: keys, gaps: [...hidden, ...cutOff], began });
           return;
         }
         keys.push(key);
@@ -69,7 +74,7 @@ export async function search(
     }
     if (!isScan) reportProgress();
   }
-  report({ items: keys, gaps: hidden });
+  report({ items: keys, gaps: hidden, began });
 }
 
 /** Whether a view of the value may show the text although its bytes lack it. JSON differs only in its escapes and around its punctuation. */

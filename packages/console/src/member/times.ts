@@ -1,8 +1,8 @@
 /** Converts between revisions and the times that the members record with `--revision-times`. */
-import { parsePoint, POINT_FORMS } from '@kv/ctl/browser';
 import { historyService } from '@kv/proto/history';
 import { toBytes } from '../data/bytes.js';
 import { nowMs } from '../data/clock.js';
+import { requirePoint } from '../data/point.js';
 import type { Revision } from './revisions.js';
 import type { Session } from './session.js';
 
@@ -12,8 +12,7 @@ export async function lastRevisionAt(
   text: string,
   signal: AbortSignal,
 ): Promise<number> {
-  const point = parsePoint(text, nowMs());
-  if (point === undefined) throw new Error(`Give ${POINT_FORMS}.`);
+  const point = requirePoint(text, nowMs());
   if ('revision' in point) return Number(point.revision);
   const endMs = point.timeMs + (/^[^:]*\d:\d\d(?![:\d])/.test(text) ? 59_999 : 0);
   if (point.timeMs <= nowMs() && nowMs() <= endMs) return Infinity;

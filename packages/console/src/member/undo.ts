@@ -4,6 +4,8 @@ import {
   chooseSteps,
   goneLeases,
   needsSeveralRevisions,
+  omissionOf,
+  spanOfKey,
   stepsBetween,
   stepsToRevert,
   type Bytes,
@@ -11,6 +13,7 @@ import {
   type PlannedStep,
   type Span,
 } from '@kv/ctl/browser';
+import { counted, countText } from '../data/format.js';
 import { kubernetesPrefix } from './kubernetes-prefix.js';
 import { hiddenIn, type Gap } from './listed.js';
 import { reasonText } from './problems.js';
@@ -29,6 +32,8 @@ export interface Undo {
   readonly type: 'revert' | 'rollBack';
   readonly span: Span;
   readonly revision: bigint;
+  /** Set to revert all writes of one key from the revision `earliest` up to `revision`. */
+  readonly since?: { readonly key: Bytes; readonly earliest: bigint } | undefined;
 }
 
 /** What the member says about some steps without writing them. */
@@ -53,26 +58,29 @@ const bytesOf = ({ key, before, after }: PlannedStep): number =>
 
 export async function planUndo(session: Session, undo: Undo, signal: AbortSignal): Promise<Plan> {
   const store = session.storeUntil(signal);
-  const isRevert = undo.type === 'revert';
+  const { since } = undo;
+  const isRevert = undo.type === 'revert' && since === undefined;
+  const wanted = since === undefined ? undo.span : spanOfKey(since.key);
   const spans = session.readable(
-    isRevert ? await spanOfRevision(session, Number(undo.revision), signal) : undo.span,
+    isRevert ? await spanOfRevision(session, Number(undo.revision), signal) : wanted,
   );
   if (spans[0] === undefined) throw new Error('Your roles do not allow you to read these keys.');
   const head = await store.head(spans[0]);
   const planner = isRevert ? stepsToRevert : stepsBetween;
+  const target = since === undefined ? undo.revision : since.earliest - 1n;
   const steps: PlannedStep[] = [];
   let bytes = 0;
   for (const span of spans) {
-    for await (const step of planner(store, span, head.revision, undo.revision)) {
+    for await (const step of planner(store, span, head.revision, target)) {
       bytes += bytesOf(step);
       if (bytes > PLAN_BYTES_MAX)
         throw new Error('The plan is too large for a browser. Use kvctl undo.');
-      steps.push(step);
+      steps.push(since ? { ...step, losesLaterChange: step.guard !== undo.revision } : step);
     }
   }
   const gaps = hiddenIn(
     session,
-    isRevert ? ALL_KEYS : undo.span,
+    isRevert ? ALL_KEYS : wanted,
     'Changes to keys that you may not read are not in the plan, and stay.',
   );
   return {
@@ -109,6 +117,25 @@ export const hasGoneLease = (plan: Plan, { after }: PlannedStep): boolean =>
 /** Returns the steps to make, once the user has decided about leases and single keys. */
 export const stepsOf = (plan: Plan, choices: Choices): PlannedStep[] =>
   chooseSteps(plan.steps, plan.goneLeases, choices);
+
+const OMISSIONS = {
+  liveLease: 'with a living lease',
+  goneLease: 'whose lease is gone',
+  laterChange: 'that changed again',
+  leftOut: 'without a tick',
+} as const;
+
+/** Returns a phrase such as "5 of 30 keys: 3 with a living lease and 2 whose lease is gone", or undefined if all steps are made. */
+export function omissionsOf(plan: Plan, choices: Choices): string | undefined {
+  const reasons = plan.steps.flatMap((step) => omissionOf(step, plan.goneLeases, choices) ?? []);
+  if (reasons.length === 0) return undefined;
+  const parts = Object.entries(OMISSIONS).flatMap(([reason, text]) => {
+    const count = reasons.filter((each) => each === reason).length;
+    return count === 0 ? [] : `${countText(count)} ${text}`;
+  });
+  const share = `${countText(reasons.length)} of ${counted(plan.steps.length, 'key')}`;
+  return `${share}: ${new Intl.ListFormat('en-GB').format(parts)}`;
+}
 
 /** Whether `steps`, a result of `stepsOf`, are written in one transaction. */
 export const isAtomicPlan = ({ fits }: Verdict, steps: readonly PlannedStep[]): boolean =>

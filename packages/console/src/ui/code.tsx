@@ -91,6 +91,10 @@ export function SecretSwitch(props: {
   );
 }
 
+/** Says which keys a prefix covers. Without a final slash it is no folder: `pay` covers `payroll/b` too. */
+export const relationTo = (prefix: Bytes): string =>
+  prefix.endsWith('/') ? 'below' : 'starting with';
+
 export function Code({
   value,
   format,

@@ -89,6 +89,8 @@ export function Choice<T extends string>(props: {
 
 export function Checkbox(props: {
   readonly isChecked: boolean;
+  /** Set if the box stands for several, of which only some are ticked. */
+  readonly isMixed?: boolean;
   readonly onChange: (isChecked: boolean) => void;
   readonly children: ComponentChildren;
 }): JSX.Element {
@@ -97,6 +99,10 @@ export function Checkbox(props: {
       <input
         type="checkbox"
         checked={props.isChecked}
+        // A click resets this property, so it is set again at every render.
+        ref={(input) => {
+          if (input !== null) input.indeterminate = props.isMixed === true;
+        }}
         onChange={(event) => {
           props.onChange(event.currentTarget.checked);
         }}

@@ -12,6 +12,7 @@ const LIMITS: Readonly<Record<Gap['type'], string>> = {
   stale: ' when this was last confirmed',
   forbidden: ' among those that you may read',
   cutOff: ' in the part that was read',
+  skipped: ' in the part that was read',
   someMembers: ' on the members that were asked',
   ambiguous: ', as far as the console can tell',
   unavailable: ' in the part that can be read',

@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { isAbsent, problemText, reasonText } from '../member/problems.js';
 import { useCell, type Query } from './hooks.js';
 import { Icon, type IconName } from './icons.js';
-import { toasts, type Tone } from './toast.js';
+import { staysUntilClick, toasts, type Tone } from './toast.js';
 
 const TOAST_MS = 6000;
 /** The least distance of a toast from the edge of the window, in pixels. */
@@ -109,8 +109,7 @@ export function Toasts(): JSX.Element {
     element.style.top = within(top, innerHeight - element.offsetHeight);
   }, [current]);
   useEffect(() => {
-    // A failure stays until the next click, because the user may be looking elsewhere.
-    if (current?.tone === 'critical') return undefined;
+    if (staysUntilClick(current)) return undefined;
     const timer = setTimeout(() => {
       toasts.set(undefined);
     }, TOAST_MS);

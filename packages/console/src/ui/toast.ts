@@ -23,8 +23,12 @@ const notePlace = ({ target }: Event): void => {
 };
 for (const type of ['click', 'submit']) addEventListener(type, notePlace, { capture: true });
 
+/** A failure or a partial result stays until the next click, because the user may be looking elsewhere. */
+export const staysUntilClick = (shown: Toast | undefined): boolean =>
+  shown?.tone === 'critical' || shown?.tone === 'warning';
+
 addEventListener('pointerdown', () => {
-  if (toasts.value?.tone === 'critical') toasts.set(undefined);
+  if (staysUntilClick(toasts.value)) toasts.set(undefined);
 });
 
 /** Shows the result of an action whose control goes away, at the place of that control. The text must name the object. */

@@ -1,9 +1,16 @@
 /** The view of leases and their keys. */
-import { contains } from '@kv/ctl/browser';
+import { contains, type Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { counted, countText, durationText, leaseText, secondsText } from '../data/format.js';
-import { leaseIntervalMs, listLeases, readLeases, type Lease } from '../member/leases.js';
+import { counted, durationText, leaseText, secondsText } from '../data/format.js';
+import {
+  keysOfLease,
+  leaseIntervalMs,
+  listLeases,
+  matchesLease,
+  readLeases,
+  type Lease,
+} from '../member/leases.js';
 import { firstOf } from '../member/listed.js';
 import { AddressFilter, useFilter } from '../ui/address-filter.js';
 import { Key } from '../ui/code.js';
@@ -11,11 +18,13 @@ import { Button, Meter, PageHeading } from '../ui/controls.js';
 import { Confirm } from '../ui/dialog.js';
 import { useGrants, useLimit, useQuery, useSession } from '../ui/hooks.js';
 import { List } from '../ui/list.js';
+import { Loaded } from '../ui/notices.js';
 import { toast } from '../ui/toast.js';
 import { hrefOf, keyHref } from '../ui/route.js';
 
 const PAGE_LEASES = 25;
 const FIRST_KEYS = 3;
+const DOOMED_KEYS = 8;
 const PAGE_KEYS = 100;
 
 export function Leases(): JSX.Element {
@@ -26,7 +35,7 @@ export function Leases(): JSX.Element {
   const query = useQuery(
     async (signal) => {
       const list = await listLeases(session, pages, signal);
-      const ids = list.items.filter((id) => leaseText(id).includes(filter));
+      const ids = list.items.filter((id) => matchesLease(id, filter));
       const { items, gaps } = firstOf({ ...list, items: ids }, pages * PAGE_LEASES);
       return { count: ids.length, items: await readLeases(session, list, items, signal), gaps };
     },
@@ -66,7 +75,7 @@ export function Leases(): JSX.Element {
       </div>
       {doomed && (
         <Revoke
-          lease={doomed}
+          id={doomed.id}
           onClose={() => {
             setDoomed(undefined);
           }}
@@ -90,6 +99,9 @@ function LeaseRow({
     <li>
       <strong class="mono">
         <a href={hrefOf('leases', { id: leaseText(id) })}>{leaseText(id)}</a>
+        <span class="detail" title="The ID in decimal">
+          {String(id)}
+        </span>
       </strong>
       <div class="remaining">
         <span>
@@ -128,26 +140,71 @@ function LeaseRow({
   );
 }
 
+/** The API has no guard for a revocation, so this reads the keys when it asks, and again just before it revokes. */
 function Revoke({
-  lease: { id, keys },
+  id,
   onClose,
 }: {
-  readonly lease: Lease;
+  readonly id: bigint;
   readonly onClose: () => void;
 }): JSX.Element {
   const session = useSession();
+  const asked = useQuery((signal) => keysOfLease(session, id, signal), [], { isFixed: true });
+  const [grown, setGrown] = useState<readonly Bytes[] | 'hidden'>();
   const revoke = async (): Promise<void> => {
+    const shown = asked.result?.value;
+    if (shown === undefined) throw new Error('The keys have not been read. Nothing was revoked.');
+    // The second question covers further keys too. Otherwise a client that keeps adding keys could never be stopped.
+    if (grown === undefined && shown !== 'hidden') {
+      const [known, present] = [new Set(shown), await keysOfLease(session, id, session.closed)];
+      if (present === 'hidden' || present.some((key) => !known.has(key))) {
+        setGrown(present);
+        throw new Error(
+          'The lease has gained keys since you were asked, so nothing was revoked. Confirm again to delete them too, and any that its client adds meanwhile.',
+        );
+      }
+    }
     await session.client.lease.revoke(id);
     session.refresh();
     toast(`Revoked the lease ${leaseText(id)}.`);
   };
   return (
     <Confirm title="Revoke this lease?" verb="Revoke lease" action={revoke} onClose={onClose}>
-      <p>
-        This ends lease <span class="mono">{leaseText(id)}</span> and deletes all of its keys, of
-        which you see <strong>{countText(keys.length)}</strong>. Its client loses every lock that it
-        holds through it. A lease cannot be brought back.
-      </p>
+      <Loaded query={asked}>{(keys) => <Consequences id={id} keys={grown ?? keys} />}</Loaded>
     </Confirm>
+  );
+}
+
+function Consequences({
+  id,
+  keys,
+}: {
+  readonly id: bigint;
+  readonly keys: readonly Bytes[] | 'hidden';
+}): JSX.Element {
+  return (
+    <>
+      <p>
+        This ends lease <span class="mono">{leaseText(id)}</span> and deletes{' '}
+        <strong>
+          {keys === 'hidden'
+            ? 'all of its keys, including some that you may not read'
+            : `its ${counted(keys.length, 'key')}`}
+        </strong>
+        . Its client loses every lock that it holds through it. A lease cannot be brought back.
+      </p>
+      {keys !== 'hidden' && keys.length > 0 && (
+        <ul>
+          {keys.slice(0, DOOMED_KEYS).map((key) => (
+            <li key={key}>
+              <Key bytes={key} />
+            </li>
+          ))}
+          {keys.length > DOOMED_KEYS && (
+            <li class="muted">and {counted(keys.length - DOOMED_KEYS, 'more key')}</li>
+          )}
+        </ul>
+      )}
+    </>
   );
 }

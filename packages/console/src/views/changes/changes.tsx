@@ -3,6 +3,9 @@ import type { Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { escaped } from '../../data/bytes.js';
+import { nowMs } from '../../data/clock.js';
+import { secondText } from '../../data/format.js';
+import { requirePoint } from '../../data/point.js';
 import { readChanges } from '../../member/revisions.js';
 import { lastRevisionAt } from '../../member/times.js';
 import { AddressFilter, useFilter } from '../../ui/address-filter.js';
@@ -56,16 +59,22 @@ export function Changes({ parameters }: { readonly parameters: Route['parameters
 function Past({ prefix, until }: { readonly prefix: Bytes; readonly until: string }): JSX.Element {
   const session = useSession();
   const query = useQuery(
-    async (signal) =>
-      readChanges(session, prefix, await lastRevisionAt(session, until, signal), signal),
+    async (signal) => {
+      const point = requirePoint(until, nowMs());
+      const last = await lastRevisionAt(session, until, signal);
+      return { ...(await readChanges(session, prefix, last, signal)), point };
+    },
     [prefix, until],
   );
+  const point = query.result?.value.point;
+  const time = point && 'timeMs' in point ? secondText(point.timeMs) : until;
   return (
     <>
       <div class="toolbar">
         <p class="live">
           <span class="dot unknown" />
           <strong>Changes up to {/^\d+$/.test(until) ? `revision ${until}` : until}</strong>
+          {time !== until && <span class="muted">({time})</span>}
         </p>
         <a class="button" href={hrefWith({ until: '' })}>
           Show live changes

@@ -7,9 +7,9 @@ import {
   type PlannedStep,
 } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { counted } from '../../data/format.js';
-import { hasGoneLease, type Plan } from '../../member/undo.js';
+import { useMemo, useState } from 'preact/hooks';
+import { counted, countText } from '../../data/format.js';
+import { hasGoneLease, stepsOf, type Plan } from '../../member/undo.js';
 import { Diff, Key, keyText } from '../../ui/code.js';
 import { Button, Checkbox } from '../../ui/controls.js';
 import { Icon } from '../../ui/icons.js';
@@ -39,17 +39,27 @@ interface PlanProps {
 
 export function PlanSteps(props: PlanProps): JSX.Element {
   const [wanted, setWanted] = useState(PAGE_STEPS);
-  const { steps } = props.plan;
+  const { plan, choices } = props;
+  const { steps } = plan;
+  const chosen = useMemo(
+    () => stepsOf(plan, choices).length,
+    [plan, choices.policy, choices.writesLiveLeases, choices.leftOut],
+  );
   return (
     <div class="plan">
       {steps.length > 1 && (
         <Checkbox
-          isChecked={!steps.some(({ key }) => props.choices.leftOut.has(key))}
-          onChange={(isChecked) => {
-            props.onLeftOut(new Set(isChecked ? [] : steps.map(({ key }) => key)));
+          isChecked={chosen === steps.length}
+          isMixed={chosen > 0 && chosen < steps.length}
+          onChange={() => {
+            // The box cannot tick a key that a question decides about, so it may never be ticked itself.
+            props.onLeftOut(new Set(choices.leftOut.size > 0 ? [] : steps.map(({ key }) => key)));
           }}
         >
           Select all
+          <span class="muted">
+            {countText(chosen)} of {countText(steps.length)} selected
+          </span>
         </Checkbox>
       )}
       <ol class="versions">
@@ -80,7 +90,7 @@ function PlanStep({
 }: PlanProps & { readonly step: PlannedStep }): JSX.Element {
   const [isOpen, setOpen] = useState(plan.steps.length <= 2);
   const verb = verbOf(step);
-  // The questions below the plan decide about such a step, because they explain the risk.
+  // The questions above the plan decide about such a step, because they explain the risk.
   const isOmitted =
     omissionOf(step, plan.goneLeases, { ...choices, leftOut: new Set() }) !== undefined;
   return (

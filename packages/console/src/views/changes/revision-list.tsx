@@ -1,18 +1,17 @@
 /** A page of revisions, each with its time, its first keys and a button that takes it back. */
 import { contains, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
-import type { JSX } from 'preact';
+import { Fragment, type ComponentProps, type JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { nowMs } from '../../data/clock.js';
 import { counted, countText, secondText } from '../../data/format.js';
-import type { Listed } from '../../member/listed.js';
+import { gapIf, type Listed } from '../../member/listed.js';
 import { isAbsent } from '../../member/problems.js';
 import type { KeyChange, Revision } from '../../member/revisions.js';
 import { readTimes } from '../../member/times.js';
-import type { Undo } from '../../member/undo.js';
 import { Key } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
 import { useCell, useGrants, useQuery, useSession, type Query } from '../../ui/hooks.js';
-import { List } from '../../ui/list.js';
+import { Gaps, List } from '../../ui/list.js';
 import { Badge } from '../../ui/notices.js';
 import type { Tone } from '../../ui/toast.js';
 import { historyHref, hrefOf, navigate, route } from '../../ui/route.js';
@@ -74,6 +73,8 @@ function Time({
   );
 }
 
+type Chosen = Pick<ComponentProps<typeof UndoDialog>, 'undo' | 'series'>;
+
 export function RevisionList(props: {
   readonly query: Query<Listed<Revision>>;
   readonly prefix: Bytes;
@@ -81,51 +82,89 @@ export function RevisionList(props: {
 }): JSX.Element {
   const { query, prefix } = props;
   const { writable } = useGrants();
-  const [undo, setUndo] = useState<Undo>();
-  const choose = (chosen: Undo | undefined): void => {
+  const [undo, setUndo] = useState<Chosen>();
+  const choose = (chosen: Chosen | undefined): void => {
     setUndo(chosen);
     props.onUndoing?.(chosen !== undefined);
   };
   const revisions = query.result?.value.items;
   const { result: recorded, error: timesError } = useTimes(revisions);
   const times = recorded?.value;
+  const showUpTo = (last: number): void => {
+    navigate(hrefOf('changes', { ...(prefix !== '' && { prefix }), until: String(last) }));
+  };
+  const holes = query.result?.value.gaps.flatMap((gap) =>
+    gap.type === 'skipped' ? gap.places : [],
+  );
+  /** Marks the revisions that are missing between two rows. */
+  const holeBetween = (newer: number, older: number): JSX.Element | undefined => {
+    const last = holes?.find((each) => older <= each && each < newer);
+    if (last === undefined) return undefined;
+    return (
+      <li class="hole">
+        <Gaps
+          gaps={gapIf(true, 'cutOff', `Revisions up to ${last} are left out here.`)}
+          more={{
+            label: 'Show them',
+            onClick: () => {
+              showUpTo(last);
+            },
+          }}
+        />
+      </li>
+    );
+  };
   const rows = useMemo(
     () =>
-      revisions?.map(({ revision, count, changes, repeats, seenMs }) => (
-        <li key={revision}>
-          <div class="when">
-            <span class="revision mono">
-              <span class="unseen">Revision </span>
-              {revision}
-            </span>
-            <Time seenMs={seenMs} recordedMs={times?.get(revision)} />
-          </div>
-          <ul>
-            {changes.map(({ type, key, preview }) => (
-              <li>
-                <Badge tone={CHANGE_TONES[type]}>{type}</Badge>
-                <Key bytes={key} href={historyHref(key)} />
-                {repeats > 0 && <Badge>{countText(repeats + 1)} times</Badge>}
-                <bdi class="preview">{preview}</bdi>
-              </li>
-            ))}
-            {count > changes.length && (
-              <li class="muted">and {counted(count - changes.length, 'more key')}</li>
+      revisions?.map(({ revision, count, changes, repeats, earliest, seenMs }, at) => (
+        <Fragment key={revision}>
+          {holeBetween(revisions[at - 1]?.revision ?? Infinity, revision)}
+          <li>
+            <div class="when">
+              <span class="revision mono">
+                <span class="unseen">Revision </span>
+                {revision}
+              </span>
+              <Time seenMs={seenMs} recordedMs={times?.get(revision)} />
+            </div>
+            <ul>
+              {changes.map(({ type, key, preview }) => (
+                <li>
+                  <Badge tone={CHANGE_TONES[type]}>{type}</Badge>
+                  <Key bytes={key} href={historyHref(key)} />
+                  {repeats > 0 && <Badge>{countText(repeats + 1)} times</Badge>}
+                  <bdi class="preview">{preview}</bdi>
+                </li>
+              ))}
+              {count > changes.length && (
+                <li class="muted">and {counted(count - changes.length, 'more key')}</li>
+              )}
+            </ul>
+            {(count > changes.length
+              ? writable.length > 0
+              : changes.some(({ key }) => contains(writable, key))) && (
+              <Button
+                kind="quiet"
+                icon="undo"
+                label={`Undo revision ${revision}`}
+                onClick={() => {
+                  const key = changes[0]?.key ?? '';
+                  choose({
+                    undo: {
+                      type: 'revert',
+                      span: spanOfPrefix(prefix),
+                      revision: BigInt(revision),
+                    },
+                    series:
+                      repeats > 0
+                        ? { key, earliest: BigInt(earliest), count: repeats + 1 }
+                        : undefined,
+                  });
+                }}
+              />
             )}
-          </ul>
-          {(count > changes.length
-            ? writable.length > 0
-            : changes.some(({ key }) => contains(writable, key))) && (
-            <Button
-              kind="quiet"
-              icon="undo"
-              label={`Undo revision ${revision}`}
-              onClick={() => {
-                choose({ type: 'revert', span: spanOfPrefix(prefix), revision: BigInt(revision) });
-              }}
-            />
-          )}
-        </li>
+          </li>
+        </Fragment>
       )),
     [revisions, times, writable, useCell(route)],
   );
@@ -141,7 +180,7 @@ export function RevisionList(props: {
         more={{
           label: 'Show older',
           onClick: ({ next = 0 }) => {
-            navigate(hrefOf('changes', { ...(prefix !== '' && { prefix }), until: String(next) }));
+            showUpTo(next);
           },
         }}
       >
@@ -149,6 +188,7 @@ export function RevisionList(props: {
           <>
             <ol class="feed" aria-label="Changes, newest first">
               {rows}
+              {holeBetween(revisions?.at(-1)?.revision ?? Infinity, 0)}
             </ol>
             {lacksTimes && (
               <p class="footnote">
@@ -165,10 +205,13 @@ export function RevisionList(props: {
           </>
         )}
       </List>
+      {revisions?.length === 0 && holes?.length !== 0 && (
+        <ol class="feed">{holeBetween(Infinity, 0)}</ol>
+      )}
       {undo && (
         <UndoDialog
-          undo={undo}
-          title={`Undo revision ${undo.revision}`}
+          {...undo}
+          title={`Undo revision ${undo.undo.revision}`}
           onClose={() => {
             choose(undefined);
           }}

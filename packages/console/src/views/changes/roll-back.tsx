@@ -1,15 +1,16 @@
 /** Asks for the revision or the time to which a prefix is rolled back, and then shows the plan. */
-import { parsePoint, POINT_FORMS, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
+import { spanOfPrefix, type Bytes } from '@kv/ctl/browser';
 import { historyService } from '@kv/proto/history';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { nowMs } from '../../data/clock.js';
 import { timeText } from '../../data/format.js';
-import { Key } from '../../ui/code.js';
+import { requirePoint } from '../../data/point.js';
+import { Key, relationTo } from '../../ui/code.js';
 import { Button, Field, Form } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
 import { useAction, useCell, useSession } from '../../ui/hooks.js';
-import { Problem } from '../../ui/notices.js';
+import { Notice, Problem } from '../../ui/notices.js';
 import { UndoDialog } from './undo-dialog.js';
 
 export function RollBack({
@@ -25,8 +26,7 @@ export function RollBack({
   const [target, setTarget] = useState<{ readonly revision: bigint; readonly note?: string }>();
   const { isBusy, error, run } = useAction();
   const resolve = async (): Promise<void> => {
-    const point = parsePoint(text.trim(), nowMs());
-    if (point === undefined) throw new Error(`Give ${POINT_FORMS}.`);
+    const point = requirePoint(text.trim(), nowMs());
     if ('revision' in point) {
       setTarget(point);
       return;
@@ -69,16 +69,22 @@ export function RollBack({
             <strong>all keys</strong>
           ) : (
             <>
-              the keys below <Key bytes={prefix} />
+              the keys {relationTo(prefix)} <Key bytes={prefix} />
             </>
           )}{' '}
           to an earlier state, and deletes those that were created since. You see the plan first.
         </p>
+        {prefix !== '' && !prefix.endsWith('/') && (
+          <Notice tone="warning">
+            That includes keys outside of the folder <Key bytes={`${prefix}/`} />. For the folder
+            alone, add the slash to the prefix.
+          </Notice>
+        )}
         <Field
           label="Revision or time"
           value={text}
           onInput={setText}
-          hint={`A revision below ${present}, or a time such as 10m-ago or 2030-01-31T12:00:00Z.`}
+          hint={`A revision below ${present}, or a time such as 10m-ago, 2030-01-31 12:00 in your zone, or 2030-01-31T12:00:00Z.`}
         />
         <Problem error={error} />
         <div class="actions end">

@@ -17,6 +17,7 @@ import {
   hasGoneLease,
   isAtomicPlan,
   judgeSteps,
+  omissionsOf,
   planUndo,
   stepsOf,
   type Plan,
@@ -45,6 +46,8 @@ export function UndoDialog(props: {
   readonly undo: Undo;
   readonly title: string;
   readonly note?: string | undefined;
+  /** Set if the row that the user has chosen stands for several writes of one key. */
+  readonly series?: (NonNullable<Undo['since']> & { readonly count: number }) | undefined;
   readonly onClose: () => void;
 }): JSX.Element {
   const session = useSession();
@@ -52,10 +55,15 @@ export function UndoDialog(props: {
   const [isWriting, setWriting] = useState(false);
   // This outlives a plan, so that planning again does not bring back a key that the user has taken out.
   const [leftOut, setLeftOut] = useState<ReadonlySet<Bytes>>(new Set());
+  const { series } = props;
+  const [takesSeries, setTakesSeries] = useState(false);
   // The plan must not change while the user reads it.
-  const { result, error } = useQuery((signal) => planUndo(session, props.undo, signal), [attempt], {
-    isFixed: true,
-  });
+  const { result, error } = useQuery(
+    (signal) =>
+      planUndo(session, { ...props.undo, since: takesSeries ? series : undefined }, signal),
+    [attempt, takesSeries],
+    { isFixed: true },
+  );
   const planAgain = (): void => {
     setAttempt(attempt + 1);
   };
@@ -67,6 +75,19 @@ export function UndoDialog(props: {
       }}
     >
       {props.note !== undefined && <Notice tone="info">{props.note}</Notice>}
+      {series && (
+        <Notice tone={takesSeries ? 'info' : 'warning'}>
+          This row stands for {counted(series.count, 'write')} of <Key bytes={series.key} />.{' '}
+          {takesSeries
+            ? `The plan returns it to its state before revision ${series.earliest}.`
+            : 'The plan takes back only the last.'}
+          <fieldset disabled={isWriting}>
+            <Checkbox isChecked={takesSeries} onChange={setTakesSeries}>
+              Take back all {counted(series.count, 'write')}
+            </Checkbox>
+          </fieldset>
+        </Notice>
+      )}
       <Problem error={error} />
       {result === undefined && error === undefined && <Loading>Making the plan…</Loading>}
       <Gaps gaps={result?.value.gaps ?? []} />
@@ -77,6 +98,11 @@ export function UndoDialog(props: {
         <Review
           plan={result.value}
           span={props.undo.span}
+          rest={
+            series && !takesSeries
+              ? `Only the last of ${counted(series.count, 'write')} is taken back.`
+              : undefined
+          }
           leftOut={leftOut}
           onLeftOut={setLeftOut}
           onWriting={setWriting}
@@ -92,6 +118,8 @@ function Review(props: {
   readonly plan: Plan;
   /** The keys that the user was looking at. */
   readonly span: Span;
+  /** A sentence about what stays although the user may expect the plan to cover it. */
+  readonly rest: string | undefined;
   readonly leftOut: ReadonlySet<Bytes>;
   readonly onLeftOut: (keys: ReadonlySet<Bytes>) => void;
   readonly onWriting: (isWriting: boolean) => void;
@@ -108,11 +136,12 @@ function Review(props: {
   const [left, setLeft] = useState<readonly LeftStep[]>([]);
   const { isBusy, error, run } = useAction('The undo');
   const policy = detaches ? 'detach' : 'skip';
-  const { steps, summary, outside, leased, orphans, later } = useMemo(() => {
+  const { steps, summary, omitted, outside, leased, orphans, later } = useMemo(() => {
     const made = stepsOf(plan, { policy, writesLiveLeases, leftOut });
     return {
       steps: made,
       summary: summaryOf(made),
+      omitted: omissionsOf(plan, { policy, writesLiveLeases, leftOut }),
       outside: made.filter(({ key }) => !contains([props.span], key)),
       leased: plan.steps.filter((step) => touchesLiveLease(step, plan.goneLeases)).length,
       orphans: plan.steps.filter((step) => hasGoneLease(plan, step)).length,
@@ -161,16 +190,30 @@ function Review(props: {
       props.onWriting(false);
     }
     const rest = steps.length > 1 ? ` and ${countText(steps.length - 1)} more` : '';
-    toast(`Wrote ${counted(steps.length, 'key')}: ${keyText(steps[0]?.key ?? '')}${rest}.`);
+    const notes = [
+      ...(omitted === undefined ? [] : [`Left out ${omitted}.`]),
+      ...(props.rest === undefined ? [] : [props.rest]),
+      ...plan.gaps.flatMap((gap) => ('text' in gap ? gap.text : [])),
+    ];
+    const wrote = `Wrote ${counted(steps.length, 'key')}: ${keyText(steps[0]?.key ?? '')}${rest}.`;
+    toast([wrote, ...notes].join(' '), notes.length === 0 ? 'ok' : 'warning');
     onClose();
   };
 
-  const isReady =
-    steps.length > 0 &&
-    verdict !== undefined &&
-    verdict.forbidden === undefined &&
-    (later === 0 || overwrites) &&
-    (isAtomic || isSaved);
+  /** Why the plan cannot be written yet. */
+  const findObstacle = (): string | undefined => {
+    if (steps.length === 0) return 'No key is chosen, so there is nothing to write.';
+    if (verdict === undefined)
+      return judged.error === undefined
+        ? 'Checking your permissions…'
+        : 'Your permissions could not be checked.';
+    if (verdict.forbidden !== undefined)
+      return 'To write, leave out the keys that you may not write.';
+    if (later > 0 && !overwrites)
+      return `To write, agree above to take back the later changes of ${counted(later, 'key')}, or untick ${later === 1 ? 'it' : 'them'}.`;
+    return isAtomic || isSaved ? undefined : 'To write, download the plan first.';
+  };
+  const obstacle = findObstacle();
   return (
     <>
       <p>
@@ -193,17 +236,6 @@ function Review(props: {
           </div>
         </Notice>
       )}
-      {/* A tick that changed while the plan is written would not change what is written. */}
-      <fieldset disabled={isBusy} aria-label="Keys of the plan">
-        <PlanSteps
-          plan={plan}
-          choices={{ policy, writesLiveLeases, leftOut }}
-          onLeftOut={(keys) => {
-            props.onLeftOut(keys);
-            setSaved(false);
-          }}
-        />
-      </fieldset>
       <Problem error={judged.error} />
       {verdict?.forbidden !== undefined && (
         <Notice tone="critical">
@@ -225,8 +257,9 @@ function Review(props: {
       )}
       {leased > 0 && (
         <Notice tone="warning">
-          The plan leaves alone {counted(leased, 'key')} with a living lease. Such a key may be a
-          lock or a leader's key, and changing it can give that two holders.
+          The plan {writesLiveLeases ? 'includes' : 'leaves alone'} {counted(leased, 'key')} with a
+          living lease. Such a key may be a lock or a leader's key, and changing it can give that
+          two holders.
           <Checkbox
             isChecked={writesLiveLeases}
             onChange={(isChecked) => {
@@ -240,7 +273,8 @@ function Review(props: {
       )}
       {orphans > 0 && (
         <Notice tone="warning">
-          The plan leaves out {counted(orphans, 'key')} whose lease is gone.
+          The plan {detaches ? 'includes' : 'leaves out'} {counted(orphans, 'key')} whose lease is
+          gone.
           <Checkbox
             isChecked={detaches}
             onChange={(isChecked) => {
@@ -270,12 +304,6 @@ function Review(props: {
           <code>kvctl undo --resume {fileName}</code> finishes it after an interruption.
         </Notice>
       )}
-      {!isAtomic && (isBusy || settled > 0) && (
-        <p class="with-meter">
-          {countText(settled)} of {counted(steps.length, 'key')}
-          <Meter share={settled / steps.length} />
-        </p>
-      )}
       <Problem error={error} isResult>
         {left.length > 0 && (
           <ul>
@@ -295,42 +323,75 @@ function Review(props: {
           <code>kvctl undo --resume {fileName}</code> writes them.
         </Notice>
       )}
-      <div class="actions end">
-        <Button isDisabled={isBusy} onClick={onClose}>
-          Cancel
-        </Button>
-        {(!isAtomic || error !== undefined) && (
-          <Button
-            icon="download"
-            onClick={() => {
-              const saved = {
-                ...plan,
-                policy,
-                kubernetesPrefix: kubernetesPrefix(),
-                steps,
-              } as const;
-              download(fileName, [[...planLines(saved)].join('')]);
-              setSaved(true);
-            }}
-          >
-            Download plan
-          </Button>
+      {/* The list comes after the warnings, because it may be longer than the window. */}
+      {/* A tick that changed while the plan is written would not change what is written. */}
+      <fieldset disabled={isBusy} aria-label="Keys of the plan">
+        <PlanSteps
+          plan={plan}
+          choices={{ policy, writesLiveLeases, leftOut }}
+          onLeftOut={(keys) => {
+            props.onLeftOut(keys);
+            setSaved(false);
+          }}
+        />
+      </fieldset>
+      <div class="dialog-footer">
+        {!isAtomic && (isBusy || settled > 0) && (
+          <p class="with-meter">
+            {countText(settled)} of {counted(steps.length, 'key')}
+            <Meter share={settled / steps.length} />
+          </p>
         )}
-        {error === undefined ? (
-          <Button
-            kind="primary"
-            isDisabled={!isReady || isBusy}
-            onClick={() => {
-              run(write);
-            }}
-          >
-            Write {counted(steps.length, 'key')}
+        <div class="verdict" role="status">
+          {omitted !== undefined && (
+            <p>
+              <strong>Leaves out {omitted}.</strong>
+            </p>
+          )}
+          {props.rest !== undefined && (
+            <p>
+              <strong>{props.rest}</strong>
+            </p>
+          )}
+          {error === undefined && !isBusy && obstacle !== undefined && <p>{obstacle}</p>}
+        </div>
+        <div class="actions end">
+          <Button isDisabled={isBusy} onClick={onClose}>
+            Cancel
           </Button>
-        ) : (
-          <Button kind="primary" onClick={props.onPlanAgain}>
-            Plan again
-          </Button>
-        )}
+          {(!isAtomic || error !== undefined) && (
+            <Button
+              icon="download"
+              onClick={() => {
+                const saved = {
+                  ...plan,
+                  policy,
+                  kubernetesPrefix: kubernetesPrefix(),
+                  steps,
+                } as const;
+                download(fileName, [[...planLines(saved)].join('')]);
+                setSaved(true);
+              }}
+            >
+              Download plan
+            </Button>
+          )}
+          {error === undefined ? (
+            <Button
+              kind="primary"
+              isDisabled={obstacle !== undefined || isBusy}
+              onClick={() => {
+                run(write);
+              }}
+            >
+              Write {counted(steps.length, 'key')}
+            </Button>
+          ) : (
+            <Button kind="primary" onClick={props.onPlanAgain}>
+              Plan again
+            </Button>
+          )}
+        </div>
       </div>
     </>
   );

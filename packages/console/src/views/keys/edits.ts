@@ -42,6 +42,9 @@ export function claimEdits({ user }: Session): void {
   owner = user;
 }
 
+/** The keys whose editor is open, whether or not it is on the screen. */
+export const useEditedKeys = (): Bytes[] => [...useCell(edits).keys()];
+
 export function useEdit(key: Bytes): {
   readonly edit: Edit | undefined;
   readonly setEdit: (edit: Edit) => void;

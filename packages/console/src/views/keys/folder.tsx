@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import { counted } from '../../data/format.js';
 import { countKeys, readPage } from '../../member/reads.js';
 import { deleteSpan } from '../../member/writes.js';
-import { Key, keyText } from '../../ui/code.js';
+import { Key, keyText, relationTo } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
 import { Confirm } from '../../ui/dialog.js';
 import { useGrants, useQuery, useSession } from '../../ui/hooks.js';
@@ -85,15 +85,20 @@ function DeleteFolder({
         'A key of this folder was written after the keys were counted. Nothing was deleted.',
       );
     }
-    toast(`Deleted ${counted(count, 'key')} below ${keyText(prefix)}.`);
+    toast(`Deleted ${counted(count, 'key')} ${relationTo(prefix)} ${keyText(prefix)}.`);
   };
   return (
-    <Confirm title="Delete this folder?" verb="Delete keys" action={remove} onClose={onClose}>
+    <Confirm
+      title={prefix.endsWith('/') ? 'Delete this folder?' : 'Delete these keys?'}
+      verb="Delete keys"
+      action={remove}
+      onClose={onClose}
+    >
       <Loaded query={query}>
         {({ count }) => (
           <p>
-            This deletes <strong>{counted(count, 'key')}</strong> below <Key bytes={prefix} />. You
-            can undo it until the history is compacted.
+            This deletes <strong>{counted(count, 'key')}</strong> {relationTo(prefix)}{' '}
+            <Key bytes={prefix} />. You can undo it until the history is compacted.
           </p>
         )}
       </Loaded>

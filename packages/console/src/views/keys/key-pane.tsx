@@ -14,6 +14,7 @@ import { useGrants, useSession } from '../../ui/hooks.js';
 import { Badge, Empty, Loaded } from '../../ui/notices.js';
 import { toast } from '../../ui/toast.js';
 import { historyHref, hrefOf, keyHref, navigate } from '../../ui/route.js';
+import { DraftBadge } from './drafts.js';
 import { Editor } from './editor.js';
 import { useEdit, type Edit } from './edits.js';
 import { History } from './history.js';
@@ -41,6 +42,7 @@ export function KeyPane({
   return (
     <>
       <PathHeading path={name}>
+        {showsHistory && <DraftBadge name={name} />}
         {query.result && !mayWrite && <Badge>Read-only</Badge>}
         {query.result && mayWrite && edit === undefined && (
           <>

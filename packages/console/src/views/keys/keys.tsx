@@ -6,6 +6,7 @@ import { AddressFilter, useFilter } from '../../ui/address-filter.js';
 import { Button } from '../../ui/controls.js';
 import { useCell, useGrants, useSession } from '../../ui/hooks.js';
 import type { Route } from '../../ui/route.js';
+import { Drafts } from './drafts.js';
 import { newKey } from './edits.js';
 import { Folder } from './folder.js';
 import { KeyPane } from './key-pane.js';
@@ -42,6 +43,7 @@ export function Keys({ parameters }: { readonly parameters: Route['parameters'] 
             </Button>
           )}
         </div>
+        <Drafts open={key} />
         {isSearching ? (
           <SearchResults
             key={settled}

@@ -3,12 +3,14 @@ import type { Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { counted, countText } from '../../data/format.js';
+import { staleSince } from '../../member/listed.js';
 import { patternOf, search, type Found } from '../../member/search.js';
 import { keyText } from '../../ui/code.js';
-import { Checkbox } from '../../ui/controls.js';
+import { Button, Checkbox } from '../../ui/controls.js';
 import { useCell, useGrants, useLimit, useSession, useTask } from '../../ui/hooks.js';
 import { List } from '../../ui/list.js';
 import { historyHref, keyHref, setParameter } from '../../ui/route.js';
+import { DraftBadge } from './drafts.js';
 
 const PAGE_KEYS = 100;
 
@@ -45,6 +47,7 @@ export function SearchResults({
   const [wanted, more] = useLimit(PAGE_KEYS);
   const [found, setFound] = useState<Found>();
   const [error, setError] = useState<unknown>();
+  const [attempt, setAttempt] = useState(0);
   useTask(
     async (signal) => {
       setError(undefined);
@@ -58,8 +61,11 @@ export function SearchResults({
         },
       );
     },
-    [inValues, wanted, useGrants(), useCell(session.epoch)],
+    [inValues, wanted, attempt, useGrants(), useCell(session.epoch)],
   );
+  // A search may read the whole store, so it is not repeated after each write.
+  const isOld = useCell(session.status).revision > (found?.began?.revision ?? Infinity);
+  const gaps = [...(found?.gaps ?? []), ...staleSince(isOld ? found?.began?.timeMs : undefined)];
   const pattern = patternOf(text);
   const hint = (
     <>
@@ -68,7 +74,7 @@ export function SearchResults({
   );
   const empty = {
     icon: 'search',
-    title: inValues ? 'No key or value matches' : 'No key matches',
+    title: `No key ${inValues ? 'or value ' : ''}${isOld ? 'matched' : 'matches'}`,
     hint,
   } as const;
   return (
@@ -77,6 +83,15 @@ export function SearchResults({
         <span role="status" aria-busy={error === undefined && found?.progress !== undefined}>
           {error === undefined ? progressText(found) : 'The search has failed.'}
         </span>
+        {isOld && (
+          <Button
+            onClick={() => {
+              setAttempt(attempt + 1);
+            }}
+          >
+            Search again
+          </Button>
+        )}
         <Checkbox
           isChecked={inValues}
           onChange={(isChecked) => {
@@ -88,7 +103,7 @@ export function SearchResults({
       </div>
       <div class="rows">
         <List
-          query={{ result: found && { value: found }, error }}
+          query={{ result: found && { value: { ...found, gaps } }, error }}
           more={more}
           {...(found?.progress === undefined && { empty })}
         >
@@ -98,6 +113,7 @@ export function SearchResults({
                 <li key={key}>
                   <a href={keyHref(key)} aria-current={key === selected}>
                     <Match name={key} pattern={pattern} />
+                    <DraftBadge name={key} />
                   </a>
                 </li>
               ))}

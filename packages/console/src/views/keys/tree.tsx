@@ -12,6 +12,7 @@ import { Icon } from '../../ui/icons.js';
 import { List } from '../../ui/list.js';
 import { keyHref, navigate, prefixHref } from '../../ui/route.js';
 import { isNarrow } from '../../ui/width.js';
+import { DraftBadge } from './drafts.js';
 
 const REFRESH_MS = 2000;
 
@@ -185,6 +186,7 @@ function Content({ row }: { readonly row: Row }): JSX.Element {
               {name}
             </bdi>
           )}
+          {row.type === 'key' && <DraftBadge name={row.path} />}
           {row.count !== undefined && (
             <span class="count">
               {countText(row.count)}

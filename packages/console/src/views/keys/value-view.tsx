@@ -19,7 +19,9 @@ import { useAction } from '../../ui/hooks.js';
 import { Badge, Empty, Loaded, Problem } from '../../ui/notices.js';
 import { toast } from '../../ui/toast.js';
 
-export function ValueView({ pair }: { readonly pair: Pair }): JSX.Element {
+type Named = Pick<Pair, 'key' | 'value'>;
+
+export function ValueView({ pair }: { readonly pair: Named }): JSX.Element {
   return (
     <Loaded query={useDecoder(pair.value)}>
       {(decoder) => <Decoded pair={pair} decoder={decoder} />}
@@ -28,7 +30,7 @@ export function ValueView({ pair }: { readonly pair: Pair }): JSX.Element {
 }
 
 function Decoded(props: {
-  readonly pair: Pair;
+  readonly pair: Named;
   readonly decoder: Decoder | undefined;
 }): JSX.Element {
   const { pair, decoder } = props;

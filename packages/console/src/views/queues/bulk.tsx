@@ -22,12 +22,12 @@ const WORDS = {
 
 interface Order {
   readonly verb: Verb;
-  /** The number of failed jobs when the user was asked. */
+  /** The number of failed jobs when the user confirmed. */
   readonly count: number;
 }
 
 interface Bulk {
-  readonly buttons: (count: number) => ComponentChildren;
+  readonly buttons: ComponentChildren;
   /** The question, the progress or the result. */
   readonly status: ComponentChildren;
   /** The number of runs that have ended. */
@@ -66,32 +66,37 @@ async function run(session: Session, name: Bytes, order: Order): Promise<void> {
     session.refresh();
   };
   report({ reached: 0, isWaiting: false });
-  try {
-    const { done, left } = await holdingPage(settleAll(session, name, verb, report, stop.signal));
-    const rest =
-      left === 0
-        ? ''
-        : ` ${counted(left, 'job')} could not be retried, because a job with the same ID is in the queue.`;
-    end(
-      left === 0 ? 'ok' : 'warning',
-      `${WORDS[verb].done} ${counted(done, 'failed job')} of ${keyText(name)}.${rest}`,
+  const tally = await holdingPage(settleAll(session, name, verb, report, stop.signal));
+  const { done, gone, blocked, unconfirmed, failure } = tally;
+  const isStopped = stop.signal.aborted && failure?.error === stop.signal.reason;
+  const sentences = [`${WORDS[verb].done} ${counted(done, 'failed job')} of ${keyText(name)}.`];
+  if (gone > 0) sentences.push(`${counted(gone, 'job')} had been retried or discarded already.`);
+  if (blocked > 0)
+    sentences.push(
+      `${counted(blocked, 'job')} could not be retried, because a job with the same ID is in the queue.`,
     );
-  } catch (error) {
-    const reason = stop.signal.aborted
-      ? 'You have stopped it.'
-      : session.closed.aborted
-        ? 'Your session has ended.'
-        : reasonText(error);
-    end(
-      'critical',
-      `${WORDS[verb].doing} the failed jobs of ${keyText(name)} did not finish. ${reason} Those that are left are still listed.`,
+  if (unconfirmed > 0)
+    sentences.push(
+      `Another ${counted(unconfirmed, 'job')} may have been ${WORDS[verb].done.toLowerCase()}, but the response was lost.`,
+    );
+  if (failure !== undefined) {
+    const reason = session.closed.aborted ? 'Your session has ended.' : reasonText(failure.error);
+    sentences.push(
+      isStopped ? 'You have stopped the run.' : `The run did not finish. ${reason}`,
+      'The jobs that are left are still listed.',
     );
   }
+  const isPlain = failure === undefined && gone + blocked + unconfirmed === 0;
+  end(
+    isPlain ? 'ok' : failure === undefined || isStopped ? 'warning' : 'critical',
+    sentences.join(' '),
+  );
 }
 
-export function useBulk(name: Bytes): Bulk {
+/** `count` is the present number of failed jobs. */
+export function useBulk(name: Bytes, count: number): Bulk {
   const session = useSession();
-  const [asked, setAsked] = useState<Order>();
+  const [asked, setAsked] = useState<Verb>();
   const state = stateOf(session, name);
   const { running, result, runs } = useCell(state);
   useLayoutEffect(() => {
@@ -105,14 +110,14 @@ export function useBulk(name: Bytes): Bulk {
 
   return {
     runs,
-    buttons: (count) => (
+    buttons: (
       <div class="actions">
         {(['retry', 'discard'] as const).map((verb) => (
           <Button
             key={verb}
             isDisabled={running !== undefined}
             onClick={() => {
-              setAsked({ verb, count });
+              setAsked(verb);
             }}
           >
             {WORDS[verb].verb} all
@@ -127,10 +132,15 @@ export function useBulk(name: Bytes): Bulk {
             <div class="actions">
               {WORDS[running.verb].doing} job {countText(running.reached)} of{' '}
               {countText(Math.max(running.count, running.reached))}.
-              {running.isWaiting && ' The cluster does not respond. This goes on when it is back.'}
+              {running.stop.signal.aborted
+                ? ' Stopping after the jobs that were sent already.'
+                : running.isWaiting &&
+                  ' The cluster does not respond. This goes on when it is back.'}
               <Button
+                isDisabled={running.stop.signal.aborted}
                 onClick={() => {
                   running.stop.abort();
+                  state.set({ ...state.value });
                 }}
               >
                 Stop
@@ -145,17 +155,17 @@ export function useBulk(name: Bytes): Bulk {
         )}
         {asked && (
           <Confirm
-            title={`${WORDS[asked.verb].verb} all failed jobs?`}
-            verb={`${WORDS[asked.verb].verb} jobs`}
-            action={() => void run(session, name, asked)}
+            title={`${WORDS[asked].verb} all failed jobs?`}
+            verb={`${WORDS[asked].verb} jobs`}
+            action={() => void run(session, name, { verb: asked, count })}
             onClose={() => {
               setAsked(undefined);
             }}
           >
             <p>
-              This applies to the <strong>{counted(asked.count, 'failed job')}</strong> of{' '}
+              This applies to the <strong>{counted(count, 'failed job')}</strong> of{' '}
               <Key bytes={name} />, and to any that fail before you confirm.
-              {asked.verb === 'discard' && ' Their work will not be done.'}
+              {asked === 'discard' && ' Their work will not be done.'}
             </p>
           </Confirm>
         )}

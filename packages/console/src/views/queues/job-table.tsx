@@ -5,18 +5,19 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { escaped, fromBytes, fromText } from '../../data/bytes.js';
 import { leaseText, secondText } from '../../data/format.js';
-import { previewOf } from '../../data/value.js';
+import { isCut, previewOf } from '../../data/value.js';
 import { identityOf, settleJob, type Verb } from '../../member/failed-jobs.js';
 import { problemText } from '../../member/problems.js';
 import type { JobState } from '../../member/queues.js';
 import { Key, keyText } from '../../ui/code.js';
 import { Button, Table } from '../../ui/controls.js';
-import { Confirm } from '../../ui/dialog.js';
+import { Confirm, Dialog } from '../../ui/dialog.js';
 import { useIsShown, useSession } from '../../ui/hooks.js';
 import { Badge } from '../../ui/notices.js';
 import { toast, type Tone } from '../../ui/toast.js';
 import { holdingPage } from '../../ui/unfinished.js';
 import { hrefOf, hrefWith } from '../../ui/route.js';
+import { ValueView } from '../keys/value-view.js';
 
 const PREVIEW_BYTES = 256;
 
@@ -39,6 +40,8 @@ interface Outcome {
 interface RowActions {
   /** Adds the jobs that the user has settled. They keep their rows, so that the next row does not move under the pointer. */
   readonly withSettled: (jobs: readonly SurveyedJob[]) => readonly SurveyedJob[];
+  /** Whether a row shows a job that is no longer failed: by the response to the user's action, or because the store's list lacks it. */
+  readonly hasLeft: (job: SurveyedJob, listed: readonly SurveyedJob[]) => boolean;
   readonly cellOf: (job: SurveyedJob) => ComponentChildren;
   readonly dialog: ComponentChildren;
 }
@@ -82,6 +85,12 @@ export function useRowActions(queue: Bytes): RowActions {
         ]),
       );
       return [...all].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, job]) => job);
+    },
+    hasLeft(job, listed) {
+      const outcome = outcomes.get(identityOf(job));
+      if (outcome === undefined) return false;
+      const isSettled = !outcome.isOpen && outcome.tone !== 'unknown';
+      return isSettled || !listed.some((each) => identityOf(each) === identityOf(job));
     },
     cellOf(job) {
       if (job.state !== 'failed') return undefined;
@@ -139,9 +148,13 @@ const COLUMNS: readonly Column[] = [
   {
     heading: 'Reason',
     class: 'reason whole',
-    states: ['failed'],
-    cellOf: ({ reason }) =>
-      reason !== undefined && <bdi>{escaped(fromText(reason.replace(/[\t\n\r ]+/g, ' ')))}</bdi>,
+    states: ['retrying', 'failed'],
+    cellOf: ({ state, reason }) =>
+      reason === undefined ? (
+        state === 'retrying' && <span class="muted">Not stored</span>
+      ) : (
+        <bdi>{escaped(fromText(reason.replace(/[\t\n\r ]+/g, ' ')))}</bdi>
+      ),
   },
   {
     heading: 'Failed at',
@@ -191,40 +204,75 @@ export function JobTable(props: {
   readonly state: JobState | undefined;
   readonly jobs: readonly SurveyedJob[];
   readonly actionsOf: RowActions['cellOf'] | undefined;
+  readonly hasLeft: (job: SurveyedJob) => boolean;
 }): JSX.Element {
   const { state, jobs } = props;
+  const [opened, setOpened] = useState<SurveyedJob>();
   const columns = COLUMNS.filter(({ states }) => jobs.some((job) => states.includes(job.state)));
   const actionsOf = jobs.some((job) => job.state === 'failed') ? props.actionsOf : undefined;
+  const badgeOf = (job: SurveyedJob): JSX.Element =>
+    props.hasLeft(job) ? (
+      <Badge>No longer failed</Badge>
+    ) : (
+      <Badge tone={job.state === 'failed' ? 'critical' : 'info'}>{STATE_NAMES[job.state]}</Badge>
+    );
   const headings = [
     'Job and value',
     ...columns.map(({ heading }) => heading),
     ...(actionsOf ? ['#Actions'] : []),
   ];
   return (
-    <Table label={props.label} headings={headings} isStacked>
-      {jobs.map((job) => (
-        <tr key={`${identityOf(job)} ${job.state}`}>
-          <td class="job whole">
-            <Key bytes={fromText(job.id)} href={hrefWith({ id: fromText(job.id) })} />{' '}
-            {state === undefined && (
-              <Badge tone={job.state === 'failed' ? 'critical' : 'info'}>
-                {STATE_NAMES[job.state]}
-              </Badge>
-            )}
-            {job.value && (
-              <bdi class="detail key">
-                {previewOf(fromBytes(job.value.subarray(0, PREVIEW_BYTES)))}
-              </bdi>
-            )}
-          </td>
-          {columns.map((column) => (
-            <td key={column.heading} class={column.class}>
-              {column.cellOf(job)}
+    <>
+      <Table label={props.label} headings={headings} isStacked>
+        {jobs.map((job) => (
+          <tr key={`${identityOf(job)} ${job.state}`}>
+            <td class="job whole">
+              <Key bytes={fromText(job.id)} href={hrefWith({ id: fromText(job.id) })} />{' '}
+              {state === undefined && badgeOf(job)}
+              {job.value && (
+                <bdi class="detail key">
+                  {previewOf(fromBytes(job.value.subarray(0, PREVIEW_BYTES)))}
+                </bdi>
+              )}
+              {job.value && isCut(job.value) && (
+                <button
+                  type="button"
+                  class="link-button"
+                  onClick={() => {
+                    setOpened(job);
+                  }}
+                >
+                  Show the whole value<span class="unseen"> of {nameOf(job)}</span>
+                </button>
+              )}
             </td>
-          ))}
-          {actionsOf && <td class="whole unlabelled">{actionsOf(job)}</td>}
-        </tr>
-      ))}
-    </Table>
+            {columns.map((column) => (
+              <td key={column.heading} class={column.class}>
+                {column.cellOf(job)}
+              </td>
+            ))}
+            {actionsOf && <td class="whole unlabelled">{actionsOf(job)}</td>}
+          </tr>
+        ))}
+      </Table>
+      {jobs.some((job) => job.state === 'retrying') && (
+        <p class="footnote">
+          A queue stores the reason only of a job's last attempt. The worker passes the error of
+          each earlier one to its <code>onError</code>.
+        </p>
+      )}
+      {opened?.value && (
+        <Dialog
+          title={`Value of job ${nameOf(opened)}`}
+          onClose={() => {
+            setOpened(undefined);
+          }}
+        >
+          <div class="card">
+            <ValueView pair={{ key: fromText(opened.id), value: fromBytes(opened.value) }} />
+          </div>
+        </Dialog>
+      )}
+    </>
   );
 }

@@ -2,6 +2,7 @@
 import type { SurveyedJob } from '@kv/client/browser-admin';
 import { covers, spanOfPrefix, type Bytes } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
+import { useRef } from 'preact/hooks';
 import { counted, countText } from '../../data/format.js';
 import { gapIf, type Listed } from '../../member/listed.js';
 import {
@@ -39,14 +40,24 @@ export function QueueJobs({
   const [pages, more] = useLimit(1);
   const id = useFilter('id');
   const chosen = JOB_STATES.find((state) => state === parameters.get('state'));
-  const query = useQuery((signal) => findQueue(session, name, pages, signal), [name], {
-    everyMs: EVERY_MS,
-    refreshOn: [pages],
-  });
+  // A queue has no keys after its last job, but it is still the queue that the user has been watching.
+  const isKnown = useRef(false);
+  const query = useQuery(
+    async (signal) => {
+      const found = await findQueue(session, name, { pages, isKnown: isKnown.current }, signal);
+      isKnown.current ||= found.items.length > 0;
+      return found;
+    },
+    [name],
+    { everyMs: EVERY_MS, refreshOn: [pages] },
+  );
   const mayChange = covers(useGrants().writable, spanOfPrefix(`${name}/`));
-  // The result stays on the screen even if the last key of the queue has gone with the jobs.
-  const bulk = useBulk(name);
-  const hint = 'An empty queue has no keys, so it cannot be told from one that does not exist.';
+  const bulk = useBulk(name, query.result?.value.items[0]?.counts.failed ?? 0);
+  const failedActions = mayChange
+    ? bulk.buttons
+    : 'To retry or discard jobs, your roles must allow you to write all keys of this queue.';
+  const hint =
+    'A queue has no keys once all of its jobs are done. If you expected jobs, check the name.';
   const cardOf = (queue: Queue, state: JobState): JSX.Element => (
     <JobsInState
       key={`${state} ${chosen ?? ''} ${state === 'failed' ? bulk.runs : 0}`}
@@ -54,11 +65,7 @@ export function QueueJobs({
       state={state}
       first={chosen ? PAGE_JOBS : FIRST_JOBS}
       mayChange={mayChange}
-      about={
-        state === 'failed' && mayChange && queue.counts.failed > 0
-          ? bulk.buttons(queue.counts.failed)
-          : undefined
-      }
+      about={state === 'failed' && queue.counts.failed > 0 ? failedActions : undefined}
     />
   );
   return (
@@ -73,10 +80,7 @@ export function QueueJobs({
         </a>
       </PageHeading>
       {bulk.status}
-      <List
-        query={query}
-        empty={{ icon: 'queue', title: 'No queue has keys under this name', hint }}
-      >
+      <List query={query} empty={{ icon: 'queue', title: 'No jobs or schedules', hint }}>
         {({ items }) =>
           items.map((queue) => (
             <>
@@ -212,6 +216,7 @@ function Jobs(props: {
             state={props.state}
             jobs={items}
             actionsOf={props.mayChange ? actions.cellOf : undefined}
+            hasLeft={(job) => actions.hasLeft(job, props.query.result?.value.items ?? [])}
           />
         )}
       </List>

@@ -2,7 +2,8 @@
 import { remainder, type Sizes } from '@kv/ctl/browser';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { countText, sizeText } from '../../data/format.js';
+import { nowMs } from '../../data/clock.js';
+import { countText, secondText, sizeText } from '../../data/format.js';
 import { firstOf } from '../../member/listed.js';
 import { measureSpace, type Grouping } from '../../member/top.js';
 import { Button, Card, Meter, Table } from '../../ui/controls.js';
@@ -19,20 +20,23 @@ export function Space({ grouping }: { readonly grouping: Grouping }): JSX.Elemen
   const [attempt, setAttempt] = useState(0);
   const [limit, more] = useLimit(PAGE_ROWS, 4);
   const query = useQuery(
-    (signal) => measureSpace(session, grouping, signal),
+    async (signal) => ({ timeMs: nowMs(), ...(await measureSpace(session, grouping, signal)) }),
     [grouping.prefix, grouping.byKey, attempt],
   );
   return (
     <Card
       title="Space"
       about={
-        <Button
-          onClick={() => {
-            setAttempt(attempt + 1);
-          }}
-        >
-          Measure again
-        </Button>
+        <div class="actions">
+          {query.result && `Measured at ${secondText(query.result.value.timeMs)}`}
+          <Button
+            onClick={() => {
+              setAttempt(attempt + 1);
+            }}
+          >
+            Measure again
+          </Button>
+        </div>
       }
     >
       <List
