@@ -34,7 +34,7 @@ describe('the client', { timeout: 300_000 }, () => {
     [secureOptions, distrustingOptions] = [trusting(authority), trusting(other)];
     write('package.json', '{"private":true}');
     const tools = ['jest@30', 'jest-environment-jsdom@30', 'sinon@22', 'bun@1'];
-    const quiet = ['--no-audit', '--no-fund', '--loglevel', 'error'];
+    const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--loglevel', 'error'];
     await succeed('npm', ['install', ...quiet, ...tools], { cwd: app, timeoutMs: 500_000 });
     mkdirSync(join(app, 'node_modules', '@kv'));
     symlinkSync(packageDir, join(app, 'node_modules', '@kv', 'client'));
@@ -70,8 +70,10 @@ describe('the client', { timeout: 300_000 }, () => {
 
     test.each(['real', 'fake'])('runs the examples with %s timers', async (timers) => {
       // Jest gives a test a `process` of its own, which receives no signals.
+      // The sender of webhooks needs `fetch`, which jsdom lacks, and itself waits for `Date.now()` to advance.
+      const isPlain = testEnvironment === 'node' && timers === 'real';
       const tests = examples
-        .filter(({ code }) => !code.includes('SIGTERM'))
+        .filter(({ code }) => !code.includes('SIGTERM') && (isPlain || !code.includes('fetch(')))
         .map(
           ({ name, code, prints }) => `test('${name}', async () => {
   let printed = '';
