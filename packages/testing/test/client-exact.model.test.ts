@@ -141,7 +141,7 @@ function valibotOf({ a, b, pair, list }: Shape): v.GenericSchema {
     b: b.valibot,
     ...(nested && { x: nested, y: nested }),
     ...(list && { list: v.optional(v.array(valibotOf(list))) }),
-  });
+  } as v.ObjectEntries);
 }
 
 /** A scalar of the model. `name` finds what the function got for a default. */
@@ -194,7 +194,7 @@ function nodeOf(random: Random, at: Omit<Site, 'node'>, sites: Site[]): Node {
 
 /** Writes the model as JSON. A default becomes what the function got, and `onUnclear` is called for what has two meanings. */
 function textOf(node: unknown, got?: Map<string, unknown>, onUnclear?: () => void): string {
-  if (typeof node !== 'object') return String(node as string | number);
+  if (typeof node === 'string' || typeof node === 'number') return String(node);
   if (node instanceof Scalar) {
     if (node.kind.unclear?.includes(node.text ?? '') === true) onUnclear?.();
     const isDefault = node.kind.hasDefault === true && got !== undefined;
