@@ -34,6 +34,9 @@ export interface Guide {
 const PART =
   /^(?<indent> *)(?<fence>`{3,})(?<language>[^`\n]*)\n(?<code>[^]*?)^ *\k<fence> *$|`[^`\n]+`|<!--(?<comment>[^]*?)-->/gm;
 
+/** What differs between two runs of a command: IDs, times, and the widths of columns. */
+const VARYING = /\n| {2,}|\b[\da-f]{8,16}(?<!\b\d+)\b|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/;
+
 function withoutIndent(text: string, width: number): string {
   return text.replace(new RegExp(`^ {0,${width}}`, 'gm'), '');
 }
@@ -44,6 +47,7 @@ export function parseGuide(page: string): Guide {
   const needs = new Set<Need>();
   let previous: Block | undefined;
   let isNextLeftOut = false;
+  let isNextOutput = false;
   let nextFile: string | undefined;
   let hasVisibleBlock = false;
   for (const { groups = {}, index } of page.matchAll(PART)) {
@@ -59,6 +63,9 @@ export function parseGuide(page: string): Guide {
       if (isNextLeftOut) {
         previous = undefined;
         isNextLeftOut = false;
+      } else if (isNextOutput) {
+        previous?.prints.push(...code.split(VARYING).filter((part) => part !== ''));
+        isNextOutput = false;
       } else if (nextFile !== undefined) {
         add(`cat >${nextFile} <<'END_OF_FILE'\n${withoutIndent(code, indent.length)}END_OF_FILE`);
         nextFile = undefined;
@@ -79,6 +86,9 @@ export function parseGuide(page: string): Guide {
       } else if (name === 'prints') {
         if (previous === undefined) throw mistake('"prints" does not follow a block that runs');
         previous.prints.push(value);
+      } else if (comment.trim() === 'shows') {
+        if (previous === undefined) throw mistake('"shows" does not follow a block that runs');
+        isNextOutput = true;
       } else if (name === 'needs') {
         for (const word of value.split(/ *, */)) {
           const need = NEEDS.find((each) => each === word);
@@ -95,6 +105,7 @@ export function parseGuide(page: string): Guide {
     }
   }
   if (isNextLeftOut) throw new Error('no block follows the last "not run" marker');
+  if (isNextOutput) throw new Error('no block follows the last "shows" marker');
   if (nextFile !== undefined) throw new Error('no block follows the last "file" marker');
   if (!hasVisibleBlock) throw new Error('the guide has no visible block that runs');
   return { blocks, needs: [...needs] };

@@ -39,6 +39,8 @@ it('reports the failing block, its output and the logs', async () => {
 
 it('does not accept the output of another block', async () => {
   expect(await run(`${sh('echo a')}${sh('echo b')}<!-- prints: a -->`)).toMatch(/did not print/);
+  const shown = '<!-- shows -->\n```text\nid 0123abcd  at 2\n```\n';
+  expect(await run(`${sh('echo id 4567cdef at 3')}${shown}`)).toMatch(/did not print "at 2"/);
 });
 
 it('does not accept an early exit', async () => {

@@ -149,7 +149,7 @@ async function useOutdatedCopy(site: Site): Promise<void> {
 async function cancelRestore(site: Site): Promise<void> {
   await site.cluster(`stop ${ALL}`);
   await site.cluster(`restore c --backup=${site.path('b2')}`);
-  expect(await site.cluster('restore c')).toContain('It replaces an earlier one');
+  expect(await site.cluster('restore c --yes')).toContain('It replaces an earlier one');
   await site.cluster(`start ${ALL}`);
   await site.underWriter(async () => {
     await expect(site.cluster('renew c')).rejects.toThrow(/old cluster is serving.*--cancel/s);
@@ -169,7 +169,7 @@ async function restore(site: Site, refusals: Readonly<Record<string, RegExp>>): 
   for (const [flag, text] of Object.entries(refusals))
     await expect(site.cluster(`restore c ${flag}`)).rejects.toThrow(text);
   expect(site.read('cluster.json')).toBe(before);
-  const report = await site.cluster('restore c');
+  const report = await site.cluster('restore c --yes');
   expect(site.filesWithSecrets()).toHaveLength(3);
   await site.cluster(`install ${ALL}`);
   await site.underWriter(() =>

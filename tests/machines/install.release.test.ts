@@ -98,7 +98,7 @@ test(
     );
 
     await onAll('rm -r $name; kvutl cluster stop $name');
-    await m1.shell('kvutl cluster restore /srv/c');
+    await m1.shell('kvutl cluster restore /srv/c --yes');
     await onAll('cp -r /srv/c/$name .');
     for (const [name, server] of Object.entries({ m1, m2, m3 })) {
       expect(await server.shell(`kvutl cluster install ${name} --set-aside-data`)).toContain(

@@ -60,6 +60,51 @@ test('restores the backup on two machines when all disks are lost', options, asy
   await drill.cluster('stop prod');
 });
 
+test('stops the old members after a restore too', options, async () => {
+  using drill = await Drill.start();
+  await drill.awaitBackup(await drill.write());
+  await drill.cluster('stop prod m3 m2 m1');
+  expect(await drill.cluster('restore prod --without m2 --without m3')).toContain(
+    'This restore supersedes the old cluster',
+  );
+  await drill.cluster('apply prod --set-aside-data');
+  await drill.write();
+  await expect(drill.boot('m2')).rejects.toThrow(
+    'a restore or a recovery has superseded the cluster',
+  );
+  await drill.cluster('stop prod');
+});
+
+test(
+  'keeps a revocation that only the backup knows, in a practice cluster that is stopped',
+  options,
+  async () => {
+    using drill = await Drill.start();
+    await drill.cluster('issue prod app --prefix /ledger/');
+    cpSync(drill.path('users/app'), drill.path('../leaked'), { recursive: true });
+    const isOfFolder = (path: string): boolean =>
+      ![drill.path('machines'), drill.path('backup')].includes(path);
+    cpSync(drill.path(), drill.path('../safe'), { recursive: true, filter: isOfFolder });
+    const read = (): Promise<string> => drill.kvctl('--cluster-dir=leaked get /ledger/0');
+    expect(await read()).toContain('value');
+    await drill.cluster('revoke prod app');
+    await drill.cluster('apply prod');
+    await eventually(() => {
+      expect(readdirSync(drill.path('backup'), { recursive: true }).join()).toContain('revoked-');
+    });
+    await drill.awaitBackup(await drill.write());
+    await drill.cluster('stop prod');
+    for (const name of ['m1', 'm2', 'm3'])
+      rmSync(drill.path('machines', name), { recursive: true });
+    cpSync(drill.path('../safe'), drill.path(), { recursive: true });
+
+    expect(await drill.cluster('recover prod --dry-run')).toContain('All checks have passed');
+    expect(await drill.recover('--yes')).toContain('It lacked the revocation of one certificate');
+    await expect(read()).rejects.toThrow(/revoked/);
+    await drill.cluster('stop prod');
+  },
+);
+
 test('stops the old members after a forced start too', options, async () => {
   using drill = await Drill.start();
   await drill.cluster('stop prod m3 m2 m1');
@@ -100,8 +145,13 @@ test(
     );
     const lost = hosts.slice(0, 2);
     for (const host of lost) await host.shell('ip link set eth0 down');
-    const output = await cluster('recover prod --yes');
-    expect(output).toMatch(/Could not be seen:\n {2}m1 on 10.0.0.1: /);
+    await expect(cluster('recover prod --yes 2>&1')).rejects.toThrow(
+      /Could not be seen:\n {2}m1 on 10.0.0.1: .*recover prod --without m1 --without m2 --yes/s,
+    );
+    await expect(cluster('restore prod --skip-check --without m1 --without m2')).rejects.toThrow(
+      'add --backup',
+    );
+    const output = await cluster('recover prod --without m1 --without m2 --yes');
     expect(output).toContain("founded again from the backup's history");
     expect(await kvctl('get /ledger/late')).toContain('value');
     for (const host of lost) {

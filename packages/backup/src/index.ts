@@ -29,6 +29,8 @@ export {
 } from './restore-checks.js';
 export { historyFor, restorePoint } from './restore-point.js';
 export type { RestorePoint, RestoreRequest } from './restore-point.js';
+export { readAllRevocations, writeRevocations } from './revocations.js';
+export type { Revocations } from './revocations.js';
 export type { Run } from './runs.js';
 export { openPlace, openTarget } from './target/open-target.js';
 export { parseBucket } from './target/s3.js';

@@ -462,6 +462,14 @@ describe('two clusters with one ID', () => {
     ...{ hint: undefined, doneBytes: undefined, totalBytes: undefined },
   };
 
+  it('take no side if the old members outnumber a restored one', () => {
+    const old: Change = { state: { connectedPeers: ['a', 'b'] } };
+    const { findings } = judge(old, old, { state: { clusterId: '2', id: 'f', isLeader: true } });
+    expect(findings[0]?.summary).toMatch(/^The cluster has forked/);
+    expect(findings.flatMap(({ steps }) => steps)).toEqual([]);
+    expect(JSON.stringify(findings)).not.toMatch(/member-down|remove it|replace it/);
+  });
+
   it('do not remove a withdrawn member twice', () => {
     const endpoint = listing('a', 'b');
     const { findings } = judge({ endpoint }, { endpoint }, { endpoint: { waiting, read: failed } });
@@ -1373,6 +1381,13 @@ describe("with a cluster's folder", () => {
     state: { hasLeader: false, isLeader: false },
     endpoint: { read: failed },
   };
+
+  it("shows each line of ssh's error as one of its own", () => {
+    const { findings } = withStatus([lonely, silent], 'unseen: no route\nCheck ssh');
+    expect(findings.flatMap(({ evidence }) => evidence)).toEqual(
+      expect.arrayContaining(['b is unseen: no route', 'Check ssh']),
+    );
+  });
 
   it('leaves a maintenance alone', () => {
     const diagnosis = withStatus([lonely, silent], 'maintenance');

@@ -2,7 +2,13 @@
 import { KvError } from '@kv/client/raw';
 import { FollowSourceMember, FollowStatusResponse } from '@kv/proto/follow';
 import { describe, expect, it } from 'vitest';
-import { failureOf, lossText, nextStepText, unreadText } from '../src/commands/promote.js';
+import {
+  defaultBump,
+  failureOf,
+  lossText,
+  nextStepText,
+  unreadText,
+} from '../src/commands/promote.js';
 import { trialLines, trialOf, type Trial, type Usage } from '../src/follower/trial-report.js';
 
 const NOW_MS = Date.parse('2030-01-31T12:00:00Z');
@@ -195,4 +201,11 @@ it.each([
 
 it('does not count the members of a source that it has not reached', () => {
   expect(trialLines(trial({ sourceMembers: [] })).join()).toContain('An unknown number of members');
+});
+
+it('raises the revision of a promotion well above the last one that the source has reported', () => {
+  const bumps = [9007n, 999_999_000n, 2_000_000_000n].map((sourceRevision) =>
+    defaultBump(statusOf({ sourceRevision })),
+  );
+  expect(bumps).toEqual([1_000_000_000n, 2_000_000_000n, 3_000_000_000n]);
 });

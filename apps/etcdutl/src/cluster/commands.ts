@@ -3,7 +3,7 @@ import type { CommandSpec } from '@kv/ctl/grammar';
 import type { UtilityCommand } from '../utility.js';
 import { folderCommands } from './folder/commands.js';
 import { machineCommands } from './member-commands.js';
-import { recoverCommand } from './recover/commands.js';
+import { recoverCommand, restoreCommand } from './recover/commands.js';
 import { remoteCommands } from './remote/commands.js';
 
 /** The help lists the commands under these titles, in this order. */
@@ -26,5 +26,11 @@ export const clusterCommand: CommandSpec<UtilityCommand> = {
   use: 'cluster',
   short: 'Sets up and maintains a cluster from one folder',
   groups: Object.keys(TASKS),
-  commands: [...folderCommands, ...remoteCommands, ...machineCommands, recoverCommand].map(grouped),
+  commands: [
+    ...folderCommands,
+    ...remoteCommands,
+    ...machineCommands,
+    restoreCommand,
+    recoverCommand,
+  ].map(grouped),
 };

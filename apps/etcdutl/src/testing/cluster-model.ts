@@ -9,13 +9,13 @@ import { issue, renew } from '../cluster/folder/issue.js';
 import { add, remove, replace } from '../cluster/folder/membership.js';
 import { cancelRestore } from '../cluster/folder/prepared-restore.js';
 import { replaceCa } from '../cluster/folder/replace-ca.js';
-import { restore } from '../cluster/folder/restore.js';
 import { set } from '../cluster/folder/set.js';
 import { sync } from '../cluster/folder/sync.js';
 import { urlsOf } from '../cluster/model/addresses.js';
 import { foundingOf } from '../cluster/model/description.js';
 import { trusts } from './cluster-links.js';
 import { MEMBERS, World, type Command, type State } from './cluster-world.js';
+import { restore } from './cluster-restore.js';
 
 type Folder = ReadonlyMap<string, string>;
 

@@ -11,7 +11,7 @@ import { issue, renew } from '../cluster/folder/issue.js';
 import { add, remove, replace } from '../cluster/folder/membership.js';
 import { cancelRestore } from '../cluster/folder/prepared-restore.js';
 import { replaceCa } from '../cluster/folder/replace-ca.js';
-import { restore, type RestoreOptions } from '../cluster/folder/restore.js';
+import type { RestoreOptions } from '../cluster/folder/restore.js';
 import { revoke } from '../cluster/folder/revoke.js';
 import { set } from '../cluster/folder/set.js';
 import { sync } from '../cluster/folder/sync.js';
@@ -21,6 +21,7 @@ import { revokedIn } from './cluster-links.js';
 import { boot, halt, type ModelMachine } from './cluster-machines.js';
 import { checkWrites, INIT } from './cluster-model.js';
 import { servingIn } from './cluster-network.js';
+import { restore } from './cluster-restore.js';
 import { World, type Command, type State } from './cluster-world.js';
 
 /** The fixed seeds must reach all of these together, or the invariants would hold without having been tried. */

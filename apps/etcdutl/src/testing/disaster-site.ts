@@ -3,6 +3,7 @@
  * as unkind as Raft allows: any member that a majority would vote for may win, and overwrites the others.
  */
 import { parseSupersessions, supersedes } from '@kv/backup';
+import { bumpAbove } from '@kv/base/revision-bump';
 import { clusterIdOf, foundingMemberId } from '@kv/member';
 import { comparePositions, type Position } from '../cluster/model/copies.js';
 import type { MemberManifest } from '../cluster/model/member-folder.js';
@@ -17,10 +18,14 @@ import {
 interface Entry {
   readonly term: number;
   readonly write?: number;
+  /** The revisions that a forced start has skipped here. */
+  readonly skip?: number;
 }
 
 export interface Log {
   readonly etcdId: string;
+  /** A forced start changes it, and keeps `etcdId`. */
+  readonly identity: string;
   /** The revision and the writes with which the cluster was founded. */
   readonly base: number;
   readonly inherited: readonly number[];
@@ -37,11 +42,16 @@ export interface Disk extends Log {
   readonly label: string;
   readonly memberId: string;
   readonly commit: number;
+  readonly forced?: { readonly from: string; readonly index: number } | undefined;
+  /** The record with which a forced start has superseded the other members. */
+  readonly record?: string | undefined;
   readonly members: readonly Listed[];
 }
 
 export interface History extends Log {
   readonly id: string;
+  readonly firstIndex: number;
+  readonly timeMs: number;
   readonly parent?: { readonly id: string; readonly revision: number } | undefined;
 }
 
@@ -49,11 +59,19 @@ export interface Install {
   readonly manifest: MemberManifest;
   readonly settings: Settings;
   readonly snapshot: Log | undefined;
+  readonly revoked: readonly string[];
 }
 
 export interface Machine {
   host: string;
   isOn: boolean;
+  /**
+   * Why the workstation cannot log in although the machine is on. One that is `cut` off is at another site: it reaches the backup and the others
+   * there, and serves its own clients.
+   */
+  trouble?: 'cut' | 'slow' | 'refusing' | undefined;
+  /** Whether it would refuse an install, for want of space. */
+  isFull?: boolean;
   isRunning: boolean;
   /** Whether its member has exited because of a record. */
   isSuperseded: boolean;
@@ -69,7 +87,10 @@ export const writesOf = ({ inherited, entries }: Log): number[] => [
 
 export function positionOf({ base, entries }: Log, index: number = entries.length): Position {
   const prefix = entries.slice(0, index);
-  const revision = base + prefix.filter(({ write }) => write !== undefined).length;
+  const revision = prefix.reduce(
+    (sum, { write, skip = 0 }) => sum + skip + (write === undefined ? 0 : 1),
+    base,
+  );
   return { term: prefix.at(-1)?.term ?? 0, index, revision };
 }
 
@@ -84,6 +105,11 @@ const sharedLength = (a: Log, b: Log): number => {
   const first = a.entries.findIndex((entry, n) => b.entries[n] !== entry);
   return first < 0 ? a.entries.length : first;
 };
+
+const BACKUP_INTERVAL_MS = 60_000;
+
+const areLinked = (a: Machine, b: Machine): boolean =>
+  (a.trouble === 'cut') === (b.trouble === 'cut');
 
 const hostIn = (url: string): string => new URL(url).hostname;
 
@@ -106,12 +132,17 @@ export class Site {
   readonly machines: Machine[] = [];
   histories: History[] = [];
   readonly records: Set<string> = new Set();
+  /** The revoked certificates that the target has, by the ID of their cluster. */
+  readonly revocations: Map<string, readonly string[]> = new Map();
+  nowMs: number = Date.UTC(2030, 0);
   /** Every acknowledged write, with the cluster and the revision that its client has seen. */
-  readonly ledger: Map<number, { etcdId: string; revision: number }> = new Map();
+  readonly ledger: Map<number, { identity: string; revision: number }> = new Map();
+  /** The revision of every write, also of one that was never acknowledged. */
+  readonly revisions: Map<number, number> = new Map();
   /** Whether the members reach the backup. */
   hasTarget: boolean = true;
   readonly #random: (below: number) => number;
-  /** The members of each cluster that has a quorum, beginning with the leader. */
+  /** The members of each cluster that has a quorum, by its identity and beginning with the leader. */
   #quorums = new Map<string, Machine[]>();
   #count = 1;
 
@@ -152,10 +183,48 @@ export class Site {
     for (const machine of this.#running()) this.#lookForRecords(machine);
     this.#elect();
     for (const machine of this.#running()) this.#join(machine);
-    for (const { install } of [...this.#quorums.values()].flat())
-      if (this.hasTarget) for (const record of this.#recordsOf(install)) this.records.add(record);
+    for (const machine of this.hasTarget ? [...this.#quorums.values()].flat() : []) {
+      for (const record of this.#recordsOf(machine)) this.records.add(record);
+      const [etcdId, revoked] = [machine.disk?.etcdId ?? '', machine.install?.revoked ?? []];
+      this.revocations.set(etcdId, [
+        ...new Set([...(this.revocations.get(etcdId) ?? []), ...revoked]),
+      ]);
+    }
     for (const machine of this.#running()) this.#lookForRecords(machine);
     this.#elect();
+  }
+
+  /** The members that serve at the other site. */
+  farQuorum(): readonly Machine[] | undefined {
+    return [...this.#quorums.values()].find(([leader]) => leader?.trouble === 'cut');
+  }
+
+  /** A quorum at the other site goes on meanwhile, with or without writes. */
+  pass(ms: number): void {
+    const rounds = (): number => Math.floor(this.nowMs / BACKUP_INTERVAL_MS);
+    const before = rounds();
+    this.nowMs += ms;
+    const quorum = this.farQuorum();
+    if (quorum === undefined) return;
+    if (this.#random(4) === 0) this.write(quorum, 1);
+    if (rounds() > before) this.backUp(quorum);
+  }
+
+  /** Does what the daemon does for `--force-new-cluster`. */
+  force(machine: Machine): void {
+    const { disk } = machine;
+    if (disk === undefined) return;
+    const { term, revision } = positionOf(disk);
+    const backedUp = this.hasTarget ? this.histories.map((each) => positionOf(each).revision) : [];
+    const members = disk.members.filter(({ id }) => id === disk.memberId);
+    const skip = disk.members.length > 1 ? bumpAbove(Math.max(0, ...backedUp), revision) : 0;
+    const entries = [...disk.entries, { term, skip }];
+    const identity = `i${this.next()}`;
+    machine.disk = {
+      ...{ ...disk, identity, members, entries, commit: entries.length },
+      forced: { from: disk.identity, index: entries.length },
+      record: `${disk.etcdId}-${disk.identity}:${identity}`,
+    };
   }
 
   /** The leader appends `count` writes, and only `reached` store them. They are acknowledged if those are a majority. */
@@ -166,6 +235,8 @@ export class Site {
     const { term } = positionOf(disk);
     const fresh = Array.from({ length: count }, () => ({ term, write: this.next() }));
     const log = { ...disk, entries: [...disk.entries, ...fresh] };
+    for (const [n, { write }] of fresh.entries())
+      this.revisions.set(write, positionOf(disk).revision + n + 1);
     const holders = new Set([leader, ...reached]);
     const isCommitted = holders.size > disk.members.length / 2;
     for (const machine of holders) {
@@ -176,7 +247,10 @@ export class Site {
     if (!isCommitted) return;
     for (const [n, { write }] of log.entries.entries()) {
       if (write !== undefined && n >= disk.entries.length)
-        this.ledger.set(write, { etcdId: log.etcdId, revision: positionOf(log, n + 1).revision });
+        this.ledger.set(write, {
+          identity: log.identity,
+          revision: positionOf(log, n + 1).revision,
+        });
     }
   }
 
@@ -184,16 +258,20 @@ export class Site {
   backUp([leader]: readonly Machine[]): void {
     const disk = leader?.disk;
     if (disk === undefined || !this.hasTarget) return;
-    const { etcdId, base, inherited, entries } = disk;
+    const { etcdId, identity, base, inherited, entries } = disk;
     const own = this.histories.filter((each) => each.etcdId === etcdId);
-    const continued = own.findLast((each) => sharedLength(each, disk) === each.entries.length);
+    const continued = own.findLast(
+      (each) => each.identity === identity && sharedLength(each, disk) === each.entries.length,
+    );
     const last = own.at(-1);
     const parent = last && {
       id: last.id,
       revision: positionOf(last, sharedLength(last, disk)).revision,
     };
     const history = {
-      ...(continued ?? { id: `h${this.next()}`, parent }),
+      ...(continued ?? { id: `h${this.next()}`, parent, firstIndex: entries.length }),
+      timeMs: this.nowMs,
+      identity,
       etcdId,
       base,
       inherited,
@@ -223,11 +301,15 @@ export class Site {
       machine.disk = { ...from, label: machine.disk.label, memberId: machine.disk.memberId };
   }
 
-  #recordsOf(install: Install | undefined): string[] {
-    return install?.settings.get(SUPERSEDES_VARIABLE)?.split(',') ?? [];
+  #recordsOf({ install, disk }: Machine): string[] {
+    return [
+      install?.settings.get(SUPERSEDES_VARIABLE)?.split(',') ?? [],
+      disk?.record ?? [],
+    ].flat();
   }
 
-  #peersOf({ disk, install }: Machine): { id: string; machine: Machine | undefined }[] {
+  #peersOf(own: Machine): { id: string; machine: Machine | undefined }[] {
+    const { disk, install } = own;
     const moved = new Map(
       (install?.settings.get(MOVED_VARIABLE)?.split(',') ?? []).map(
         (each) => each.split('=') as [string, string],
@@ -235,7 +317,9 @@ export class Site {
     );
     return (disk?.members ?? []).map(({ id, peerUrl }) => ({
       id,
-      machine: this.#running().find(({ host }) => host === hostIn(moved.get(id) ?? peerUrl)),
+      machine: this.#running().find(
+        (each) => each.host === hostIn(moved.get(id) ?? peerUrl) && areLinked(own, each),
+      ),
     }));
   }
 
@@ -243,12 +327,17 @@ export class Site {
     const { disk } = machine;
     if (disk === undefined) return;
     const ofPeers = this.#peersOf(machine).flatMap(({ machine: peer }) =>
-      peer?.disk ? this.#recordsOf(peer.install) : [],
+      peer?.disk ? this.#recordsOf(peer) : [],
     );
     const records = parseSupersessions(
       [...(this.hasTarget ? this.records : []), ...ofPeers].join(),
     );
-    if (!records.some((record) => supersedes(record, { clusterId: disk.etcdId }))) return;
+    if (
+      !records.some((record) =>
+        supersedes(record, { clusterId: disk.etcdId, identity: disk.identity }),
+      )
+    )
+      return;
     Object.assign(machine, { isRunning: false, isSuperseded: true });
   }
 
@@ -263,12 +352,12 @@ export class Site {
       .sort((a, b) => a.rank - b.rank);
     for (const { machine, rank } of standing) {
       const { disk } = machine;
-      if (disk === undefined || this.#quorums.has(disk.etcdId)) continue;
+      if (disk === undefined || this.#quorums.has(disk.identity)) continue;
       // One of the two must know where the other is.
       const others = this.#running().filter(
         (other) =>
           other !== machine &&
-          other.disk?.etcdId === disk.etcdId &&
+          other.disk?.identity === disk.identity &&
           disk.members.some(({ id }) => id === other.disk?.memberId) &&
           (this.#peersOf(machine).some((peer) => peer.machine === other) ||
             this.#peersOf(other).some((peer) => peer.machine === machine)),
@@ -277,11 +366,12 @@ export class Site {
         (each) => each.disk && comparePositions(positionOf(each.disk), positionOf(disk)) <= 0,
       );
       const voters = disk.members.filter(({ name }) => name !== '');
+      if (!voters.some(({ id }) => id === disk.memberId)) continue;
       if (votes.length + 1 <= voters.length / 2) continue;
       const entries = rank < 0 ? disk.entries : [...disk.entries, { term: this.next() }];
       for (const each of [machine, ...others])
         this.#copy(each, { ...disk, entries, commit: entries.length });
-      this.#quorums.set(disk.etcdId, [machine, ...others]);
+      this.#quorums.set(disk.identity, [machine, ...others]);
     }
   }
 
@@ -310,6 +400,7 @@ export class Site {
     const bump = Number(settings.get('ETCD_INITIAL_RESTORE_BUMP_REVISION') ?? 0);
     const log = {
       etcdId,
+      identity: `i${this.next()}`,
       base: (snapshot ? positionOf(snapshot).revision : 1) + bump,
       inherited: snapshot ? writesOf(snapshot) : [],
       entries: [{ term: 1 }],
@@ -330,7 +421,7 @@ export class Site {
       if (!disk || !leader || configOf(leader.settings).token !== configOf(install.settings).token)
         continue;
       const place = disk.members.find((each) => each.peerUrl === peerUrl);
-      if (place === undefined) continue;
+      if (place === undefined || !quorum.every((each) => areLinked(each, machine))) continue;
       const own = { id: this.next().toString(16), name, peerUrl };
       machine.disk = { ...disk, memberId: own.id, label: labelOf(install) };
       quorum.push(machine);

@@ -5,21 +5,30 @@ import {
   type Connection,
   type Files,
   type RunningCluster,
+  type Tried,
+  type RestoreTrial,
   type View,
 } from '../cluster/folder/ports.js';
 import type { Action, Outcome } from '../cluster/model/action.js';
-import type { DiskCopy, Examiner } from '../cluster/model/copies.js';
+import type { DiskCopy, Examiner, HistoryCopy } from '../cluster/model/copies.js';
 import { parseDescription, type Description } from '../cluster/model/description.js';
 import { parseEnv } from '../cluster/model/env-file.js';
 import type { InstalledReport } from '../cluster/model/machine-report.js';
-import { INSTALLED_DIR, parseManifest } from '../cluster/model/member-folder.js';
+import {
+  INSTALLED_DIR,
+  parseManifest,
+  type MemberManifest,
+} from '../cluster/model/member-folder.js';
 import { problem } from '../cluster/model/problem.js';
+import { newerCopyRefusal } from '../cluster/plan/candidates.js';
+import type { Reach } from '../cluster/recover/gather.js';
 import type { Host } from '../cluster/remote/host.js';
 import { failure } from '../utility.js';
 import {
   outlineOf,
   positionOf,
   type Disk,
+  type History,
   type Log,
   type Machine,
   type Site,
@@ -31,6 +40,44 @@ const later = <T>(work: () => T): Promise<T> => Promise.resolve().then(work);
 
 const unused = (): never => {
   throw new Error('the model of disasters does not have this');
+};
+
+function copyOfDisk(folder: string, disk: Disk): DiskCopy {
+  const { etcdId, identity, forced, label, memberId } = disk;
+  const voters = disk.members
+    .filter(({ name }) => name !== '')
+    .map(({ id, name, peerUrl }) => ({ id, name, peerUrls: [peerUrl] }));
+  return {
+    ...{ etcdId, identity, forced, label, memberId, folder, voters },
+    ...{ outline: outlineOf(disk), hasConflict: false, timeMs: 0, overruled: [] },
+    last: positionOf(disk),
+    committed: positionOf(disk, disk.commit),
+    isSetAside: folder !== 'data',
+  };
+}
+
+function copyOfHistory(history: History): HistoryCopy {
+  const { id, etcdId, parent, timeMs, firstIndex } = history;
+  const last = positionOf(history);
+  return {
+    id,
+    etcdId,
+    parent,
+    last,
+    committed: last,
+    timeMs,
+    firstIndex,
+    highestRevision: last.revision,
+  };
+}
+
+const keepsData = ({ install }: Machine, { dataId }: MemberManifest): boolean =>
+  install?.manifest.dataId === dataId;
+
+const TROUBLES = {
+  cut: 'No route to host',
+  slow: 'Connection timed out during banner exchange',
+  refusing: 'Permission denied (publickey)',
 };
 
 export class Workstation {
@@ -57,10 +104,11 @@ export class Workstation {
       dir: 'prod',
       files: this.#files(),
       cluster: this.#cluster(),
-      nowMs: Date.UTC(2030, 0),
+      nowMs: this.#site.nowMs,
       newId: () => `id${this.#site.next()}`,
-      hasBackedUp: unused,
-      tryRestore: unused,
+      hasBackedUp: ({ etcdId }) =>
+        later(() => this.#histories()?.some((each) => each.etcdId === etcdId)),
+      tryRestore: (trial) => later(() => this.#tryRestore(trial)),
       settingsProblem: unused,
       trySnapshot: ({ from }) =>
         later(() => {
@@ -81,6 +129,11 @@ export class Workstation {
     });
   }
 
+  /** Gives `recover` and `restore` the machines and the backup. */
+  reach(): Reach {
+    return { hostOf: ({ name, host }) => this.host(name, host), workstation: this.examiner() };
+  }
+
   /** Without `host`, it is the workstation's own. */
   examiner(host?: string): Examiner {
     const site = this.#site;
@@ -99,44 +152,21 @@ export class Workstation {
       inspectDisk: () =>
         later((): DiskCopy | null => {
           const [found] = disks();
-          if (found === undefined) return null;
-          const [folder, disk] = found;
-          const { etcdId, label, memberId } = disk;
-          const voters = disk.members.filter(({ name }) => name !== '');
-          const [last, committed] = [positionOf(disk), positionOf(disk, disk.commit)];
-          return {
-            etcdId,
-            label,
-            memberId,
-            folder,
-            voters,
-            outline: outlineOf(disk),
-            hasConflict: false,
-            last,
-            committed,
-            isSetAside: folder !== 'data',
-            timeMs: 0,
-            overruled: [],
-          };
+          return found ? copyOfDisk(...found) : null;
         }),
       inspectBackup: () =>
-        later(() => ({
-          histories: histories().map((each) => {
-            const { id, etcdId, parent } = each;
-            const last = positionOf(each);
-            return {
-              id,
-              etcdId,
-              parent,
-              last,
-              committed: last,
-              timeMs: 0,
-              firstIndex: 1,
-              highestRevision: last.revision,
-            };
-          }),
-          records: histories().length > 0 ? [...site.records] : [],
-        })),
+        later(() => {
+          const isMounted = histories().length > 0;
+          const revocations = [...site.revocations].map(([clusterId, serials]) => ({
+            clusterId,
+            serials,
+          }));
+          return {
+            histories: histories().map(copyOfHistory),
+            records: isMounted ? [...site.records] : [],
+            revocations: isMounted ? revocations : [],
+          };
+        }),
       exportCopy: (order, path) =>
         later(() => {
           this.#step();
@@ -145,8 +175,9 @@ export class Workstation {
               ? new Map(disks()).get(order.folder)
               : histories().find(({ id }) => id === order.history);
           if (log === undefined) throw failure('the copy is gone');
+          site.pass(20_000);
           const text = String(site.next());
-          this.#snapshots.set(text, log);
+          this.#snapshots.set(text, { ...log, entries: log.entries.slice(0, order.last.index) });
           this.files.set(path.replace(/^prod./, ''), text);
         }),
     };
@@ -166,18 +197,22 @@ export class Workstation {
             clockOffsetMs: 0,
           };
         }),
-      plan: ({ setsAside }) =>
+      plan: ({ setsAside, stopped }, pending) =>
         later(() => {
           const machine = this.#reach(host);
-          const refusal = this.#refusal(machine, name, setsAside);
+          const text = pending?.get('member.json')?.toString();
+          const manifest = text === undefined ? this.#manifest(name) : parseManifest(text, name);
+          const isRunning = machine.isRunning && stopped?.includes(name) !== true;
+          const refusal = this.#refusal({ ...machine, isRunning }, manifest, setsAside);
           return {
             format: 1,
             name,
-            action: machine.isRunning ? 'restart' : 'start',
+            assumesStop: stopped && true,
+            action: isRunning ? 'restart' : 'start',
             changes: [],
             warnings: [],
             refusals: refusal === undefined ? [] : [[refusal]],
-            isReady: this.#site.quorumOf(machine) !== undefined && this.#keepsData(machine, name),
+            isReady: this.#site.quorumOf(machine) !== undefined && keepsData(machine, manifest),
             isLeader: false,
             revokesOwn: false,
             dropsAllCas: false,
@@ -203,19 +238,59 @@ export class Workstation {
   #reach(host: string): Machine {
     const machine = this.#site.at(host);
     if (machine === undefined) throw problem('unreachable', `ssh cannot reach ${host}`);
-    return machine;
+    if (machine.trouble === undefined) return machine;
+    throw problem('unreachable', `ssh cannot reach ${host}: ${TROUBLES[machine.trouble]}`);
   }
 
-  #manifest(name: string): ReturnType<typeof parseManifest> {
+  #histories(): readonly History[] | undefined {
+    return this.seesTarget && this.#site.hasTarget ? this.#site.histories : undefined;
+  }
+
+  /** In the model, `at` is the index of an entry. */
+  #tryRestore({ from, at, ownIds }: RestoreTrial): Tried {
+    const histories = this.#histories() ?? [];
+    const history = histories.findLast(({ etcdId }) => ownIds.includes(etcdId));
+    if (history === undefined) throw failure(`this machine finds no backup in ${from}`);
+    const index = Math.min(Number(at ?? Infinity), history.entries.length);
+    return {
+      restore: { from, history: history.id, at: `entry:${index}` },
+      revision: positionOf(history, index).revision,
+      highestRevision: Math.max(...histories.map((each) => positionOf(each).revision)),
+      hasAuth: true,
+      lines: [],
+    };
+  }
+
+  /** The restore point that a member with these settings reads from the backup. */
+  #restorePoint(settings: ReadonlyMap<string, string>): Log | undefined {
+    const id = settings.get('ETCD_INITIAL_RESTORE_HISTORY');
+    const history = this.#site.histories.find((each) => each.id === id);
+    const index = Number(settings.get('ETCD_INITIAL_RESTORE_AT')?.slice('entry:'.length));
+    return history && { ...history, entries: history.entries.slice(0, index) };
+  }
+
+  /** The checks that the survivor's machine makes. */
+  #force(machine: Machine, name: string): void {
+    const site = this.#site;
+    if (machine.disk === undefined) throw problem('refused', `${name} has no data`);
+    const histories = (site.hasTarget ? site.histories : []).map(
+      (each) => ({ id: each.id, kind: 'history', copy: copyOfHistory(each) }) as const,
+    );
+    const copy = copyOfDisk('data', machine.disk);
+    const refusal = newerCopyRefusal({ id: name, kind: 'disk', copy, isEvicted: false }, histories);
+    if (refusal !== undefined) throw problem('refused', refusal);
+    site.force(machine);
+  }
+
+  #manifest(name: string): MemberManifest {
     return parseManifest(this.files.get(`${name}/member.json`) ?? '', name);
   }
 
-  #keepsData({ install }: Machine, name: string): boolean {
-    return install?.manifest.dataId === this.#manifest(name).dataId;
-  }
-
-  #refusal(machine: Machine, name: string, setsAside: boolean): string | undefined {
-    if (machine.disk === undefined || this.#keepsData(machine, name)) return undefined;
+  #refusal(machine: Machine, manifest: MemberManifest, setsAside: boolean): string | undefined {
+    const { name, version } = manifest;
+    if (version < (machine.install?.manifest.version ?? 0)) return `${name} is an older copy`;
+    if (machine.isFull === true) return `the disk of ${name} is full`;
+    if (machine.disk === undefined || keepsData(machine, manifest)) return undefined;
     if (machine.isRunning)
       return `${name} is running with its data. First run "kvutl cluster stop prod ${name}"`;
     return setsAside ? undefined : `${name} still has its data`;
@@ -225,21 +300,28 @@ export class Workstation {
     const site = this.#site;
     this.#step();
     if (action.type === 'install') {
-      const refusal = this.#refusal(machine, name, action.setsAside);
+      const manifest = this.#manifest(name);
+      const refusal = this.#refusal(machine, manifest, action.setsAside);
       if (refusal !== undefined) throw problem('refused', refusal);
-      if (!this.#keepsData(machine, name)) {
+      if (!keepsData(machine, manifest)) {
         if (machine.disk) machine.setAside.push(machine.disk);
         Object.assign(machine, { disk: undefined, isRunning: false, isSuperseded: false });
         this.#step();
       }
-      const manifest = this.#manifest(name);
       const settings = parseEnv(this.files.get(`${name}/etcd.env`) ?? '');
       const snapshot = this.#snapshots.get(
         this.files.get(`${name}/${manifest.snapshot?.name ?? ''}`) ?? '',
       );
-      machine.install = { manifest, settings, snapshot };
+      const { revoked = [] } = this.description;
+      machine.install = {
+        manifest,
+        settings,
+        snapshot: snapshot ?? this.#restorePoint(settings),
+        revoked,
+      };
       this.#step();
     }
+    if (action.type === 'start' && action.forcesNewCluster === true) this.#force(machine, name);
     if (action.type === 'stop') machine.isRunning = false;
     else site.start(machine);
     site.settle();
@@ -251,7 +333,7 @@ export class Workstation {
   #reportOn(machine: Machine): InstalledReport | undefined {
     const { install, isRunning, disk } = machine;
     if (install === undefined) return undefined;
-    const { name, clusterId, version, dataId, peerUrl } = install.manifest;
+    const { name, clusterId, version, dataId, peerUrl, ancestry } = install.manifest;
     const condition = this.#site.quorumOf(machine)
       ? ({ state: 'ready' } as const)
       : ({ state: 'waiting', reason: 'no quorum' } as const);
@@ -259,6 +341,8 @@ export class Workstation {
       ...{ name, clusterId, version, dataId, peerUrl, isRunning, voters: [], problems: [] },
       ...{ isEdited: false, isRestartDue: false, isInMaintenance: false },
       hasData: disk !== undefined,
+      lastChange: ancestry?.at(-1),
+      revoked: install.revoked,
       condition: isRunning ? condition : undefined,
     };
   }
@@ -295,7 +379,8 @@ export class Workstation {
     const quorums = ({ endpoints }: Connection): (readonly Machine[])[] =>
       endpoints
         .map((url) => site.quorumOf(site.at(new URL(url).hostname)))
-        .filter((each) => each !== undefined);
+        .filter((each) => each !== undefined)
+        .filter(([leader]) => leader?.trouble !== 'cut');
     const quorum = (connection: Connection): readonly Machine[] => {
       const [first] = quorums(connection);
       if (first === undefined) throw failure('no quorum responds');
@@ -321,7 +406,14 @@ export class Workstation {
         site.changeMembers(quorum(connection), edit);
       });
     return {
-      ...{ probe: unused, presentedSerial: unused, account: unused, users: unused, grant: unused },
+      ...{ account: unused, users: unused, grant: unused },
+      presentedSerial: () => Promise.resolve(undefined),
+      probe: (connection) =>
+        later(() =>
+          quorums(connection).length > 0
+            ? { outcome: 'serves' }
+            : { outcome: 'silent', reason: 'no response' },
+        ),
       sight: (connection) =>
         later(() => {
           const [found] = quorums(connection);

@@ -71,10 +71,10 @@ function counted<T>(chunk: T): T {
   return chunk;
 }
 
-async function handle(request: FolderRequest): Promise<unknown> {
+async function handle(request: FolderRequest, onProgress: () => void): Promise<unknown> {
   switch (request.type) {
     case 'list':
-      return target.list(request.after);
+      return target.list(request.after, request.reportsProgress ? onProgress : undefined);
     case 'remove':
       return target.remove(request.name);
     case 'sweep':
@@ -126,7 +126,7 @@ process.on('message', ({ id, request }: ToHelper) => {
     uncollectedBytes += REQUEST_GARBAGE_BYTES;
     collectFrom(IDLE_GARBAGE_BYTES_MAX);
   }
-  handle(request).then(
+  handle(request, () => void reply({ id, isProgress: true })).then(
     (value) => reply({ id, value }),
     (error: unknown) => reply({ id, error: encodeError(error) }),
   );

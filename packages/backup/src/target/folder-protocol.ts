@@ -4,7 +4,7 @@ import type { ScanRange } from './target.js';
 
 /** `transfer` identifies one file that is being read or written. */
 export type FolderRequest =
-  | { readonly type: 'list'; readonly after: string }
+  | { readonly type: 'list'; readonly after: string; readonly reportsProgress?: boolean }
   | { readonly type: 'folders' }
   /** Starts a transfer like `read`, whose chunks are pages of a listing. */
   | { readonly type: 'scan'; readonly transfer: number; readonly range: ScanRange }
@@ -28,6 +28,8 @@ export const STARTED = 'started';
 
 export interface FromHelper {
   readonly id: number;
+  /** Such a message precedes the reply to a `list` that has asked for it. */
+  readonly isProgress?: true;
   readonly value?: unknown;
   readonly error?: EncodedError;
 }

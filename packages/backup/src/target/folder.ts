@@ -40,15 +40,16 @@ export class FolderTarget implements BackupTarget {
     this.#newest = new NewestNames(this.#folderMode & 0o666);
   }
 
-  async list(after: string = ''): Promise<readonly StoredFile[]> {
+  async list(after: string = '', onProgress?: () => void): Promise<readonly StoredFile[]> {
     const found: StoredFile[] = [];
     for (let attempt = 1; ; attempt++) {
-      const names = (await this.#names(after, false)).sort();
+      const names = (await this.#names(after, false, onProgress)).sort();
       const known = new Map(found.splice(0).map((file) => [file.name, file]));
       // The newest files go first, because the leader soon replaces its idle file.
       for (let end = names.length; end > 0; end -= PAGE_FILES) {
         const page = names.slice(Math.max(0, end - PAGE_FILES), end);
         found.push(...(await this.#sized(page, known)).reverse());
+        onProgress?.();
       }
       // If a listed file has disappeared, it may have been replaced by a file that this listing missed, so the folder
       // is listed again.
@@ -190,7 +191,7 @@ export class FolderTarget implements BackupTarget {
   }
 
   /** Returns the names that sort after `after`, of either the complete or the unfinished files. */
-  async #names(after: string, areUnfinished: boolean): Promise<string[]> {
+  async #names(after: string, areUnfinished: boolean, onProgress?: () => void): Promise<string[]> {
     // Only a missing root folder counts as an empty target. If a subfolder disappears during `readdir`, the listing
     // fails instead of appearing empty.
     if ((await inTurn(() => stat(this.address)).catch(unlessMissing)) === undefined) return [];
@@ -200,6 +201,7 @@ export class FolderTarget implements BackupTarget {
     for (const folder of folders) {
       const first = after.startsWith(folder) ? after.slice(folder.length) : '';
       for await (const entries of entriesIn(this.#pathOf(folder))) {
+        onProgress?.();
         for (const entry of entries) {
           if (entry.isFile()) {
             if (entry.name > first && entry.name.endsWith(UNFINISHED) === areUnfinished)

@@ -46,8 +46,11 @@ export class IsolatedFolder implements BackupTarget {
     return this.#exited;
   }
 
-  list(after: string = ''): Promise<readonly StoredFile[]> {
-    return this.#request({ type: 'list', after });
+  list(after: string = '', onProgress?: () => void): Promise<readonly StoredFile[]> {
+    return this.#request(
+      { type: 'list', after, reportsProgress: onProgress !== undefined },
+      onProgress,
+    );
   }
 
   scan(range: ScanRange): AsyncGenerator<readonly StoredFile[]> {
@@ -112,12 +115,15 @@ export class IsolatedFolder implements BackupTarget {
     await this.#request({ type: 'release', transfer }).catch(() => undefined);
   }
 
-  async #request<T = undefined>(request: FolderRequest): Promise<T> {
+  async #request<T = undefined>(request: FolderRequest, onProgress?: () => void): Promise<T> {
     if (this.#isClosed) throw new Error('the backup folder was closed');
     const helper = (this.#helper ??= this.#start());
     const message: ToHelper = { id: this.#nextId++, request };
     const reply = await new Promise<FromHelper | Error>((resolve) => {
-      this.#pending.set(message.id, resolve);
+      this.#pending.set(message.id, (each) => {
+        if (each instanceof Error || each.isProgress !== true) resolve(each);
+        else onProgress?.();
+      });
       // If the helper could not be started or has died, one of its events settles the request.
       if (helper.connected) helper.send(message, () => undefined);
     });

@@ -75,10 +75,11 @@ export class S3Target implements BackupTarget {
     this.#connection = new S3Connection(sdk, endpoint, isPathStyle);
   }
 
-  async list(after: string = ''): Promise<readonly StoredFile[]> {
+  async list(after: string = '', onProgress?: () => void): Promise<readonly StoredFile[]> {
     const found: StoredFile[] = [];
     for await (const page of this.#pages('', after)) {
       for (const file of this.#filesOf(page)) found.push(file);
+      onProgress?.();
     }
     return found;
   }

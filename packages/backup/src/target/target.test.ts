@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { MemoryTarget } from '../testing/memory-target.js';
 import { targetContract } from '../testing/target-contract.js';
@@ -20,6 +21,17 @@ describe('a folder', () => {
     it,
     expect,
   });
+});
+
+it('reports the progress of a listing from the helper process, and still returns the files', async () => {
+  const target = new IsolatedFolder(join(folder, `new/${++count}`));
+  onTestFinished(() => {
+    target.close();
+  });
+  await target.write('a/b', Readable.from([Buffer.from('x')]), new AbortController().signal);
+  let reports = 0;
+  expect(await target.list('', () => (reports += 1))).toEqual([{ name: 'a/b', bytes: 1 }]);
+  expect(reports).toBeGreaterThan(1);
 });
 
 describe('a folder behind a helper process', () => {

@@ -30,9 +30,9 @@ export interface BackupTarget {
   readonly identities?: Identities;
   /**
    * Lists the files whose names sort after `after`, in byte order. A target to which nothing was written yet has no
-   * files.
+   * files. A target may call `onProgress` whenever a part of a long listing has arrived.
    */
-  list(after?: string): Promise<readonly StoredFile[]>;
+  list(after?: string, onProgress?: () => void): Promise<readonly StoredFile[]>;
   /** Lists a range in byte order, in pages. Without this method and `folders`, the cost of a round grows with the age of the backup. */
   scan?(range: ScanRange): AsyncIterable<readonly StoredFile[]>;
   /** Returns the names of the folders directly below the target. */

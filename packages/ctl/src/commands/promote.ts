@@ -1,4 +1,5 @@
 /** `promote`: asks a follower for the steps of its promotion, and tells the operator what each of them waits for. */
+import { bumpAbove } from '@kv/base/revision-bump';
 import type { ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import type { FollowStatusResponse } from '@kv/proto/follow';
@@ -40,8 +41,9 @@ const NEVER_AGAIN =
 
 export const promote: Command = async (context) => {
   const { io } = context;
-  const bumpRevision = bumpOf(context);
+  const asked = bumpOf(context);
   const { client, config, status, isJson } = await openFollower(context, 'promote');
+  const bumpRevision = asked ?? defaultBump(status);
   const say = (text: ByteString): void => {
     if (isJson) io.stderr(`${text}\n`);
     else io.stdout(`${text}\n`);
@@ -91,12 +93,17 @@ export const promote: Command = async (context) => {
   }
 };
 
-/** Returns 0 for a planned promotion. */
-function bumpOf({ flags }: CommandContext): bigint {
+/** The same rule as for a restore. A source that was itself restored may be billions ahead of its follower. */
+export const defaultBump = (status: FollowStatusResponse): bigint =>
+  BigInt(bumpAbove(Number(status.sourceRevision), Number(revisionIn(status))));
+
+/** Returns 0 for a planned promotion, and undefined if the operator leaves the bump to the command. */
+function bumpOf({ flags }: CommandContext): bigint | undefined {
   if (!flags.bool('source-lost')) {
     if (flags.isSet('bump-revision')) throw badArgs('--bump-revision needs --source-lost');
     return 0n;
   }
+  if (!flags.isSet('bump-revision')) return undefined;
   const bump = flags.uint('bump-revision');
   if (bump > 0n && bump <= BUMP_MAX) return bump;
   throw badArgs(`--bump-revision must be between 1 and ${BUMP_MAX}`);

@@ -31,7 +31,8 @@ export const promoteCommand: CommandEntry = {
       name: 'bump-revision',
       type: 'uint',
       default: BigInt(BUMP_STEP),
-      usage: 'With --source-lost, the number of revisions to skip',
+      usage:
+        'With --source-lost, the number of revisions to skip. If the flag is not set, the default is added as often as it takes to pass the source',
     },
     bool('yes', 'With --source-lost, go on without asking', 'y'),
   ],

@@ -1,5 +1,5 @@
 /**
- * Stops a member whose cluster a recovery has replaced, and spreads the records of the recoveries that have produced this member's cluster.
+ * Stops a member whose cluster a restore or a recovery has replaced, and spreads the records of the recoveries that have produced this member's cluster.
  *
  * Lost machines may boot again, and a majority of them would serve as a second cluster. Only an explicit record stops a member. A newer
  * history in the backup, or a peer with another identity, may just as well be a copy for staging.
@@ -67,8 +67,8 @@ function recordsOfForcedStarts({ dataDir, own, forcedFrom }: SupersessionParts):
 
 const supersededError = (record: Supersession, place: string, name: string): StartError =>
   new StartError(
-    'this member exits because a recovery has superseded its cluster',
-    `a recovery has superseded the cluster ${record.clusterId}, as ${place} records. This member's data are kept`,
+    'this member exits because a restore or a recovery has superseded its cluster',
+    `a restore or a recovery has superseded the cluster ${record.clusterId}, as ${place} records. This member's data are kept`,
     {
       code: 'superseded',
       hint:

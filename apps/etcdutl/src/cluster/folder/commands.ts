@@ -98,34 +98,4 @@ export const folderCommands: readonly CommandSpec<UtilityCommand>[] = [
     yes('users-updated', 'Confirm that all applications use the files of the previous step'),
     yes('at-once', 'Replace an expired, lost or stolen CA in one step, with downtime'),
   ]),
-  command(
-    'restore',
-    '<folder> [name=host]...',
-    "Checks a backup or a snapshot, and prepares the members' folders to restore it",
-    [
-      text(
-        'at',
-        'Restore this revision, a time such as 2030-01-31T12:00:00Z, or entry:INDEX (default: the newest state)',
-      ),
-      text('history', "Restore this history (default: this cluster's newest; see snapshot list)"),
-      text(
-        'from',
-        "Restore this snapshot file or continuous backup, or clone the cluster of this folder (default: the cluster's own backup)",
-      ),
-      list('without', 'Restore without this member, whose machine is lost'),
-      text('backup', 'New, empty target for the backup of the restored cluster'),
-      list('identity', 'File with a secret key of the backup, to use instead of backup.key'),
-      yes('skip-check', 'Do not test the restore, because only the members can read the backup'),
-      yes('skip-hash-check', 'Accept a snapshot without a hash, such as the store of a member'),
-      text(
-        'seen-revision',
-        'Highest revision that clients may have seen, if neither the backup nor the folder has it',
-      ),
-      yes('cancel', 'Give up a prepared restore, and return to the old cluster'),
-      yes(
-        'finish',
-        "Confirm that the restored cluster serves, and delete the copies of the backup's key",
-      ),
-    ],
-  ),
 ];

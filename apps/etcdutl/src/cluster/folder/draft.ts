@@ -72,6 +72,21 @@ export class Draft {
     this.put(path, text);
   }
 
+  /** The changes in a subfolder that are not written yet, by the files' names in it. Undefined is a removal, and a large file is empty. */
+  pendingIn(folder: string): Map<string, Buffer | undefined> {
+    const inside = this.#changes.filter(({ path }) => path.startsWith(`${folder}/`));
+    return new Map(
+      inside.map(({ path, text, source }) => {
+        const content = source === undefined ? text : '';
+        const encoding = path.endsWith('.crl') ? 'base64' : 'utf8';
+        return [
+          path.slice(folder.length + 1),
+          content === undefined ? undefined : Buffer.from(content, encoding),
+        ];
+      }),
+    );
+  }
+
   /** Makes the changes in the order in which they were collected. */
   write(): void {
     for (const { path, text, source } of this.#changes.splice(0)) {

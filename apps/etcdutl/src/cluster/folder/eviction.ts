@@ -2,9 +2,11 @@
  * Remembers which members a forced recovery has removed. They do not know it themselves, and while the survivor is out of reach, nothing
  * else would keep them from forming a second cluster.
  */
+import { BUMP_STEP } from '@kv/base/revision-bump';
 import { failure, Hint } from '../../utility.js';
 import { DESCRIPTION_FILE, formatRecord, type Description } from '../model/description.js';
 import type { Draft } from './draft.js';
+import { knownRevisionOf } from './new-history.js';
 import type { Report } from './next-steps.js';
 import { load, descriptionOf } from './render.js';
 
@@ -25,7 +27,9 @@ export function recordSurvivor(draft: Draft, survivor: string): Report {
     ...member,
     isEvicted: member.name === survivor ? undefined : (true as const),
   }));
-  draft.put(DESCRIPTION_FILE, formatRecord({ ...description, members }));
+  // The survivor has skipped revisions. A later restore must pass them, even if neither its disk nor a backup of it is left.
+  const highestRevision = knownRevisionOf(description) + BUMP_STEP;
+  draft.put(DESCRIPTION_FILE, formatRecord({ ...description, members, highestRevision }));
   draft.write();
   return evictionSteps(draft, { ...description, members });
 }

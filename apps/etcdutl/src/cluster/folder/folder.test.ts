@@ -6,6 +6,7 @@ import { temporaryDirectory } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { INIT } from '../../testing/cluster-model.js';
 import { MEMBERS, World, type Command } from '../../testing/cluster-world.js';
+import { restore } from '../../testing/cluster-restore.js';
 import { createAuthority, describeCertificate, isIssuedBy } from '../certificates/index.js';
 import { parseEnv, withVariable } from '../model/env-file.js';
 import type { MemberManifest } from '../model/member-folder.js';
@@ -17,7 +18,6 @@ import { issue, renew } from './issue.js';
 import { add, remove, replace } from './membership.js';
 import { cancelRestore, finishRestore } from './prepared-restore.js';
 import { replaceCa } from './replace-ca.js';
-import { restore } from './restore.js';
 import { parseSettings, set } from './set.js';
 import { sync } from './sync.js';
 

@@ -5,6 +5,7 @@ import { need, needs, temporaryDirectory } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { applied, intermediateCa } from '../../testing/cluster-examples.js';
 import { World } from '../../testing/cluster-world.js';
+import { restore } from '../../testing/cluster-restore.js';
 import {
   createAuthority,
   daysOf,
@@ -18,7 +19,6 @@ import { Draft } from './draft.js';
 import { init } from './init.js';
 import { issue } from './issue.js';
 import { add, replace } from './membership.js';
-import { restore } from './restore.js';
 import { harmOf } from './settings-check.js';
 
 it('gives users the chain of an intermediate CA, and members only that CA', async () => {

@@ -38,7 +38,8 @@ function recoverySettings({ supersedes = [], moved = {} }: Description): Variabl
     {
       name: SUPERSEDES_VARIABLE,
       value: supersedes.join(','),
-      comment: 'A recovery has replaced these clusters. Their members stop when they learn of it.',
+      comment:
+        'A restore or a recovery has replaced these clusters. Their members stop when they learn of it.',
     },
     {
       name: MOVED_VARIABLE,

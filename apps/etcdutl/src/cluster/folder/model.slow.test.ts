@@ -5,8 +5,8 @@ import { applied } from '../../testing/cluster-examples.js';
 import { checkComplete, runModel } from '../../testing/cluster-model.js';
 import { runOperators, SITUATIONS } from '../../testing/cluster-operators.js';
 import type { World } from '../../testing/cluster-world.js';
+import { restore } from '../../testing/cluster-restore.js';
 import { replace } from './membership.js';
-import { restore } from './restore.js';
 import { revoke } from './revoke.js';
 
 it('keeps every key', () => runModel(2, 12));

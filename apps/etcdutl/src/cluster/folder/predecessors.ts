@@ -16,7 +16,11 @@ export async function withPredecessor(
     etcdId,
     timeMs,
     members: old.members,
-    forkRevision: isOwn && startRevision !== undefined ? startRevision - bumpRevision : undefined,
+    // The copy may be that of a deposed leader. After its commit index, the other disks may have other writes at the same revisions.
+    forkRevision:
+      isOwn && startRevision !== undefined
+        ? (recovered?.committed.revision ?? startRevision - bumpRevision)
+        : undefined,
     givenUpRevision: isDeliberate
       ? Math.max(backedUpRevision ?? 0, old.highestRevision ?? 0)
       : undefined,

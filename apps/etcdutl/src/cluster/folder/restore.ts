@@ -6,25 +6,36 @@ import {
   parseMove,
   type MemberAddress,
 } from '../model/addresses.js';
-import {
-  foundingOf,
-  memberNamed,
-  reborn,
-  type Description,
-  type Restore,
-} from '../model/description.js';
+import { memberNamed, reborn, type Description, type Restore } from '../model/description.js';
 import { asArgument } from '../model/env-file.js';
 import { RESTORE_KEY_FILE } from '../model/member-folder.js';
+import { isYes, type Operator } from '../model/operator.js';
 import { applicationEndpointsOf } from '../model/small-member.js';
-import { etcdIdOf, ownIdsOf } from './check.js';
+import { ownIdsOf } from './check.js';
 import type { Draft } from './draft.js';
-import { BACKUP_KEY_FILE, hasExpired, withBackupTarget } from './keys.js';
-import { bucketSettingsOf, variablesOf } from './member-settings.js';
+import { BACKUP_KEY_FILE, withBackupTarget } from './keys.js';
+import { bucketSettingsOf } from './member-settings.js';
+import { draftNewHistory, foundedIdOf, type Remains, type Untried } from './new-history.js';
 import { aliasNotes, commandOf, doctorSteps, installSteps, type Report } from './next-steps.js';
-import { STAGED_SNAPSHOT, type Tried } from './ports.js';
-import { withPredecessor } from './predecessors.js';
+import type { Tried } from './ports.js';
 import { namesWith, surveyRestore, withoutRestore } from './prepared-restore.js';
-import { render } from './render.js';
+
+/** What the machines and the backup show of the cluster that the folder describes. */
+export interface OldCluster {
+  /** `history` is the one that is restored, if the source is a continuous backup. */
+  readonly remainsFor: (history: string | undefined) => Remains;
+  /** Whether a machine or the backup shows that it has run. */
+  readonly wasSeen: boolean;
+  readonly running: readonly string[];
+  /** One clause for each member whose machine was not found. */
+  readonly unreached: readonly string[];
+}
+
+export interface Surroundings {
+  /** Changes nothing. `next` has the new addresses and the new target. */
+  readonly examine: (present: Description, next: Description) => Promise<OldCluster>;
+  readonly operator: Operator;
+}
 
 export interface RestoreOptions extends Pick<Restore, 'history' | 'at'> {
   /** The members that have new addresses, as `NAME=HOST`. */
@@ -57,9 +68,13 @@ async function requireStopped(
     namesWith(draft, kept, 'serves', 'waits', 'refused'),
     namesWith(draft, [...left, ...(beforeRestore?.members ?? []), ...moved], 'serves', 'waits'),
   ]);
-  const running = [...new Set(found.flat())];
+  refuseRunning(draft, found.flat(), beforeRestore !== undefined);
+}
+
+function refuseRunning(draft: Draft, names: readonly string[], isPrepared: boolean): void {
+  const running = [...new Set(names)];
   if (running.length === 0) return;
-  const cancel = beforeRestore
+  const cancel = isPrepared
     ? ` Stop those that wait for the prepared restore too. To keep the old cluster, run \`${draft.command('restore', '--cancel')}\`.`
     : '';
   throw failure(
@@ -95,74 +110,13 @@ function sourceOf(
   return from;
 }
 
-/** The flags for the members, and what to tell the operator. */
-export interface Prepared {
-  readonly restore: Restore;
-  readonly lines: Report;
-}
-
-export const knownRevisionOf = (
-  { highestRevision, restore }: Description,
-  seen: number = 0,
-): number =>
-  // A restore without `startRevision` has begun at least at its bump.
-  Math.max(highestRevision ?? 0, restore?.startRevision ?? restore?.bumpRevision ?? 0, seen);
-
-const createsRoot = (description: Description): boolean =>
-  description.members
-    .flatMap((member) => variablesOf(description, member))
-    .some(({ name, value }) => name.startsWith('ETCD_INITIAL_ROOT_') && value !== 'false');
-
-/** Adds the bump that leads above every revision that the backups, the folder or the operator know. */
-export async function withBump(
-  tried: Tried,
-  description: Description,
-  known: number,
-): Promise<Prepared> {
-  const { bumpAbove } = await import('@kv/backup');
-  const highest = Math.max(tried.highestRevision, known);
-  const bumpRevision = bumpAbove(highest, tried.revision);
-  const startRevision = tried.revision + bumpRevision;
-  const withoutAuth = createsRoot(description)
-    ? 'These data have authentication off. The restored cluster turns it on, so give each application its rights with `kvutl cluster issue --prefix`.'
-    : 'Warning: these data have authentication off, so every client may read and write all keys.';
-  return {
-    restore: {
-      ...tried.restore,
-      bumpRevision,
-      startRevision,
-      backedUpRevision: tried.highestRevision,
-    },
-    lines: [
-      ...tried.lines,
-      `The restored cluster begins at revision ${startRevision}. The highest known one is ${Math.max(highest, tried.revision)}. If clients may have seen one above ${startRevision}, repeat this command with --seen-revision.`,
-      ...(tried.hasAuth ? [] : [withoutAuth]),
-    ],
-  };
-}
-
-/** The members compute the bump from the source alone, so they are told one if the folder or the operator knows more. */
-async function untried(request: Restore, known: number, isOwnTarget: boolean): Promise<Prepared> {
-  const { bumpAbove } = await import('@kv/backup');
-  const bumpRevision = isOwnTarget || known === 0 ? undefined : bumpAbove(known, 0);
-  return {
-    restore: { ...request, bumpRevision },
-    lines: [
-      'The backup was not checked. A member that cannot restore it exits with the reason.',
-      bumpRevision === undefined
-        ? 'The members raise the revision above all that the backup has.'
-        : `The revision is raised by ${bumpRevision}, to pass the known revision ${known}. Later ones in the backup are not known here; give them with --seen-revision.`,
-    ],
-  };
-}
-
-/** The files that these functions put into the members' folders precede the description, because a command that finishes this one would lack them. */
+/** The key in the members' folders precedes the description, because a command that finishes this one would lack it. */
 async function fromBackup(
   draft: Draft,
   description: Description,
   next: Description,
   options: RestoreOptions,
-): Promise<Prepared> {
+): Promise<Tried | Untried> {
   const from = sourceOf(description, options);
   await checkBackupTarget(from, next.members);
   const [formerTarget, target] = [description.backup?.target, next.backup?.target];
@@ -172,9 +126,7 @@ async function fromBackup(
   const keys = options.keys ?? draft.need(BACKUP_KEY_FILE);
   for (const { name } of next.members) draft.put(`${name}/${RESTORE_KEY_FILE}`, keys);
   const request = { from, history: options.history, at: options.at };
-  const known = knownRevisionOf(description, options.seenRevision);
-  if (options.skipsCheck === true)
-    return untried(request, known, from === formerTarget && options.seenRevision === undefined);
+  if (options.skipsCheck === true) return { request, isOwnTarget: from === formerTarget };
   const tried = await draft.ports.tryRestore({
     ...request,
     keys,
@@ -184,31 +136,23 @@ async function fromBackup(
     isNamed: options.from !== undefined,
     settings: bucketSettingsOf(draft, description),
   });
-  const { restore: flags, lines } = await withBump(tried, next, known);
   const meansNewest = [options.from, options.history, options.at].every(
     (each) => each === undefined,
   );
-  return { restore: { ...flags, meansNewest: meansNewest || undefined }, lines };
+  return { ...tried, restore: { ...tried.restore, meansNewest: meansNewest || undefined } };
 }
 
-/** Gives each member's folder the snapshot that `trySnapshot` has left. */
-export function placeSnapshot(draft: Draft, { members }: Description, tried: Tried): void {
-  for (const { name } of members)
-    draft.putLarge(`${name}/${tried.restore.snapshot?.name ?? ''}`, STAGED_SNAPSHOT);
-  draft.putLarge(STAGED_SNAPSHOT);
-}
-
-async function fromSnapshot(
+function fromSnapshot(
   draft: Draft,
   description: Description,
   next: Description,
   options: RestoreOptions,
-): Promise<Prepared> {
+): Promise<Tried> {
   const { from = '', history, at, skipsHashCheck = false } = options;
   const keys = options.keys ?? draft.read(BACKUP_KEY_FILE);
   if (options.skipsCheck === true)
     throw failure(`--skip-check does not apply, because the members get ${from} from here`);
-  const tried = await draft.ports.trySnapshot({
+  return draft.ports.trySnapshot({
     from,
     history,
     at,
@@ -218,55 +162,53 @@ async function fromSnapshot(
     formerTarget: description.backup?.target,
     settings: bucketSettingsOf(draft, description),
   });
-  placeSnapshot(draft, next, tried);
-  return withBump(tried, next, knownRevisionOf(description, options.seenRevision));
 }
 
-export interface NewFounding {
-  /** The description with the founders and the backup's target of the new cluster. */
-  readonly next: Description;
-  readonly restore: Restore;
-  readonly highestRevision: number;
-  /** Returns the records with which the cluster of this ID replaces others. A restore has none, because it may be meant as a copy. */
-  readonly supersedes?: (etcdId: string) => readonly string[];
-}
-
-/** Writes the folder of a cluster that begins with restored data. `restore --cancel` leads back to the one that `present` had. */
-export async function writeFounding(
-  draft: Draft,
+/**
+ * A restore supersedes the cluster whose folder and backup target it keeps. With a target of its own, it may be a copy that runs beside the
+ * original. A folder whose cluster is not known to have run, such as that of a new clone, has nothing to supersede.
+ */
+async function supersededBy(
+  next: Description,
   present: Description,
-  { next, supersedes, ...founding }: NewFounding,
-): Promise<void> {
-  const renews = (folder: string, cert: string): boolean =>
-    folder === 'users/root' && hasExpired(draft, cert);
-  // The new token gives the cluster a new ID, so it refuses a machine of the old one that comes back.
-  const token = `cluster-${draft.ports.newId()}`;
-  const etcdId = await etcdIdOf(next.members, token);
-  // A recovery that this one replaces may have run on machines that are lost now, so its records stay.
-  const records = supersedes && [...(present.supersedes ?? []), ...supersedes(etcdId)];
-  render(
-    draft,
-    {
-      ...next,
-      ...founding,
-      token,
-      etcdId,
-      joining: undefined,
-      moved: undefined,
-      predecessors: await withPredecessor(
-        withoutRestore(present),
-        founding.restore,
-        draft.ports.nowMs,
-      ),
-      supersedes: records ?? next.supersedes,
-      beforeRestore: foundingOf(withoutRestore(present)),
-    },
-    { renews, supersedesCopies: true },
-  );
-  draft.write();
+  remains: Remains,
+  hasRun: boolean,
+): Promise<string[]> {
+  const keeps = ({ backup }: Description): boolean => backup?.target === next.backup?.target;
+  const old = withoutRestore(present);
+  const ofOld = hasRun && keeps(old) ? [await foundedIdOf(old), ...remains.clusterIds] : [];
+  // `next` still has the token of a prepared restore only if that restore may have happened.
+  const mayHaveRun = next.token !== old.token && keeps(present);
+  return [...new Set([...ofOld, ...(mayHaveRun ? [await foundedIdOf(present)] : [])])];
 }
 
-export async function restore(draft: Draft, options: RestoreOptions = {}): Promise<Report> {
+const SUPERSEDES =
+  'This restore supersedes the old cluster: once the restored one serves, each old member stops when it reaches the backup or a new member.';
+
+/** The folder may be a copy for a drill, in a network from which the original cannot be seen. The two would still share the target. */
+function requireConsent({ unreached }: OldCluster, { hasAgreed, ask }: Operator): void {
+  if (unreached.length === 0 || hasAgreed) return;
+  const facts = [
+    'this restore would supersede the old cluster, which may still serve. These members were not found:',
+    ...unreached.map((each) => `  ${each.replaceAll('\n', '\n    ')}`),
+  ].join('\n');
+  const drill =
+    'for a drill or a copy, add --backup with an empty folder or prefix, which never stops the original.';
+  if (ask === undefined) {
+    throw failure(
+      `nothing was changed, because ${facts}`,
+      new Hint(`${drill} To replace the old cluster and stop its members, add --yes.`),
+    );
+  }
+  if (!isYes(ask(`Warning: ${facts}\nHint: ${drill}\nStop the old cluster for good? [y/N] `)))
+    throw failure('nothing was changed');
+}
+
+export async function restore(
+  draft: Draft,
+  options: RestoreOptions,
+  { examine, operator }: Surroundings,
+): Promise<Report> {
   const { newId } = draft.ports;
   const { description: present, isUnknown } = await surveyRestore(draft, options.skipsCheck);
   const description = isUnknown ? present : withoutRestore(present);
@@ -291,29 +233,37 @@ export async function restore(draft: Draft, options: RestoreOptions = {}): Promi
       : await withBackupTarget(draft, { ...description, members }, options.backup);
   await requireStopped(draft, present, moved);
   const prepare = options.isSnapshot === true ? fromSnapshot : fromBackup;
-  const prepared = await prepare(draft, description, next, options);
-  const { snapshot } = prepared.restore;
-  await writeFounding(draft, present, {
+  const source = await prepare(draft, description, next, options);
+  const { snapshot, history } = 'request' in source ? source.request : source.restore;
+  const old = await examine(present, next);
+  const remains = old.remainsFor(history);
+  const hasRun =
+    old.wasSeen || options.from === undefined || withoutRestore(present).etcdId !== undefined;
+  const superseded = await supersededBy(next, present, remains, hasRun);
+  if (superseded.length > 0) refuseRunning(draft, old.running, present.beforeRestore !== undefined);
+  const { seenRevision } = options;
+  const { lines, advice } = await draftNewHistory(draft, present, {
     next,
-    restore: prepared.restore,
-    highestRevision: knownRevisionOf(description, options.seenRevision),
+    source,
+    remains,
+    seenRevision,
+    superseded,
   });
-  const sharesTarget = moved.length > 0 && next.backup?.target === description.backup?.target;
+  if (superseded.length > 0) requireConsent(old, operator);
+  draft.write();
+  const beside =
+    'The old cluster is not superseded, because this one has its own target. Unless it is a copy, make sure that no old member starts again, or clients could write to two clusters.';
   return [
     'The restore is prepared. The members restore once all of them are installed.',
+    ...(superseded.length > 0 ? [SUPERSEDES] : hasRun ? [beside] : []),
     ...(present.beforeRestore && !isUnknown
       ? [
           'It replaces an earlier one, of which the backup shows no sign. The addresses and flags of that one no longer apply.',
         ]
       : []),
-    ...prepared.lines,
+    ...lines,
+    ...advice,
     ...members.flatMap((member) => aliasNotes(memberNamed(description, member.name), member)),
-    'Make sure that no old member runs or starts again, because the old members could form a second cluster.',
-    ...(sharesTarget && next.backup
-      ? [
-          'If the old cluster is meant to go on, as for staging, do not use a copy of its folder, because the two would share the CA and the backup. See "Clone a cluster" in the manual.',
-        ]
-      : []),
     snapshot
       ? `Each member's folder now has the data, as ${snapshot.name}. The file is removed from the machine after the restore.`
       : `Each member's folder now has the backup's key, as ${RESTORE_KEY_FILE}. It is removed from the machine after the restore.`,

@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseSupersessions } from '@kv/backup';
-import { errorOf, fieldsOf, hexOf, parseJson, textIn, textOf } from '@kv/base';
+import { errorOf, fieldsOf, hexOf, parseJson, textIn, textOf, textsIn } from '@kv/base';
 import type { FileSource } from '@kv/bolt';
 import { openStore } from '@kv/engine';
 import { outlineOfLog, Replay, storedAlarmOf } from '@kv/member';
@@ -117,8 +117,10 @@ function catchUp(replay: Replay, location: Location): DiskCopy | null {
     identity: current,
     forced: forcedIndex === undefined ? undefined : { from: former, index: forcedIndex },
     voters: Array.from(store.bucket('members').entries(), ([id, value]) => {
-      const { name, isLearner } = fieldsOf(parseJson(textOf(value)));
-      return isLearner === true ? [] : [{ id: textOf(id), name: textIn(name) ?? '' }];
+      const { name, isLearner, peerURLs } = fieldsOf(parseJson(textOf(value)));
+      return isLearner === true
+        ? []
+        : [{ id: textOf(id), name: textIn(name) ?? '', peerUrls: textsIn(peerURLs) }];
     }).flat(),
     last: positionOf(store),
     committed,

@@ -6,6 +6,7 @@ import {
   formatSupersession,
   highestRevision,
   openPlace,
+  readAllRevocations,
   readAllSupersessions,
   type BackupHistory,
 } from '@kv/backup';
@@ -26,8 +27,8 @@ import {
 import type { Places } from '../model/places.js';
 import { inspectDisk, withDiskDatabase } from './disk-copy.js';
 
-/** A backup of a year has a million files. */
-const LIST_MS_MAX = 120_000;
+/** A backup of a year has a million files, so a listing may take any time while it makes progress. */
+export const SILENCE_MS_MAX = 120_000;
 const CHUNK_BYTES: number = 256 * 1024;
 
 function copyOf(history: BackupHistory): HistoryCopy[] {
@@ -57,15 +58,16 @@ export function inspectBackup({ target, settings }: BackupSource): Promise<Backu
     const overdue = new Promise<never>((_, reject) => {
       timer = setTimeout(
         reject,
-        LIST_MS_MAX,
-        new Error(`no listing within ${LIST_MS_MAX / 1000} s`),
+        SILENCE_MS_MAX,
+        new Error(`the listing has made no progress for ${SILENCE_MS_MAX / 1000} s`),
       );
     });
     try {
-      const stored = await Promise.race([opened.list(), overdue]);
+      const stored = await Promise.race([opened.list('', () => timer?.refresh()), overdue]);
       return {
         histories: new Catalogue(stored).histories.flatMap(copyOf),
         records: (await readAllSupersessions(opened, stored)).map(formatSupersession),
+        revocations: await readAllRevocations(opened, stored),
       };
     } finally {
       clearTimeout(timer);

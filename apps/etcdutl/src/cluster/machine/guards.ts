@@ -53,6 +53,7 @@ export async function oldMembers(
   installed: Installed | undefined,
   places: Places,
   isRestore: boolean,
+  stopped: readonly string[] = [],
 ): Promise<string[]> {
   const before =
     installed?.manifest.clusterId === copy.manifest.clusterId ? installed.settings : undefined;
@@ -61,7 +62,10 @@ export async function oldMembers(
     before && hasWal(dataFolders(before, places)) ? recordedClusterId(before, places) : undefined;
   if (ownId === undefined && !isRestore) return [];
   const credentials = [settingsInPlace(copy, places), ...(before ? [before] : [])];
-  const asked = [...listedMembers(copy.settings), ...(before ? otherMembers(before, places) : [])];
+  const asked = [
+    ...listedMembers(copy.settings),
+    ...(before ? otherMembers(before, places) : []),
+  ].filter(({ name }) => !stopped.includes(name));
   const names = await Promise.all(
     asked.map(async (member) => {
       const answers = await Promise.allSettled(

@@ -7,7 +7,7 @@ import { errorOf } from '@kv/base';
 import { readRevocationLists } from '@kv/rpc/tls';
 import { failure } from '../../utility.js';
 import { parseEnv } from '../model/env-file.js';
-import { fileNamedBy, type MemberCopy } from '../model/member-copy.js';
+import { fileNamedBy, type MemberCopy, type PendingFiles } from '../model/member-copy.js';
 import {
   MANIFEST_FILE,
   namesInSetting,
@@ -24,9 +24,10 @@ export interface FolderReader {
   has(name: string): boolean;
 }
 
-const onDisk = (folder: string): FolderReader => ({
-  read: (name) => readIfPresent(join(folder, name)),
-  has: (name) => existsSync(join(folder, name)),
+export const onDisk = (folder: string, pending: PendingFiles = new Map()): FolderReader => ({
+  read: (name) => (pending.has(name) ? pending.get(name) : readIfPresent(join(folder, name))),
+  has: (name) =>
+    pending.has(name) ? pending.get(name) !== undefined : existsSync(join(folder, name)),
 });
 
 export function readManifestIn(

@@ -1,8 +1,9 @@
 /** A member's folder as one stream: a line of JSON with its small files, and then the bytes of its snapshot. */
 import { randomUUID } from 'node:crypto';
-import { createReadStream, readFileSync, rmSync } from 'node:fs';
+import { createReadStream, rmSync } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
+import { formatRecord } from '../model/description.js';
 import { snapshotPathOf, type MemberCopy } from '../model/member-copy.js';
 import { MANIFEST_FILE } from '../model/member-folder.js';
 import { makeFolder } from './files.js';
@@ -20,7 +21,7 @@ const NEWLINE = 0x0a;
 
 export async function* packCopy(copy: MemberCopy, isForPlan: boolean): AsyncGenerator<Uint8Array> {
   const files = [
-    [MANIFEST_FILE, readFileSync(join(copy.folder, MANIFEST_FILE))] as const,
+    [MANIFEST_FILE, Buffer.from(formatRecord(copy.manifest))] as const,
     ['etcd.env', Buffer.from(copy.text)] as const,
     ...copy.files,
   ].map(([name, content]) => {

@@ -187,7 +187,8 @@ export async function surveyInstall(
   const after = settingsInPlace(copy, places);
   // A member in maintenance does not start now, and must still get new files and revocations.
   const staysStopped = change.isSameMember && isInMaintenance(places);
-  if (hasStarted && !isRunning && !staysStopped)
+  // The command that stops members also brings the member list up to date before it starts them.
+  if (hasStarted && !isRunning && !staysStopped && consent.stopped === undefined)
     await attempt(obstacles, () => requireStillListed(after, places));
   const running = stray ? after : isRunning ? installed?.settings : undefined;
   const ownPorts = running ? listenUrls(running).map(({ port }) => port) : [];
@@ -196,7 +197,8 @@ export async function surveyInstall(
     if (!isRunning && (!keepsData || takesOver)) requireUnused(data.folders);
   });
   const found = await check(copy, installed, places);
-  const asked = keepsData ? running : undefined;
+  const willStop = change.isSameMember && consent.stopped?.includes(copy.manifest.name) === true;
+  const asked = keepsData && !willStop ? running : undefined;
   const voters = asked
     ? await votersOf(asked, places, found.obstacles.length === 0 ? after : undefined)
     : [];
@@ -210,15 +212,20 @@ export async function surveyInstall(
     programs: describePrograms(),
     files: presentFiles(copy, installed, places),
     hasSettings: exists(places.settings),
-    isRunning,
+    isRunning: isRunning && !willStop,
     isReady: voters.some(({ isSelf, problem }) => isSelf === true && problem === undefined),
     isLeader: metric?.('etcd_server_is_leader') === 1,
     isRestartDue: isRestartDue(places),
     runsWithData:
-      !keepsData && installed !== undefined && (await runsWithData(machine, installed.settings)),
+      !keepsData &&
+      !willStop &&
+      installed !== undefined &&
+      (await runsWithData(machine, installed.settings)),
     storeBytes: metric?.('etcd_mvcc_db_total_size_in_bytes'),
     voters,
-    oldMembers: keepsData ? [] : await oldMembers(copy, installed, places, bringsRestore),
+    oldMembers: keepsData
+      ? []
+      : await oldMembers(copy, installed, places, bringsRestore, consent.stopped),
     foreignFiles: preparation?.foreignFiles ?? [],
     isUnitChanged: preparation?.needsRestart === true,
     obstacles: [...obstacles, ...found.obstacles.map((text) => [text])],

@@ -6,6 +6,8 @@ export interface Consent {
   readonly setsAside: boolean;
   /** `--evict-other-cluster` */
   readonly evicts?: boolean;
+  /** Only for a plan: the members that will have been stopped before the install. */
+  readonly stopped?: readonly string[] | undefined;
 }
 
 /** In all actions, a `waitMs` of 0 means no limit. */

@@ -1,4 +1,5 @@
 /** The copies of a cluster's data that remain after a disaster: on a member's disk, or in the backup. All of it travels as JSON. */
+import type { Revocations } from '@kv/backup';
 
 /** The state after one entry of the Raft log. */
 export interface Position {
@@ -24,6 +25,13 @@ export interface Copy {
   readonly identity?: string | undefined;
 }
 
+export interface Voter {
+  readonly id: string;
+  readonly name: string;
+  /** A machine that has not been upgraded yet leaves them out. */
+  readonly peerUrls?: readonly string[] | undefined;
+}
+
 export interface DiskCopy extends Copy {
   /** The data directory, or a subfolder of it with data that were set aside. */
   readonly folder: string;
@@ -36,7 +44,7 @@ export interface DiskCopy extends Copy {
   readonly outline: string;
   /** Whether its member has found that it holds committed writes which other members have lost. It then takes no part in Raft. */
   readonly hasConflict: boolean;
-  readonly voters: readonly { readonly id: string; readonly name: string }[];
+  readonly voters: readonly Voter[];
   /** Set if this member was forced into a new cluster: the identity that it has left, and the end of the common log. */
   readonly forced?: { readonly from: string | undefined; readonly index: number } | undefined;
   /** The recoveries that the operator has overruled on this member. See `Supersession.by`. */
@@ -56,6 +64,8 @@ export interface BackupContents {
   readonly histories: readonly HistoryCopy[];
   /** The records of recoveries in the target, as `formatSupersession` writes them. */
   readonly records: readonly string[];
+  /** The certificates that each cluster has revoked. A machine that has not been upgraded yet leaves them out. */
+  readonly revocations?: readonly Revocations[] | undefined;
 }
 
 type Variables = Readonly<Record<string, string>>;

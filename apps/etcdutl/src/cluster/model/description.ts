@@ -47,7 +47,7 @@ export interface Predecessor {
   /** When it was replaced, by the workstation's clock. */
   readonly timeMs: number;
   readonly members: readonly ListedMember[];
-  /** Its last revision that the next cluster has begun with, if that is known. */
+  /** Its last revision that the next cluster is known to have begun with. */
   readonly forkRevision?: number | undefined;
   /** Its writes up to this revision were given up on purpose. */
   readonly givenUpRevision?: number | undefined;
@@ -115,7 +115,7 @@ export interface Description {
   readonly backup?:
     { readonly target: string; readonly recipient: string; readonly isPlain?: true } | undefined;
   readonly restore?: Restore | undefined;
-  /** The records of the clusters that a recovery has replaced, as `formatSupersession` writes them. */
+  /** The records of the clusters that a restore or a recovery has replaced, as `formatSupersession` writes them. */
   readonly supersedes?: readonly string[] | undefined;
   /** Oldest first. */
   readonly predecessors?: readonly Predecessor[] | undefined;

@@ -3,6 +3,9 @@ import { join } from 'node:path';
 import { namesInSetting, type MemberManifest } from './member-folder.js';
 import type { Settings } from './settings.js';
 
+/** The files of a member's folder that a command is about to write, by their names. Undefined stands for a file that it will remove. */
+export type PendingFiles = ReadonlyMap<string, Buffer | undefined>;
+
 export interface MemberCopy {
   readonly folder: string;
   readonly manifest: MemberManifest;

@@ -14,7 +14,8 @@ it("knows only flags that the daemon has, with the daemon's defaults", async () 
     const flag = variableFor(key).slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
     const [line] = new RegExp(`^ {2}--${flag}( .*)?$`, 'm').exec(help) ?? [];
     expect(line, flag).toBeDefined();
-    if (typeof unset[key] === 'number' && key !== 'quotaBytes')
+    if (key === 'backupIntervalMs') expect(line).toMatch(new RegExp(`\\b${unset[key] / 60_000}m`));
+    if (typeof unset[key] === 'number' && key !== 'quotaBytes' && key !== 'backupIntervalMs')
       expect(line).toMatch(new RegExp(`\\b${unset[key]}\\b`));
   }
 });

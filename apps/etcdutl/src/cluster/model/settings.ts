@@ -1,5 +1,5 @@
 /** A member's settings: the variables of its `etcd.env`, and typed access to those by which the tool decides something. */
-import { parseBool } from '@kv/base';
+import { parseBool, parseDuration, toMs } from '@kv/base';
 
 /** All variables of a member's `etcd.env`, including those that only the daemon understands. */
 export type Settings = ReadonlyMap<string, string>;
@@ -7,7 +7,7 @@ export type Settings = ReadonlyMap<string, string>;
 /** The daemon writes this variable's value into an empty data directory, and refuses data that lack it. */
 export const LABEL_VARIABLE = 'KV_DATA_LABEL';
 
-/** The records of the recoveries that have produced this cluster. Its members spread them. */
+/** The records of the restores and recoveries that have produced this cluster. Its members spread them. */
 export const SUPERSEDES_VARIABLE = 'KV_SUPERSEDES';
 /** The peer URLs of members that have moved, as `ID=URL`. A member dials those until the member list has them. */
 export const MOVED_VARIABLE = 'KV_MOVED_PEERS';
@@ -21,6 +21,7 @@ const DEFAULTS = {
   maxLearners: 1,
   electionTimeoutMs: 1000,
   heartbeatIntervalMs: 100,
+  backupIntervalMs: 60_000,
 } as const;
 
 interface Setting<T> {
@@ -61,6 +62,7 @@ export interface MemberConfig {
   readonly walDir: string | undefined;
   readonly backupTarget: string | undefined;
   readonly backupRecipient: string | undefined;
+  readonly backupIntervalMs: number;
   readonly restoreSource: string | undefined;
   readonly configFile: string | undefined;
   readonly forcesNewCluster: boolean;
@@ -87,6 +89,13 @@ const TABLE: { readonly [Key in keyof MemberConfig]: Setting<MemberConfig[Key]> 
   walDir: optional('ETCD_WAL_DIR'),
   backupTarget: optional('ETCD_BACKUP_DIR'),
   backupRecipient: optional('ETCD_BACKUP_RECIPIENT'),
+  backupIntervalMs: {
+    variable: 'ETCD_BACKUP_INTERVAL',
+    parse(value) {
+      const duration = parseDuration(value ?? '');
+      return duration.ok ? toMs(duration.value) : DEFAULTS.backupIntervalMs;
+    },
+  },
   restoreSource: optional('ETCD_INITIAL_RESTORE_FROM'),
   configFile: optional('ETCD_CONFIG_FILE'),
   forcesNewCluster: flag('ETCD_FORCE_NEW_CLUSTER'),

@@ -28,6 +28,8 @@ export interface MemberPlan {
   readonly dropsAllCas: boolean;
   /** Whether the member gets the files, but stays stopped. Its action is then `keep`. */
   readonly isInMaintenance?: boolean | undefined;
+  /** Whether it is the plan for the time after `Consent.stopped`. A machine that has not been upgraded yet ignores that field. */
+  readonly assumesStop?: true | undefined;
 }
 
 /** What `install --dry-run --write-out=json` prints. */
@@ -198,6 +200,7 @@ export function planMember(given: MemberCopy, facts: Facts, consent: Consent): S
     revokesOwn: trust.revokesOwn,
     dropsAllCas: trust.dropsAllCas,
     isInMaintenance: staysStopped || undefined,
+    assumesStop: consent.stopped && true,
   };
   const isUnchanged = !needsRestart && !takesOver && changes.length === 0;
   return { ...change, summary, isUnchanged, needsRestart, foreignFiles };

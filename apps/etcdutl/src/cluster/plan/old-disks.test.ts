@@ -1,9 +1,10 @@
 /** Goal: `status` asks the machines that a new founding has left behind, and compares only the stores of a history that has ended. */
 import { expect, test } from 'vitest';
 import { withPredecessor } from '../folder/predecessors.js';
+import type { Position } from '../model/copies.js';
 import type { Description, ListedMember } from '../model/description.js';
 import type { InstalledReport, StoreReport } from '../model/machine-report.js';
-import { formerMembersOf, lostWritesFinding, oldStoresOf } from './old-disks.js';
+import { forkFinding, formerMembersOf, lostWritesFinding, oldStoresOf } from './old-disks.js';
 
 const member = (name: string, host: string, dataId: string): ListedMember => ({
   name,
@@ -80,4 +81,28 @@ test('only a restore of an earlier state gives writes up', async () => {
     [5, undefined],
     [undefined, 9],
   ]);
+});
+
+test('the fork of a recovery is known only up to the commit index of its copy', async () => {
+  const [committed, last] = [3, 23].map((revision) => ({ term: 1, index: revision, revision })) as [
+    Position,
+    Position,
+  ];
+  const recovered = { etcdId: 'e2', last, committed, timeMs: 0 };
+  const restore = { from: 'db', bumpRevision: 1e9, startRevision: 1e9 + 23, recovered };
+  expect((await withPredecessor(description, restore, 0)).at(-1)?.forkRevision).toBe(3);
+});
+
+test('a former member that serves is a fork', () => {
+  const codeFor = (dataId: string, state: string): unknown =>
+    forkFinding(description, member('m2', 'b', ''), {
+      clusterId: 'folder',
+      dataId,
+      condition: { state },
+    } as InstalledReport)?.code;
+  expect([
+    codeFor('old-b', 'ready'),
+    codeFor('old-b', 'unhealthy'),
+    codeFor('new-d', 'ready'),
+  ]).toEqual(['split', undefined, undefined]);
 });

@@ -50,6 +50,25 @@ export function oldStoresOf(
   );
 }
 
+/** A former member goes on serving if it reaches neither the backup's target nor a new member, or if a restore has not superseded it. */
+export function forkFinding(
+  { id, predecessors = [] }: Description,
+  { name, host }: ListedMember,
+  report: InstalledReport | undefined,
+): Finding | undefined {
+  if (report?.clusterId !== id || report.condition?.state !== 'ready') return undefined;
+  const isFormer = predecessors.some(({ members }) =>
+    members.some(({ dataId }) => dataId === report.dataId),
+  );
+  if (!isFormer) return undefined;
+  return {
+    code: 'split',
+    member: name,
+    text: `the cluster has forked: the former ${name} on ${host} still serves the cluster from before a restore or a recovery, and both accept writes`,
+    remedy: `Unless this cluster is meant as a copy, run \`kvutl cluster stop ${name} --maintenance\` on that machine at once.`,
+  };
+}
+
 /** The arguments of `kvctl salvage` that name exactly this disk. */
 export const argumentsFor = ({ member, isFormer, store }: OldDisk): string =>
   [

@@ -37,6 +37,8 @@ export interface Scene {
   readonly ownIds: readonly string[];
   /** Whether the folder has a restore or a recovery that has not happened yet. */
   readonly isPrepared: boolean;
+  /** The peer URLs to which an earlier recovery has moved members. The member list may still lack them. */
+  readonly movedUrls: readonly string[];
 }
 
 export interface Choices {
@@ -145,6 +147,14 @@ const isRepairable = ({ role, member, installed, disk }: Site): boolean =>
   !installed.problems.some(({ code }) => code === 'foreign-data') &&
   (disk === undefined || disk.isSetAside || disk.memberId === undefined);
 
+/** An outdated folder has the former machine of a member that was replaced since. Nothing must start there. */
+function isListedElsewhere({ role, member }: Site, scene: Scene): boolean {
+  const { peerUrl } = urlsOf(member);
+  const listed = confirmedRosterOf(scene.observation) ?? votersIn(scene.ranking) ?? [];
+  const urls = listed.find(({ name }) => name === member.name)?.peerUrls;
+  return role === 'same' && urls !== undefined && ![...urls, ...scene.movedUrls].includes(peerUrl);
+}
+
 function resume(scene: Scene, intact: readonly Site[]): RecoveryPlan {
   const { observation } = scene;
   const serving = observation.members
@@ -156,8 +166,9 @@ function resume(scene: Scene, intact: readonly Site[]): RecoveryPlan {
       site.installed?.isInMaintenance !== true &&
       (site.role === 'new' || !serving.includes(site.member.name)),
   );
-  const starts = down.filter((site) => intact.includes(site));
-  const repairs = down.filter((site) => !intact.includes(site) && isRepairable(site));
+  const placed = down.filter((site) => !isListedElsewhere(site, scene));
+  const starts = placed.filter((site) => intact.includes(site));
+  const repairs = placed.filter((site) => !intact.includes(site) && isRepairable(site));
   const adopted = starts.filter(({ role, member }) => role === 'new' && member.formerTls);
   if (adopted.length > 0) {
     return refused(

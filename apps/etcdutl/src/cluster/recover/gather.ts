@@ -1,4 +1,5 @@
 /** Asks the machines, their disks and the backup what is left of a cluster. It changes nothing. */
+import type { Revocations } from '@kv/backup';
 import { errorOf } from '@kv/base';
 import { ownIdsOf } from '../folder/check.js';
 import type { Draft } from '../folder/draft.js';
@@ -41,6 +42,9 @@ export interface Findings extends Scene {
   readonly readers: ReadonlyMap<Candidate, readonly Reader[]>;
   /** The copy from which the present cluster was recovered, if it was. */
   readonly origin: Copy | undefined;
+  /** The records of restores and recoveries in the folder and in the backup. */
+  readonly records: readonly string[];
+  readonly revocations: readonly Revocations[];
   /** One clause for each place that could not be seen. */
   readonly unseen: readonly string[];
 }
@@ -210,7 +214,10 @@ export async function gather(
     disk?.label?.startsWith(`${old.id}/${old.token}/`) === true ? [disk.etcdId] : [],
   );
   const ownIds = [...new Set([...(await ownIdsOf(present)), ...labelled])];
-  const records = listings.flatMap(({ contents }) => contents?.records ?? []);
+  const records = [
+    ...(old.supersedes ?? []),
+    ...listings.flatMap(({ contents }) => contents?.records ?? []),
+  ];
   const members = direct.members.map((member) => {
     const site = sites.find((each) => each.member.name === member.name && each.role !== 'new');
     return { ...member, machine: site?.machine ?? member.machine };
@@ -220,7 +227,10 @@ export async function gather(
     sites,
     ownIds,
     isPrepared: present.beforeRestore !== undefined,
-    ranking: rankCandidates([...readers.keys()], ownIds, [...(old.supersedes ?? []), ...records]),
+    movedUrls: Object.values(old.moved ?? {}),
+    ranking: rankCandidates([...readers.keys()], ownIds, records),
+    records,
+    revocations: listings.flatMap(({ contents }) => contents?.revocations ?? []),
     readers,
     origin: old.restore?.recovered,
     unseen: unseenOf(

@@ -1,36 +1,29 @@
 /** Reads the command line of `recover`, and connects it to the machines. */
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '@kv/base';
 import { ExitCode } from '@kv/ctl';
-import { toText } from '@kv/ctl/grammar';
+import { toText, type FlagSet } from '@kv/ctl/grammar';
 import { tellJanitor, withJanitor } from '../../janitor.js';
-import { failure, Hint, type Utility, type UtilityCommand } from '../../utility.js';
+import { failure, type UtilityCommand } from '../../utility.js';
 import { backupKeyWarnings, exposureWarnings } from '../folder/check.js';
-import { openFolder, withFolder } from '../folder/open.js';
+import { withFolder } from '../folder/open.js';
 import { FETCHED_COPY } from '../folder/ports.js';
-import { descriptionOf } from '../folder/render.js';
-import { sshOptionsOf } from '../folder/ssh-login.js';
 import { printer, waitMsOf } from '../machine/actions.js';
-import { localExaminer } from '../machine/examiner.js';
-import { urlsOf } from '../model/addresses.js';
-import { withSshUser, type ListedMember } from '../model/description.js';
-import type { Host } from '../remote/host.js';
-import { hostsOf, manifestIn } from '../remote/open-hosts.js';
-import { recover } from './recover.js';
+import { wakePractice } from '../machine/laptop/run.js';
+import { openReach, operatorOf } from './reach.js';
+import { recover, type RecoverOptions } from './recover.js';
 
-/** Lost machines are the rule here, and the operator is waiting. */
-const CONNECT_SECONDS = 10;
-
-function confirm({ io, flags }: Utility): void {
-  if (flags.bool('yes')) return;
-  if (io.isInteractive !== true)
-    throw failure(
-      'writes may be lost, so nothing was changed',
-      new Hint('to accept this plan, add --yes.'),
-    );
-  io.stderr('Go on? [y/N] ');
-  if (!/^y(es)?$/i.test(io.readLine().trim())) throw failure('nothing was changed');
-}
+/** The flags that change the plan, as the operator would type them again. */
+const flagsToRepeat = (flags: FlagSet): string[] => [
+  ...['from', 'archive', 'backup'].flatMap((name) =>
+    flags.isSet(name) ? [`--${name}`, toText(flags.string(name))] : [],
+  ),
+  ...(flags.isSet('seen-revision') ? ['--seen-revision', String(flags.uint('seen-revision'))] : []),
+  ...['ssh-option', 'without'].flatMap((name) =>
+    flags.strings(name).flatMap((value) => [`--${name}`, toText(value)]),
+  ),
+];
 
 export const recoverCluster: UtilityCommand = async (utility) => {
   const { flags } = utility;
@@ -41,31 +34,14 @@ export const recoverCluster: UtilityCommand = async (utility) => {
     if (flags.string(name) === '') throw failure(`--${name} is empty`);
     return toText(flags.string(name));
   };
-  const description = descriptionOf(openFolder(dir));
-  const open = await hostsOf(dir, {
-    sshOptions: sshOptionsOf(flags, description.ssh),
-    archive: optional('archive'),
-    connectSeconds: CONNECT_SECONDS,
-  });
-  await using stack = new AsyncDisposableStack();
-  const hosts = new Map<string, Host>();
-  const hostOf = (member: ListedMember): Host => {
-    const { name, host, sshHost } = member;
-    const { clientUrl } = urlsOf(member);
-    const key = `${name} ${clientUrl}`;
-    const isInFolder = manifestIn(join(dir, name)).clientUrl === clientUrl;
-    const destination = isInFolder ? undefined : withSshUser(description, sshHost ?? host);
-    const opened = hosts.get(key) ?? stack.use(open(name, destination));
-    hosts.set(key, opened);
-    return opened;
-  };
+  await using reach = await openReach(dir, utility, optional('archive'));
   const from = optional('from');
   const seenRevision = Number(flags.uint('seen-revision'));
   if (seenRevision > Number.MAX_SAFE_INTEGER / 2) throw failure('--seen-revision is too large');
   const print = printer(utility);
-  const options = {
-    hostOf,
-    workstation: localExaminer(),
+  const options: RecoverOptions = {
+    hostOf: reach.hostOf,
+    workstation: reach.workstation,
     moves,
     without: flags.strings('without').map(toText),
     from,
@@ -75,9 +51,10 @@ export const recoverCluster: UtilityCommand = async (utility) => {
     isDryRun: flags.bool('dry-run'),
     waitMs: waitMsOf(utility),
     print,
-    confirm: () => {
-      confirm(utility);
-    },
+    operator: operatorOf(utility),
+    args: [...moves, ...flagsToRepeat(flags)],
+    timing: { wallMs: () => systemClock.wallMs(), sleep },
+    beforeChange: () => wakePractice(dir, print),
   };
   const report = await withFolder(dir, (draft) =>
     withJanitor(async () => {

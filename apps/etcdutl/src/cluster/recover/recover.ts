@@ -5,6 +5,7 @@ import { endRestore, survey } from '../folder/check.js';
 import type { Draft } from '../folder/draft.js';
 import { commandOf, sizeNotes, type Report } from '../folder/next-steps.js';
 import { withoutRestore } from '../folder/prepared-restore.js';
+import { manifestOf } from '../folder/render.js';
 import type { Print } from '../machine/machine.js';
 import {
   checkBackupTarget,
@@ -13,22 +14,39 @@ import {
   parseMove,
   urlsOf,
 } from '../model/addresses.js';
+import { comparePositions } from '../model/copies.js';
 import { memberNamed, reborn, type Description } from '../model/description.js';
 import { applicationEndpointsOf } from '../model/small-member.js';
 import {
   isLost,
   planDisaster,
   servesAnywhere,
+  votersIn,
   type RecoveryPlan,
   type Site,
 } from '../plan/recovery.js';
+import { strangersIn, unexaminedOf } from '../plan/unexamined.js';
 import { Hosts } from '../remote/observe.js';
+import {
+  commandWithout,
+  confirm,
+  quorumIsAlive,
+  requireWayToConsent,
+  type Asking,
+} from './consent.js';
 import { gather, type Findings, type Reach, type Wanted } from './gather.js';
-import { refound } from './refound.js';
-import { resume, type Acting } from './resume.js';
-import { describeFindings, describeRefounding, forkWarnings, namesOf } from './wording.js';
+import { growthSince, watchBackup, type Timing } from './growth.js';
+import { fetchCopy, refound, rehearse, type Founding, type RefoundOptions } from './refound.js';
+import { rehearseMoves, resume, type Acting } from './resume.js';
+import {
+  describeFindings,
+  describeRefounding,
+  forkWarnings,
+  namesOf,
+  type Refounding,
+} from './wording.js';
 
-export interface RecoverOptions extends Reach {
+export interface RecoverOptions extends Reach, Asking {
   /** The members that have new addresses, as `NAME=HOST`. */
   readonly moves: readonly string[];
   readonly without: readonly string[];
@@ -41,8 +59,9 @@ export interface RecoverOptions extends Reach {
   readonly isDryRun: boolean;
   readonly waitMs: number;
   readonly print: Print;
-  /** Throws unless the operator accepts the plan that was printed. */
-  readonly confirm: () => void;
+  readonly timing: Timing;
+  /** Called once, when all checks have passed and the operator has agreed. */
+  readonly beforeChange: () => Promise<void>;
 }
 
 /** A repeated command need not name again the addresses and the target that a prepared recovery has. */
@@ -50,8 +69,7 @@ async function wantedOf(present: Description, options: RecoverOptions): Promise<
   const old = withoutRestore(present);
   const moves = options.moves.map((each) => parseMove(each, old.members));
   checkMembers(moves);
-  for (const name of [...moves.map((each) => each.name), ...options.without])
-    memberNamed(old, name);
+  for (const { name } of moves) memberNamed(old, name);
   const members = old.members.map((member) => {
     const isNamed = ({ name }: { name: string }): boolean => name === member.name;
     const address = moves.find(isNamed) ?? present.members.find(isNamed) ?? member;
@@ -171,69 +189,135 @@ async function stopAll({ sites }: Findings, { hostOf, print }: RecoverOptions): 
   return installed.some(isRunning);
 }
 
-/** What the operator has agreed to. */
-const essenceOf = (plan: RecoveryPlan): unknown =>
-  plan.kind === 'refound' && {
-    last: plan.sources === 'file' ? undefined : plan.sources[0]?.copy.last.revision,
-    founders: plan.founders.map(({ member }) => urlsOf(member).peerUrl),
-  };
-
-export async function recover(draft: Draft, options: RecoverOptions): Promise<Report> {
-  const { print, isDryRun } = options;
-  const { present, wanted, findings } = await examine(draft, options);
-  const serves = servesAnywhere(findings.observation, findings.sites);
-  const plan = planOf(findings, present, options);
-  for (const line of describeFindings(findings)) print(line);
-  if (plan.kind === 'refused')
-    throw failure(`${plan.text}, so nothing was changed`, new Hint(plan.remedy));
-  const dryRun = ['This was a dry run, so nothing was changed.'];
-
-  if (plan.kind === 'resume') {
-    const { left } = plan;
-    const starts = [...plan.starts, ...plan.repairs];
-    print(
-      serves
-        ? 'The cluster has its quorum.'
-        : 'A majority of the members has its data, so no write is lost.',
-    );
-    if (starts.length > 0) print(`These start: ${namesOf(starts)}.`);
-    for (const line of forkWarnings(findings, findings.ranking.current[0])) print(line);
-    if (isDryRun) return dryRun;
-    const acting = actingOn(findings, options);
-    const after = await resume(draft, present, findings, plan, acting);
-    return [
-      'The cluster is serving.',
-      ...endpointSteps(present, after),
-      ...replacementSteps(draft, left),
-    ];
+/** A repeated command may name a member that the first one has left out, and an outdated folder may lack a voter. */
+function requireKnownNames(
+  draft: Draft,
+  present: Description,
+  findings: Findings,
+  { without }: RecoverOptions,
+): void {
+  const strangers = strangersIn(findings).map(({ name }) => name);
+  for (const name of without) {
+    const wasMember =
+      draft.ports.files.list().includes(name) && manifestOf(draft, name) !== undefined;
+    if (!wasMember && !strangers.includes(name)) memberNamed(withoutRestore(present), name);
   }
+}
 
-  for (const line of describeRefounding(findings, plan, options.from)) print(line);
-  if (isDryRun) return dryRun;
-  options.confirm();
-  // While the operator was reading, the members may have regained their quorum and accepted writes.
-  const final = (await stopAll(findings, options))
-    ? await gather(draft, present, wanted, options)
-    : findings;
-  const confirmed = planOf(final, present, options);
-  if (confirmed.kind !== 'refound' || !isDeepStrictEqual(essenceOf(confirmed), essenceOf(plan))) {
-    throw failure(
-      'the cluster has changed since the plan was made. Its members are stopped, and no data were touched',
-      new Hint('repeat the command.'),
-    );
-  }
-  const { from, seenRevision } = options;
-  const acting = actingOn(final, options);
-  const after = await refound(draft, present, final, confirmed, {
-    ...acting,
+const DRY_RUN = 'This was a dry run, so nothing was changed.';
+
+const sourceOf = ({ sources }: Refounding) => (sources === 'file' ? undefined : sources[0]);
+
+const foundersOf = ({ founders }: Refounding): string[] =>
+  founders.map(({ member }) => urlsOf(member).peerUrl);
+
+/** Whether the plan is still what the operator has agreed to. A quorum that is known to be alive goes on adding to the backup. */
+function isAgreed(plan: RecoveryPlan, agreed: Refounding, isAlive: boolean): plan is Refounding {
+  if (plan.kind !== 'refound' || !isDeepStrictEqual(foundersOf(plan), foundersOf(agreed)))
+    return false;
+  const [now = 0, before = 0] = [plan, agreed].map((each) => sourceOf(each)?.copy.last.revision);
+  return now === before || (isAlive && now > before);
+}
+
+function hasSameSource(a: Refounding, b: Refounding): boolean {
+  const [one, other] = [sourceOf(a)?.copy, sourceOf(b)?.copy];
+  if (one === undefined || other === undefined) return one === other;
+  return one.etcdId === other.etcdId && comparePositions(one.last, other.last) === 0;
+}
+
+/** Everything before `beforeChange` only looks, so a refusal leaves the members running and the folder as it was. */
+async function beginAgain(
+  draft: Draft,
+  founding: Founding,
+  wanted: Wanted,
+  options: RecoverOptions,
+): Promise<Report> {
+  const { present, findings, plan } = founding;
+  const { print, isDryRun, operator, from, seenRevision } = options;
+  const unexamined = unexaminedOf(findings, options.without);
+  const unnamed = unexamined.filter(({ isNamed }) => !isNamed);
+  const mayBeAlive = unexamined.length > 0 || votersIn(findings.ranking) === undefined;
+  const grown = mayBeAlive ? await watchBackup(findings, options.timing, print) : undefined;
+  if (grown && (unnamed.length > 0 || unexamined.length === 0))
+    throw quorumIsAlive(draft, options, unnamed);
+  for (const line of describeRefounding(findings, plan, from, grown)) print(line);
+  if (!isDryRun) requireWayToConsent(draft, options, unnamed);
+  const optionsFor = (found: Findings): RefoundOptions => ({
+    ...actingOn(found, options),
     from,
     seenRevision,
     target: wanted.target,
   });
+  const fetched = await fetchCopy(draft, founding, optionsFor(findings));
+  const { lines, advice } = await rehearse(draft, founding, fetched, optionsFor(findings));
+  for (const line of [...lines, ...(isDryRun || !operator.hasAgreed ? advice : [])]) print(line);
+  if (isDryRun) {
+    const naming = [
+      `If you know that ${unnamed.map(({ name }) => name).join(', ')} will not come back, recover with:`,
+      `  ${commandWithout(draft, options, unnamed)}`,
+    ];
+    return [`All checks have passed. ${DRY_RUN}`, ...(unnamed.length > 0 ? naming : [])];
+  }
+  confirm(operator, unnamed);
+  if (mayBeAlive && grown === undefined && (await growthSince(findings))) {
+    throw failure(
+      'the backup has grown since the plan was made, so a quorum is alive. Nothing was changed',
+      new Hint('check whether the cluster serves again. If it does not, repeat the command.'),
+    );
+  }
+  await options.beforeChange();
+  // While the operator was reading, the members may have regained their quorum and accepted writes.
+  const wasRunning = await stopAll(findings, options);
+  const final = wasRunning || grown ? await gather(draft, present, wanted, options) : findings;
+  const confirmed = planOf(final, present, options);
+  if (!isAgreed(confirmed, plan, grown !== undefined)) {
+    throw failure(
+      'the cluster has changed since the plan was made. The members that this command can reach are stopped, and no data were touched',
+      new Hint('repeat the command.'),
+    );
+  }
+  const last = { present, findings: final, plan: confirmed };
+  const newest = hasSameSource(plan, confirmed)
+    ? fetched
+    : await fetchCopy(draft, last, optionsFor(final));
+  if (newest !== fetched)
+    print(`The new cluster has the writes up to revision ${newest.tried.revision}.`);
+  const after = await refound(draft, last, newest, optionsFor(final));
   return [
     'The cluster is recovered, and is serving. Update your safe copies of the folder.',
     ...endpointSteps(withoutRestore(present), after),
     ...growthSteps(draft, after, confirmed.left),
     ...backupSteps(draft, after),
+  ];
+}
+
+export async function recover(draft: Draft, options: RecoverOptions): Promise<Report> {
+  const { print } = options;
+  const { present, wanted, findings } = await examine(draft, options);
+  requireKnownNames(draft, present, findings, options);
+  const plan = planOf(findings, present, options);
+  for (const line of describeFindings(findings)) print(line);
+  if (plan.kind === 'refused')
+    throw failure(`${plan.text}, so nothing was changed`, new Hint(plan.remedy));
+  if (plan.kind === 'refound')
+    return beginAgain(draft, { present, findings, plan }, wanted, options);
+
+  const starts = [...plan.starts, ...plan.repairs];
+  print(
+    servesAnywhere(findings.observation, findings.sites)
+      ? 'The cluster has its quorum.'
+      : 'A majority of the members has its data, so no write is lost.',
+  );
+  if (starts.length > 0) print(`These start: ${namesOf(starts)}.`);
+  for (const line of forkWarnings(findings, findings.ranking.current[0])) print(line);
+  const acting = actingOn(findings, options);
+  await rehearseMoves(draft, present, findings, plan, acting);
+  if (options.isDryRun) return [DRY_RUN];
+  await options.beforeChange();
+  const after = await resume(draft, present, findings, plan, acting);
+  return [
+    'The cluster is serving.',
+    ...endpointSteps(present, after),
+    ...replacementSteps(draft, plan.left),
   ];
 }

@@ -1,27 +1,44 @@
 /** Founds the cluster again from one copy. It is a restore of a snapshot, with the machines that exist. */
-import { formatSupersession } from '@kv/backup';
 import { errorOf } from '@kv/base';
 import { failure, Hint } from '../../utility.js';
-import { etcdIdOf } from '../folder/check.js';
-import type { Draft } from '../folder/draft.js';
+import { Draft } from '../folder/draft.js';
 import { BACKUP_KEY_FILE, withBackupTarget } from '../folder/keys.js';
+import {
+  draftNewHistory,
+  foundedIdOf,
+  knownRevisionOf,
+  type Beginning,
+} from '../folder/new-history.js';
 import { FETCHED_COPY, type Tried } from '../folder/ports.js';
 import { withoutRestore } from '../folder/prepared-restore.js';
 import { descriptionOf } from '../folder/render.js';
-import { knownRevisionOf, placeSnapshot, withBump, writeFounding } from '../folder/restore.js';
 import type { Copy, ExportOrder } from '../model/copies.js';
 import { reborn, type Description } from '../model/description.js';
 import type { Candidate } from '../plan/candidates.js';
-import { applyFolder } from '../remote/apply.js';
+import { applyFolder, rehearseApply } from '../remote/apply.js';
 import type { Findings, Reader } from './gather.js';
+import { remainsOf } from './remains.js';
 import type { Acting } from './resume.js';
 import type { Refounding } from './wording.js';
 
-export interface RefoundOptions {
+export interface RefoundOptions extends Acting {
   /** The snapshot file, if the plan has no other source. */
   readonly from?: string | undefined;
   readonly target: string | undefined;
   readonly seenRevision?: number | undefined;
+}
+
+/** A copy that has passed a test restore, and lies in the folder as `STAGED_SNAPSHOT`. A snapshot file has no `source`. */
+export interface Fetched {
+  readonly tried: Tried;
+  readonly source: Candidate | undefined;
+}
+
+/** What a new founding is made of. */
+export interface Founding {
+  readonly present: Description;
+  readonly findings: Findings;
+  readonly plan: Refounding;
 }
 
 function trySnapshot(draft: Draft, from: string): Promise<Tried> {
@@ -48,8 +65,8 @@ async function fetchFirst(
   { members, restore }: Description,
   sources: readonly Candidate[],
   { readers }: Findings,
-  { print }: Acting,
-): Promise<{ tried: Tried; source: Candidate }> {
+  { print }: RefoundOptions,
+): Promise<Fetched> {
   const attempts = sources.flatMap(
     (source): { source: Candidate; fetch: () => Promise<string> }[] => {
       if (source.kind === 'prepared') {
@@ -85,15 +102,13 @@ async function fetchFirst(
   );
 }
 
-/** Another cluster may share the backup's target. So only those count that the folder describes, or that its own members have run. */
-async function supersededIds(present: Description, { sites }: Findings): Promise<string[]> {
-  const described = [present, withoutRestore(present)].map(
-    async ({ etcdId, members, token }) => etcdId ?? (await etcdIdOf(members, token)),
-  );
-  const found = sites.flatMap(({ disk }) =>
-    disk?.label?.startsWith(`${present.id}/`) === true && !disk.isSetAside ? [disk.etcdId] : [],
-  );
-  return [...new Set([...(await Promise.all(described)), ...found])].filter(Boolean);
+export async function fetchCopy(
+  draft: Draft,
+  { present, findings, plan }: Founding,
+  options: RefoundOptions,
+): Promise<Fetched> {
+  if (plan.sources !== 'file') return fetchFirst(draft, present, plan.sources, findings, options);
+  return { tried: await trySnapshot(draft, options.from ?? ''), source: undefined };
 }
 
 const summaryOf = ({ etcdId, identity, last, committed, timeMs }: Copy): Copy => ({
@@ -104,48 +119,62 @@ const summaryOf = ({ etcdId, identity, last, committed, timeMs }: Copy): Copy =>
   timeMs,
 });
 
-/** The old members must be stopped. No machine's data are touched before the copy has been tested, and every founder has accepted its plan. */
-export async function refound(
+async function draftFounding(
   draft: Draft,
-  present: Description,
-  findings: Findings,
-  plan: Refounding,
-  { from = '', target, seenRevision = 0, ...acting }: RefoundOptions & Acting,
-): Promise<Description> {
+  { present, findings, plan }: Founding,
+  { tried, source }: Fetched,
+  { target, seenRevision }: RefoundOptions,
+): Promise<Beginning> {
   const old = withoutRestore(present);
   const members = plan.founders.map(({ member }) => reborn(member, member, draft.ports.newId()));
-  const next =
-    target === undefined
-      ? { ...old, members }
-      : await withBackupTarget(draft, { ...old, members }, target);
-  const { tried, source } =
-    plan.sources === 'file'
-      ? { tried: await trySnapshot(draft, from), source: undefined }
-      : await fetchFirst(draft, present, plan.sources, findings, acting);
-  const revisions = findings.ranking.all.map(({ candidate }) =>
-    candidate.kind === 'history' ? candidate.copy.highestRevision : candidate.copy.last.revision,
-  );
-  const known = knownRevisionOf(
-    present,
-    Math.max(knownRevisionOf(old), seenRevision, ...revisions),
-  );
-  const { restore, lines } = await withBump({ ...tried, lines: [] }, next, known);
-  const ids = await supersededIds(present, findings);
-  placeSnapshot(draft, next, tried);
-  await writeFounding(draft, present, {
-    next,
-    restore: { ...restore, recovered: source && summaryOf(source.copy) },
-    highestRevision: known,
-    supersedes: (by) => ids.map((clusterId) => formatSupersession({ clusterId, by })),
+  const founders = { ...old, members, highestRevision: knownRevisionOf(present) };
+  const remains = remainsOf(findings, source?.id);
+  const described = await Promise.all([present, old].map(foundedIdOf));
+  return draftNewHistory(draft, present, {
+    next: target === undefined ? founders : await withBackupTarget(draft, founders, target),
+    source: {
+      ...tried,
+      lines: [],
+      restore: { ...tried.restore, recovered: source && summaryOf(source.copy) },
+    },
+    remains,
+    seenRevision,
+    superseded: [...new Set([...described, ...remains.clusterIds])],
   });
-  for (const line of lines) acting.print(line);
-  const consent = { setsAside: true };
-  await applyFolder(draft, { ...acting, names: [], isDryRun: false, consent }).catch(
+}
+
+const CONSENT = { setsAside: true };
+
+/** Throws if the folder or a founder would refuse what `refound` is about to do. It changes nothing. */
+export async function rehearse(
+  { ports }: Draft,
+  founding: Founding,
+  fetched: Fetched,
+  options: RefoundOptions,
+): Promise<Beginning> {
+  const draft = new Draft(ports);
+  const beginning = await draftFounding(draft, founding, fetched, options);
+  const running = founding.findings.sites.filter(({ installed }) => installed?.isRunning === true);
+  const stopped = running.map(({ member }) => member.name);
+  await rehearseApply(draft, { ...options, names: [], consent: CONSENT }, stopped);
+  return beginning;
+}
+
+/** The old members must be stopped. No machine's data are touched before every founder has accepted its plan once more. */
+export async function refound(
+  draft: Draft,
+  founding: Founding,
+  fetched: Fetched,
+  options: RefoundOptions,
+): Promise<Description> {
+  await draftFounding(draft, founding, fetched, options);
+  draft.write();
+  await applyFolder(draft, { ...options, names: [], isDryRun: false, consent: CONSENT }).catch(
     (error: unknown) => {
       throw failure(
         errorOf(error).message,
         new Hint(
-          "the recovery is not complete. It has stopped the old members, and deleted no data. Remove the cause, and repeat this command. To go on without a machine, add --without NAME. If the backup's target is gone, name a new one with --backup.",
+          "the recovery is not complete. It has stopped the old members that it could reach, and deleted no data. Remove the cause, and repeat this command. To go on without a machine, add --without NAME. If the backup's target is gone, name a new one with --backup.",
         ),
       );
     },

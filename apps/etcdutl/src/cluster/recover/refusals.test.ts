@@ -1,11 +1,14 @@
 /** Goal: nothing is given up while a copy or a machine has not been accounted for. Method: examples in the models of the folder. */
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { applied } from '../../testing/cluster-examples.js';
 import { SSH } from '../../testing/cluster-network.js';
+import { restore } from '../../testing/cluster-restore.js';
+import { AGREES, Commands, recoverOptions } from '../../testing/disaster-operator.js';
 import { positionOf, Site } from '../../testing/disaster-site.js';
 import { Workstation } from '../../testing/disaster-workstation.js';
-import { failure } from '../../utility.js';
-import { restore } from '../folder/restore.js';
+import { STAGED_SNAPSHOT } from '../folder/ports.js';
+import { cancelRestore } from '../folder/prepared-restore.js';
 import type { DiskCopy, Position } from '../model/copies.js';
 import { problem } from '../model/problem.js';
 import { rankCandidates, type Candidate } from '../plan/candidates.js';
@@ -45,15 +48,12 @@ async function struck() {
   for (const [n, machine] of machines.entries())
     Object.assign(machine, { isRunning: false, isOn: n < 2 }, n === 1 && { disk: undefined });
   site.settle();
-  const state = (): unknown => structuredClone([machines, station.files]);
+  const state = (): unknown =>
+    structuredClone([machines, [...station.files].filter(([path]) => path !== STAGED_SNAPSHOT)]);
   const run = (options: Partial<RecoverOptions>): Promise<readonly string[]> =>
     recover(station.draft(), {
-      ...usual,
-      moves: [],
-      without: [],
-      confirm: () => undefined,
-      hostOf: ({ name, host }) => station.host(name, host),
-      workstation: station.examiner(),
+      ...recoverOptions(site, station),
+      without: machines[2]?.isOn === true || options.moves ? [] : ['m3'],
       ...options,
     });
   return { site, machines, station, hosts, state, run };
@@ -69,12 +69,16 @@ const failing =
     }),
   });
 
-const declining = (): never => {
-  throw failure('declined');
-};
+/** An operator who types these lines. */
+const typing = (...lines: string[]): Partial<RecoverOptions> => ({
+  operator: { hasAgreed: false, ask: () => lines.shift() ?? '' },
+});
 
 it.each<[string, (station: Workstation) => Partial<RecoverOptions>]>([
-  ['declined', () => ({ confirm: declining })],
+  ['nothing was changed', () => typing('n')],
+  ['m3 could not be examined', () => ({ without: [] })],
+  ['m3 was not given up', () => ({ ...typing('y', 'y'), without: [] })],
+  ['writes may be lost', () => ({ operator: { hasAgreed: false, ask: undefined } })],
   ['m1 may have the newest data, but they could not be read', failing('inspectDisk', 'failed')],
   ['lacks the programs of this release', failing('inspectDisk', 'no-programs')],
   ["m1 cannot read the backup's target", failing('inspectBackup', 'failed')],
@@ -95,7 +99,7 @@ it('changes nothing in a dry run, and passes over a damaged disk', async () => {
   const before = state();
   const lines: string[] = [];
   const print = (line: string): void => void lines.push(line);
-  await run({ ...failing('inspectDisk', 'damaged')(station), isDryRun: true, print });
+  await run({ ...failing('inspectDisk', 'damaged')(station), without: [], isDryRun: true, print });
   expect(state()).toEqual(before);
   expect(lines.join('\n')).toMatch(
     /m1 on 10.0.0.1: broken.*m3 on 10.0.0.3: ssh.*again from the backup/s,
@@ -221,13 +225,13 @@ it('dates a loss by the backup, because a member that boots later also writes to
   const rebooted = changing(station, (host) => ({
     async inspectDisk(source) {
       const copy = await host.inspectDisk(source);
-      return copy && { ...copy, timeMs: Date.UTC(2030, 0) };
+      return copy && { ...copy, timeMs: Date.UTC(2031, 0) };
     },
   }));
   await run({ ...rebooted, from: 'm1', isDryRun: true, print: (line) => void lines.push(line) });
   const loss = lines.find((line) => line.startsWith('Writes after'));
-  expect(loss).toContain('Those before 1970-01-01 00:00:00 UTC are kept.');
-  expect(loss).not.toContain('2030');
+  expect(loss).toContain('Those before 2030-01-01 00:00:00 UTC are kept.');
+  expect(loss).not.toContain('2031');
 });
 
 it('keeps a reason of several lines under its machine, and out of the refusal', async () => {
@@ -272,12 +276,143 @@ it('has `status` name an unfinished recovery until it is repeated', async () => 
       .problems.map(({ remedy }) => remedy)
       .join('\n');
   expect(await remedies()).not.toContain('is not finished');
-  await expect(run(failing('plan', 'failed')(station))).rejects.toThrow('broken');
+  const interrupted = changing(station, (host) => ({
+    act: (action, print) =>
+      action.type === 'install'
+        ? Promise.reject(problem('failed', 'broken'))
+        : host.act(action, print),
+  }));
+  await expect(run(interrupted)).rejects.toThrow('broken');
   expect(await remedies()).toMatch(/is not finished. Repeat `kvutl cluster recover prod`/);
   expect(await remedies()).toContain('It starts when the recovery is finished.');
   expect(await remedies()).not.toContain('cluster apply');
   await run({});
   expect(await remedies()).not.toContain('finished');
+});
+
+it('prints the command that names a silent machine, with the flags that it had', async () => {
+  const { run } = await struck();
+  const flags = { without: [], from: 'm1', args: ['--from', 'm1'] };
+  const command = 'kvutl cluster recover prod --from m1 --without m3';
+  await expect(run(flags)).rejects.toMatchObject({
+    cause: { message: expect.stringContaining(`\`${command} --yes\``) as string },
+  });
+  expect(await run({ ...flags, isDryRun: true })).toContain(`  ${command}`);
+  expect(await run({ ...flags, ...typing('m3', 'y') })).toContainEqual(
+    expect.stringContaining('is recovered'),
+  );
+  // The folder no longer has m3.
+  expect(await run({ without: ['m3'] })).toContain('The cluster is serving.');
+});
+
+it.each([true, false])(
+  'leaves the members running if a machine refuses its plan, in a dry run: %s',
+  async (isDryRun) => {
+    const { site, machines, state, run } = await struck();
+    for (const machine of machines) site.start(machine);
+    Object.assign(machines[1] ?? {}, { isFull: true });
+    const before = state();
+    await expect(run({ isDryRun })).rejects.toThrow('m2: the disk of m2 is full');
+    expect(state()).toEqual(before);
+  },
+);
+
+it('advises --seen-revision only before the operator has agreed', async () => {
+  const { run } = await struck();
+  const lines: string[] = [];
+  const print = (line: string): void => void lines.push(line);
+  await expect(run({ ...typing('n'), print })).rejects.toThrow('nothing was changed');
+  expect(lines.splice(0).join()).toContain('--seen-revision');
+  expect([await run({ print }), lines].join()).not.toContain('--seen-revision');
+});
+
+/** m2 and m3 serve at another site, from which they reach the backup. */
+async function cutOff() {
+  const cluster = await split();
+  const { site, machines } = cluster;
+  const [first, ...others] = machines;
+  for (const machine of others) {
+    machine.trouble = 'cut';
+    site.start(machine);
+  }
+  Object.assign(first ?? {}, { disk: undefined });
+  site.settle();
+  site.backUp(others);
+  return cluster;
+}
+
+it('refuses to replace a quorum that writes the backup, also at the prompt, until its machines are named', async () => {
+  const { site, machines, run } = await cutOff();
+  for (const flags of [{}, { without: ['m2'] }, typing('m2', 'm3', 'y'), { isDryRun: true }])
+    await expect(run(flags)).rejects.toThrow('a quorum is alive, because the backup still grows');
+  expect(site.farQuorum()).toHaveLength(2);
+  const lines: string[] = [];
+  await run({ without: ['m2', 'm3'], print: (line) => void lines.push(line) });
+  expect(lines.join('\n')).toMatch(/a quorum is alive.* up to revision \d+.* will be missing/);
+  expect(machines.map(({ isSuperseded }) => isSuperseded)).toEqual([false, true, true]);
+});
+
+it('refuses in the words that the guide shows', async () => {
+  const guide = readFileSync(
+    new URL('../../../../../docs/guides/recover.md', import.meta.url),
+    'utf8',
+  );
+  for (const { site, station } of [await struck(), await cutOff()]) {
+    const { hint = 'no refusal' } = await new Commands(site, station).recover({});
+    expect(guide.replaceAll('\nHint: ', '. ')).toContain(`Error: ${hint}\n`);
+  }
+});
+
+it('does not wait for a backup that has long been still', async () => {
+  const { site, run } = await struck();
+  site.pass(3_600_000);
+  await run({
+    timing: { wallMs: () => site.nowMs, sleep: () => Promise.reject(new Error('it waits')) },
+  });
+});
+
+it('lets a restore supersede machines that it cannot reach only with consent, and never with a target of its own', async () => {
+  const { site, station } = await cutOff();
+  const commands = new Commands(site, station);
+  const options = { without: ['m2', 'm3'], at: '3' };
+  const records = (): unknown =>
+    /^KV_SUPERSEDES=(\w+):/m.exec(station.files.get('m1/etcd.env') ?? '')?.[1];
+  const script = { hasAgreed: false, ask: undefined };
+  const files = new Map(station.files);
+  expect((await commands.restore(options, script)).hint).toMatch(
+    /m2 on 10.0.0.2.*m3 on 10.0.0.3.*--backup.*--yes/s,
+  );
+  expect((await commands.restore(options, { ...script, ask: () => 'n' })).hint).toContain(
+    'nothing was changed',
+  );
+  expect(station.files).toEqual(files);
+
+  expect((await commands.restore(options, AGREES)).output).toContain(
+    'This restore supersedes the old cluster',
+  );
+  expect(records()).toBe(site.farQuorum()?.[0]?.disk?.etcdId);
+  const drill = await commands.restore({ ...options, backup: '/mnt/drill' }, script);
+  expect(drill.output).toContain('The old cluster is not superseded');
+  expect(records()).toBeUndefined();
+
+  await commands.restore(options, AGREES);
+  await cancelRestore(station.draft());
+  expect(records()).toBeUndefined();
+  expect(site.farQuorum()).toHaveLength(2);
+});
+
+it('does not take the machine of an earlier drill for that of the old cluster', async () => {
+  const { site, machines, station } = await struck();
+  for (const machine of machines) {
+    const { install } = machine;
+    machine.isOn = true;
+    machine.install = install && { ...install, manifest: { ...install.manifest, dataId: 'drill' } };
+  }
+  const { hint } = await new Commands(site, station).restore(
+    {},
+    { hasAgreed: false, ask: undefined },
+  );
+  expect(hint).toContain('m1 on 10.0.0.1: it does not have this member');
 });
 
 const at = (term: number, index: number): Position => ({ term, index, revision: index });

@@ -1,20 +1,20 @@
 /** Lets the members go on with their own data, also at new addresses. */
 import { hexOf } from '@kv/base';
 import { failure, Hint } from '../../utility.js';
-import type { Draft } from '../folder/draft.js';
+import { Draft } from '../folder/draft.js';
 import { asRoot } from '../folder/keys.js';
 import { render } from '../folder/render.js';
 import { checkMembers, urlsOf } from '../model/addresses.js';
 import type { Description } from '../model/description.js';
 import { servesAnywhere, votersIn, type RecoveryPlan, type Site } from '../plan/recovery.js';
-import { applyFolder, type ApplyOptions } from '../remote/apply.js';
+import { applyFolder, rehearseApply, type ApplyOptions } from '../remote/apply.js';
 import { actOnEach } from '../remote/operate.js';
 import type { Findings } from './gather.js';
 
 export type Acting = Pick<ApplyOptions, 'hosts' | 'print' | 'waitMs'>;
 
-/** Gives the folder the new addresses. The cluster's ID no longer follows from those, so it is recorded. */
-function recordMoves(
+/** Gives the draft the new addresses. The cluster's ID no longer follows from those, so it is recorded. */
+function draftMoves(
   draft: Draft,
   description: Description,
   { sites, ranking }: Findings,
@@ -40,7 +40,6 @@ function recordMoves(
   };
   checkMembers(next.members);
   render(draft, next);
-  draft.write();
   return next;
 }
 
@@ -91,26 +90,49 @@ const namesIn = (sites: readonly Site[]): string[] => sites.map(({ member }) => 
 const isAtHome = ({ role, member, installed }: Site): boolean =>
   role !== 'former' && installed?.peerUrl === urlsOf(member).peerUrl;
 
+/** A repeated command finds the moves in the folder, but perhaps not yet on the machines. */
+const needFolder = (sites: readonly Site[], next: Description, present: Description): boolean =>
+  next.moved !== undefined &&
+  sites.some(({ installed }) => next !== present || installed?.version !== present.version);
+
+type Resumption = Extract<RecoveryPlan, { kind: 'resume' }>;
+
+/** Throws if the folder or a machine would refuse the moves that `resume` is about to make. It changes nothing. */
+export async function rehearseMoves(
+  { ports }: Draft,
+  present: Description,
+  findings: Findings,
+  { starts, repairs }: Resumption,
+  acting: Acting,
+): Promise<void> {
+  const draft = new Draft(ports);
+  const sites = [...starts, ...repairs];
+  if (!needFolder(sites, draftMoves(draft, present, findings, starts), present)) return;
+  const stopped = namesIn(sites.filter(({ installed }) => installed?.isRunning === true));
+  await rehearseApply(
+    draft,
+    { ...acting, names: namesIn(sites), consent: { setsAside: false } },
+    stopped,
+  );
+}
+
 /** Resolves with the folder's new description. */
 export async function resume(
   draft: Draft,
   present: Description,
   findings: Findings,
-  { starts, latecomers, repairs }: Extract<RecoveryPlan, { kind: 'resume' }>,
+  { starts, latecomers, repairs }: Resumption,
   acting: Acting,
 ): Promise<Description> {
   const { sites, observation } = findings;
-  const description = recordMoves(draft, present, findings, starts);
+  const description = draftMoves(draft, present, findings, starts);
+  draft.write();
   const stop = (some: readonly Site[]): Promise<void> => {
     const running = some.filter(({ installed }) => installed?.isRunning === true);
     return actOnEach(namesIn(running), { ...acting, action: { type: 'stop' } });
   };
   const bringUp = async (some: readonly Site[]): Promise<void> => {
-    // A repeated command finds the moves in the folder, but perhaps not yet on the machines.
-    const lacksFolder = ({ installed }: Site): boolean =>
-      description !== present || installed?.version !== present.version;
-    if (description.moved === undefined || !some.some(lacksFolder))
-      return startAll(draft, namesIn(some), acting);
+    if (!needFolder(some, description, present)) return startAll(draft, namesIn(some), acting);
     await stop(some);
     const consent = { setsAside: false };
     await applyFolder(draft, { ...acting, names: namesIn(some), isDryRun: false, consent });

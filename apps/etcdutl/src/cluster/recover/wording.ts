@@ -1,5 +1,5 @@
 /** What `recover` tells the operator about the copies that it has found, and about its plan. */
-import { comparePositions } from '../model/copies.js';
+import { comparePositions, type HistoryCopy } from '../model/copies.js';
 import {
   contradicts,
   type Candidate,
@@ -7,6 +7,7 @@ import {
   type Ranked,
   type Ranking,
 } from '../plan/candidates.js';
+import { driftOf } from '../plan/drift.js';
 import {
   isLost,
   isServing,
@@ -14,6 +15,7 @@ import {
   type RecoveryPlan,
   type Site,
 } from '../plan/recovery.js';
+import { placeOfVoter, strangersIn } from '../plan/unexamined.js';
 import type { Findings } from './gather.js';
 
 export type Refounding = Extract<RecoveryPlan, { kind: 'refound' }>;
@@ -25,7 +27,7 @@ const timeOf = (timeMs: number): string =>
   `${new Date(timeMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 
 const LINEAGES: Readonly<Record<Exclude<Lineage, 'current'>, string>> = {
-  superseded: 'superseded by a recovery',
+  superseded: 'superseded by a recovery or a restore',
   forked: 'another history has forked from it',
   foreign: 'of another cluster, or from before a restore',
 };
@@ -67,7 +69,8 @@ const isEmpty = (site: Site): boolean =>
   site.disk === undefined &&
   site.diskProblem === undefined;
 
-export function describeFindings({ ranking, unseen, observation, sites }: Findings): string[] {
+export function describeFindings(findings: Findings): string[] {
+  const { ranking, unseen, observation, sites } = findings;
   const rows = [
     ['COPY', 'KIND', 'CLUSTER', 'REVISION', 'LAST WRITTEN', 'HISTORY'],
     ...ranking.all.map((each) => rowOf(each, ranking)),
@@ -80,7 +83,11 @@ export function describeFindings({ ranking, unseen, observation, sites }: Findin
       .join('  ')
       .trimEnd(),
   );
-  const blind = [...unseen, ...ranking.current.flatMap(gapsOf)];
+  const strangers = strangersIn(findings).map(
+    (voter) =>
+      `${voter.name} on ${placeOfVoter(voter)}: the newest disk lists this voter, but the folder does not, so it may be an outdated copy`,
+  );
+  const blind = [...unseen, ...strangers, ...ranking.current.flatMap(gapsOf)];
   const empty = sites.filter(isEmpty);
   // The disks of members that serve are not read.
   const nothing = servesAnywhere(observation, sites) ? [] : ['No copy of the data was found.'];
@@ -166,7 +173,25 @@ function lossOf(findings: Findings, source: Candidate | undefined): string {
     : `${loss} ${names} may have later ones: if you can bring that data back, do so first, and repeat this command.`;
 }
 
-export function describeRefounding(findings: Findings, plan: Refounding, from = ''): string[] {
+/** A new founding installs this copy of the folder even on machines that have a later one. */
+function outdatedWarnings({ observation }: Findings): string[] {
+  const ahead = observation.members.filter((each) => driftOf(observation, each) === 'ahead');
+  if (ahead.length === 0) return [];
+  return [
+    `Warning: ${observation.dir} is an outdated copy. The recovery takes back the later changes of settings and certificates on ${ahead.map(({ name }) => name).join(', ')}. If you have the current copy, use that.`,
+  ];
+}
+
+const aliveWarning = ({ last, timeMs }: HistoryCopy): string =>
+  `Warning: a quorum is alive, because the backup has grown while this command ran. It has the writes up to revision ${last.revision}, from before ${timeOf(timeMs)}. The old members accept writes until they learn of the recovery, about ten seconds after the new cluster serves. Those that the backup lacks when it is fetched will be missing, and stay on the old disks.`;
+
+/** `grown` is the end of the backup, if the old cluster still writes it. */
+export function describeRefounding(
+  findings: Findings,
+  plan: Refounding,
+  from = '',
+  grown?: HistoryCopy,
+): string[] {
   const source = plan.sources === 'file' ? undefined : plan.sources[0];
   const founders = plan.founders.map(({ member, place }) => `${member.name} on ${place}`);
   const origin = source?.kind === 'history' ? `the backup's history ${source.id}` : source?.id;
@@ -175,7 +200,9 @@ export function describeRefounding(findings: Findings, plan: Refounding, from = 
     ...(plan.left.length > 0 ? [`These are no longer members: ${namesOf(plan.left)}.`] : []),
     'The old data are set aside, and not deleted. The revision jumps ahead, so none is used twice.',
     'The old cluster is superseded: each of its members stops once it reaches the backup or a new member.',
-    lossOf(findings, source),
+    ...(grown && from === '' ? [] : [lossOf(findings, source)]),
+    ...(grown ? [aliveWarning(grown)] : []),
     ...forkWarnings(findings, source),
+    ...outdatedWarnings(findings),
   ];
 }

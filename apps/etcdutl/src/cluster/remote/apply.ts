@@ -19,6 +19,7 @@ import { parseEnv } from '../model/env-file.js';
 import { wordFor } from '../model/message.js';
 import type { Observation } from '../model/observation.js';
 import { problemOf, type ProblemCode } from '../model/problem.js';
+import type { Settings } from '../model/settings.js';
 import { planCluster, type ClusterPlan } from '../plan/cluster-plan.js';
 import { describeVoters } from '../plan/majority.js';
 import { describePlan, type MemberPlan } from '../plan/member-plan.js';
@@ -117,7 +118,7 @@ async function plansOf(
         if (machine.state === 'failed' && ['unreachable', 'too-old'].includes(machine.code))
           return { name, code: machine.code, text: machine.reason };
         try {
-          return await hosts.of(name).plan(consent);
+          return await hosts.of(name).plan(consent, draft.pendingIn(name));
         } catch (error) {
           return { name, code: problemOf(error).code, text: errorOf(error).message };
         }
@@ -148,11 +149,15 @@ function present(plan: ClusterPlan, rollout: Rollout, { hosts, print }: ApplyOpt
     const shown = { ...member, warnings: [...hung, ...member.warnings] };
     for (const line of describePlan(shown, hosts.placeOf(member.name))) print(line);
   }
-  const ofCluster = rollout.refusals.map(
+  requireNoRefusal(plan, rollout.refusals, hosts);
+}
+
+function requireNoRefusal(plan: ClusterPlan, refusals: Rollout['refusals'], hosts: Hosts): void {
+  const ofCluster = refusals.map(
     ({ text, remedy }) => `${text}. ${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}`,
   );
   // A wrong clock makes each machine's links fail, and its advice about the quorum would mislead.
-  const isClock = rollout.refusals.some(({ code }) => code === 'clock');
+  const isClock = refusals.some(({ code }) => code === 'clock');
   const ofMembers = (isClock ? [] : plan.refusals).map(({ name, message }) =>
     name === undefined ? wordFor(message) : `${name}: ${wordFor(message, hosts.of(name).reader)}`,
   );
@@ -269,8 +274,17 @@ function requireServing(
   );
 }
 
-export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<Report> {
-  const { isDryRun, hosts, print } = options;
+interface Outlook {
+  readonly description: Description;
+  readonly observation: Observation;
+  readonly plans: readonly MemberPlan[];
+  readonly settings: ReadonlyMap<string, Settings>;
+  /** The members that do not get the folder. */
+  readonly skipped: readonly string[];
+}
+
+async function lookBeforeApply(draft: Draft, options: ApplyOptions): Promise<Outlook> {
+  const { hosts } = options;
   const description = load(draft);
   const stale = staleFileOf(draft, description);
   if (stale !== undefined) {
@@ -297,6 +311,37 @@ export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<
   });
   if (description.beforeRestore !== undefined) requireAllFounders(draft, observation, names);
   const plans = await plansOf(draft, observation, names, options);
+  return { description, observation, plans, settings, skipped };
+}
+
+/**
+ * Throws what `applyFolder` would refuse once `draft` is written and the members in `stopped` are stopped. It does neither, so that a command
+ * can run every check before its first change.
+ */
+export async function rehearseApply(
+  draft: Draft,
+  options: Omit<ApplyOptions, 'isDryRun'>,
+  stopped: readonly string[],
+): Promise<void> {
+  const asked = { ...options, isDryRun: true, consent: { ...options.consent, stopped } };
+  const { observation, plans, settings } = await lookBeforeApply(draft, asked);
+  const judged = plans.filter(({ assumesStop }) => assumesStop === true || stopped.length === 0);
+  for (const { name } of plans.filter((each) => !judged.includes(each)))
+    options.print(
+      `Warning: the programs of ${name} are too old to check its machine while members run. To check it now, first run \`${draft.command('stop')}\`.`,
+    );
+  const rollout = planRollout(observation, judged);
+  // The member list may still lack an address that the command is about to enter.
+  const refusals = rollout.refusals.filter(({ code }) => code !== 'fork');
+  requireNoRefusal(planCluster(judged, settings), refusals, options.hosts);
+}
+
+export async function applyFolder(draft: Draft, options: ApplyOptions): Promise<Report> {
+  const { isDryRun, hosts, print } = options;
+  const { description, observation, plans, settings, skipped } = await lookBeforeApply(
+    draft,
+    options,
+  );
   const rollout = planRollout(observation, plans);
   const plan = planCluster(plans, settings, rollout.hung);
   present(plan, rollout, options);

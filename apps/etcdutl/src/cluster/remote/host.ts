@@ -3,6 +3,7 @@ import { OutputClosed } from '@kv/ctl/internal';
 import type { Action, Consent, LogRequest, Outcome, Progress } from '../model/action.js';
 import type { Examiner } from '../model/copies.js';
 import type { MachineReport } from '../model/machine-report.js';
+import type { PendingFiles } from '../model/member-copy.js';
 import type { Reader } from '../model/message.js';
 import { ClusterError, problemOf } from '../model/problem.js';
 import type { MemberPlan } from '../plan/member-plan.js';
@@ -24,7 +25,8 @@ export interface Host extends Examiner, AsyncDisposable {
   /** Words the messages of a plan. */
   readonly reader: Reader;
   observe(): Promise<HostReport>;
-  plan(consent: Consent): Promise<MemberPlan>;
+  /** Plans the install of the member's folder as it will be with `pending`. */
+  plan(consent: Consent, pending?: PendingFiles): Promise<MemberPlan>;
   /** An install gives the member its previous flags back if it does not start with the new ones. */
   act(action: Action, onProgress: (progress: Progress) => void): Promise<Outcome>;
   /** If the request follows the log, this lasts until the host is disposed. */

@@ -13,6 +13,7 @@ import { asLoggedIn } from '../folder/running-cluster.js';
 import type { Description } from '../model/description.js';
 import type { Observation } from '../model/observation.js';
 import {
+  forkFinding,
   formerMembersOf,
   lostWritesFinding,
   oldStoresOf,
@@ -103,6 +104,8 @@ export async function lostWriteFindings(
   const findings: Finding[] = [];
   for (const { host, machine, ...owner } of [...present, ...(await Promise.all(former))]) {
     const report = machine?.state === 'seen' ? machine.report.member : undefined;
+    const fork = forkFinding(description, owner.member, report);
+    if (fork !== undefined) findings.push(fork);
     for (const store of oldStoresOf(description, report)) {
       const loss = await lossOn(host, store, description, asRoot(draft, serving)).catch(
         (error: unknown) => ({ doubt: `they could not be compared (${errorOf(error).message})` }),

@@ -8,6 +8,7 @@ import type { Print } from '../machine/machine.js';
 import type { Description } from '../model/description.js';
 import { wordFor } from '../model/message.js';
 import type { Observation } from '../model/observation.js';
+import { problemOf } from '../model/problem.js';
 import { newerCopyRefusal, type Candidate } from '../plan/candidates.js';
 import { installedOf } from '../plan/standing.js';
 import type { Hosts } from './observe.js';
@@ -18,11 +19,12 @@ interface Looking {
   readonly print: Print;
 }
 
-/** Reads the disks of the members that have data, and says which could not be read. */
+/** Reads the disks of the members that have data, and says which could not be read. With `ifUnread`, it refuses those unless they are damaged. */
 async function disksOf(
   draft: Draft,
   description: Description,
   { observation, hosts, print }: Looking,
+  ifUnread?: Hint,
 ): Promise<Candidate[]> {
   const settings = bucketSettingsOf(draft, description);
   const holders = observation.members.filter(
@@ -33,9 +35,10 @@ async function disksOf(
       const copy = await hosts.of(id).inspectDisk({ settings });
       return copy ? [{ id, kind: 'disk', copy, isEvicted }] : [];
     } catch (error) {
-      print(
-        `Warning: ${id} may have newer data, but they were not compared: ${errorOf(error).message}.`,
-      );
+      const text = `${id} may have newer data, but they were not compared: ${errorOf(error).message}`;
+      if (ifUnread && problemOf(error).code !== 'damaged')
+        throw failure(`${text}. So no machine was changed`, ifUnread);
+      print(`Warning: ${text}.`);
       return [];
     }
   });
@@ -73,7 +76,9 @@ export async function requireNewestRestore(
   const evicted = beforeRestore.members
     .filter(({ isEvicted }) => isEvicted)
     .map(({ name }) => name);
-  const [newer] = (await disksOf(draft, description, looking))
+  const toLose = `To lose them, run \`${draft.command('restore', '--at', restore.at ?? '')}\`, and repeat this command.`;
+  const ifUnread = new Hint(`to keep any newer writes, correct that cause. ${toLose}`);
+  const [newer] = (await disksOf(draft, description, looking, ifUnread))
     .filter(
       ({ id, copy }) =>
         ids.includes(copy.etcdId) && !evicted.includes(id) && copy.last.revision > revision,
@@ -82,8 +87,6 @@ export async function requireNewestRestore(
   if (newer === undefined) return;
   throw failure(
     `${newer.id} has newer data than the backup: revision ${newer.copy.last.revision}, against ${revision}. So no machine was changed`,
-    new Hint(
-      `to keep those writes, run \`${draft.command('recover')}\`. To lose them, run \`${draft.command('restore', '--at', restore.at ?? '')}\`, and repeat this command.`,
-    ),
+    new Hint(`to keep those writes, run \`${draft.command('recover')}\`. ${toLose}`),
   );
 }

@@ -4,7 +4,7 @@ import { failure } from '../../utility.js';
 import { installMember } from '../machine/install-member.js';
 import { practiceMachine } from '../machine/laptop/machines.js';
 import { progressTo } from '../machine/machine.js';
-import { readMemberCopy } from '../machine/member-copy.js';
+import { onDisk, readMemberCopy } from '../machine/member-copy.js';
 import { perform, showLog, type Identity } from '../machine/perform.js';
 import { reportOn } from '../machine/report.js';
 import { requireOwnSupervisor } from '../machine/supervisor/other-programs.js';
@@ -34,14 +34,16 @@ export function practiceHost(dir: string, identity: Identity): Host {
         report: await reportOn(machine),
         clockOffsetMs: 0,
       })),
-    plan: (consent) =>
+    plan: (consent, pending) =>
       worded(reader, async () => {
-        if (!machine.service.isAvailable())
+        // A command that stops members also starts the supervisor, once its checks have passed.
+        if (!machine.service.isAvailable() && consent.stopped === undefined)
           throw failure(
             `the practice cluster is not running. "kvutl cluster run ${quoted(dir)}" starts it with the present folder`,
           );
         requireOwnSupervisor(machine);
-        return (await surveyInstall(readMemberCopy(folder), machine, consent)).summary;
+        const copy = readMemberCopy(folder, onDisk(folder, pending));
+        return (await surveyInstall(copy, machine, consent)).summary;
       }),
     act: (action, onProgress) =>
       worded(reader, async () => {

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { isTooOld, OLDEST_RELEASE } from '@kv/base/build';
 import { followLinks } from '@kv/mvcc/offline';
-import { readMemberCopy } from '../machine/member-copy.js';
+import { onDisk, readMemberCopy } from '../machine/member-copy.js';
 import { packCopy } from '../machine/parcel.js';
 import type { Named, Request } from '../machine/protocol.js';
 import type { Action, Consent, LogRequest, Outcome, Progress } from '../model/action.js';
@@ -17,6 +17,7 @@ import type {
   DiskSource,
   ExportOrder,
 } from '../model/copies.js';
+import type { PendingFiles } from '../model/member-copy.js';
 import type { MemberManifest } from '../model/member-folder.js';
 import type { Reader } from '../model/message.js';
 import { problem } from '../model/problem.js';
@@ -79,14 +80,14 @@ export class SshHost implements Host {
     });
   }
 
-  plan(consent: Consent): Promise<MemberPlan> {
+  plan(consent: Consent, pending?: PendingFiles): Promise<MemberPlan> {
     return worded(this.reader, async () => {
-      const copy = readMemberCopy(this.#folder);
+      const copy = readMemberCopy(this.#folder, onDisk(this.#folder, pending));
       const kvutl = (await this.#stage())?.kvutl ?? (await this.#kvutl());
-      const { setsAside, evicts = false } = consent;
+      const { setsAside, evicts = false, stopped } = consent;
       const response = await this.#call({
         kvutl,
-        request: { type: 'plan', member: this.#member, consent: { setsAside, evicts } },
+        request: { type: 'plan', member: this.#member, consent: { setsAside, evicts, stopped } },
         parcel: () => packCopy(copy, true),
       });
       return response.value;

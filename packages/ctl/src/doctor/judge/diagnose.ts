@@ -163,7 +163,9 @@ export function diagnose(
   // The other checks take the members for one cluster. In a fork, their commands could remove a member from the wrong one.
   // After a divergence, they could remove the only copy of a write.
   const isSplit =
-    found.has('members-diverged') || findings.some(({ id }) => id === 'cluster-forked');
+    found.has('members-diverged') ||
+    findings.some(({ id }) => id === 'cluster-forked') ||
+    found.has('different-clusters');
   return {
     status: examined.length === 0 ? 'unknown' : status,
     examined,

@@ -10,7 +10,7 @@ import {
 import type { EndpointFacts, Failure } from './facts.js';
 import type { Notes } from './finding.js';
 import { adviceInFolder, verdictAt } from './folder-advice.js';
-import { afterSaving, checkForks } from './forks.js';
+import { afterSaving, checkForks, CHOOSE_A_SIDE, hasRivalAt } from './forks.js';
 import { withTls } from './urls.js';
 
 const COPY_ADVICE =
@@ -22,7 +22,7 @@ export function checkEndpoints(cluster: Cluster, notes: Notes): void {
   findWrongSchemes(endpoints, notes);
   findProxies(endpoints, notes);
   findRefusals(endpoints, notes);
-  findOtherClusters(endpoints, notes);
+  findOtherClusters(cluster, notes);
   checkForks(cluster, notes);
 }
 
@@ -123,16 +123,20 @@ function findRefusals(endpoints: readonly EndpointFacts[], notes: Notes): void {
   }
 }
 
-function findOtherClusters(endpoints: readonly EndpointFacts[], notes: Notes): void {
-  const known = endpoints.filter((endpoint) => clusterIdOf(endpoint) !== undefined);
+/** The larger cluster is examined, but that need not be the right one: after a restore, the old members may be more than the new ones. */
+function findOtherClusters(cluster: Cluster, notes: Notes): void {
+  const known = cluster.facts.endpoints.filter((endpoint) => clusterIdOf(endpoint) !== undefined);
   if (new Set(known.map(clusterIdOf)).size < 2) return;
+  const isFork = cluster.members?.some((member) => hasRivalAt(cluster, member)) === true;
   notes.find({
     id: 'different-clusters',
-    summary: 'The endpoints belong to different clusters. Only one of them was examined.',
+    summary: isFork
+      ? 'The cluster has forked: another cluster responds at the address of a member. Only one of the two was examined.'
+      : 'The endpoints belong to different clusters. Only one of them was examined.',
     evidence: known.map((each) => `${each.url} is in cluster ${clusterIdOf(each) ?? ''}`),
     advice: afterSaving(
       known,
-      'Clients that use these endpoints write to different stores. Correct --endpoints, or the --data-dir of the odd member. If that member has founded a cluster of its own, or is left over from before a restore, replace it.',
+      `Clients that use these endpoints write to different stores. Check --endpoints, and the --data-dir of each member. If those are right, one cluster was restored or founded again while members of the other were left. The one with more members need not be the right one. ${CHOOSE_A_SIDE}`,
     ),
   });
 }

@@ -43,7 +43,8 @@ function verdictWhere(
   if (!isHeld && remedies.length === 0) return undefined;
   return {
     state: row.state,
-    evidence: own.map(({ text }) => text),
+    // The error of ssh has several lines.
+    evidence: own.flatMap(({ text }) => text.split('\n')),
     advice: isHeld ? MAINTENANCE : remedies.join(' '),
     steps: [],
   };

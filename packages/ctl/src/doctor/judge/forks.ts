@@ -1,14 +1,14 @@
 /** Checks that the members with one cluster ID are one cluster. The ID follows from the flags, so a second founding has it too. */
-import { isBalanced, ownEndpoints, stateOf, type Cluster } from './cluster.js';
-import type { EndpointFacts } from './facts.js';
+import { endpointsOf, isBalanced, ownEndpoints, stateOf, type Cluster } from './cluster.js';
+import type { EndpointFacts, Member } from './facts.js';
 import type { Finding, Notes } from './finding.js';
 import { counted } from './text.js';
 
 /** etcd derives the start of its process from the machine's boot time, which can move by a second between two scrapes. */
 const START_TOLERANCE_MS = 2000;
 
-const ADVICE =
-  'Two clusters were founded or restored with the same flags, and each has its own data. Find out which one holds the data that you need, for example with "kvctl get --consistency=s" at a member of each. Then stop the members of the other one, and keep their data directories, because those may hold the only copy of acknowledged writes. "Resolve a fork" in the manual has the further steps.';
+export const CHOOSE_A_SIDE =
+  'Find out which one holds the data that you need, for example with "kvctl get --consistency=s" at a member of each. Then stop the members of the other one, and keep their data directories, because those may hold the only copy of acknowledged writes. "Resolve a fork" in the manual has the further steps.';
 
 /** Stopping a member whose WAL was deleted can destroy its data, so that comes before the advice to stop members. */
 export function afterSaving(endpoints: readonly EndpointFacts[], advice: string): string {
@@ -16,10 +16,19 @@ export function afterSaving(endpoints: readonly EndpointFacts[], advice: string)
   return hasWithdrawn ? `First save the data, as the finding wal-deleted says. ${advice}` : advice;
 }
 
+/** Whether a cluster with another ID responds at the address of this member, as when the old members boot after a restore. */
+export const hasRivalAt = (cluster: Cluster, member: Member): boolean => {
+  const own = ownEndpoints(cluster.facts.endpoints);
+  return endpointsOf(cluster, member).some((each) => !own.includes(each));
+};
+
 export function checkForks(cluster: Cluster, notes: Notes): void {
   const fork = forkIn(cluster);
   if (fork === undefined) return;
-  const advice = afterSaving(cluster.facts.endpoints, ADVICE);
+  const advice = afterSaving(
+    cluster.facts.endpoints,
+    `Two clusters were founded or restored with the same flags, and each has its own data. ${CHOOSE_A_SIDE}`,
+  );
   notes.find({ id: 'cluster-forked', ...fork, advice });
 }
 

@@ -14,6 +14,7 @@ import {
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
 import { remedyInFolder, verdictOn } from './folder-advice.js';
+import { hasRivalAt } from './forks.js';
 import { checkHealth, ownJudgement } from './health.js';
 import { mustBeReplaced } from './integrity.js';
 import { checkLinks } from './links.js';
@@ -37,6 +38,8 @@ export function checkMembers(cluster: Cluster, notes: Notes): void {
     if (isWaiting(cluster, member.id)) continue;
     if (mustBeReplaced(cluster, member.id) || cluster.repairing.has(member.id)) continue;
     if (conflictReporters(cluster, member.id).length > 0) continue;
+    // It may be the restored member, and the others the outdated ones. The finding about the fork takes no side.
+    if (hasRivalAt(cluster, member)) continue;
     checkAbsent(cluster, member, notes);
   }
   const committed = Math.max(

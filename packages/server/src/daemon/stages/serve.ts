@@ -15,6 +15,7 @@ import { resumeLeaseTimes } from '../lease-times.js';
 import { readyAlone, withoutNewMembers } from '../standalone.js';
 import { warmUpWhile } from '../warm-up.js';
 import type { Plan } from './decide.js';
+import { recordRevocations } from '../revocation-record.js';
 import type { Running } from './open.js';
 import type { Prepared } from './prepare.js';
 
@@ -103,8 +104,10 @@ export async function awaitReady(
   const late = Promise.all([warm, running.supersession?.hasLooked]);
   const lateFailure = await Promise.race([running.failed, late]);
   if (lateFailure instanceof Error) throw lateFailure;
-  if (outcome === undefined) running.supersession?.publish();
-  return outcome === undefined ? 'ready' : 'withdrawn';
+  if (outcome !== undefined) return 'withdrawn';
+  running.supersession?.publish();
+  recordRevocations(running);
+  return 'ready';
 }
 
 /** Decides who may use a follower, or a member of a cluster that was promoted from one. */

@@ -11,7 +11,13 @@ import { readMemberCopy } from '../member-copy.js';
 import { startInBackground } from '../supervisor/background.js';
 import { endSupervisor, isSupervised } from '../supervisor/control.js';
 import { planInstall } from '../survey.js';
-import { logPath, machinesFolder, practiceMachine, supervisePractice } from './machines.js';
+import {
+  isPracticeCluster,
+  logPath,
+  machinesFolder,
+  practiceMachine,
+  supervisePractice,
+} from './machines.js';
 import { openPracticeFolder } from './practice-folder.js';
 import { startAll } from './start-all.js';
 
@@ -21,6 +27,26 @@ export interface RunOptions {
   readonly port: number | undefined;
   readonly isBackground: boolean;
   readonly waitMs: number;
+}
+
+async function startSupervisor(dir: string): Promise<void> {
+  await startInBackground({
+    entry: join(import.meta.dirname, 'background', 'main.js'),
+    args: [dir],
+    log: join(machinesFolder(dir), '.supervisor.log'),
+    // On Windows, only a detached child outlives us.
+    isDetached: !system.hasSignals,
+  });
+}
+
+/** Lets a command start the members of a practice cluster that is stopped. It starts none itself, and leaves any other cluster alone. */
+export async function wakePractice(folder: string, print: Print): Promise<void> {
+  const dir = resolve(folder);
+  if (!isPracticeCluster(dir) || isSupervised(machinesFolder(dir))) return;
+  await startSupervisor(dir);
+  print(
+    `The practice cluster now runs in the background, until "kvutl cluster stop ${quoted(folder)}".`,
+  );
 }
 
 export async function runPractice(options: RunOptions, print: Print): Promise<void> {
@@ -67,15 +93,7 @@ export async function runPractice(options: RunOptions, print: Print): Promise<vo
     print(`The cluster has stopped. Its data stay in ${folder}, and the same command resumes it.`);
     return;
   }
-  if (!wasRunning) {
-    await startInBackground({
-      entry: join(import.meta.dirname, 'background', 'main.js'),
-      args: [dir],
-      log: join(machinesFolder(dir), '.supervisor.log'),
-      // On Windows, only a detached child outlives us.
-      isDetached: !system.hasSignals,
-    });
-  }
+  if (!wasRunning) await startSupervisor(dir);
   try {
     await begin();
   } catch (error) {
