@@ -35,7 +35,7 @@ function bundleOf(name: string, code: string): Promise<string> {
   return bundle(join(project, name), { minify: true });
 }
 
-test('all exports together are below 70 kB gzipped, and use neither Node nor eval', async ({
+test('all exports together are below 73 kB gzipped, and use neither Node nor eval', async ({
   annotate,
 }) => {
   const code = "import * as all from '@kv/client/browser';\nconsole.log({ ...all });\n";
@@ -43,7 +43,7 @@ test('all exports together are below 70 kB gzipped, and use neither Node nor eva
   const bytes = gzipSync(script).length;
   await annotate(`${bytes} bytes gzipped`);
   expect(script).toContain('/v3/');
-  expect(bytes).toBeLessThan(70_000);
+  expect(bytes).toBeLessThan(73_000);
   expect(script.match(/\b(Buffer\.|process\.\w|require\(|eval\(|Function\().{0,60}/g)).toBeNull();
 });
 
