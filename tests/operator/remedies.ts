@@ -405,7 +405,7 @@ const REMARKS: readonly RegExp[] = [
   /^(?:its|that member's) log says what|^Look in its log|^you may delete it|^wait for it to catch up/,
   /^Bring the failed voters back|[gG]row (?:the cluster|it) to three voters|^For each, add a learner|^first start or add other voters/,
   /^this cluster continues them|^`kvutl snapshot list` shows them/,
-  /^this member has no data|^a repair needs a quorum|^To found a new cluster instead|^The cause may also be/,
+  /^this member has no data|^a repair needs a quorum|^To found a new cluster instead|^To keep serving the data of this second founding|^The cause may also be/,
   /^Clients that use these endpoints|^Correct --endpoints, or the --data-dir|^--initial-cluster must name this member/,
   /^a learner that is joining frees its place|^--join adds the member itself|^A member with --join needs only|^A member that cannot be repaired exits|^It has been removed/,
   /^Nothing repairs it|^Then run kvctl doctor again|^"Save writes that the cluster has lost" in the manual|^[`"]?kvctl salvage|^To found a new, empty cluster instead/,
