@@ -420,6 +420,7 @@ export const defects: readonly Defect[] = [
     row: '+',
     caughtBy: ['membership'],
     seedsMax: 20,
+    foundBySeed: 2,
     overrides: manyChanges,
     install: () => ({ remove: updatesThatMakeVoters() }),
   },
@@ -654,7 +655,8 @@ export const defects: readonly Defect[] = [
     name: 'overdue-tick-counts-as-agreement',
     row: '+',
     caughtBy: ['log-matching', 'durability', 'linearizability', 'state-machine'],
-    seedsMax: 10,
+    seedsMax: 20,
+    foundBySeed: 5,
     overrides: {
       machines: 3,
       clients: 8,
