@@ -26,6 +26,8 @@ export class MainThread implements Thread {
   readonly #queue: (() => boolean)[] = [];
   #freeAtMs = 0;
   #busyMs = 0;
+  /** The simulated time of the latest event. */
+  #eventAtMs = 0;
 
   constructor(events: EventQueue, pace: Pace) {
     this.#events = events;
@@ -37,7 +39,8 @@ export class MainThread implements Thread {
   }
 
   readTime(): number {
-    this.#work(this.#pace.readingMs);
+    // A reading at another instant comes from a checker that polls the member, and would keep the thread busy for ever.
+    this.#work(this.#events.nowMs === this.#eventAtMs ? this.#pace.readingMs : 0);
     return this.#freeAtMs;
   }
 
@@ -56,6 +59,7 @@ export class MainThread implements Thread {
       return false;
     }
     const event = this.#queue.shift();
+    this.#eventAtMs = this.#events.nowMs;
     this.#work(this.#pace.eventMs);
     if (this.#queue.length > 0) this.#continueWhenFree(true);
     return event?.() ?? false;
