@@ -31,7 +31,7 @@ async function pausesMs(drawn: number): Promise<readonly number[]> {
   await vi.waitUntil(() => drawnCount === 2);
   channel.close();
   await outcome;
-  const delays = timers.mock.calls.map(([, delayMs]) => Math.round(delayMs ?? 0));
+  const delays = timers.mock.calls.map(([, delayMs]) => Math.round(delayMs));
   timers.mockRestore();
   return delays;
 }

@@ -147,6 +147,6 @@ test('backs off from a server that sends GOAWAY with its SETTINGS', needsAddress
   const channel = members.open();
   while (members.visits.length < 4) await channel.whenReady(signal);
   // The third pause is 400 ms, less what has passed of it. No other timer has a fraction.
-  const delaysMs = timers.mock.calls.map(([, delayMs = 0]) => delayMs);
+  const delaysMs = timers.mock.calls.map(([, delayMs]) => delayMs);
   expect(delaysMs.some((ms) => ms <= 400 && !Number.isInteger(ms))).toBe(true);
 });
