@@ -29,7 +29,7 @@ function historyOf({ revisions }: Site, log: Log): History {
   };
 }
 
-/** Returns what has become of each key whose last write on the `old` disk is one that the cluster lacks. */
+/** Returns what has become of each key whose last write on the `old` disk was acknowledged, and is one that the cluster lacks. */
 export function checkSalvage(
   site: Site,
   old: Log,
@@ -46,7 +46,7 @@ export function checkSalvage(
   );
   const last = new Map(ofOld.map((write) => [keyOf(write), write]));
   return [...last]
-    .filter(([, write]) => !ofCluster.includes(write))
+    .filter(([, write]) => site.ledger.has(write) && !ofCluster.includes(write))
     .map(([key, write]) => {
       const step = steps.find((each) => each.key === key);
       check(

@@ -7,9 +7,8 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])('keeps every invariant, with seed %i', async (
 });
 
 it.each([
-  [101_524, 'a stale majority lacks writes that the newest disk does not know to be committed'],
-  [101_628, 'a command with --backup is repeated after it has succeeded'],
-  [101_513, 'the operator has to choose between two histories'],
+  [125, 'a member that was given a new machine turns out to serve'],
+  [134, 'the only survivor is a deposed leader, whose last writes hide the fork'],
 ])('keeps every invariant with seed %i, in which %s', async (seed) => {
   expect((await runDisasters(seed)).size).toBeGreaterThan(0);
 });
