@@ -100,8 +100,9 @@ const DEFECTS: readonly (readonly [defect: string, invariant: string, plant: () 
 
 it.each(DEFECTS)('notices that %s', { timeout: 120_000 }, async (_, invariant, plant) => {
   plant();
-  const campaign = async (): Promise<void> => {
-    for (let seed = 1; seed <= 200; seed++) await runDisasters(seed);
-  };
-  await expect(campaign()).rejects.toThrow(`broken: ${invariant}`);
+  // A defect may break another invariant in an earlier seed.
+  let story = '';
+  for (let seed = 1; seed <= 200 && !story.includes(`broken: ${invariant}`); seed++)
+    story = await runDisasters(seed).then(() => '', String);
+  expect(story).toContain(`broken: ${invariant}`);
 });
