@@ -214,7 +214,6 @@ export class Site implements AsyncDisposable {
   /** Returns the flags that list these machines as the members of a new cluster, or of an existing one. */
   listFlags(machines: readonly Machine[], state?: 'existing'): readonly string[] {
     const peers = machines.map(({ member }) => member);
-    // The flag is the default, but a member of the previous release needs it.
     return this.has('strict-founding')
       ? [...initialClusterArgs(peers), '--strict-founding']
       : initialClusterArgs(peers, state);

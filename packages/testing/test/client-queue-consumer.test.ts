@@ -2,10 +2,10 @@
  * Goal: a consumer sends the same requests on every clock, and a miscount of its slots stops its claims without ending the application.
  * Method: virtual time, and defects that are planted in the class that counts.
  */
-import { Client, text } from '@kv/client';
+import { Client, prefix, text } from '@kv/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { createTestCluster, type TestCluster } from '../src/index.js';
-import { intercepted } from './client-faults.js';
+import { intercepted, setQuota } from './client-faults.js';
 
 type Counting = Record<
   'attemptEnded' | 'claimDecided' | 'requestSent' | 'requestEnded',
@@ -49,6 +49,23 @@ test('handlers that end in one iteration of the event loop share a request', asy
   expect(await closing).toBe(true);
   // The other request revokes the worker's lease.
   expect([requestCount, await queue.size()]).toEqual([2, 0]);
+});
+
+test('a job stays if its worker gives up while a full quota refuses the retry', async () => {
+  const client = await cluster.client();
+  const queue = client.queue('q').withCodec(text);
+  await queue.addMany(jobsOf(2));
+  const failure = Promise.withResolvers<never>();
+  const options = { concurrency: 2, retryDelaySeconds: 60, onError: () => undefined };
+  const worker = queue.work(() => failure.promise, options);
+  await cluster.settle();
+  await setQuota(cluster, 'q/', { keys: await client.kv.count(prefix('q/')) });
+  failure.reject(new Error('a bad job'));
+  await cluster.advance(100);
+  expect(await cluster.waitFor(worker.close({ timeoutMs: 50 }))).toBe(false);
+  await setQuota(cluster, 'q/', {});
+  await cluster.advance('10s');
+  expect(await queue.counts()).toMatchObject({ waiting: 2, active: 0, retrying: 0 });
 });
 
 test('a worker stops when its cluster is closed', async () => {

@@ -6,7 +6,7 @@ import { need, needs, releaseFolder } from '@kv/harness';
 import { fixedThenNewSeeds } from '@kv/harness/campaign';
 import { afterAll, describe, expect, test } from 'vitest';
 import { createTestCluster } from '../../dist/index.js';
-import { searchJobs } from './jobs.ts';
+import { clusterOptionsOf, searchJobs } from './jobs.ts';
 
 function releasedClient(): typeof Client {
   const entry = join(releaseFolder(), 'packages/client/dist/index.js');
@@ -20,7 +20,7 @@ afterAll(() => {
 });
 
 async function search(seed: number, released?: typeof Client): Promise<void> {
-  await using cluster = await createTestCluster({ members: seed % 10 === 0 ? 3 : 1, seed });
+  await using cluster = await createTestCluster(clusterOptionsOf(seed));
   const result = await searchJobs(cluster, seed, released);
   expect(result.violations).toEqual([]);
   acceptedCount += result.acceptedCount;
@@ -32,7 +32,4 @@ test.each(seeds)('no job vanishes in seed %d', (seed) => search(seed));
 
 describe('beside a client of the previous release', needs(need.release()), () => {
   test.each(seeds)('no job vanishes in seed %d', (seed) => search(seed, releasedClient()));
-
-  test('a job stays if its consumer gives up while a full quota refuses the retry', () =>
-    search(7_201_425, releasedClient()));
 });

@@ -1,11 +1,12 @@
 /**
- * One seed of the search for jobs that vanish or are left waiting. Workers, `consume` loops and producers with skewed clocks share a queue, while requests
- * are lost or applied late, processes crash or close, some jobs crash their process, members restart, and a quota may be full. With a client of
- * the previous release, all processes begin on that one, and are replaced one by one.
+ * One seed of the search for jobs that vanish or are left waiting. Workers, loops of `take` and producers with skewed clocks share a queue, while requests
+ * are lost or applied late, processes crash, freeze or close, some jobs crash their process, leases are revoked, members restart, and a quota may be full.
+ * With a client of the previous release, all processes begin on that one, and are replaced one by one.
  */
-import { Client, KvError, prefix, put, type FailedJob, type Job, type Worker } from '@kv/client';
+import { Client, KvError, prefix, put } from '@kv/client';
+import type { Clock, FailedJob, Job, Worker } from '@kv/client';
 import { StatusError } from '@kv/client/transport';
-import type { TestCluster } from '../../dist/index.js';
+import type { TestCluster, TestClusterOptions } from '../../dist/index.js';
 import { intercepted, setQuota } from '../client-faults.ts';
 import { seeded } from '../outages.ts';
 
@@ -22,6 +23,8 @@ interface Process {
   readonly isReleased: boolean;
   worker?: Worker;
   isDead: boolean;
+  /** Its timers do not fire before this time, so it neither renews its lease nor finishes its jobs. */
+  frozenUntilMs: number;
 }
 
 class JobSearch {
@@ -39,11 +42,15 @@ class JobSearch {
   readonly #holders = new Map<string, { readonly job: Job; readonly process: Process }>();
   /** The jobs whose last run ended because another job crashed their process. */
   readonly #victims = new Set<string>();
+  /** The beginnings of the keys of claims whose lease may have been revoked. Their holders cannot know that at once. */
+  readonly #revoked: string[] = [];
+  #quota: Parameters<typeof setQuota>[2] = {};
   readonly #respawning: Promise<void>[] = [];
   #isOver = false;
   #step = 0;
   #jobCount = 0;
   #isLossy = true;
+  #isSqueezed = false;
 
   constructor(cluster: TestCluster, seed: number, released: typeof Client | undefined) {
     this.#cluster = cluster;
@@ -55,11 +62,11 @@ class JobSearch {
   async run(): Promise<number> {
     try {
       if (this.#random() < 0.4) {
-        const limit =
+        this.#quota =
           this.#random() < 0.5
             ? { keys: 8 + this.#below(20) }
             : { bytes: 600 + this.#below(1_500) };
-        await setQuota(this.#cluster, 'q/', limit);
+        await setQuota(this.#cluster, 'q/', this.#quota);
       }
       for (const slot of [0, 1, 2]) await this.#spawn(slot);
       for (; this.#step < STEP_COUNT; this.#step++) {
@@ -76,6 +83,7 @@ class JobSearch {
         await this.#cluster.waitFor(producing);
       }
       this.#isLossy = false;
+      if (this.#isSqueezed) await this.#setQuota(this.#quota);
       await this.#finish();
       return this.#accepted.size;
     } finally {
@@ -114,6 +122,19 @@ class JobSearch {
       if (draw < 0.08) throw new StatusError(UNAVAILABLE, 'the response was lost');
       return response;
     });
+    const after: Clock['after'] = (delayMs, callback) => {
+      const fire = (): void => {
+        const frozenMs = (this.#processes[slot]?.frozenUntilMs ?? 0) - this.#cluster.nowMs;
+        if (frozenMs > 0) timer = clock.after(frozenMs, callback);
+        else callback();
+      };
+      let timer = clock.after(delayMs, fire);
+      return {
+        cancel: () => {
+          timer.cancel();
+        },
+      };
+    };
     const released = this.#step < STEP_COUNT - 3 ? this.#released : undefined;
     const client = await (released ?? Client).open({
       ...connection,
@@ -121,19 +142,25 @@ class JobSearch {
       random: this.#random,
       clock: {
         monotonicMs: () => clock.monotonicMs(),
-        after: (delayMs, callback) => clock.after(delayMs, callback),
+        after,
         soon: (callback) => clock.soon?.(callback),
         wallMs: () => (clock.wallMs?.() ?? NaN) + skewMs,
       },
       hooks: this.#random() < 0.3 ? { onJobAdd: () => ({ traceparent: 'parent' }) } : {},
     });
-    const process: Process = { client, isReleased: released !== undefined, isDead: false };
+    const process: Process = {
+      client,
+      isReleased: released !== undefined,
+      isDead: false,
+      frozenUntilMs: 0,
+    };
     this.#processes[slot] = process;
     if (slot === 2 && this.#random() < 0.5) void this.#consume(process);
     else {
       const options = {
         ...RULES,
-        concurrency: this.#pick([1, 3, 16]),
+        concurrency: this.#pick([1, 3, 16, 48]),
+        ...(this.#random() < 0.3 && { value: `worker-${slot}` }),
         timeoutMs: 1_000,
         onError: (error: unknown, job: Job | undefined) => {
           if (job === undefined) this.#checkError(error);
@@ -147,7 +174,9 @@ class JobSearch {
     const { client } = process;
     while (!client.raw.isClosed) {
       try {
-        await using job = await client.queue('q').take(RULES);
+        await using job = await client
+          .queue('q')
+          .take({ ...RULES, timeoutMs: this.#pick([Infinity, 20, 2_000]) });
         await this.#handle(job, process);
         if (job.isHeld) await job.done();
       } catch (error) {
@@ -161,7 +190,10 @@ class JobSearch {
     const value = job.text();
     const other = this.#holders.get(value);
     const isAlone = other === undefined || other.process.isDead || !other.job.isHeld;
-    this.#check(isAlone || !job.isHeld, `${value} has two consumers`);
+    const isRevoked = [job, other?.job].some((each) =>
+      this.#revoked.some((key) => each?.key.startsWith(key)),
+    );
+    this.#check(isAlone || !job.isHeld || isRevoked, `${value} has two consumers`);
     this.#check(!this.#removed.has(value), `${value} ran after it was removed`);
     this.#holders.set(value, { job, process });
     this.#victims.delete(value);
@@ -175,11 +207,19 @@ class JobSearch {
           this.#victims.add(other);
       this.#respawning.push(this.#replace(process));
     }
-    if (!value.startsWith('good')) throw BAD_JOB;
+    if (value.startsWith('bad') && this.#random() < 0.5) return this.#endEarly(job);
+    if (value.startsWith('flaky') && job.attempt === 1) throw BAD_JOB;
+    if (!/^(good|flaky)/.test(value)) throw BAD_JOB;
     if (process.isDead) return;
     this.#excused.add(value);
     // The version of this key counts the completions.
     if (this.#random() < 0.5) await job.done({ writes: [put(`done/${value}`, '')] });
+  }
+
+  #endEarly(job: Job): Promise<void> {
+    const draw = this.#random();
+    if (draw < 0.3) return job.setAside('hopeless');
+    return draw < 0.6 ? job.postpone({ delaySeconds: 1 }) : job.retry({ delaySeconds: 0 });
   }
 
   /** Kills a process, and starts another one in its place. */
@@ -194,7 +234,8 @@ class JobSearch {
     id: string;
     value: string;
   } {
-    const kind = this.#random() < 0.85 ? 'good' : this.#pick(['bad', 'crashing', 'slow']);
+    const kind =
+      this.#random() < 0.75 ? 'good' : this.#pick(['bad', 'flaky', 'flaky', 'crashing', 'slow']);
     const value = `${kind}-${this.#jobCount++}`;
 
     return { id, value };
@@ -206,16 +247,19 @@ class JobSearch {
       priority: this.#pick([1, 2, 2]),
       ...(this.#random() < 0.2 && { delaySeconds: 1 }),
     });
+    if (this.#random() < 0.25) await this.#addToInbox(client);
     const { id, value } = this.#newJob();
-    if (await queue.add(value, { id, ...placing() })) this.#accepted.add(value);
+    const naming = this.#random() < 0.7 && { id };
+    if (await queue.add(value, { ...naming, ...placing() })) this.#accepted.add(value);
     // A queue with more than a few dozen jobs is read through a window.
-    const length = this.#random() < 0.03 ? 45 : this.#below(4);
+    const length = this.#random() < 0.04 ? this.#pick([45, 180]) : this.#below(4);
     const jobs = Array.from({ length }, () => ({ ...this.#newJob(), ...placing() }));
     const added = await queue.addMany(jobs);
     for (const [at, job] of jobs.entries()) if (added[at] === true) this.#accepted.add(job.value);
     // With ids that are used again, the model could not tell which job is meant.
     const target = jobs.at(-1);
     if (target === undefined || this.#reusesIds || this.#random() < 0.5) return;
+    await client.raw.pause(this.#pick([0, 0, 150]));
     const replacement = this.#random() < 0.5 ? this.#newJob(target.id).value : undefined;
 
     const change =
@@ -224,6 +268,40 @@ class JobSearch {
     if (isChanged !== false) this.#excused.add(target.value);
     if (isChanged === true) this.#removed.add(target.value);
     if (isChanged === true && replacement !== undefined) this.#accepted.add(replacement);
+  }
+
+  /** Writes items as a producer does that has no library. Their ids are new, because such a producer cannot see that an id is in use. */
+  async #addToInbox(client: Client): Promise<void> {
+    const jobs = Array.from({ length: 1 + this.#below(4) }, () =>
+      this.#newJob(`item-${this.#jobCount}`),
+    );
+    const then = jobs.map(({ id, value }) => put(`q/items/00002/${id}`, value));
+    await client.kv.transact({ then });
+    for (const { value } of jobs) this.#accepted.add(value);
+  }
+
+  #setQuota(limit: Parameters<typeof setQuota>[2]): Promise<void> {
+    return setQuota(this.#cluster, 'q/', limit);
+  }
+
+  /** Lowers the quota to what the queue uses now, so that it is full in whatever state its jobs are. */
+  async #squeeze(): Promise<void> {
+    await using admin = await this.#cluster.client();
+    const { kvs } = await this.#cluster.waitFor(admin.kv.get(prefix('q/')));
+    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.bytes.length, 1);
+    this.#isSqueezed = true;
+    await this.#setQuota(this.#random() < 0.5 ? { keys: kvs.length || 1 } : { bytes });
+    await this.#cluster.advance(this.#below(3_000));
+  }
+
+  async #revokeLease(): Promise<void> {
+    await using admin = await this.#cluster.client();
+    const { kvs } = await this.#cluster.waitFor(admin.kv.get(prefix('q/leases/')));
+    if (kvs.length === 0) return;
+    const kv = this.#pick(kvs);
+    // The key of a job that runs as a single key does not name its lease.
+    this.#revoked.push(kv.keyText().replace('/leases/', '/active/'), 'q/held/');
+    await this.#cluster.waitFor(admin.lease.revoke(kv.lease).catch(() => undefined));
   }
 
   async #fault(): Promise<void> {
@@ -239,7 +317,12 @@ class JobSearch {
       cluster.crash(member, this.#pick(['lost', 'kept'] as const));
       await cluster.advance(this.#below(4_000));
       await cluster.restart(member);
-    }
+    } else if (draw < 0.65) {
+      const frozenMs = this.#below(2_000 * RULES.ttlSeconds);
+      this.#pick(this.#processes).frozenUntilMs = cluster.nowMs + frozenMs;
+      await cluster.advance(this.#below(frozenMs));
+    } else if (draw < 0.72) await this.#revokeLease();
+    else if (draw < 0.82) await this.#squeeze();
   }
 
   async #finish(): Promise<void> {
@@ -281,6 +364,15 @@ class JobSearch {
       .map((kv) => kv.keyText());
     this.#check(left.length === 0, `keys are left: ${left.join(', ')}`);
   }
+}
+
+/** Some seeds have three members, and some a limit on transactions that a full request exceeds. */
+export function clusterOptionsOf(seed: number): TestClusterOptions {
+  return {
+    members: seed % 10 === 0 ? 3 : 1,
+    seed,
+    config: seed % 4 === 1 ? { maxTxnOps: 24 } : {},
+  };
 }
 
 /** Runs one seed on an empty cluster. `released` is the class `Client` of the previous release. */
