@@ -26,7 +26,7 @@ export interface Fork {
 }
 
 /** The last version of each key that exists. */
-export type State = ReadonlyMap<Bytes, Version>;
+type State = ReadonlyMap<Bytes, Version>;
 
 /** The default skip leads at least this far above every known revision. */
 const SKIP_MIN = 500_000_000n;

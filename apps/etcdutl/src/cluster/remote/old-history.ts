@@ -119,7 +119,8 @@ async function printMember({ flags, args: [path] }: Utility, output: Output): Pr
   const [disk, ...more] = found;
   if (disk !== undefined && more.length === 0) {
     for (const reason of unseen) output.warn(`Warning: could not ask ${reason}`);
-    return printDisk(disk.host, disk.store, output);
+    await printDisk(disk.host, disk.store, output);
+    return;
   }
   if (disk === undefined && unseen.length > 0) throw failure(`cannot ask ${unseen.join('; ')}`);
   const choices = (disk === undefined ? others : found).map((each) =>
