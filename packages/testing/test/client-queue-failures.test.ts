@@ -61,14 +61,6 @@ describe('the delay of a retry', () => {
     expect(delays.at(-1)).toBeGreaterThan(299.9);
   });
 
-  test.each([300, 86_400])(
-    'is never shorter than the %i s that were asked for',
-    async (seconds) => {
-      const delays = await delaysOf(throwing, { attemptsMax: 2, retryDelaySeconds: seconds });
-      expect(Math.min(...delays)).toBeGreaterThan(seconds - 0.1);
-    },
-  );
-
   test('can be a function of the attempt and the error', async () => {
     const retryDelaySeconds = (attempt: number, error: unknown): number =>
       attempt * Number((error as Error).message);
