@@ -104,6 +104,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/preflight',
     '@kv/base/process-one',
     '@kv/base/recipe',
+    '@kv/base/revision-bump',
     '@kv/base/v8-flags',
     '@kv/cli',
     '@kv/client',
