@@ -249,7 +249,7 @@ test('`retryAll` reports which jobs it has changed itself, also if a quota then 
   // Without its record, this job needs one more key in order to return.
   await client.kv.delete('q/failures/50000/d');
   await setQuota(cluster, 'q/', { keys: 1 });
-  await queue.discard({ id: 'b' });
+  await queue.discard({ id: 'b', priority: 50_000 });
   const results: string[] = [];
   const onResult = ({ id }: { id: string }, isChanged: boolean): void => {
     results.push(`${id} ${isChanged}`);
