@@ -34,7 +34,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/wal': ['@kv/base/system', '@kv/base/files', '@kv/base/node-version', '@kv/raft'],
   '@kv/watch': ['@kv/mvcc'],
   '@kv/snapshot': ['@kv/threads', '@kv/bolt', '@kv/mvcc'],
-  '@kv/engine': ['@kv/base/shell', '@kv/base/system', '@kv/threads', '@kv/mvcc'],
+  '@kv/engine': ['@kv/base/files', '@kv/base/shell', '@kv/base/system', '@kv/threads', '@kv/mvcc'],
   '@kv/engine-rocksdb': ['@kv/engine'],
   '@kv/engine-leveldb': ['@kv/engine'],
   '@kv/member': [
@@ -86,6 +86,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/cli': ['@kv/base/go', '@kv/base/lists', '@kv/base/process-one'],
   '@kv/ctl': [
+    '@kv/base/go',
     '@kv/base/process-title',
     '@kv/base/shell',
     '@kv/base/system',
@@ -326,6 +327,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'tracing',
       'tls',
       'grpc-client.ts',
+      'proxy-of-peer.ts',
       'discovery',
       'join',
       'follow',

@@ -1,6 +1,6 @@
 /** Asks the operator whether peer traffic without TLS is meant to pass through `HTTP_PROXY`, which is often set for a whole machine. */
 import { parseInitialCluster } from '@kv/member';
-import { proxyOfPeer } from '../peers/peer-proxy.js';
+import { proxyOfPeer } from '../proxy-of-peer.js';
 import type { Derived } from './derived.js';
 import type { Environment } from './environment.js';
 import type { Problem } from './report.js';

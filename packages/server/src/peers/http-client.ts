@@ -11,7 +11,7 @@ import { httpAgent } from '@kv/rpc/network';
 import { explainRefusal } from './certificate-refusal.js';
 import { collect } from './collect-body.js';
 import { ConnectionPools, type Pool } from './connection-pools.js';
-import { proxyOfPeer } from './peer-proxy.js';
+import { proxyOfPeer } from '../proxy-of-peer.js';
 import { StreamReader, type BodyListener } from './stream-reader.js';
 import { afterReading, watchSilence, type SilenceWatch } from './timeouts.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';

@@ -27,7 +27,7 @@ import { LINK_HEARTBEAT_MS, REMOTES_MAX } from './limits.js';
 import type { MovedPeers } from './moved-peers.js';
 import { PeerLink, type PeerLinkParts } from './peer-link.js';
 import { PeerMetrics } from './peer-metrics.js';
-import { directHint, proxyOfPeer } from './peer-proxy.js';
+import { directHint, proxyOfPeer } from '../proxy-of-peer.js';
 import { raftRoutes } from './raft-routes.js';
 import { LogThrottle } from './log-throttle.js';
 import type { StreamSink } from './outgoing-stream.js';

@@ -4,7 +4,7 @@ import { silentLogger } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
 import type { HttpClient, HttpStreamListener } from './http-client.js';
-import { proxyOfPeer } from './peer-proxy.js';
+import { proxyOfPeer } from '../proxy-of-peer.js';
 import { IncomingStream } from './incoming-stream.js';
 import { LinkStatus } from './link-status.js';
 import { REDIAL_MS_MAX } from './limits.js';

@@ -6,7 +6,7 @@
 import { errorOf, hexOf, PeriodicTask, type Clock, type LogFields, type Logger } from '@kv/base';
 import type { Message } from '@kv/raft';
 import type { LocalMember, MemberId } from '@kv/member';
-import { directHint } from './peer-proxy.js';
+import { directHint } from '../proxy-of-peer.js';
 import { AppendDecoder } from './append-codec.js';
 import { CLUSTER_ID_HINT, headersOf, mismatchIn, type ReceivedHeaders } from './headers.js';
 import type { HttpClient } from './http-client.js';
