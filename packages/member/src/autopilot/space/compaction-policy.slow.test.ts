@@ -54,7 +54,9 @@ class Model {
     yield;
     let [sum, at] = [0, 0];
     return revisions.map((revision) => {
-      for (let old; (old = this.#history[at]) && old.revision <= revision; at++) sum += old.bytes;
+      while ((this.#history[at]?.revision ?? NaN) <= revision) {
+        sum += this.#history[at++]?.bytes ?? 0;
+      }
       return sum;
     });
   }
