@@ -95,6 +95,8 @@ it('messages of other members for which there was no room', async () => {
     commit: index,
     entries: [{ index, term, type: 'normal', data }],
   };
+  // A quiet member would handle each message at once. With an iteration scheduled, they wait in the inbox.
+  m.begin(kvService.put, kvService.put.request.encode(put('k', 'v')));
   for (let n = 0; n < 5; n++) receiver.receive(append);
   expect(await value('kv_server_peer_messages_dropped_total')).toBe(4);
 });
