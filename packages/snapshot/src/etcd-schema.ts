@@ -8,7 +8,7 @@
  * | `meta` | `consistent_index`, `term`                     | 8 bytes                                |
  * | `meta` | `scheduledCompactRev`, `finishedCompactRev`    | a revision, as in the keys of `key`    |
  */
-import { BoltError } from '@kv/bolt';
+import { BoltError } from '@kv/bolt/writing';
 import type { BucketName } from '@kv/mvcc';
 import { utf8Encoder } from '@kv/wire';
 
