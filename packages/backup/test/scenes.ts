@@ -99,6 +99,8 @@ export class Site {
         clock: {
           wallMs: () => clock.wallMs() + this.skewMs,
           monotonicMs: () => clock.monotonicMs(),
+          idleMs: () => clock.idleMs(),
+          yieldCore: () => undefined,
           after: (ms, callback) => clock.after(ms, callback),
           every: (ms, callback) => clock.every(ms, callback),
           soon: (callback) => {
