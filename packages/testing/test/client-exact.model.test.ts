@@ -292,10 +292,17 @@ test.each([
     const [shape, sites] = [shapeOf(random, random(2)), [] as Site[]];
     const model = nodeOf(random, { shape, path: [], nested: [] }, sites);
     const site = pick(random, [...sites, ...sites.filter(({ node }) => node.x ?? node.list)]);
-    const change = pick(random, changesOf(site));
     const [styleName, style] = pick(random, Object.entries(STYLES));
+    // A clone that moves is a new object, and is written as it is returned. `client-exact-identity.model.test.ts` moves clones.
+    const moves = styleName === 'clone' ? ['swap', 'move', 'reverse'] : [];
+    const change = pick(
+      random,
+      changesOf(site).filter(({ name }) => !moves.includes(name)),
+    );
     const isUnrelated = styleName === 'clone' || styleName === 'rebuild';
     const way = pick(random, isUnrelated ? ['update', 'stm'] : ['update', 'stm', 'another key']);
+    // A spread takes its spellings along to another key only if it has a mark, which a hidden field gives it.
+    if (way === 'another key') model.hidden ??= 'null';
     const before = textOf(model);
     await client.kv.put('k', before);
     await client.kv.put('other', before);
@@ -323,6 +330,12 @@ test.each([
     // A changed copy that is not a spread is unrelated to the object that it replaces. The value as a whole is exempt.
     const givesWay = [...(isUnrelated ? site.nested : []), change.replaced];
     let isRefused = givesWay.some((node) => node?.hidden !== undefined);
+    // The objects below one that is new or gone may have moved into another new object.
+    const isNested = site.path.includes('list') || ['remove', 'filter'].includes(change.name);
+    const doubtful = isUnrelated && isNested ? [model.x, model.y, model.list] : [change.replaced];
+    isRefused ||=
+      error !== undefined &&
+      JSON.stringify(doubtful, ['x', 'y', 'list', 'hidden']).includes('hidden');
     change.apply(site.node, (kind) => new Scalar(kind, JSON.stringify(kind.next)));
     const after = textOf(model, got, () => (isRefused = true));
     const context = `seed ${seed}: ${change.name} at "${site.path.join('.')}" by ${styleName} and ${way} in ${before}: ${String(error)}`;

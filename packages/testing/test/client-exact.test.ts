@@ -13,6 +13,7 @@ import {
   type KvError,
   type Namespace,
   type StandardSchema,
+  type Stm,
 } from '@kv/client';
 import { type } from 'arktype';
 import { produce } from 'immer';
@@ -146,6 +147,17 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
   const addCent = (old: Doc): Doc => ({ ...old, price: (old['price'] as number) + 1 });
   const listed = z.object({ l: z.array(z.object({ a: n })) });
   const listOf = (old: Doc): Doc[] => old['l'] as Doc[];
+  const Q = z.object({ q: n });
+  const R = z.record(z.string(), Q);
+  const withQ = (old: Doc, name: string, q: number): Doc => ({
+    ...old,
+    [name]: { ...(old[name] as Doc), q },
+  });
+  const city = z.object({ city: z.string() });
+  const twoLists = z.object({
+    l: z.array(Q),
+    done: z.array(z.object({ q: n.optional(), log: n.optional() })),
+  });
   const toSet = (numbers: number[]): Set<number> => new Set(numbers);
 
   test.each<[string, unknown, string, (old: Doc) => Doc, string | RegExp]>([
@@ -336,14 +348,14 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       z.object({ payee: z.object({ a: n }) }),
       '{"payee":{"a":1,"account":1}}',
       (old) => ({ ...old, payee: { a: 2 } }),
-      /"payee" has a new object in place of one with fields that the schema hides/,
+      /"payee" is a new object in place of one with fields that the schema hides/,
     ],
     [
       'a rebuilt object that comes to equal another one',
       z.record(z.string(), z.object({ a: n })),
       '{"sms":{"a":1,"to":"555"},"mail":{"a":2,"to":"ann@"}}',
       (old) => ({ ...old, sms: { a: 2 } }),
-      /"sms" has a new object/,
+      /"sms" is a new object/,
     ],
     [
       'a spread of a frozen object',
@@ -378,7 +390,7 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       listed,
       '{"l":[{"a":1,"b":1},{"a":2}]}',
       (old) => ({ l: [...listOf(old).slice(1), { a: 3 }] }),
-      /"l" has a new object/,
+      /"l.1" is a new object/,
     ],
     [
       'a filter of elements that look alike',
@@ -392,7 +404,7 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       listed,
       '{"l":[{"a":1,"b":1},{"a":1,"b":2}]}',
       (old) => ({ l: listOf(structuredClone(old)).slice(1) }),
-      /"l" may be a copy of several values/,
+      /"l.0" is a new object/,
     ],
     [
       'the digits in rebuilt and reordered elements',
@@ -400,6 +412,124 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       '{"l":[{"x":1.0},{"x":0.1000000000000000055511},{"x":3}]}',
       (old) => ({ l: [1, 0].map((at) => ({ x: listOf(old)[at]?.['x'], a: 2 })) }),
       '{"l":[{"x":0.1000000000000000055511,"a":2},{"x":1.0,"a":2}]}',
+    ],
+    [
+      'a spread that comes to equal a sibling',
+      R,
+      '{"ana":{"q":1,"h":"A"},"bob":{"q":0}}',
+      (old) => withQ(old, 'bob', 1),
+      '{"ana":{"q":1,"h":"A"},"bob":{"q":1}}',
+    ],
+    [
+      'an address that comes to equal another',
+      z.object({ ship: city, bill: city }),
+      '{"ship":{"city":"Rome","street":"S"},"bill":{"city":"Oslo"}}',
+      (old) => ({ ...old, bill: { ...(old['bill'] as Doc), city: 'Rome' } }),
+      '{"ship":{"city":"Rome","street":"S"},"bill":{"city":"Rome"}}',
+    ],
+    [
+      'a new object that equals a sibling',
+      R,
+      '{"ana":{"q":0,"h":"A"}}',
+      (old) => withQ(old, 'bob', 0),
+      '{"ana":{"q":0,"h":"A"},"bob":{"q":0}}',
+    ],
+    [
+      'a new object that equals two siblings',
+      R,
+      '{"ana":{"q":0,"h":"A"},"bob":{"q":0,"h":"B"}}',
+      (old) => withQ(old, 'cy', 0),
+      '{"ana":{"q":0,"h":"A"},"bob":{"q":0,"h":"B"},"cy":{"q":0}}',
+    ],
+    [
+      'a new element that equals one of another array',
+      twoLists,
+      '{"l":[{"q":1,"h":"A"}],"done":[]}',
+      (old) => ({ ...old, done: [{ q: 1 }] }),
+      '{"l":[{"q":1,"h":"A"}],"done":[{"q":1}]}',
+    ],
+    [
+      'clones that exchange their numbers',
+      R,
+      '{"ana":{"q":1,"h":"A"},"bob":{"q":0,"h":"B"}}',
+      (old) => withQ(withQ(structuredClone(old), 'ana', 0), 'bob', 1),
+      /"ana" is a new object.*hidden: "h"/,
+    ],
+    [
+      'rebuilt elements that exchange their values',
+      z.array(z.object({ on: z.boolean() })),
+      '[{"on":true,"h":"A"},{"on":false,"h":"B"}]',
+      (old) => (old as unknown as Doc[]).map(({ on }) => ({ on: on === false })) as unknown as Doc,
+      /"0" is a new object/,
+    ],
+    [
+      'a clone under another name',
+      R,
+      '{"ana":{"q":1,"h":"A"}}',
+      (old) => ({ bob: structuredClone(old['ana']) }),
+      /"bob" may be new, or a copy of an object that was removed/,
+    ],
+    [
+      'an equal object in the place of one that has moved',
+      R,
+      '{"now":{"q":0,"h":"A"}}',
+      (old) => ({ now: { q: 0 }, past: old['now'] }),
+      /"now" may be new, or a copy of an object that has moved/,
+    ],
+    [
+      'an element that is rebuilt in another array',
+      twoLists,
+      '{"l":[{"q":1,"h":"A"}],"done":[]}',
+      () => ({ l: [], done: [{ q: 2 }] }),
+      /"done.0" may be new, or a copy/,
+    ],
+    [
+      'a removal beside a new object of another kind',
+      twoLists,
+      '{"l":[{"q":1,"h":"A"}],"done":[]}',
+      () => ({ l: [], done: [{ log: 1 }] }),
+      '{"l":[],"done":[{"log":1}]}',
+    ],
+    [
+      'a moved clone with a value of `catch`',
+      z.record(z.string(), z.object({ q: n.catch(0) })),
+      '{"ana":{"q":"many"}}',
+      (old) => ({ bob: structuredClone(old['ana']) }),
+      /"bob" may be a copy of a value that was replaced/,
+    ],
+    [
+      'a record that the function validates',
+      R,
+      '{"a":{"q":1,"h":1}}',
+      (old) => R.parse({ ...old, b: { q: 2 } }),
+      '{"a":{"q":1,"h":1},"b":{"q":2}}',
+    ],
+    [
+      'a record of coerced numbers that the function validates',
+      z.record(z.string(), z.coerce.number()),
+      '{"a":"1"}',
+      (old) => z.record(z.string(), n).parse({ ...old, b: 2 }),
+      '{"a":"1","b":2}',
+    ],
+    [
+      'null, which the schema turns into a default',
+      z.object({
+        a: n,
+        l: z
+          .array(n)
+          .nullish()
+          .transform((list) => list ?? []),
+      }),
+      '{"a":1,"l":null}',
+      setA,
+      '{"a":2,"l":[]}',
+    ],
+    [
+      '1, which the schema shows as true',
+      z.object({ a: n, on: z.coerce.boolean() }),
+      '{"a":1,"on":1}',
+      setA,
+      '{"a":2,"on":1}',
     ],
     [
       'a result of `push`',
@@ -643,9 +773,11 @@ describe('stm with several keys', () => {
     expect(value).toStrictEqual([{ sum: 1, payee: { name: 'Anna' } }]);
   });
 
-  test('refuses a rebuilt value that may be a copy of another key', async () => {
+  test('does not lend the hidden fields of a key that stays as it is', async () => {
     const other = '{"sum":2,"payee":{"name":"Anna"},"note":"b"}';
-    await expect(run(other, ({ payee }) => ({ sum: 2, payee }))).rejects.toThrow('may be a copy');
+    expect(await run(other, ({ payee }) => ({ sum: 2, payee }))).toBe(
+      anna.replace('"sum":1', '"sum":2'),
+    );
   });
 
   test('does not convert a value a second time for a key that it has not read', async () => {
@@ -655,6 +787,121 @@ describe('stm with several keys', () => {
       stm.put('new', { price: (await stm.get('k'))?.['price'] });
     });
     await expect(copy).rejects.toThrow('a second time');
+  });
+});
+
+describe('stm with keys that look alike', () => {
+  const wallets = json(z.object({ name: z.string().optional(), balance: z.number() }));
+  type Body = (stm: Stm<Doc, Doc>, alice: Doc, bob: Doc) => void | Promise<void>;
+  const transfer: Body = (stm, alice, bob) => {
+    stm.put('alice', { ...alice, balance: 0 });
+    stm.put('bob', { ...bob, balance: 100 });
+  };
+  const [rich, poor] = ['{"balance":100,"iban":"A"}', '{"balance":0}'];
+  const paid = ['{"balance":0,"iban":"A"}', '{"balance":100}'];
+
+  test.each<[string, unknown, string[], Body, (string | undefined)[] | RegExp]>([
+    ['a transfer to a new key', wallets, [rich], transfer, paid],
+    ['a transfer of the whole balance', wallets, [rich, poor], transfer, paid],
+    [
+      'a transfer without a schema',
+      json(),
+      ['{"balance":100.0}', poor],
+      transfer,
+      [poor, '{"balance":100}'],
+    ],
+    [
+      'a transfer in place',
+      wallets,
+      [rich, poor],
+      (stm, alice, bob) => {
+        stm.put('alice', Object.assign(alice, { balance: 0 }));
+        stm.put('bob', Object.assign(bob, { balance: 100 }));
+      },
+      paid,
+    ],
+    [
+      'a transfer that starts from the stored value',
+      wallets,
+      [rich],
+      async (stm) => {
+        stm.put('alice', { ...((await stm.find('alice'))?.json() as Doc), balance: 0 });
+        stm.put('bob', { balance: 100 });
+      },
+      paid,
+    ],
+    [
+      'a transfer that closes the account',
+      wallets,
+      [rich, poor],
+      (stm, _alice, bob) => {
+        stm.delete('alice');
+        stm.put('bob', { ...bob, balance: 100 });
+      },
+      [undefined, '{"balance":100}'],
+    ],
+    [
+      'a transfer of a part, with rebuilt values',
+      wallets,
+      [rich, '{"balance":0,"iban":"B"}'],
+      (stm) => {
+        stm.put('alice', { balance: 70 });
+        stm.put('bob', { balance: 30 });
+      },
+      ['{"balance":70,"iban":"A"}', '{"balance":30,"iban":"B"}'],
+    ],
+    [
+      'a changed clone that moves',
+      wallets,
+      [rich],
+      (stm, alice) => {
+        stm.put('bob', { ...structuredClone(alice), balance: 5 });
+        stm.delete('alice');
+      },
+      /key "bob" was not changed: the value may be new, or a copy.*hidden: "iban"/,
+    ],
+    [
+      'changed clones that are swapped',
+      wallets,
+      ['{"name":"a","balance":1,"iban":"A"}', '{"name":"b","balance":1,"iban":"B"}'],
+      (stm, alice, bob) => {
+        stm.put('alice', { ...structuredClone(bob), balance: 2 });
+        stm.put('bob', { ...structuredClone(alice), balance: 2 });
+      },
+      /may be new, or a copy/,
+    ],
+    [
+      'a rebuilt value whose original has moved',
+      wallets,
+      [rich],
+      (stm, alice) => {
+        stm.put('alice', { balance: 0 });
+        stm.put('bob', alice);
+      },
+      /key "alice" was not changed: .* an object that has moved/,
+    ],
+    [
+      'a new value after a move and a delete',
+      wallets,
+      [rich],
+      (stm, alice) => {
+        stm.put('bob', alice);
+        stm.delete('alice');
+        stm.put('alice', { balance: 0 });
+      },
+      [poor, rich],
+    ],
+  ])('%s', async (_what, codec, [alice = '', bob], body, expected) => {
+    await client.kv.put('alice', alice);
+    await (bob === undefined ? client.kv.delete('bob') : client.kv.put('bob', bob));
+    const call = view(codec).stm(async (stm) => {
+      await body(stm, (await stm.get('alice')) ?? {}, (await stm.get('bob')) ?? { balance: 0 });
+    });
+    if (expected instanceof RegExp) await expect(call).rejects.toThrow(expected);
+    else await call;
+    expect([await stored('alice'), await stored('bob')]).toEqual(
+      expected instanceof RegExp ? [alice, bob] : expected,
+    );
   });
 });
 

@@ -1,121 +1,207 @@
 /** Makes the JSON to store from what a function has returned, by the three rules of C12 in DESIGN.md. */
-import { isLiteral } from './json-numbers.js';
-import { append, fieldOf, Place, textOf, type Origin, type Origins } from './origin.js';
+import { align, differ, REPLACED, Unclear, type Path, type Usage } from './identity.js';
+import {
+  append,
+  fieldOf,
+  isGuarded,
+  isSpelling,
+  Place,
+  textOf,
+  type Origin,
+  type Origins,
+} from './origin.js';
 import { attempt, isContainer, jsonOf, type Fields } from './strict-json.js';
-
-type Path = readonly string[];
 
 /** A scalar of the new value, or an object that the schema has made as a whole. It has an `origin` if it is unchanged. */
 type Leaf = Readonly<{ holder: Fields; path: Path; value: unknown; origin?: Origin | undefined }>;
 
-/** The error for a value that has two meanings. */
-export class Unclear extends Error {
-  constructor(path: Path, problem: string) {
-    super(`${path.length === 0 ? 'the value' : `"${path.join('.')}"`} ${problem}`);
-  }
-}
-
-export const HAS_TWINS = 'may be a copy of several values that look alike, but are stored differently';
-const UNRELATED = 'has a new object in place of one with fields that the schema hides';
-const MISSING = 'is missing, although `json()` has shown it: set it to undefined to delete it';
+export const MISSING =
+  'is missing, although `json()` has shown it: set it to undefined to delete it';
 const TWICE = 'would be converted a second time by the schema';
-const REPLACED = 'was replaced by the schema, so it is unclear whether to keep or to overwrite what is stored';
-
-export const differ = (a: Origin, b: Origin): boolean =>
-  a !== b && !(a.isExact && b.isExact) && textOf(a.stored) !== textOf(b.stored);
 
 function set(leaves: readonly Leaf[], valueOf: (leaf: Leaf) => unknown): void {
   for (const leaf of leaves) leaf.holder[leaf.path.at(-1) ?? ''] = valueOf(leaf);
 }
 
-/** Whether `value` is `stored` but for the digits of a number, the form of a time, or the outer spaces and the case of a text. */
-function isSpelling(stored: unknown, value: unknown): boolean {
-  const [from, to] = [isLiteral(stored) ? Number(stored.rawJSON) : stored, jsonOf(value) ?? null];
-  if (Object(from) === from || Object(to) === to) return textOf(from) === textOf(to);
-  const [a = '', b = ''] = [from, to].map((each) => String(each).trim().toLowerCase());
-  if (a === b || (a !== '' && b !== '' && Number(a) === Number(b))) return true;
-  return /^\d{4}-\d\d-\d\dt/.test(b) && new Date(from as string).getTime() === Date.parse(to as string);
-}
-
 /** What the result was made from: the schema's output, or `kv.json()`. It may be `either` if it was rebuilt after a call of that. */
 export type Source = 'schema' | 'stored' | 'either';
 
-/** `roots` are the origins of the whole `result`. `validate` passes JSON through the schema. */
-export function restore(
-  result: unknown,
-  roots: Origin[],
-  origins: Origins,
-  source: Source,
-  validate: ((json: unknown) => unknown) | undefined,
-): unknown {
-  const [top, leaves, hidden]: [Fields, Leaf[], Leaf[]] = [{}, [], []];
-  const [uses, searched] = [new Map<Origin, number>(), new Map<Place, Path>()];
-  /** For each object that is not from its place, the origin that it is a copy of, if any. */
-  const newcomers = new Map<Place, (Origin | undefined)[]>();
+/** Copies a new value. The copy has the stored spelling of what is unchanged, but no hidden fields yet. */
+class Copier {
+  readonly leaves: Leaf[] = [];
+  readonly hidden: Leaf[] = [];
+  readonly #origins: Origins;
+  readonly #usage: Usage;
+  /** The places in which a value had to be found by its JSON, and those of them that hold a new object or array. */
+  readonly #searched = new Map<Place, Path>();
+  readonly #renewed = new Set<Place>();
 
-  /** Finds the origin of a value that has no mark: by equal JSON in its place, or else anywhere. */
-  function search(value: unknown, place: Place, path: Path): Origin[] {
-    const text = textOf(value);
-    const same = place.take(text);
-    if (place.left.size > 0) searched.set(place, path);
-    if (same || !isContainer(jsonOf(value))) return same ? [same] : [];
-    // An element that equals a sibling is an addition, and must not get the sibling's hidden fields.
-    const [copied, ...twins] = same === null || source === 'stored' ? [] : (origins.byText.get(text) ?? []);
-    if (copied && twins.some((twin) => differ(copied, twin))) throw new Unclear(path, HAS_TWINS);
-    append(newcomers, place, copied);
-    return copied ? [copied] : [];
+  constructor(origins: Origins, usage: Usage) {
+    this.#origins = origins;
+    this.#usage = usage;
   }
 
-  function add(holder: Fields, value: unknown, found: Origin[], place: Place, path: Path): void {
-    const [json, name, last] = [jsonOf(value), path.at(-1) ?? '', found.at(-1)];
+  /** Copies the value as a whole. It is a form of `root` even if the function has rebuilt it, unless it has another origin. */
+  addRoot(holder: Fields, value: unknown, root: Origin | undefined, own: Origin[]): void {
+    const place = new Place(root ? [root] : []);
+    let found = own;
+    for (const origin of own) this.#usage.certain.add(origin);
+    if (own.length > 0) {
+      // A spread of another object may be that object, or a rebuilt value that has taken its fields.
+      if (root && !own.includes(root) && !this.#origins.known.has(value))
+        this.#addNewcomer(value, place, []);
+    } else if (root?.parts) {
+      found = this.#presume(root, []);
+      if (this.#origins.guarded.length > 0 && root.text !== textOf(value)) {
+        this.#usage.rebuilt = root;
+        this.#addNewcomer(value, place, []);
+      }
+    } else found = this.#search(value, place, []);
+    this.#add(holder, value, found, place, []);
+  }
+
+  /** Refuses a value that may have been computed from one that the schema has replaced, as in an append to the `[]` of `catch`. */
+  checkReplaced(): void {
+    for (const [place, path] of this.#searched) {
+      for (const gone of place.left) {
+        if (!gone.isConverted || this.#usage.certain.has(gone)) continue;
+        const hasTwin = differ(gone, place.taken?.get(gone.text) ?? gone);
+        const isExtended = !gone.parts && this.#renewed.has(place) && /^[[{]/.test(gone.text ?? '');
+        if (hasTwin || isExtended) throw new Unclear(path, REPLACED);
+      }
+    }
+  }
+
+  /** Returns the origins that a reference or a mark proves. */
+  #recognize(value: unknown): Origin[] {
+    const own = this.#origins.of(value);
+    for (const origin of own)
+      if (origin.hidden.length > 0 || origin.isConverted) this.#usage.certain.add(origin);
+    return own;
+  }
+
+  /** Finds the origin of any other value by equal JSON in its place. */
+  #search(value: unknown, place: Place, path: Path): Origin[] {
+    const isObject = isContainer(jsonOf(value));
+    const same =
+      place.left.size === 0 || (isObject && place.isShared && place.hides)
+        ? undefined
+        : place.take(textOf(value));
+    if (place.left.size > 0) this.#searched.set(place, path);
+    if (same) return this.#presume(same, path);
+    if (isObject) this.#addNewcomer(value, place, path);
+    return [];
+  }
+
+  #presume(origin: Origin, path: Path): Origin[] {
+    if (isGuarded(origin)) this.#usage.presumed.set(origin, path);
+    return [origin];
+  }
+
+  #addNewcomer(value: unknown, place: Place, path: Path): void {
+    this.#renewed.add(place);
+    const json = jsonOf(value);
+    // The fields are copied because the function of `stm` may go on to change the object.
+    const fields = (Array.isArray(json) ? json : { ...(json as Fields) }) as Fields;
+    if (this.#origins.guarded.length > 0) this.#usage.newcomers.push({ fields, path, place });
+  }
+
+  #add(holder: Fields, value: unknown, found: Origin[], place: Place, path: Path): void {
+    const json = jsonOf(value);
+    const name = path.at(-1) ?? '';
+    const last = found.at(-1);
     if (!isContainer(json) || (last && !last.parts)) {
       const origin = last?.parts ? undefined : last;
       holder[name] = origin ? origin.stored : value;
-      leaves.push({ holder, path, value, origin });
+      this.leaves.push({ holder, path, value, origin });
       return;
     }
-    for (const origin of found) uses.set(origin, (uses.get(origin) ?? 0) + 1);
-    const [before, isList] = [last ? new Place(found.toReversed()) : place, Array.isArray(json)];
-    const copy = (holder[name] = (isList ? [] : Object.create(null)) as Fields);
-    if (isList) {
-      // An element can only have replaced one that no sibling has matched, so all are matched before any is added.
-      const [inner, elements] = [before.part(), Array.from(json as unknown as unknown[])];
-      const owns = elements.map((each) => origins.of(each));
-      for (const own of owns) for (const origin of own) inner.left.delete(origin);
-      const all = owns.map((own, at) => (own.length > 0 ? own : search(elements[at], inner, path)));
-      for (const [at, own] of all.entries()) add(copy, elements[at], own, inner, [...path, String(at)]);
-      return;
-    }
-    for (const [each, part] of Object.entries(json)) {
-      const [below, same] = [[...path, each], last?.parts?.get(each)];
-      // This is what `search` would find for most fields, but at several times the cost.
-      if (same && typeof part !== 'object' && same.text === textOf(part)) add(copy, part, [same], place, below);
-      else {
-        const [own, inner] = [origins.of(part), before.part(each)];
-        add(copy, part, own.length > 0 ? own : search(part, inner, below), inner, below);
-      }
-    }
-    for (const origin of found) {
-      for (const each of origin.hidden.filter((one) => !Object.hasOwn(json, one))) {
-        if (source === 'either') throw new Unclear([...path, each], MISSING);
-        hidden.push({ holder: copy, path: [each], value: fieldOf(origin.stored, each) });
-      }
-    }
+    const before = last ? new Place(found.toReversed()) : place;
+    const copy = (holder[name] = (Array.isArray(json) ? [] : Object.create(null)) as Fields);
+    if (Array.isArray(json)) this.#addElements(copy, Array.from(json as unknown[]), before, path);
+    else this.#addFields(copy, json, found, before, path);
   }
 
-  const whole = new Place(roots);
-  add(top, result, roots.at(-1)?.parts ? roots : search(result, whole, []), whole, []);
-  // Only now is it known which objects are gone, and have not merely moved.
-  for (const [place, path] of searched) {
-    // If the original of a copy is still there, the copy may just as well be a changed form of an object that is gone.
-    const isDisplaced = newcomers.get(place)?.some((copied) => !copied || uses.get(copied) !== 1);
-    for (const gone of place.left) {
-      if (differ(gone, place.taken?.get(gone.text) ?? gone)) throw new Unclear(path, HAS_TWINS);
-      if (isDisplaced !== true || uses.has(gone) || gone.isExact) continue;
-      if (gone.hidden.length > 0) throw new Unclear(path, UNRELATED);
-      if (!gone.parts && gone.stored !== null && /^[[{]/.test(gone.text ?? '')) throw new Unclear(path, REPLACED);
+  #addElements(copy: Fields, elements: unknown[], before: Place, path: Path): void {
+    // An element can only have replaced one that no sibling has matched, so all are matched before any is added.
+    const place = before.part();
+    const known = elements.map((element) => this.#recognize(element));
+    for (const own of known) for (const origin of own) place.left.delete(origin);
+    let aligned: (Origin | undefined)[] | undefined;
+    if (place.hides && !before.isShared && known.some((own) => own.length === 0)) {
+      const texts = elements.map((element, at) =>
+        known[at]?.length === 0 ? textOf(element) : undefined,
+      );
+      aligned = align(elements.length, place.all, (at, origin) =>
+        place.left.has(origin) ? origin.text === texts[at] : known[at]?.includes(origin) === true,
+      );
+      for (const origin of aligned ?? []) if (origin) place.left.delete(origin);
     }
+    const matched = known.map((own, at) => {
+      const below = [...path, String(at)];
+      const same = aligned?.[at];
+      if (own.length > 0) return { found: own, below };
+      return {
+        found: same ? this.#presume(same, below) : this.#search(elements[at], place, below),
+        below,
+      };
+    });
+    for (const [at, { found, below }] of matched.entries())
+      this.#add(copy, elements[at], found, place, below);
   }
+
+  #addFields(copy: Fields, json: Fields, found: Origin[], before: Place, path: Path): void {
+    const parts = found.at(-1)?.parts;
+    for (const name of Object.keys(json)) {
+      const value = json[name];
+      const below = [...path, name];
+      const same = parts?.get(name);
+      // This is what `#search` would find for most fields, but at several times the cost.
+      if (same && typeof value !== 'object' && same.text === textOf(value))
+        this.#add(copy, value, [same], before, below);
+      else {
+        const own = this.#recognize(value);
+        const place = own.length > 0 ? before : before.part(name);
+        this.#add(
+          copy,
+          value,
+          own.length > 0 ? own : this.#search(value, place, below),
+          place,
+          below,
+        );
+      }
+    }
+    for (const { hidden, stored } of found)
+      for (const name of hidden)
+        if (!Object.hasOwn(json, name))
+          this.hidden.push({ holder: copy, path: [...path, name], value: fieldOf(stored, name) });
+  }
+}
+
+/** What `restore` needs to know about a result. */
+export interface Context {
+  readonly origins: Origins;
+  /** The origin of the value that the result replaces or was read as. */
+  readonly root: Origin | undefined;
+  /** The origins that a reference or a mark of the result proves. */
+  readonly own: Origin[];
+  readonly source: Source;
+  /** Passes JSON through the schema. */
+  readonly validate: ((json: unknown) => unknown) | undefined;
+}
+
+/** Returns the JSON to store, and records in `usage` what has become of the guarded origins. */
+export function restore(
+  result: unknown,
+  { origins, root, own, source, validate }: Context,
+  usage: Usage,
+): unknown {
+  const top: Fields = {};
+  const copier = new Copier(origins, usage);
+  copier.addRoot(top, result, root, own);
+  copier.checkReplaced();
+  const { leaves, hidden } = copier;
+  if (source === 'either' && hidden[0]) throw new Unclear(hidden[0].path, MISSING, true);
   if (validate === undefined) return top[''];
   const read = (): unknown => validate(top['']);
   const output = checkLeaves(leaves, read, source !== 'schema');
@@ -124,7 +210,12 @@ export function restore(
   set(hidden, ({ value }) => value);
   const withHidden = textOf(read());
   if (withHidden === textOf(output) || withHidden !== textOf(read())) return top[''];
-  throw new Unclear([], 'would show a stored field that the schema has hidden so far');
+  const names = new Set(hidden.map(({ path }) => path.at(-1)));
+  throw new Unclear(
+    [],
+    `would show a stored field that the schema has hidden so far (hidden: "${[...names].join('", "')}")`,
+    true,
+  );
 }
 
 /** Stores defaults, and refuses what the schema has replaced or would convert again. Returns what the value then reads as. */
@@ -140,10 +231,11 @@ function checkLeaves(leaves: readonly Leaf[], read: () => unknown, isExempt: boo
       append(fields, `${typeof leaf.value} ${leaf.path.join().replace(/\b\d+\b/g, '')}`, leaf);
     return [...fields.values()].flatMap((field) => offer(field, false));
   }
-  const isDefault = ({ origin }: Leaf): boolean => origin !== undefined && origin.stored === undefined;
-  const altered = leaves.filter(
-    (leaf) => isDefault(leaf) || (leaf.origin?.isExact === false && !isSpelling(leaf.origin.stored, leaf.value)),
-  );
+  // A stored null counts as an omitted field, because Go writes it for an empty slice, and nothing is lost with it.
+  const isDefault = ({ origin, value }: Leaf): boolean =>
+    origin !== undefined &&
+    (origin.stored === undefined || (origin.stored === null && !isSpelling(null, value)));
+  const altered = leaves.filter((leaf) => isDefault(leaf) || leaf.origin?.isConverted === true);
   const replaced = offer(altered, true).find((leaf) => !isDefault(leaf));
   const output = read();
   const at = (root: unknown, { path }: Leaf): unknown =>
@@ -151,16 +243,21 @@ function checkLeaves(leaves: readonly Leaf[], read: () => unknown, isExempt: boo
   // Input of another type than the output, as for `z.stringbool()`, cannot be output that was handed back.
   const converted = leaves.filter((leaf) => {
     const [given, shown] = [jsonOf(leaf.value), at(output, leaf)];
-    return !isExempt && given !== shown && typeof given === typeof shown && !isSpelling(given, shown);
+    return (
+      !isExempt && given !== shown && typeof given === typeof shown && !isSpelling(given, shown)
+    );
   });
   if (replaced) throw new Unclear(replaced.path, converted.includes(replaced) ? TWICE : REPLACED);
   if (converted.length === 0) return output;
   // Rounding and `catch` leave their own output alone, so it does not matter whether the function has computed from that.
-  set(converted, (leaf) => (isDefault(leaf) ? undefined : at(output, leaf)));
+  set(converted, (leaf) => (isDefault(leaf) ? leaf.origin?.stored : at(output, leaf)));
   const again = attempt(read);
   const twice = converted.find((leaf) => textOf(at(again, leaf)) !== textOf(at(output, leaf)));
   if (twice) throw new Unclear(twice.path, TWICE);
   // An unchanged field that reads differently is computed from others. Its old value would look replaced at the next update.
-  set(converted.filter(({ origin }) => !origin), ({ value }) => value);
+  set(
+    converted.filter(({ origin }) => !origin),
+    ({ value }) => value,
+  );
   return output;
 }

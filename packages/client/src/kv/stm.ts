@@ -76,7 +76,7 @@ export interface Stm<Value = Uint8Array, Input = Bytes> {
   /**
    * Buffers a put until the commit. A key that this attempt has read keeps its lease, unless `options` name one (`0n`
    * for none). The value is encoded at once, so this throws `codec` if it is refused. With a `json` codec, the rules of
-   * `update` apply.
+   * `update` apply. Whether hidden fields stay with their objects depends on all writes, so `stm` itself rejects if that is unclear.
    */
   put(key: Bytes, value: Input, options?: WriteOptions): void;
   /** Buffers a delete until the commit. */
@@ -220,6 +220,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     this.#refuseLate('delete');
     this.writes.set(nameOf(key), { type: 'delete', key: ownKey(key) });
     this.#deleted.add(nameOf(key));
+    this.values.delete(key, this.#edits.get(nameOf(key)));
     this.#edits.delete(nameOf(key));
   }
 
@@ -359,6 +360,7 @@ async function tryOnce<Value, Input, Result>(
       `the function of the transaction has returned while its read of key "${key}" was pending, so nothing was written: await every stm.get and stm.find`,
     );
   }
+  attempt.values.check();
   // An attempt without writes has nothing to commit, so its reads are not checked again.
   if (attempt.writes.size + attempt.added.length === 0)
     return { succeeded: true, value, revision: attempt.revision };
