@@ -2,16 +2,7 @@
  * Goal: the revisions that a forced start skips reach every later member and the backup, and no client keeps a stale cache. Method: real
  * daemons beside etcd, the previous release and kube-apiserver.
  */
-import {
-  Cluster,
-  etcdPath,
-  eventually,
-  KVUTL,
-  need,
-  needs,
-  releasePath,
-  run,
-} from '@kv/harness';
+import { Cluster, etcdPath, eventually, KVUTL, need, needs, releasePath, run } from '@kv/harness';
 import { KubeApiServer, needApiServer, storeAccessOf } from '@kv/harness/kubernetes';
 import { expect, it } from 'vitest';
 import { PATIENCE, writeAndCompare } from './agreement.js';
