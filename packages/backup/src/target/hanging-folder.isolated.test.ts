@@ -101,9 +101,25 @@ it('replaces a helper that hangs at its start, but not one that waits for the fo
   const listing = target.folders();
   const hanging = helper();
   hanging.kill('SIGSTOP');
-  for (const fire of timers) fire();
-  await expect(listing).rejects.toThrow(/has not started within 10 s; .*TasksMax/);
+  for (const fire of [...timers]) fire();
   expect(await once(hanging, 'exit')).toEqual([null, 'SIGKILL']);
-  expect(await target.folders()).toEqual([]);
+  expect(await listing).toEqual([]);
   expect(timers.size).toBe(0);
+});
+
+it('names the limit once the helper with the longest time has not started either', async () => {
+  const due: (() => void)[] = [];
+  const target = new IsolatedFolder(folder, {
+    after: (_ms, fire) => {
+      due.push(fire);
+      return { cancel: () => undefined };
+    },
+  });
+  onTestFinished(() => {
+    target.close();
+  });
+  const listing = target.folders();
+  while (due.length > 0) due.shift()?.();
+  await expect(listing).rejects.toThrow(/has not started within 80 s; .*TasksMax/);
+  expect(await target.folders()).toEqual([]);
 });

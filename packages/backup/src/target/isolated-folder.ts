@@ -4,7 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { systemClock, type Clock } from '@kv/base';
+import { errorOf, systemClock, type Clock } from '@kv/base';
 import { FLAG_AGAINST_DEBUGGER } from '@kv/base/signals';
 import { decodeError, forkHelper } from '@kv/threads';
 import { withSystemLimit } from '@kv/wire';
@@ -17,9 +17,12 @@ const NODE_FLAGS = ['--expose-gc', '--max-semi-space-size=1', '--v8-pool-size=1'
 /** With these settings, glibc returns the memory of a chunk to the system as soon as it is freed. */
 const ALLOCATOR_ENV = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '8192' };
 
-/** How long a helper may take to start. Each one that fails to doubles the time, so that a slow machine gets one in the end. */
+/**
+ * How long a helper may take to start. One that takes longer is replaced by another, which gets twice the time. Requests wait for that, because
+ * a member on a slow machine would otherwise fail at every start. They fail only when a helper has not started within the longest time.
+ */
 const START_MS = 10_000;
-const START_MS_MAX = 160_000;
+const START_MS_MAX = 80_000;
 
 /** Node hangs or aborts without a word if it cannot start one of its own threads. */
 const START_HINT =
@@ -32,7 +35,8 @@ export class IsolatedFolder implements BackupTarget {
   #helper: ChildProcess | undefined;
   #exited: Promise<void> = Promise.resolve();
   readonly #clock: Pick<Clock, 'after'>;
-  #startMs = START_MS;
+  /** The requests that wait for the helper's start, or undefined once it has started. A helper that is replaced has therefore got none. */
+  #unsent: ToHelper[] | undefined;
   #nextId = 0;
   #isClosed = false;
 
@@ -117,7 +121,7 @@ export class IsolatedFolder implements BackupTarget {
 
   async #request<T = undefined>(request: FolderRequest, onProgress?: () => void): Promise<T> {
     if (this.#isClosed) throw new Error('the backup folder was closed');
-    const helper = (this.#helper ??= this.#start());
+    const helper = (this.#helper ??= this.#start(START_MS, []));
     const message: ToHelper = { id: this.#nextId++, request };
     const reply = await new Promise<FromHelper | Error>((resolve) => {
       this.#pending.set(message.id, (each) => {
@@ -125,7 +129,8 @@ export class IsolatedFolder implements BackupTarget {
         else onProgress?.();
       });
       // If the helper could not be started or has died, one of its events settles the request.
-      if (helper.connected) helper.send(message, () => undefined);
+      if (this.#unsent !== undefined) this.#unsent.push(message);
+      else if (helper.connected) helper.send(message, () => undefined);
     });
     this.#pending.delete(message.id);
     if (reply instanceof Error) throw reply;
@@ -133,7 +138,8 @@ export class IsolatedFolder implements BackupTarget {
     return reply.value as T;
   }
 
-  #start(): ChildProcess {
+  #start(startMs: number, unsent: ToHelper[]): ChildProcess {
+    this.#unsent = unsent;
     // The module is resolved by its package name, because the helper runs compiled code only.
     const module = createRequire(import.meta.url).resolve('@kv/backup/folder-process');
     const helper = forkHelper(module, [this.address], {
@@ -150,20 +156,28 @@ export class IsolatedFolder implements BackupTarget {
       this.#helper = undefined;
       this.#rejectPending(new Error(`the helper process for the backup folder ${how}`));
     };
-    const startMs = this.#startMs;
     const timer = this.#clock.after(startMs, () => {
-      this.#startMs = Math.min(2 * startMs, START_MS_MAX);
       helper.kill('SIGKILL');
-      giveUp(`has not started within ${startMs / 1000} s; ${START_HINT}`);
+      if (startMs >= START_MS_MAX || this.#isClosed) {
+        giveUp(`has not started within ${startMs / 1000} s; ${START_HINT}`);
+        return;
+      }
+      try {
+        this.#helper = this.#start(2 * startMs, unsent);
+      } catch (error) {
+        giveUp(`failed: ${withSystemLimit(errorOf(error).message)}`);
+      }
     });
     helper.on('message', (reply: FromHelper | typeof STARTED) => {
       if (reply !== STARTED) {
         this.#pending.get(reply.id)?.(reply);
         return;
       }
+      if (this.#helper !== helper) return;
       hasStarted = true;
       timer.cancel();
-      this.#startMs = START_MS;
+      this.#unsent = undefined;
+      for (const message of unsent) helper.send(message, () => undefined);
     });
     this.#exited = new Promise((resolve) => {
       helper.on('error', (error) => {
