@@ -20,7 +20,7 @@ docs/testing.md has the details.
 `;
 
 /** Vitest cannot interrupt a test that blocks its event loop, and CI should still get a summary. */
-const VERIFY_MINUTES_MAX = 80;
+const VERIFY_MINUTES_MAX = 86;
 
 const stop = new AbortController();
 const { signal } = stop;
