@@ -313,7 +313,7 @@ describe('freshness', () => {
       each.onFreshness(({ isCurrent }) => own.push(isCurrent));
       return own;
     });
-    const struckMs = client.raw.clock.wallMs?.() ?? NaN;
+    const struckMs = client.raw.clock.wallMs();
     strike(cluster);
     await cluster.advance('10s');
     expect(changes).toEqual([[false], [false], [false]]);

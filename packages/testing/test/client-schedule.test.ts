@@ -11,7 +11,7 @@ const clients: Client[] = [];
 let admin: Client;
 /** Each test starts one second after a full minute, which is second 0. */
 let originMs: number;
-const wallMs = (): number => admin.raw.clock.wallMs?.() ?? NaN;
+const wallMs = (): number => admin.raw.clock.wallMs();
 const until = (second: number): Promise<void> =>
   cluster.advance(originMs + second * 1_000 - wallMs());
 

@@ -22,5 +22,9 @@ export function onRefusedThread(listener: (error: Error) => void): Disposable {
     listener(error as Error);
   };
   REFUSALS.subscribe(subscriber);
-  return { [Symbol.dispose]: () => REFUSALS.unsubscribe(subscriber) };
+  return {
+    [Symbol.dispose]: () => {
+      REFUSALS.unsubscribe(subscriber);
+    },
+  };
 }

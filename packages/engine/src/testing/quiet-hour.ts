@@ -24,7 +24,9 @@ export async function quietHour(folder: string, open: () => Promise<Backend>): P
   };
   const written = await MvccStore.open(await open());
   for (let second = 0; second < 3600; second++) {
-    written.write((changes) => changes.put(keyFromText(`key ${second}`), valueAt(second)));
+    written.write((changes) => {
+      changes.put(keyFromText(`key ${second}`), valueAt(second));
+    });
     await written.checkpoint();
     if (second % 10 === 0) measure();
   }

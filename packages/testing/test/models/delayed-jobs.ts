@@ -14,7 +14,7 @@ function queueOf(client: Client): Queue<Reminder, Reminder> {
 
 /** A job is never taken before it is due, after it was cancelled or done, or by two consumers at a time. Every other job is done in the end. */
 export function delayedJobs(world: World): Model {
-  const wallMs = (): number => world.admin.raw.clock.wallMs?.() ?? NaN;
+  const wallMs = (): number => world.admin.raw.clock.wallMs();
   let state = { added: new Set<string>(), cancelled: new Set<string>(), done: new Set<string>() };
   let addedCount = 0;
   /** Jobs whose `done` was sent, whatever its outcome. */

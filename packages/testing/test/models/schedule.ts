@@ -40,7 +40,7 @@ function queueWithClock({ kv, lease, raw }: Client, wallMs: () => number): Queue
  * due, and none is once the faults have stopped.
  */
 export function schedule(world: World): Model {
-  const trueMs = (): number => world.admin.raw.clock.wallMs?.() ?? NaN;
+  const trueMs = (): number => world.admin.raw.clock.wallMs();
   const drawSkew = (): number => Math.round((2 * world.random() - 1) * SKEW_MS_MAX);
   const catchUp = world.pick([1, 3, 100]);
   const variant = world.pick(['plain', 'plain', 'a year ahead', 'two timetables']);

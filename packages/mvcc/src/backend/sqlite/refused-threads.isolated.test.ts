@@ -31,7 +31,9 @@ afterEach(() => {
 });
 
 const put = (store: MvccStore, key: string): unknown =>
-  store.write((changes) => changes.put(keyFromText(key), Buffer.alloc(100)));
+  store.write((changes) => {
+    changes.put(keyFromText(key), Buffer.alloc(100));
+  });
 
 it('checkpoints, opens a snapshot and builds its index without a thread', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-refused-'));

@@ -174,7 +174,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   // The application's schedule must add a job after the time at which `fulfil` is called.
   schedule: ({ client, admin, name }) => {
     let sinceMs = Infinity;
-    const nowMs = (): number => admin.raw.clock.wallMs?.() ?? NaN;
+    const nowMs = (): number => admin.raw.clock.wallMs();
     return {
       start: async (signal) => {
         const options = { everySeconds: 2, value: '', signal, onError: () => undefined };
