@@ -5,6 +5,7 @@
 import { prefix, put, type Queue } from '@kv/client';
 import { DaemonProcess, needs } from '@kv/harness';
 import { runSeed, scaled } from '@kv/harness/campaign';
+import { historyService } from '@kv/proto/history';
 import { QuotaSetRequest, quotasService } from '@kv/proto/quotas';
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -200,6 +201,57 @@ describe('the console', needs(needChromium()), () => {
       expect(kvs.map((kv) => kv.text())).toEqual(['first', 'c']);
     });
 
+    it('names the key that a plan in several requests has left, after the user has left the view', async () => {
+      const keys = numbered(1001).map((each) => `partial/${each}`);
+      await bench.client.kv.transact({ then: keys.map((key) => put(key, 'old')) });
+      const { revision } = await bench.client.kv.delete({ prefix: 'partial/' });
+      const tab = await bench.open('changes?prefix=partial/');
+      const session = await tab.page.createCDPSession();
+      await session.send('Browser.setDownloadBehavior', { behavior: 'deny' });
+      await tab.press(`Undo revision ${revision}`);
+      await tab.press('Download plan');
+      await write('partial/1000', 'theirs');
+      await tab.holdMessages(PUTS);
+      await tab.press('Write 1,001 keys');
+      await tab.go('leases');
+      await tab.sees('Leases', 'h1');
+      await tab.releaseMessages();
+      await tab.sees(
+        'Only 1,000 of 1,001 keys were written. partial/1000 changed after the plan was made.',
+        '.toast',
+      );
+    });
+
+    it('advises to download the plan if the store has no room for it', async () => {
+      await write('no-room/a', 'old');
+      const { revision } = await bench.client.kv.delete('no-room/a');
+      const quota = QuotaSetRequest.create({ prefix: Buffer.from('no-room/'), maxBytes: 1n });
+      await bench.client.raw.call(quotasService.set, quota);
+      const tab = await bench.open('changes?prefix=no-room/');
+      await tab.press(`Undo revision ${revision}`);
+      await tab.press('Write 1 key');
+      await tab.sees(/Download the plan before you free space.*Download plan/, 'dialog');
+    });
+
+    it('lists no write that came after an idle time, and says if a revision is beyond the store', async () => {
+      const recordedMs = async (key: string): Promise<number> => {
+        const request = { key: Buffer.from(key), revision: 0n };
+        const { changes } = await bench.client.raw.call(historyService.changes, request);
+        return Number(changes[0]?.timeMs ?? 0);
+      };
+      const before = await write('idle/before');
+      await expect.poll(() => recordedMs('idle/before')).toBeGreaterThan(0);
+      const idleMs = await recordedMs('idle/before');
+      await write('idle/after');
+      await expect.poll(() => recordedMs('idle/after')).toBeGreaterThan(idleMs);
+      const tab = await bench.open(`changes?prefix=idle/&until=${new Date(idleMs).toISOString()}`);
+      await tab.lists('.feed ul', ['created idle/before']);
+      await tab.sees(`recorded by that time is ${before}. Later writes up to revision`, '.gap');
+      await tab.go('changes?prefix=idle/&until=99999999');
+      await tab.sees(/not reached revision 99999999, so this list goes up to revision \d+\./);
+      await tab.lists('.feed ul', ['created idle/after', 'created idle/before']);
+    });
+
     it('does not call a prefix a folder, and reads a date and time in the zone of the browser', async () => {
       await write('payroll/b');
       const tab = await bench.open('keys?prefix=pay');
@@ -216,7 +268,7 @@ describe('the console', needs(needChromium()), () => {
       await tab.press('Show plan');
       await tab.sees(`${local}+05:30 is revision`, 'dialog');
       await tab.go(`changes?prefix=pay&until=${local.slice(0, 16).replace('T', '%20')}`);
-      await tab.sees(`(${local.slice(0, 16)}:00+05:30)`, '.live');
+      await tab.sees(`(${local.slice(0, 16)}:59+05:30)`, '.live');
       await tab.sees('created payroll/b', '.feed');
       await tab.page.emulateTimezone('Europe/Berlin');
       await tab.go('changes?until=2026-10-25%2002:30');
@@ -280,6 +332,9 @@ describe('the console', needs(needChromium()), () => {
       for (const key of ['drafts/a', 'drafts/b']) await write(key);
       const tab = await bench.open('keys?key=drafts/a');
       await tab.press('Edit');
+      await tab.lists('textarea', ['']);
+      expect(await tab.texts('.browser .badge')).toEqual([]);
+      expect(await tab.asksBeforeLeaving()).toBe(false);
       await tab.fill('textarea', 'typed');
       await tab.go('keys?key=drafts/b');
       await tab.lists('.row:has(.badge)', ['a Unsaved']);
@@ -316,14 +371,19 @@ describe('the console', needs(needChromium()), () => {
     it('counts only its own writes when another tab works on the same jobs', async () => {
       const queue = await withFailed('raced', 200);
       const tabs: Tab[] = [];
-      // Each tab has read the same first page before either writes.
       for (const verb of ['Retry', 'Discard'] as const) {
         const tab = await bench.open('queues?name=raced');
         await tab.holdMessages(/request_?delete/i);
-        await confirm(tab, verb);
-        await tab.sees('job 96 of 200');
+        await tab.press(`${verb} all`);
         tabs.push(tab);
       }
+      // Each tab has read the same first page before either writes. A held request times out, so both tabs are ready before either confirms.
+      await Promise.all(
+        tabs.map(async (tab, at) => {
+          await tab.press(at === 0 ? 'Retry jobs' : 'Discard jobs');
+          await tab.sees('job 96 of 200');
+        }),
+      );
       await Promise.all(tabs.map((tab) => tab.releaseMessages()));
       const results: string[] = [];
       for (const tab of tabs) {
@@ -336,7 +396,7 @@ describe('the console', needs(needChromium()), () => {
         expect.stringContaining(`Retried ${waiting} failed`),
         expect.stringContaining(`Discarded ${200 - waiting} failed`),
       ]);
-      expect(results.join()).toMatch(/\d+ jobs had been retried or discarded already/);
+      expect(results.join()).toMatch(/of raced\. Other jobs had been retried or discarded already/);
     });
 
     it('stops after the request that is under way, and counts that', async () => {

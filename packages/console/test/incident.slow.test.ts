@@ -1,7 +1,6 @@
 /** Goal: no view is empty or partial without saying why, and no action claims more than the store has done. Method: Chromium on a member with users. */
 import { prefix, put, text } from '@kv/client';
 import { DaemonProcess, needs } from '@kv/harness';
-import { historyService } from '@kv/proto/history';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { needChromium } from '../../client/test/browser/chromium.js';
 import { PUTS, useBench, type Tab } from './bench.js';
@@ -56,23 +55,14 @@ describe('the console in an incident', needs(needChromium()), () => {
     const time = await tab.page.$eval('.feed time', ({ dateTime }) => dateTime);
     await tab.go('leases');
     await expect.poll(() => Date.now()).toBeGreaterThan(Date.parse(time) + 200);
-    // A time leads up to the next recorded revision, which must come before the writes that bury the deletion.
-    await write('elsewhere');
-    const request = { key: Buffer.from('elsewhere'), revision: 0n };
-    await expect
-      .poll(
-        async () =>
-          (await bench.client.raw.call(historyService.changes, request)).changes[0]?.timeMs,
-      )
-      .toBeGreaterThan(0n);
     await Promise.all(Array.from({ length: 700 }, (_, at) => write(`past/${at}`)));
 
     await tab.go('changes?prefix=past/');
-    await tab.sees(`This list goes back to revision ${revision + 602}.`);
+    await tab.sees(`This list goes back to revision ${revision + 601}.`);
     expect(await tab.texts('.feed > li')).toHaveLength(100);
     await tab.press('Show older');
-    await tab.sees(`This list goes back to revision ${revision + 502}.`);
-    await tab.sees(new RegExp(`^Revision ${revision + 601} by \\d`), '.feed > :first-child');
+    await tab.sees(`This list goes back to revision ${revision + 501}.`);
+    await tab.sees(new RegExp(`^Revision ${revision + 600} by \\d`), '.feed > :first-child');
     await tab.go('changes?prefix=past/victim');
     await tab.sees('No changes in the part that was read');
     await tab.press('Show older');

@@ -199,7 +199,8 @@ describe('the keys in the console', needs(needChromium()), () => {
     await write('undo/plain', 'concurrent');
     await tab.press('Write 1 key');
     await tab.sees('A key changed after the plan was made: undo/plain. Nothing was written.');
-    await tab.sees(/Download the plan before you free space.*Download plan/);
+    await tab.sees('Choose Plan again', '.verdict');
+    expect(await tab.text('dialog')).not.toContain('Download');
     expect(await read('undo/plain')).toBe('concurrent');
 
     await tab.press('Plan again');
@@ -282,6 +283,7 @@ describe('the keys in the console', needs(needChromium()), () => {
     await write('many/1-7', 'theirs');
     await tab.press('Write 300 keys');
     await tab.sees('Only 299 of 300 keys were written. many/1-7 changed after the plan was made.');
+    await tab.lists('dialog .with-meter', ['299 of 300 keys']);
     expect([await count('many/'), await read('many/1-7'), await read('many/2-9')]).toEqual([
       300,
       'theirs',

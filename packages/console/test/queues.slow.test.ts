@@ -86,8 +86,9 @@ describe('the view of queues', needs(needChromium()), () => {
     const queue = bench.client.queue('payments');
     for (const id of ['a', 'b']) await fail(queue, id, id, 'declined');
     await bench.client.kv.put('payments/failed/20417/receipt', 'mine');
+    await bench.client.kv.put('payments/failed/mine', 'mine');
     const tab = await bench.open('queues?name=payments');
-    await tab.sees(/Failed 2 .*This leaves out 1 key without the record of a failure/);
+    await tab.sees(/Failed 2 .*This leaves out 2 keys without the record of a failure/);
     expect(await tab.text()).not.toContain('receipt');
     expect((await tab.text('[aria-label="Failed jobs"]')).match(/Retry/g)).toHaveLength(2);
     await tab.press('Retry all');

@@ -223,6 +223,35 @@ describe('a wait that times out names the holder', () => {
     });
   });
 
+  test.each([
+    ['without a lease', 'billing/config', false],
+    ['of a nested lock', 'billing/eu/1f', true],
+  ])('but not if the first caller may be waiting for an older key %s', async (_, key, isLeased) => {
+    const lease = await client.lease.grant(600);
+    await client.kv.put(key, '', isLeased ? { lease } : {});
+    const value = 'kvctl lock on host-1, pid 7';
+    await client.kv.put(`billing/${lease.id.toString(16)}`, value, { lease });
+    const failure = (): Promise<unknown> =>
+      cluster.waitFor(client.lock('billing', limit)).catch((error: unknown) => error);
+    const error = await failure();
+    expect(String(error)).toContain(
+      `300 ms: the first caller is "${value}" (lease ${lease.id.toString(16)}), and it may itself be waiting for the older key "${key}"`,
+    );
+    expect(error).toMatchObject({ code: 'deadline', reason: 'busy' });
+    expect(error).not.toHaveProperty('holder');
+    // A key that is newer than the caller's does not block it.
+    await client.kv.delete(key);
+    await client.kv.put(key, '');
+    expect(await failure()).toMatchObject({ holder: { value } });
+  });
+
+  test('but not a key with a lease that no caller has written', async () => {
+    await client.kv.put('x/status', 'up', { lease: await client.lease.grant(600) });
+    await expect(cluster.waitFor(client.lock('x', limit))).rejects.toThrow(
+      /300 ms: it is blocked by the key "x\/status", which has a lease$/,
+    );
+  });
+
   test('by its lease if it has stored no value', async () => {
     const { key } = await client.lock('x');
     await expect(cluster.waitFor(client.lock('x', limit))).rejects.toThrow(`lease ${key.slice(2)}`);

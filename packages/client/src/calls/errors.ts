@@ -158,7 +158,7 @@ export class KvError extends CodedError<KvErrorCode> {
   declare readonly appliedRevision?: number;
   /** Set if a retry found that a transaction ran, but that its response was too large to keep: true if it took `then`, false for `else`. */
   declare readonly succeeded?: boolean;
-  /** For a wait for a lock or an election that has timed out: the key of the holder, and its value as text. */
+  /** For a wait for a lock or an election that has timed out: the key of the holder, and its value as text. Absent if the keys do not show who holds it. */
   declare readonly holder?: { readonly key: string; readonly value: string };
   /**
    * For a request that could not be sent in time: the endpoints whose connection has a known problem. kvctl chooses its hint by them.

@@ -2,6 +2,7 @@
 import { KvError } from '../calls/errors.js';
 import type { WaitLimits } from '../calls/wait.js';
 import type { KeyValue } from '../data/key-value.js';
+import { lockNameOf } from './lock-inspector.js';
 import { readWaiters, waiterTest, type Blockers } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
@@ -22,31 +23,57 @@ export async function namingHolder<T>(
     // The reason of the caller's signal may be the timeout of another wait.
     const isBusy = error instanceof KvError && error.reason === 'busy' && error !== signal?.reason;
     if (!isBusy) throw error;
-    const first = await firstWaiter(client, blockers);
-    if (first === undefined) throw error;
-    const holder = { key: first.keyText(), value: first.text() };
-    throw new KvError(error.code, `${error.message}: it is held by ${describeHolder(first)}`, {
+    const front = await readFront(client, blockers);
+    if (front === undefined) throw error;
+    const { text, ...known } = explain(front);
+    throw new KvError(error.code, `${error.message}: ${text}`, {
       outcome: error.outcome,
       reason: 'busy',
-      holder,
+      ...known,
     });
   }
 }
 
-async function firstWaiter(
-  client: RecipeClient,
-  blockers: Blockers,
-): Promise<KeyValue | undefined> {
+interface Front {
+  /** The oldest key for which this library waits. */
+  readonly first: KeyValue;
+  /** A still older key below the name. etcd's clients and kvctl wait for such a key, although this library does not. */
+  readonly older?: KeyValue;
+}
+
+async function readFront(client: RecipeClient, blockers: Blockers): Promise<Front | undefined> {
+  const { name, folders } = blockers;
   const settings = { timeoutMs: READ_MS_MAX };
+  const isWaiter = waiterTest(blockers);
+  // The callers of a read-write lock, which has folders, all follow the rule of this library.
+  const mayBlock = folders.includes('') ? (): boolean => true : isWaiter;
   try {
-    return (await readWaiters(client, blockers.name, 1, settings, waiterTest(blockers))).waiters[0];
+    const { waiters, revision } = await readWaiters(client, name, 1, settings, mayBlock);
+    const [oldest] = waiters;
+    if (oldest === undefined) return undefined;
+    if (isWaiter(oldest)) return { first: oldest };
+    const [first] = (await readWaiters(client, name, 1, { ...settings, revision })).waiters;
+    return first && { first, older: oldest };
   } catch {
     // The timeout is reported without the holder.
     return undefined;
   }
 }
 
-function describeHolder(kv: KeyValue): string {
+/** Names a holder only if the keys show that it is one, whichever client it uses. */
+function explain({ first, older }: Front): { readonly text: string } & Pick<KvError, 'holder'> {
+  const key = first.keyText();
+  if (lockNameOf(key, first.lease) === undefined)
+    return { text: `it is blocked by the key ${JSON.stringify(key)}, which has a lease` };
+  const caller = describeCaller(first);
+  if (older === undefined)
+    return { text: `it is held by ${caller}`, holder: { key, value: first.text() } };
+  return {
+    text: `the first caller is ${caller}, and it may itself be waiting for the older key ${JSON.stringify(older.keyText())}`,
+  };
+}
+
+function describeCaller(kv: KeyValue): string {
   const lease = `lease ${kv.lease.toString(16)}`;
   const value = kv.text();
   if (value === '') return `${lease}, which has stored no \`value\``;

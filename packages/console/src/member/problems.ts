@@ -16,6 +16,9 @@ export const isDenied = (error: unknown): boolean => codeOf(error) === 'permissi
 /** A write that may or may not have been applied. Its message says so. */
 export class InDoubt extends Error {}
 
+/** A write that was refused because a key or a lease is no longer as the user saw it. Repeating the same write cannot help. */
+export class Outdated extends Error {}
+
 export const isInDoubt = (error: unknown): boolean =>
   error instanceof InDoubt || (error instanceof KvError && error.outcome === 'unknown');
 

@@ -153,17 +153,18 @@ interface Read {
   readonly isConfirmed: boolean;
 }
 
-/** Reads a page of the changes of a prefix up to a revision. */
+/** Reads a page of the changes of a prefix up to a revision. `head` is the member's revision, if the user may read any of the keys. */
 export async function readChanges(
   session: Session,
   prefix: Bytes,
   last: number,
   signal: AbortSignal,
-): Promise<Listed<Revision>> {
+): Promise<Listed<Revision> & { readonly head?: number }> {
   const hidden = hiddenIn(session, spanOfPrefix(prefix));
   const spans = session.readable(spanOfPrefix(prefix));
   if (spans[0] === undefined) return { items: [], gaps: hidden };
-  let until = Math.min(last, await readHead(session, spans[0], signal));
+  const head = await readHead(session, spans[0], signal);
+  let until = Math.min(last, head);
   const items: Revision[] = [];
   let [older, isConfirmed]: [Gap[], boolean] = [[], true];
   for (const size of WINDOWS) {
@@ -178,7 +179,7 @@ export async function readChanges(
     if (older[0]?.type !== 'cutOff' || items.length >= PAGE_ROWS) break;
     until = read.revisions.from - 1;
   }
-  return { items, gaps: [...hidden, ...older, ...(isConfirmed ? [] : [UNCONFIRMED])] };
+  return { items, gaps: [...hidden, ...older, ...(isConfirmed ? [] : [UNCONFIRMED])], head };
 }
 
 /** Returns a span with all readable keys that a revision has changed. A watch finds them without a scan of the store. */

@@ -6,21 +6,28 @@ import { requirePoint } from '../data/point.js';
 import type { Revision } from './revisions.js';
 import type { Session } from './session.js';
 
-/** Returns the last revision that may have been written by a point that the user has typed. A time such as `14:05` includes its whole minute. */
-export async function lastRevisionAt(
-  session: Session,
-  text: string,
-  signal: AbortSignal,
-): Promise<number> {
+/** The end of a list of changes. */
+export interface Bound {
+  /** The last revision that is known to have been written by then. It is infinite if the time has not ended yet. */
+  readonly revision: number;
+  /** Later revisions up to this one were recorded after the time, but may have been written before it. */
+  readonly revisionMax: number;
+  /** Set if the user has typed a time. */
+  readonly timeMs?: number;
+}
+
+/** Resolves a revision or a time that the user has typed. A time such as `14:05` includes its whole minute. */
+export async function boundOf(session: Session, text: string, signal: AbortSignal): Promise<Bound> {
   const point = requirePoint(text, nowMs());
-  if ('revision' in point) return Number(point.revision);
-  const endMs = point.timeMs + (/^[^:]*\d:\d\d(?![:\d])/.test(text) ? 59_999 : 0);
-  if (point.timeMs <= nowMs() && nowMs() <= endMs) return Infinity;
+  if ('revision' in point)
+    return { revision: Number(point.revision), revisionMax: Number(point.revision) };
+  const timeMs = point.timeMs + (/^[^:]*\d:\d\d(?![:\d])/.test(text) ? 59_999 : 0);
+  if (point.timeMs <= nowMs() && nowMs() <= timeMs)
+    return { revision: Infinity, revisionMax: Infinity, timeMs };
   session.requireLeader('The times of revisions', 'Give a revision instead.');
-  const request = { timeMs: BigInt(endMs) };
-  return Number(
-    (await session.client.raw.call(historyService.revisionAt, request, { signal })).revisionMax,
-  );
+  const request = { timeMs: BigInt(timeMs) };
+  const found = await session.client.raw.call(historyService.revisionAt, request, { signal });
+  return { revision: Number(found.revision), revisionMax: Number(found.revisionMax), timeMs };
 }
 
 /**

@@ -7,15 +7,19 @@ import {
   spanOfPrefix,
   within,
   type AtomicResult,
+  type LeftStep,
   type Outcome,
   type Span,
   type Step,
 } from '@kv/ctl/browser';
+import { escaped } from '../data/bytes.js';
 import { counted, countText } from '../data/format.js';
 import { kubernetesPrefix } from './kubernetes-prefix.js';
-import { InDoubt, problemText, reasonText } from './problems.js';
+import { InDoubt, Outdated, problemText, reasonText } from './problems.js';
 import { selectorOf } from './reads.js';
 import type { Session } from './session.js';
+
+const LEFT_KEYS_NAMED = 3;
 
 /** Makes the steps in one transaction. Resolves with false if a key has changed since it was read, in which case nothing was written. */
 export async function writeSteps(session: Session, steps: readonly Step[]): Promise<boolean> {
@@ -32,6 +36,7 @@ function isWritten(result: AtomicResult): boolean {
     case 'conflict':
       return result.type === 'written';
     case 'leaseGone':
+      throw new Outdated(`${reasonText(result.error)} Nothing was written.`);
     case 'tooLarge':
       throw new Error(`${reasonText(result.error)} Nothing was written.`);
     case 'unknown':
@@ -44,19 +49,29 @@ function isWritten(result: AtomicResult): boolean {
   }
 }
 
-/** Throws an error that says what was and was not written, unless the run has made all of its steps. */
-export function requireComplete({ written, left, uncertain, remaining, failure }: Outcome): void {
+/**
+ * Throws an error that says what was and was not written, unless the run has made all of its steps. With `describe`, which gives a sentence
+ * about a key, the error also names the first keys that were left.
+ */
+export function requireComplete(
+  { written, left, uncertain, remaining, failure }: Outcome,
+  describe?: (left: LeftStep) => string,
+): void {
   const total = written + left.length + uncertain.length + remaining;
   if (written === total) return;
   const reason = failure === undefined ? '' : `${reasonText(failure.error)} `;
   const unknown = uncertain.length + left.filter((each) => each.mayBeWritten === true).length;
   const doubt = unknown > 0 ? ` Another ${counted(unknown, 'key')} may have been written.` : '';
+  const named = describe === undefined ? [] : left.slice(0, LEFT_KEYS_NAMED).map(describe);
+  const keys = named.map((sentence) => ` ${sentence}`).join('');
   if (written === 0) {
     const none = `${counted(unknown, 'key')} of ${countText(total)} may have been written.`;
-    throw new Error(reason + (unknown > 0 ? none : 'Nothing was written.'));
+    throw new Error(reason + (unknown > 0 ? none : 'Nothing was written.') + keys);
   }
   const share = `${countText(written)} of ${counted(total, 'key')}`;
-  throw new Error(`${reason}Only ${share} ${written === 1 ? 'was' : 'were'} written.${doubt}`);
+  throw new Error(
+    `${reason}Only ${share} ${written === 1 ? 'was' : 'were'} written.${doubt}${keys}`,
+  );
 }
 
 /**
@@ -98,6 +113,9 @@ async function deleteEach(
     steps.push({ key: pair.key, guard: pair.modRevision, before: pair, after: undefined });
   }
   const options = { policy: 'fail', kubernetesPrefix: kubernetesPrefix() } as const;
-  requireComplete(await applyPlan(store, steps, options));
+  requireComplete(
+    await applyPlan(store, steps, options),
+    ({ step }) => `${escaped(step.key)} changed meanwhile.`,
+  );
   return steps.length;
 }

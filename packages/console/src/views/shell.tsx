@@ -13,7 +13,7 @@ import { hrefOf, route, type Route } from '../ui/route.js';
 import { isDark, toggleTheme } from '../ui/theme.js';
 import { hasUnfinishedWork } from '../ui/unfinished.js';
 import { Changes } from './changes/changes.js';
-import { hasEdits } from './keys/edits.js';
+import { hasUnsavedText } from './keys/edits.js';
 import { Keys } from './keys/keys.js';
 import { Leases } from './leases.js';
 import { Locks } from './locks.js';
@@ -156,7 +156,7 @@ function Account({
             icon="exit"
             label="Log out"
             onClick={() => {
-              if (hasEdits() || hasUnfinishedWork()) setAsksToLogOut(true);
+              if (hasUnsavedText() || hasUnfinishedWork()) setAsksToLogOut(true);
               else onLogOut();
             }}
           />
@@ -165,13 +165,13 @@ function Account({
       {asksToLogOut && (
         <Confirm
           title="Log out?"
-          verb={hasEdits() ? 'Discard text and log out' : 'Log out now'}
+          verb={hasUnsavedText() ? 'Discard text and log out' : 'Log out now'}
           action={onLogOut}
           onClose={() => {
             setAsksToLogOut(false);
           }}
         >
-          {hasEdits() && <p>You have unsaved text in the view of keys.</p>}
+          {hasUnsavedText() && <p>You have unsaved text in the view of keys.</p>}
           {hasUnfinishedWork() && (
             <p>The console is still writing, and logging out interrupts that.</p>
           )}

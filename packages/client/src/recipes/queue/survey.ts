@@ -89,7 +89,7 @@ export class QueueSurvey {
   }
 
   /**
-   * Like `Queue.counts`, but `failed` has only the jobs with a record. The `unrecorded` keys are an application's own, or jobs that were set aside under a
+   * Like `Queue.counts`, but `failed` has only the jobs with a record. The `unrecorded` keys are all others below `failed/`: an application's own, or jobs that were set aside under a
    * full quota. `schedules` counts keys, and so is an upper bound.
    */
   async counts(settings: CallSettings = {}): Promise<{
@@ -103,12 +103,13 @@ export class QueueSurvey {
       keys.range('failed'),
       keys.range('failures'),
       { prefix: `${keys.name}/schedules/` },
+      { prefix: keys.key('failed', '') },
     ];
     const then = ranges.map((range) => get(range, { keysOnly: true, limit: 1 }));
     const { results } = await client.kv.transact({ then }, settings);
-    const [stored = 0, records = 0, schedules = 0] = results.map(({ count }) => count);
+    const [stored = 0, records = 0, schedules = 0, all = 0] = results.map(({ count }) => count);
     const failed = Math.min(stored, records);
-    return { jobs: { ...jobs, failed }, unrecorded: stored - failed, schedules };
+    return { jobs: { ...jobs, failed }, unrecorded: all - failed, schedules };
   }
 
   /** The first jobs in a state: delayed and retrying ones by their time, and the others by priority and id. */

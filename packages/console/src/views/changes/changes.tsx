@@ -3,14 +3,14 @@ import type { Bytes } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { escaped } from '../../data/bytes.js';
-import { nowMs } from '../../data/clock.js';
 import { secondText } from '../../data/format.js';
-import { requirePoint } from '../../data/point.js';
+import { gapIf } from '../../member/listed.js';
 import { readChanges } from '../../member/revisions.js';
-import { lastRevisionAt } from '../../member/times.js';
+import { boundOf } from '../../member/times.js';
 import { AddressFilter, useFilter } from '../../ui/address-filter.js';
 import { Button, PageHeading } from '../../ui/controls.js';
 import { useGrants, useQuery, useSession } from '../../ui/hooks.js';
+import { Notice } from '../../ui/notices.js';
 import { hrefWith, type Route } from '../../ui/route.js';
 import { LiveFeed } from './live-feed.js';
 import { RevisionList } from './revision-list.js';
@@ -60,14 +60,20 @@ function Past({ prefix, until }: { readonly prefix: Bytes; readonly until: strin
   const session = useSession();
   const query = useQuery(
     async (signal) => {
-      const point = requirePoint(until, nowMs());
-      const last = await lastRevisionAt(session, until, signal);
-      return { ...(await readChanges(session, prefix, last, signal)), point };
+      const { revision, revisionMax, timeMs } = await boundOf(session, until, signal);
+      const { items, gaps, head = Infinity } = await readChanges(session, prefix, revision, signal);
+      const doubt = gapIf(
+        revisionMax > revision,
+        'ambiguous',
+        `The last revision that was recorded by that time is ${revision}. Later writes up to revision ${revisionMax} may also be older than that time. To include them, type ${revisionMax}.`,
+      );
+      const endsAt = timeMs === undefined && revision > head ? head : undefined;
+      return { items, gaps: [...gaps, ...doubt], timeMs, endsAt };
     },
     [prefix, until],
   );
-  const point = query.result?.value.point;
-  const time = point && 'timeMs' in point ? secondText(point.timeMs) : until;
+  const { timeMs, endsAt } = query.result?.value ?? {};
+  const time = timeMs === undefined ? until : secondText(timeMs);
   return (
     <>
       <div class="toolbar">
@@ -80,6 +86,11 @@ function Past({ prefix, until }: { readonly prefix: Bytes; readonly until: strin
           Show live changes
         </a>
       </div>
+      {endsAt !== undefined && (
+        <Notice tone="info">
+          The store has not reached revision {until}, so this list goes up to revision {endsAt}.
+        </Notice>
+      )}
       <RevisionList query={query} prefix={prefix} />
     </>
   );

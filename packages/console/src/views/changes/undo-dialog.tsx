@@ -13,6 +13,7 @@ import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { counted, countText } from '../../data/format.js';
 import { kubernetesPrefix } from '../../member/kubernetes-prefix.js';
+import { isDenied, Outdated } from '../../member/problems.js';
 import {
   hasGoneLease,
   isAtomicPlan,
@@ -28,7 +29,7 @@ import { Key, keyText } from '../../ui/code.js';
 import { Button, Checkbox, Meter } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
 import { download } from '../../ui/download.js';
-import { useAction, useGrants, useQuery, useSession } from '../../ui/hooks.js';
+import { useAction, useGrants, useIsShown, useQuery, useSession } from '../../ui/hooks.js';
 import { Gaps } from '../../ui/list.js';
 import { Loading, Notice, Problem } from '../../ui/notices.js';
 import { toast } from '../../ui/toast.js';
@@ -41,6 +42,9 @@ const REASONS: Readonly<Record<LeftStep['reason'], string>> = {
   leaseGone: 'has lost its lease',
   tooLarge: 'is too large for one request',
 };
+
+const whyLeft = ({ reason, mayBeWritten }: LeftStep): string =>
+  `${REASONS[reason]}.${mayBeWritten === true ? ' It may have been written before that change.' : ''}`;
 
 export function UndoDialog(props: {
   readonly undo: Undo;
@@ -132,9 +136,10 @@ function Review(props: {
   const [writesLiveLeases, setWritesLiveLeases] = useState(false);
   const [overwrites, setOverwrites] = useState(false);
   const [isSaved, setSaved] = useState(false);
-  const [settled, setSettled] = useState(0);
+  const [written, setWritten] = useState(0);
   const [left, setLeft] = useState<readonly LeftStep[]>([]);
   const { isBusy, error, run } = useAction('The undo');
+  const isShown = useIsShown();
   const policy = detaches ? 'detach' : 'skip';
   const { steps, summary, omitted, outside, leased, orphans, later } = useMemo(() => {
     const made = stepsOf(plan, { policy, writesLiveLeases, leftOut });
@@ -168,18 +173,20 @@ function Review(props: {
       policy,
       kubernetesPrefix: kubernetesPrefix(),
       onBatch: (batch) => {
-        setSettled((count) => count + batch.settled.length);
+        setWritten((count) => count + batch.settled.length - batch.left.length);
       },
     });
     setLeft(outcome.left.slice(0, LEFT_KEYS_SHOWN));
     session.refresh();
-    requireComplete(outcome);
+    // The dialog lists the keys that were left. Once it has gone, the message has to name them.
+    const describe = (each: LeftStep): string => `${keyText(each.step.key)} ${whyLeft(each)}`;
+    requireComplete(outcome, isShown.current ? undefined : describe);
   };
   const writeAtomically = async (): Promise<void> => {
     if (await writeSteps(session, steps)) return;
     const changed = await findChanged(session.store, steps);
     const name = changed === undefined ? '' : `: ${keyText(changed.key)}`;
-    throw new Error(`A key changed after the plan was made${name}. Nothing was written.`);
+    throw new Outdated(`A key changed after the plan was made${name}. Nothing was written.`);
   };
   const write = async (): Promise<void> => {
     props.onWriting(true);
@@ -214,6 +221,9 @@ function Review(props: {
     return isAtomic || isSaved ? undefined : 'To write, download the plan first.';
   };
   const obstacle = findObstacle();
+  const isOutdated = error instanceof Outdated || left.some(({ reason }) => reason !== 'tooLarge');
+  /** Whether the same plan may succeed once the store has room or the cluster is repaired. */
+  const isResumable = error !== undefined && !isOutdated && !isDenied(error);
   return (
     <>
       <p>
@@ -307,16 +317,15 @@ function Review(props: {
       <Problem error={error} isResult>
         {left.length > 0 && (
           <ul>
-            {left.map(({ step, reason, mayBeWritten }) => (
+            {left.map((each) => (
               <li>
-                <Key bytes={step.key} /> {REASONS[reason]}.
-                {mayBeWritten && ' It may have been written before that change.'}
+                <Key bytes={each.step.key} /> {whyLeft(each)}
               </li>
             ))}
           </ul>
         )}
       </Problem>
-      {isAtomic && error !== undefined && (
+      {isAtomic && isResumable && (
         <Notice tone="warning">
           <strong>Download the plan before you free space or repair the cluster.</strong> A
           compaction discards the old values. The file keeps them, and{' '}
@@ -336,10 +345,10 @@ function Review(props: {
         />
       </fieldset>
       <div class="dialog-footer">
-        {!isAtomic && (isBusy || settled > 0) && (
+        {!isAtomic && (isBusy || written > 0) && (
           <p class="with-meter">
-            {countText(settled)} of {counted(steps.length, 'key')}
-            <Meter share={settled / steps.length} />
+            {countText(written)} of {counted(steps.length, 'key')}
+            <Meter share={written / steps.length} />
           </p>
         )}
         <div class="verdict" role="status">
@@ -353,13 +362,14 @@ function Review(props: {
               <strong>{props.rest}</strong>
             </p>
           )}
+          {isOutdated && <p>Choose Plan again for a plan that starts from the present keys.</p>}
           {error === undefined && !isBusy && obstacle !== undefined && <p>{obstacle}</p>}
         </div>
         <div class="actions end">
           <Button isDisabled={isBusy} onClick={onClose}>
             Cancel
           </Button>
-          {(!isAtomic || error !== undefined) && (
+          {(!isAtomic || isResumable) && (
             <Button
               icon="download"
               onClick={() => {

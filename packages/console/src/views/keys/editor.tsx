@@ -14,7 +14,7 @@ import { useAction, useIsShown, useQuery, useSession, useSettled } from '../../u
 import { Notice, Problem } from '../../ui/notices.js';
 import { toast } from '../../ui/toast.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
-import type { Edit } from './edits.js';
+import { isChanged, type Edit } from './edits.js';
 import { useJsonCheck } from './json-check.js';
 
 const SLOW_SAVE_MS = 1500;
@@ -178,8 +178,8 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
             key="cancel"
             isDisabled={isBusy}
             onClick={() => {
-              if (bytesOf(draft) === (base?.value ?? '')) onEnd(edit);
-              else setAsksToDiscard(true);
+              if (isChanged(edit)) setAsksToDiscard(true);
+              else onEnd(edit);
             }}
           >
             {conflict ? 'Discard mine' : 'Cancel'}

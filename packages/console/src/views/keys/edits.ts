@@ -1,7 +1,7 @@
 /** Keeps unsaved edits while the user looks at other keys or views, or has to log in again. */
 import type { Bytes, Pair } from '@kv/ctl/browser';
 import { Cell } from '../../data/cell.js';
-import type { Draft } from '../../data/draft.js';
+import { bytesOf, type Draft } from '../../data/draft.js';
 import type { Session } from '../../member/session.js';
 import { useCell } from '../../ui/hooks.js';
 
@@ -26,9 +26,22 @@ const edits = new Cell<ReadonlyMap<Bytes, Edit>>(new Map());
 let owner: string | undefined;
 
 addEventListener('beforeunload', (event) => {
-  if (hasEdits()) event.preventDefault();
+  if (hasUnsavedText()) event.preventDefault();
 });
 
+/** Every row of the tree asks about every edit, and a draft may be large, so each is compared only once. */
+const verdicts = new WeakMap<Edit, boolean>();
+
+export function isChanged(edit: Edit): boolean {
+  const verdict = verdicts.get(edit) ?? bytesOf(edit.draft) !== (edit.base?.value ?? '');
+  verdicts.set(edit, verdict);
+  return verdict;
+}
+
+export const hasUnsavedText = (): boolean =>
+  [...edits.value.values()].some(isChanged) || newKey.value !== undefined;
+
+/** Whether an editor is open. Even an untouched one holds a key's value. */
 export const hasEdits = (): boolean => edits.value.size > 0 || newKey.value !== undefined;
 
 export function discardEdits(): void {
@@ -42,8 +55,9 @@ export function claimEdits({ user }: Session): void {
   owner = user;
 }
 
-/** The keys whose editor is open, whether or not it is on the screen. */
-export const useEditedKeys = (): Bytes[] => [...useCell(edits).keys()];
+/** The keys with unsaved text, whether or not their editor is on the screen. */
+export const useEditedKeys = (): Bytes[] =>
+  [...useCell(edits)].flatMap(([key, edit]) => (isChanged(edit) ? [key] : []));
 
 export function useEdit(key: Bytes): {
   readonly edit: Edit | undefined;

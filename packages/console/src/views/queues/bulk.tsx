@@ -70,7 +70,8 @@ async function run(session: Session, name: Bytes, order: Order): Promise<void> {
   const { done, gone, blocked, unconfirmed, failure } = tally;
   const isStopped = stop.signal.aborted && failure?.error === stop.signal.reason;
   const sentences = [`${WORDS[verb].done} ${counted(done, 'failed job')} of ${keyText(name)}.`];
-  if (gone > 0) sentences.push(`${counted(gone, 'job')} had been retried or discarded already.`);
+  // `gone` is not the total: the run never sees the jobs that another client removes before their page is read.
+  if (gone > 0) sentences.push('Other jobs had been retried or discarded already.');
   if (blocked > 0)
     sentences.push(
       `${counted(blocked, 'job')} could not be retried, because a job with the same ID is in the queue.`,
