@@ -7,7 +7,7 @@ import {
   isMisspelling,
   wrongArgument,
 } from './arguments.js';
-import { completed, systemClock, type Clock, type CompleteClock } from './clock.js';
+import { completed, systemClock, type Clock } from './clock.js';
 import { parseEndpoint } from './endpoint.js';
 import { configError } from './errors.js';
 import { refuseForeignNames } from './foreign-names.js';
@@ -136,7 +136,7 @@ export interface CheckedOptions {
   readonly exactlyOnce: boolean;
   readonly hooks: ClientHooks;
   readonly syncIntervalMs: number;
-  readonly clock: CompleteClock;
+  readonly clock: Required<Clock>;
   readonly random: () => number;
   readonly onFailedAttempt: (failure: FailedAttempt) => void;
 }

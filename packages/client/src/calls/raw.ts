@@ -11,7 +11,7 @@ import { RpcCode, StatusError } from '@kv/rpc/port';
 import { onAbort } from './abort-listeners.js';
 import { Beginnings } from './beginnings.js';
 import { Caller, callOptions, metadataOf, type Call } from './caller.js';
-import { pause, type CompleteClock } from './clock.js';
+import { pause, type Clock } from './clock.js';
 import { CallScope, ClientClosing, DeadlineReached } from './deadline.js';
 import { parseEndpoint } from './endpoint.js';
 import {
@@ -158,7 +158,7 @@ export class RawClient implements AsyncDisposable {
   }
 
   /** The clock that every part of this client uses. */
-  get clock(): CompleteClock {
+  get clock(): Required<Clock> {
     return this.#options.clock;
   }
 
