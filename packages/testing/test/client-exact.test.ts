@@ -43,6 +43,10 @@ class Money {
   }
 }
 
+class Purse extends Money {
+  readonly currency = 'EUR';
+}
+
 /** The two ways to change the key `k`. */
 const ways = {
   update: (kv: Namespace<Doc, Doc>, change: (old: Doc) => Doc) =>
@@ -532,6 +536,27 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       '{"a":2,"on":1}',
     ],
     [
+      'an instance that may have changed in private',
+      z.object({ a: n, sum: n.transform((sum) => new Purse(sum)) }),
+      '{"a":1,"sum":5}',
+      setA,
+      /sum/,
+    ],
+    [
+      'a value of `catch` that differs only in case',
+      z.object({ role: z.enum(['user', 'admin']).catch('user') }),
+      '{"role":"USER"}',
+      () => ({ role: 'user' }),
+      /"role" was replaced/,
+    ],
+    [
+      'a field that the schema computes',
+      z.object({ a: n }).transform(({ a }) => ({ a, twice: a * 2 })),
+      '{"a":1,"twice":2}',
+      setA,
+      '{"a":2,"twice":4}',
+    ],
+    [
       'a result of `push`',
       undefined,
       '[1,2]',
@@ -645,6 +670,16 @@ test('a write that stm would lose, because its function has not waited for it, t
   expect(() => {
     value.stm.put('k', 'late' as never);
   }).toThrow('await everything');
+});
+
+test('stm.delete refuses an option, which may be a condition', async () => {
+  await client.kv.put('k', '1');
+  const call = client.kv.stm((stm) => {
+    stm.delete(...(['k', { version: 99 }] as unknown as [string]));
+    return Promise.resolve();
+  });
+  await expect(call).rejects.toThrow('there is no option `version`');
+  expect(await stored()).toBe('1');
 });
 
 describe('an stm whose function has not awaited a read', () => {

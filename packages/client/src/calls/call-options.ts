@@ -341,6 +341,15 @@ export function warnOfOptions(method: string, surplus: unknown): void {
   );
 }
 
+/** Throws `TypeError` if a write that takes no options was given some. Other surplus arguments, such as an index or an event, are harmless. */
+export function refuseOptions(method: string, surplus: unknown): void {
+  if (Object.prototype.toString.call(surplus) !== '[object Object]') return;
+  for (const [name, value] of Object.entries(surplus as object)) {
+    if (value !== undefined && !commonNames.has(name))
+      throw new TypeError(`there is no option \`${name}\`: \`${method}\` takes no options`);
+  }
+}
+
 export function warnOnce(warning: string): void {
   if (warned.has(warning) || warned.size >= WARNINGS_MAX) return;
   warned.add(warning);

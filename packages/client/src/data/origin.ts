@@ -77,6 +77,14 @@ const NONE: readonly string[] = [];
 const comparable = (text: string | undefined): Origin['text'] =>
   text?.includes('\0') ? null : text;
 
+/** An instance of a class may have private fields beside its public ones, so a change need not show in its JSON. */
+function holdsInstance(value: unknown): boolean {
+  if (!isContainer(value) || jsonOf(value) !== value) return false;
+  return (
+    !(Array.isArray(value) || isPlainObject(value)) || Object.values(value).some(holdsInstance)
+  );
+}
+
 const lengthOf = (value: object): number => (Array.isArray(value) ? value.length : -1);
 
 /** Whether JSON would write other digits for a number than those that are stored, and not merely `2` for `2.0`. */
@@ -153,7 +161,7 @@ export class Origins {
     const isConverted = !isExact && stored !== null && !isSpelling(stored, value);
     const origin = {
       stored,
-      text: comparable(text),
+      text: !isExact && holdsInstance(value) ? null : comparable(text),
       parts: undefined,
       hidden: NONE,
       isExact,

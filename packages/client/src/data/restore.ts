@@ -10,7 +10,7 @@ import {
   type Origin,
   type Origins,
 } from './origin.js';
-import { attempt, isContainer, jsonOf, type Fields } from './strict-json.js';
+import { attempt, isContainer, jsonOf, strictJson, type Fields } from './strict-json.js';
 
 /** A scalar of the new value, or an object that the schema has made as a whole. It has an `origin` if it is unchanged. */
 type Leaf = Readonly<{ holder: Fields; path: Path; value: unknown; origin?: Origin | undefined }>;
@@ -204,6 +204,14 @@ export function restore(
   if (source === 'either' && hidden[0]) throw new Unclear(hidden[0].path, MISSING, true);
   if (validate === undefined) return top[''];
   const read = (): unknown => validate(top['']);
+  refuseCaught(leaves, read);
+  if (hidden.length > 0 && !leaves.some(isAltered)) {
+    // Usually the complete value reads as exactly what the function has returned, and then one validation is enough.
+    set(hidden, ({ value }) => value);
+    if (attempt(() => strictJson(read(), true) === strictJson(result, true)) === true)
+      return top[''];
+    set(hidden, () => undefined);
+  }
   const output = checkLeaves(leaves, read, source !== 'schema');
   if (hidden.length === 0) return top[''];
   // A hidden field may show in another variant of a union, or under another name. A generated default differs at each read.
@@ -218,6 +226,43 @@ export function restore(
   );
 }
 
+/** A stored null counts as an omitted field, because Go writes it for an empty slice, and nothing is lost with it. */
+const isDefault = ({ origin, value }: Leaf): boolean =>
+  origin !== undefined &&
+  (origin.stored === undefined || (origin.stored === null && !isSpelling(null, value)));
+
+const isAltered = (leaf: Leaf): boolean => isDefault(leaf) || leaf.origin?.isConverted === true;
+
+/** Returns what the output of the schema has at the place of a leaf. */
+const shownAt = (root: unknown, { path }: Leaf): unknown =>
+  jsonOf(path.reduce((each, name) => fieldOf(jsonOf(each), name), root));
+
+/** The elements of an array share a schema, so one trial serves the same field of all of them. */
+function byField(leaves: readonly Leaf[]): Leaf[][] {
+  const fields = new Map<string, Leaf[]>();
+  for (const leaf of leaves)
+    append(fields, `${typeof leaf.value} ${leaf.path.join().replace(/\b\d+\b/g, '')}`, leaf);
+  return [...fields.values()];
+}
+
+/** Refuses a value of `catch` that looks like a spelling, as `user` does for `USER`. Such a field reads the same whatever is stored. */
+function refuseCaught(leaves: readonly Leaf[], read: () => unknown): void {
+  const respelled = leaves.filter(
+    ({ origin, value }) =>
+      typeof value === 'string' &&
+      typeof origin?.stored === 'string' &&
+      !origin.isExact &&
+      !origin.isConverted,
+  );
+  for (const field of byField(respelled)) {
+    set(field, () => '\0');
+    const output = attempt(read);
+    set(field, ({ origin }) => origin?.stored);
+    const caught = field.find((leaf) => shownAt(output, leaf) === leaf.value);
+    if (caught) throw new Unclear(caught.path, REPLACED);
+  }
+}
+
 /** Stores defaults, and refuses what the schema has replaced or would convert again. Returns what the value then reads as. */
 function checkLeaves(leaves: readonly Leaf[], read: () => unknown, isExempt: boolean): unknown {
   /** Writes the leaves as they were returned, unless the schema refuses that as input. Returns those that it has written. */
@@ -225,24 +270,14 @@ function checkLeaves(leaves: readonly Leaf[], read: () => unknown, isExempt: boo
     set(some, ({ value }) => value);
     if (some.length === 0 || attempt(() => [read()])) return some;
     set(some, ({ origin }) => origin?.stored);
-    // The elements of an array share a schema, so one trial serves the same field of all of them.
-    const fields = new Map<string, Leaf[]>();
-    for (const leaf of maySplit ? some : [])
-      append(fields, `${typeof leaf.value} ${leaf.path.join().replace(/\b\d+\b/g, '')}`, leaf);
-    return [...fields.values()].flatMap((field) => offer(field, false));
+    return maySplit ? byField(some).flatMap((field) => offer(field, false)) : [];
   }
-  // A stored null counts as an omitted field, because Go writes it for an empty slice, and nothing is lost with it.
-  const isDefault = ({ origin, value }: Leaf): boolean =>
-    origin !== undefined &&
-    (origin.stored === undefined || (origin.stored === null && !isSpelling(null, value)));
-  const altered = leaves.filter((leaf) => isDefault(leaf) || leaf.origin?.isConverted === true);
+  const altered = leaves.filter(isAltered);
   const replaced = offer(altered, true).find((leaf) => !isDefault(leaf));
   const output = read();
-  const at = (root: unknown, { path }: Leaf): unknown =>
-    jsonOf(path.reduce((each, name) => fieldOf(jsonOf(each), name), root));
   // Input of another type than the output, as for `z.stringbool()`, cannot be output that was handed back.
   const converted = leaves.filter((leaf) => {
-    const [given, shown] = [jsonOf(leaf.value), at(output, leaf)];
+    const [given, shown] = [jsonOf(leaf.value), shownAt(output, leaf)];
     return (
       !isExempt && given !== shown && typeof given === typeof shown && !isSpelling(given, shown)
     );
@@ -250,9 +285,11 @@ function checkLeaves(leaves: readonly Leaf[], read: () => unknown, isExempt: boo
   if (replaced) throw new Unclear(replaced.path, converted.includes(replaced) ? TWICE : REPLACED);
   if (converted.length === 0) return output;
   // Rounding and `catch` leave their own output alone, so it does not matter whether the function has computed from that.
-  set(converted, (leaf) => (isDefault(leaf) ? leaf.origin?.stored : at(output, leaf)));
+  set(converted, (leaf) => (isDefault(leaf) ? leaf.origin?.stored : shownAt(output, leaf)));
   const again = attempt(read);
-  const twice = converted.find((leaf) => textOf(at(again, leaf)) !== textOf(at(output, leaf)));
+  const twice = converted.find(
+    (leaf) => textOf(shownAt(again, leaf)) !== textOf(shownAt(output, leaf)),
+  );
   if (twice) throw new Unclear(twice.path, TWICE);
   // An unchanged field that reads differently is computed from others. Its old value would look replaced at the next update.
   set(

@@ -5,7 +5,7 @@
  */
 import { KeyValue as WireKeyValue } from '@kv/proto/kv';
 import { latin1 } from '../calls/bytes.js';
-import { callSettings, checked } from '../calls/call-options.js';
+import { callSettings, checked, refuseOptions } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
 import { bytesOf, copyOf, type Bytes } from '../data/data.js';
@@ -216,8 +216,9 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     this.writes.set(name, { type: 'put', key: ownKey(key), value: taken, options: own });
   }
 
-  delete(key: Bytes): void {
+  delete(key: Bytes, surplus?: unknown): void {
     this.#refuseLate('delete');
+    refuseOptions('stm.delete', surplus);
     this.writes.set(nameOf(key), { type: 'delete', key: ownKey(key) });
     this.#deleted.add(nameOf(key));
     this.values.delete(key, this.#edits.get(nameOf(key)));
