@@ -411,7 +411,7 @@ const REMARKS: readonly RegExp[] = [
   /^Nothing repairs it|^Then run kvctl doctor again|^"Save writes that the cluster has lost" in the manual|^[`"]?kvctl salvage|^To found a new, empty cluster instead/,
   /^Wait, and leave|^It continues by itself|^Leave the member running|^Its own report|^The findings about|^First save the data|^Wait for autopilot/,
   /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,
-  /^etcd and release \S+ do not respond|^Two clusters were founded|^Find out which one holds|^Once you have that, follow the finding/,
+  /^etcd does not respond until|^Two clusters were founded|^Find out which one holds|^Once you have that, follow the finding/,
   /^Move the leadership to|^Writes pause briefly|^Check that the leader can write to the target|^Until that is fixed, take backups/,
   // The operator frees the disk anyway, as the sentence after these advises.
   /^Run `?kvctl defrag`? on this member|^The rest of this advice applies/,
