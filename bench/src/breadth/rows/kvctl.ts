@@ -25,7 +25,8 @@ export const OMITTED_KVCTL: Readonly<Record<string, string>> = {
   'member prune': ONE_REQUEST,
   'move-leader': ONE_REQUEST,
   promote: ONE_REQUEST,
-  salvage: 'It needs the disk of a cluster whose history has forked, and writes its plan as undo does.',
+  salvage:
+    'It needs the disk of a cluster whose history has forked, and writes its plan as undo does.',
   trial: LOAD,
 };
 
