@@ -220,8 +220,8 @@ class Disasters {
       }
       this.story.push(`${nameOf(machine)} is ${machine.trouble ?? fate}`);
     }
-    // Disks that were rolled back would lose writes by themselves if they started.
-    const areRunning = !this.#hasStaleDisk && this.#oneIn(2);
+    // Disks that were rolled back would lose writes by themselves if they started, and empty members alone would found a cluster.
+    const areRunning = !this.#hasStaleDisk && this.#oneIn(2) && members.some(({ disk }) => disk);
     for (const machine of members) {
       if (machine.trouble ? machine.trouble === 'cut' && !this.#hasStaleDisk : areRunning)
         site.start(machine);
@@ -422,6 +422,9 @@ class Disasters {
       return flags;
     }
     if (hint.includes('serving on its present machine')) return { ...flags, moves: [] };
+    // The machines that were reached again have a quorum, so the flags for a new founding no longer apply.
+    if (hint.startsWith('the cluster has its quorum') && flags.backup !== undefined)
+      return { ...flags, backup: undefined, from: undefined };
     if (hint.includes('is full')) {
       for (const machine of site.machines) machine.isFull = false;
       this.reached.add('a machine refuses before the first change');
