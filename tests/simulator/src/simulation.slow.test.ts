@@ -16,7 +16,6 @@ describe('clusters under all faults together', () => {
     'keep every promise',
     async () => {
       const total = new Statistics();
-      // Torn writes are rare. Of these fixed seeds, only 13 has one.
       for (const seed of fixedThenNewSeeds(10, 20, 4)) {
         const { violation, lines, statistics } = await simulate(seed);
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
@@ -24,10 +23,28 @@ describe('clusters under all faults together', () => {
       }
       expect(total.quotaRefusals).toBeGreaterThan(0);
       expect(total.quotaRecounts).toBeGreaterThan(0);
-      expect(total.tornWrites).toBeGreaterThan(0);
     },
     TEST_MS,
   );
+});
+
+// Torn writes are rare in the seeds above. These seeds have large values, and lose power often while a sync is under way.
+it('members that find a torn write keep every promise', async () => {
+  const overrides = {
+    machines: 3,
+    clients: 5,
+    thinkMs: 10,
+    safetyMs: 4000,
+    syncMs: [5, 40] as const,
+    faultEveryMs: new Map<FaultKind, number>([['powerCut', 500]]),
+  };
+  let tornWrites = 0;
+  for (const seed of [12, 33, 68]) {
+    const { violation, lines, statistics } = await simulate(seed, { overrides });
+    expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+    tornWrites += statistics.tornWrites;
+  }
+  expect(tornWrites).toBeGreaterThan(0);
 });
 
 it('a quorum that needs a snapshot serves again soon after a disk was full', async () => {
