@@ -2,7 +2,7 @@
 import { parseQuotaError } from '@kv/proto/quota-errors';
 import { offAbort, onAbort } from './abort-listeners.js';
 import { warnOnce } from './call-options.js';
-import { pause, type Clock, type CompleteClock, type Timer } from './clock.js';
+import { pause, type Clock, type Timer } from './clock.js';
 import { KvError, type ErrorReason } from './errors.js';
 import type { Farewell } from './farewells.js';
 import type { Freshness } from './freshness.js';
@@ -12,7 +12,7 @@ import { isOutOfRoom, mayPass } from './troubles.js';
 
 /** The clock, randomness and client state that waits and retries use. A `RawClient` implements it. */
 export interface Ambient {
-  readonly clock: CompleteClock;
+  readonly clock: Required<Clock>;
   /** Returns a random number in [0, 1). */
   random(): number;
   /** Waits on the clock. Rejects with the signal's reason, or with `closed` if the client closes. */
