@@ -211,7 +211,7 @@ describe('disks are damaged', () => {
     'finds each %s, and keeps every promise',
     async (kind) => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(2, 4, 80_001)) {
+      for (const seed of fixedThenNewSeeds(3, 4, 80_004)) {
         const { violation, lines, statistics } = await simulate(seed, {
           // With busy clients, a read or a compaction usually comes upon the damage before the background checks do.
           overrides: {
