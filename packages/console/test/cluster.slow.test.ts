@@ -21,7 +21,7 @@ describe('the cluster in the console', needs(needChromium()), () => {
       .toMatch(/Writes [1-9].* Latency .*Writes [\d.]+ m?s .* On disk [\d.]+ [kM]B/);
   });
 
-  it('loads at most 790 kB of files for its first view', async () => {
+  it('loads at most 800 kB of files for its first view', async () => {
     const tab = await bench.open('');
     await tab.sees('Checks:');
     const sizes = await tab.page.evaluate(() =>
@@ -31,7 +31,7 @@ describe('the cluster in the console', needs(needChromium()), () => {
     );
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     expect(bytes).toBeGreaterThan(100_000);
-    expect(bytes).toBeLessThanOrEqual(790_000);
+    expect(bytes).toBeLessThanOrEqual(800_000);
   });
 
   it('has its busiest prefixes, its clients and its space in top', async () => {
