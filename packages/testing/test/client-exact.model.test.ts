@@ -331,7 +331,9 @@ test.each([
     const givesWay = [...(isUnrelated ? site.nested : []), change.replaced];
     let isRefused = givesWay.some((node) => node?.hidden !== undefined);
     // The objects below one that is new or gone may have moved into another new object.
-    const isNested = site.path.includes('list') || ['remove', 'filter'].includes(change.name);
+    const isNested =
+      site.path.includes('list') ||
+      ['remove', 'filter', 'replace an element'].includes(change.name);
     const doubtful = isUnrelated && isNested ? [model.x, model.y, model.list] : [change.replaced];
     isRefused ||=
       error !== undefined &&
