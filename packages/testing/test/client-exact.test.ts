@@ -507,7 +507,41 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       }),
       '{"l":[{"a":2.1,"b":"B"},{"a":1.1,"b":"A"}]}',
       (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
-      /"l.0" comes from an array that the schema may have reordered/,
+      /"l.0" differs from a sibling only in fields that the schema converts/,
+    ],
+    [
+      'the same if the elements also have a field that does not tell them apart',
+      z.object({
+        l: z
+          .array(z.object({ d: n, a: n.transform(Math.round) }))
+          .transform((l) => l.toSorted((x, y) => x.a - y.a)),
+      }),
+      '{"l":[{"d":0,"a":2.1,"b":"B"},{"d":0,"a":1.1,"b":"A"}]}',
+      (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
+      /"l.0" differs from a sibling only in fields that the schema converts/,
+    ],
+    [
+      'a change of rounded elements that a field tells apart',
+      z.object({ l: z.array(z.object({ d: n, a: n.transform(Math.round) })) }),
+      '{"l":[{"d":0,"a":2.1,"b":"B"},{"d":1,"a":1.1,"b":"A"}]}',
+      (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
+      '{"l":[{"d":0,"a":12,"b":"B"},{"d":1,"a":11,"b":"A"}]}',
+    ],
+    [
+      'a change of two objects that the schema has exchanged',
+      z
+        .object({ p: z.object({ a: n }), q: z.object({ a: n }) })
+        .transform(({ p, q }) => (p.a < q.a ? { p, q } : { p: q, q: p })),
+      '{"p":{"a":2,"b":"B"},"q":{"a":1,"b":"A"}}',
+      (old) => ({ p: { ...(old['p'] as Doc), a: 0 }, q: { ...(old['q'] as Doc), a: 5 } }),
+      /"p" differs from a sibling only in fields that the schema converts/,
+    ],
+    [
+      'an append to elements that differ only in converted and hidden fields',
+      z.object({ l: z.array(z.object({ on: z.stringbool().optional() })) }),
+      '{"l":[{"on":"yes","b":"A"},{"on":"no","b":"B"}]}',
+      (old) => ({ l: [...listOf(old), {}] }),
+      '{"l":[{"on":"yes","b":"A"},{"on":"no","b":"B"},{}]}',
     ],
     [
       'a filter of an array from which the schema computes another array and an object',

@@ -87,22 +87,19 @@ function holdsInstance(value: unknown): boolean {
 
 export const lengthOf = (value: unknown): number => (Array.isArray(value) ? value.length : -1);
 
+/** Gives all spellings of a value the same form. */
+function plain(value: unknown): unknown {
+  const json = jsonOf(value);
+  const text = String(isLiteral(json) ? json.rawJSON : isContainer(json) ? textOf(json) : json);
+  return Number(text) || (/^\d{4}-/.test(text) && Date.parse(text)) || text.trim().toLowerCase();
+}
+
 /**
  * Whether the schema has moved the elements of an array, as one that sorts them does. Their indexes then do not say which stored
  * element each one is. A conversion makes new values, whereas after a move a value that has left its index shows at another.
- * A schema may do both. So with hidden fields at stake, it also counts as a move if no stored field of an element shows unconverted.
  */
-function isReordered(
-  stored: Fields,
-  value: Fields,
-  parts: ReadonlyMap<string, Origin>,
-  hides: boolean,
-): boolean {
+function isReordered(stored: Fields, value: Fields, parts: ReadonlyMap<string, Origin>): boolean {
   const [before, after] = [new Set(), new Set()];
-  const plain = (scalar: unknown): unknown => {
-    const text = String(isLiteral(scalar) ? scalar.rawJSON : jsonOf(scalar));
-    return Number(text) || (/^\d{4}-/.test(text) && Date.parse(text)) || text.trim().toLowerCase();
-  };
   function collect(from: unknown, to: unknown, inner: Origin['parts']): void {
     for (const [name, part] of inner ?? []) {
       if (!part.isConverted) continue;
@@ -115,11 +112,33 @@ function isReordered(
     }
   }
   collect(stored, value, parts);
-  const isAnchor = (field: Origin): boolean => field.stored !== undefined && !field.isConverted;
-  const isAnchored = [...parts.values()].some((element) =>
-    [...(element.parts?.values() ?? [])].some(isAnchor),
-  );
-  return (hides && before.size > 1 && !isAnchored) || [...before].some((each) => after.has(each));
+  return [...before].some((each) => after.has(each));
+}
+
+/**
+ * Returns the elements or fields that the schema may have both converted and exchanged, which leaves no trace. Such an object shares
+ * a converted field with a sibling, and shows no stored value that is only its own.
+ */
+function exchangeable(parts: ReadonlyMap<string, Origin>): Origin[] {
+  const siblings = [...parts.values()].filter((each) => each.isConverted && each.parts);
+  const counts = new Map<string, number>();
+  const count = (entry: string): Map<string, number> =>
+    counts.set(entry, (counts.get(entry) ?? 0) + 1);
+  const entryOf = (name: string, { stored }: Origin): string =>
+    JSON.stringify([name, plain(stored)]);
+  const fieldsOf = (sibling: Origin): [string, Origin][] =>
+    [...(sibling.parts ?? [])].filter(([, { stored }]) => stored !== undefined);
+  for (const [name, field] of siblings.length > 1 ? siblings.flatMap(fieldsOf) : []) {
+    count(entryOf(name, field));
+    if (field.isConverted) count(name);
+  }
+  return siblings.filter((sibling) => {
+    const fields = fieldsOf(sibling);
+    return (
+      fields.some(([name, field]) => field.isConverted && (counts.get(name) ?? 0) > 1) &&
+      !fields.some(([name, field]) => !field.isConverted && counts.get(entryOf(name, field)) === 1)
+    );
+  });
 }
 
 /** Whether JSON would write other digits for a number than those that are stored, and not merely `2` for `2.0`. */
@@ -141,6 +160,8 @@ export class Origins {
   readonly #namesBesideHidden = new Set<string>();
   /** The origins within arrays that the schema has reordered. Their stored JSON may be that of another element. */
   readonly misplaced: Set<Origin> = new Set();
+  /** The objects that the schema may have exchanged, by themselves and by the origins within them. */
+  readonly doubtful: Map<Origin, Origin> = new Map();
   /** The origins that have hidden fields at any depth. */
   readonly hiding: Origin[] = [];
   readonly #marked = new Set<unknown>();
@@ -174,8 +195,9 @@ export class Origins {
       needsMark ||= part.isConverted || losesDigits(part);
       if (hidden.length > 0) this.#namesBesideHidden.add(name);
     }
-    if (isConverted && Array.isArray(json) && isReordered(stored, json, parts, hides))
+    if (isConverted && Array.isArray(json) && isReordered(stored, json, parts))
       for (const inner of this.guarded.slice(guardedBefore)) this.misplaced.add(inner);
+    if (isConverted && hides) for (const part of exchangeable(parts)) this.#doubt(part, part);
     const origin = {
       stored,
       text: comparable(textOf(value, parts)),
@@ -193,6 +215,11 @@ export class Origins {
     } else if (needsMark) this.mark(value);
     else this.#unmarked.push(value as object);
     return origin;
+  }
+
+  #doubt(origin: Origin, whole: Origin): void {
+    this.doubtful.set(origin, whole);
+    for (const part of origin.parts?.values() ?? []) if (part.hides) this.#doubt(part, whole);
   }
 
   #traceLeaf(stored: unknown, value: unknown): Origin {

@@ -58,6 +58,8 @@ class Copier {
   readonly #renewed = new Set<Place>();
   /** The new objects and arrays that `#refuseMovedClone` has not examined, by their paths. */
   readonly #unexamined = new Map<string, Newcomer>();
+  /** The doubtful objects that the new value holds unchanged. They are stored as they were, so a wrong match mixes nothing up. */
+  readonly #intact = new Set<Origin>();
 
   constructor(origins: Origins, usage: Usage) {
     this.#origins = origins;
@@ -133,6 +135,19 @@ class Copier {
     }
   }
 
+  /** Refuses an object that may not be the one that is stored in its place, because it would get another's hidden fields. */
+  #refuseMisplaced(origin: Origin, value: unknown, path: Path): void {
+    if (this.#origins.misplaced.has(origin))
+      throw new Unclear(path, 'comes from an array that the schema may have reordered');
+    const whole = this.#origins.doubtful.get(origin);
+    if (whole === origin && origin.text === textOf(value)) this.#intact.add(origin);
+    else if (whole && (whole === origin || !this.#intact.has(whole)))
+      throw new Unclear(
+        path,
+        'differs from a sibling only in fields that the schema converts, so the schema may have exchanged them',
+      );
+  }
+
   #addNewcomer(value: unknown, place: Place, path: Path): void {
     this.#renewed.add(place);
     const json = jsonOf(value);
@@ -148,8 +163,7 @@ class Copier {
     const json = jsonOf(value);
     const name = path.at(-1) ?? '';
     const last = found.at(-1);
-    if (found.some((origin) => this.#origins.misplaced.has(origin)))
-      throw new Unclear(path, 'comes from an array that the schema may have reordered');
+    for (const origin of found) this.#refuseMisplaced(origin, value, path);
     if (!isContainer(json) || (last && !last.parts)) {
       const origin = last?.parts ? undefined : last;
       holder[name] = origin ? origin.stored : value;
