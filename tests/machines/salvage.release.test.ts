@@ -94,6 +94,7 @@ test('reports only the writes that came after a deliberate restore', options, as
   // These members serve on, unseen by the backup from which the operator restores.
   await drill.cluster('start prod m1 m2');
   await drill.kvctl('put /later x');
+  await drill.kvctl('put /job x');
   await drill.cluster('stop prod m1 m2');
   rmSync(join(live, 'backup'), { recursive: true });
   cpSync(stale, join(live, 'backup'), { recursive: true });
@@ -101,17 +102,26 @@ test('reports only the writes that came after a deliberate restore', options, as
   await drill.cluster('apply prod --set-aside-data');
 
   const status = await outputOf(drill.cluster('status prod'));
-  expect(status).toContain('the former m1 on 127.0.0.1 have writes to 1 key');
+  expect(status).toContain('the former m1 on 127.0.0.1 have writes to 2 keys');
   expect(status).not.toContain('data of m3');
   expect(await drill.kvctl('salvage --member m1 --after=0 --dry-run')).toContain('"/mistake"');
   // A day later, the cluster has compacted the fork, which the folder still knows.
   await drill.kvctl(`compaction ${await drill.write()}`);
   await expect(drill.kvctl('salvage --member m1 --yes')).rejects.toThrow(
-    'a conflict for 1 key. Give --create-missing',
+    'a conflict for 2 keys. Give --create-missing',
   );
   const output = await drill.kvctl('salvage --member m1 --create-missing --yes');
-  expect(output).toMatch(/\+ "\/later" "x".*\nPlan: create 1, change 0, delete 0\./);
+  expect(output).toMatch(/\+ "\/later" "x".*\nPlan: create 2, change 0, delete 0\./);
   expect(await drill.cluster('status prod')).toContain('No problem was found.');
+
+  // A worker finishes the job, and the operator repeats the command after the next compaction.
+  await drill.kvctl('del /job');
+  await drill.kvctl(`compaction ${await drill.write()}`);
+  const repeated = 'salvage --member m1 --create-missing --yes';
+  await expect(drill.kvctl(repeated)).rejects.toThrow('could revive 1 key');
+  await expect(drill.kvctl('salvage --member m1 --yes')).rejects.toThrow('Give --skip-changed');
+  expect(await drill.kvctl('get /job')).toBe('');
+  expect(await drill.kvctl(`${repeated} --rewrite-deleted`)).toContain('Done: 1 key.');
   await drill.cluster('stop prod');
 });
 

@@ -219,6 +219,28 @@ test('after a compaction, a choice creates the new keys, and still keeps what th
   expect([chosen(false), chosen(true)]).toEqual([['untouched'], ['new', 'untouched']]);
 });
 
+test.for([true, false])(
+  'a key that was written back before a compaction shows an earlier run, with a known fork: %s',
+  (isKnown) => {
+    const [old, cluster] = forked();
+    const options = isKnown ? { recordedFork: old.revision } : {};
+    for (const key of ['job', 'order']) put(old, key, 'lost');
+    const writtenBack = (): unknown =>
+      findLostWrites(old.history(), cluster.history(), options).writtenBack;
+    cluster.skip(SKIP);
+    put(cluster, 'other', 'theirs');
+    cluster.oldest = cluster.revision;
+    expect(writtenBack()).toEqual([]);
+    // Until the next compaction, a deletion leaves its trace, so an interrupted run may be repeated.
+    put(cluster, 'order', 'lost');
+    expect(writtenBack()).toEqual([]);
+    put(cluster, 'job', 'lost');
+    cluster.commit([['job', undefined]]);
+    cluster.oldest = cluster.revision;
+    expect(writtenBack()).toEqual(['order']);
+  },
+);
+
 test("a write that the other side's entries have overwritten on a conflicting member is listed", () => {
   const [old, cluster] = forked();
   put(old, 'k', 'acknowledged');

@@ -44,6 +44,11 @@ export interface LostWrites {
   readonly steps: readonly LostWrite[];
   /** Set if what seems to be the cluster's own writes has overwritten others. It is the old history's last revision before that. */
   readonly ownRevision?: bigint | undefined;
+  /**
+   * The keys to which the cluster gave the old history's last value before its last compaction, as an earlier run does. That run has
+   * then created the missing keys too, and the compaction has removed every trace of those that clients deleted afterwards.
+   */
+  readonly writtenBack: readonly Bytes[];
 }
 
 const lastOfEach = (versions: readonly Version[]): Map<Bytes, Version> =>
@@ -83,6 +88,18 @@ export function findLostWrites(
     const choice = conflict && { conflict, losesLaterChange: !isChosen, isWithheld };
     steps.set(key, { key, guard, before, after: content, ...choice });
   };
+  const compacted = stateAt(cluster, cluster.oldest);
+  const writtenBack = lastOfEach(old.versions)
+    .values()
+    .filter(({ key, revision, content }) => {
+      const own = compacted.get(key);
+      if (own === undefined || own.content?.value !== content?.value) return false;
+      return fork
+        ? revision > fork.revision && own.revision > fork.revision
+        : own.revision !== revision;
+    })
+    .map(({ key }) => key)
+    .toArray();
   const sorted = (): LostWrite[] => [...steps.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
 
   if (fork === undefined) {
@@ -93,7 +110,7 @@ export function findLostWrites(
     // The compaction of the old history may have removed the deletion of any other key.
     for (const key of old.oldest > after ? present.keys() : [])
       if (!last.has(key)) add({ key, content: undefined }, 'only_in_cluster');
-    return { fork, steps: sorted() };
+    return { fork, steps: sorted(), writtenBack };
   }
 
   const theirs = cluster.versions.filter(({ revision }) => revision > fork.revision);
@@ -111,5 +128,5 @@ export function findLostWrites(
     .filter((version) => version !== last.get(version.key) && !had.has(nameOf(version)))
     .toArray();
   for (const version of hidden) if (!steps.has(version.key)) add(version, 'earlier_value');
-  return { fork, steps: sorted(), ...(hidden.length > 0 && { ownRevision }) };
+  return { fork, steps: sorted(), writtenBack, ...(hidden.length > 0 && { ownRevision }) };
 }

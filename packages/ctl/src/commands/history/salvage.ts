@@ -1,5 +1,6 @@
 /** `salvage`: brings back the writes that the disk of a superseded or conflicting member has, and the cluster lacks. */
-import { toText, type ByteString } from '@kv/cli';
+import { quote, toText, type ByteString } from '@kv/cli';
+import type { LostWrite } from '../../changes/lost-writes.js';
 import { parsePoint } from '../../changes/point.js';
 import type { Command, CommandContext } from '../../context.js';
 import { badArgs } from '../../exit.js';
@@ -80,6 +81,9 @@ function describe({ fork, oldRevision, after, ownRevision }: Comparison): ByteSt
   return lines;
 }
 
+const isMissing = ({ conflict, before }: LostWrite): boolean =>
+  conflict === 'possible_conflict' && before === undefined;
+
 export const salvage: Command = planCommand(async (context) => {
   const { flags, io } = context;
   if (flags.isSet('resume')) {
@@ -111,11 +115,15 @@ export const salvage: Command = planCommand(async (context) => {
     })
     .finally(() => lines.return(undefined));
   for (const line of describe(found)) say(context, line);
-  const steps = found.steps.filter(
-    ({ key }) =>
-      spans.length === 0 ||
-      spans.some(({ start, end }) => key >= start && (end === undefined || key < end)),
-  );
+  const isInScope = (key: ByteString): boolean =>
+    spans.length === 0 ||
+    spans.some(({ start, end }) => key >= start && (end === undefined || key < end));
+  const steps = found.steps.filter(({ key }) => isInScope(key));
+  const writtenBack = found.writtenBack.find(isInScope);
+  const earlierRun =
+    writtenBack === undefined
+      ? undefined
+      : `An earlier salvage seems to have run, because ${quote(writtenBack)} got the old history's value before the last compaction.`;
   return carryOut(context, new Cluster(session), found.head, steps, (chosen) => {
     const kept = steps.filter((step) => step.conflict === 'only_in_cluster' && step.isWithheld);
     if (kept.length > 0) {
@@ -124,19 +132,25 @@ export const salvage: Command = planCommand(async (context) => {
         `The plan keeps ${keysText(kept.length)} that only the cluster has. If the old history has deleted some, name those with --prefix or --exact-key, and give --overwrite --delete-unknown.`,
       );
     }
-    const missing = steps.filter(
-      (step) => step.conflict === 'possible_conflict' && !step.before && step.losesLaterChange,
-    );
+    const revived = chosen.filter(isMissing).length;
+    const createsMissing = options.createsMissing && !flags.bool('overwrite');
+    if (createsMissing && revived > 0 && earlierRun && !flags.bool('rewrite-deleted')) {
+      throw failure(
+        `--create-missing could revive ${keysText(revived)} that clients have deleted. ${earlierRun} If so, it has created the missing keys already: leave --create-missing out. If no salvage has written them, add --rewrite-deleted. Nothing was written`,
+      );
+    }
+    const missing = steps.filter((step) => isMissing(step) && step.losesLaterChange);
     if (missing.length > 0 && !flags.bool('overwrite')) {
       say(
         context,
-        `The cluster lacks ${keysText(missing.length)} that a client may have deleted since the fork, but a compaction has removed that history. --create-missing creates such keys, and overwrites nothing.`,
+        `The cluster lacks ${keysText(missing.length)} that a client may have deleted since the fork, but a compaction has removed that history. ${earlierRun ?? 'If no earlier salvage has written such keys, --create-missing creates them, and overwrites nothing.'}`,
       );
     }
     const conflicts = chosen.filter((step) => step.losesLaterChange === true).length;
     if (conflicts > 0 && !flags.bool('overwrite')) {
       // Otherwise the only safe choice that the error names would leave most lost writes out, once the cluster has compacted.
-      const creating = missing.length > 0 ? '--create-missing to create the missing keys, ' : '';
+      const creating =
+        missing.length > 0 && !earlierRun ? '--create-missing to create the missing keys, ' : '';
       throw failure(
         `the plan has a conflict for ${keysText(conflicts)}. Give ${creating}--skip-changed to keep what the cluster has, or --overwrite to take the old history's state. --prefix, --exact-key and --exclude limit either to some keys. Nothing was written`,
       );
