@@ -16,6 +16,7 @@ export const SUITE_NAMES = [
   'start',
   'ready',
   'idle',
+  'wear',
   'requests',
   'access',
   'tool',
@@ -172,7 +173,7 @@ function benchCommand(): Command {
     )
     .option(
       '--baseline <program>',
-      'shapes, new-shapes, ready, idle, store, snapshot, large-values, kubernetes, restart, control-plane: also measures this bin/etcd of another build',
+      'shapes, new-shapes, ready, idle, wear, store, snapshot, large-values, kubernetes, restart, control-plane: also measures this bin/etcd of another build',
     )
     .option(
       '--scenarios <words>',

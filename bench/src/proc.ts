@@ -92,6 +92,9 @@ function familyOf(pid: number): Map<number, number[]> {
   return family;
 }
 
+/** Returns the IDs of a process and of all its descendants. */
+export const familyIdsOf = (pid: number): number[] => [...familyOf(pid).keys()];
+
 /** The CPU time of a process and its descendants, including those that have exited, in microseconds. */
 export function familyMicrosOf(pid: number): number {
   return [...familyOf(pid).values()].reduce(

@@ -39,6 +39,7 @@ import { compareSnapshots } from './suites/snapshot.js';
 import { compareStores } from './suites/store.js';
 import { toolWorkloads } from './suites/tool.js';
 import { compareWatchers } from './suites/watchers.js';
+import { compareWear } from './suites/wear.js';
 import { checkQueueDurability, compareQueueCosts, compareWithBullMq } from './suites/queue.js';
 import { bullContestant, queueContestant } from './queue/contestants.js';
 import { REDIS_PROGRAM, RedisServer } from './queue/redis.js';
@@ -108,6 +109,7 @@ export class Run {
     if (options.only.includes('false-alarms')) await this.#falseAlarms();
     if (options.only.includes('clients')) await this.#clients();
     if (options.only.includes('large-values')) await this.#largeValues();
+    if (options.only.includes('wear')) await this.#wear();
     if (members > 1) {
       for (const suite of ['zookeeper', 'queue'].filter((name) => options.only.includes(name)))
         this.notes.push(`${suite}: not measured, the suite needs --members 1`);
@@ -271,6 +273,14 @@ export class Run {
       const open = (name: Contender, flags: readonly string[]): Side =>
         this.#openSide(name, 'plain', flags);
       this.rows.push(...(await compareLargeValues({ options, open, say })));
+    });
+  }
+
+  #wear(): Promise<void> {
+    const { options, say } = this.#context;
+    return this.#guarded('wear', async () => {
+      const daemonOf: ControlPlaneSetting['daemonOf'] = (name) => this.#daemonOf(name);
+      this.rows.push(...(await compareWear({ options, daemonOf, say })));
     });
   }
 

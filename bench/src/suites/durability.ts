@@ -22,13 +22,13 @@ export function parseStraceCounts(summary: string): number {
   return sum;
 }
 
-/** Resolves when strace has attached to every thread. */
-async function attached(strace: ChildProcess): Promise<void> {
+/** Resolves when strace has attached to every thread of these many processes. */
+async function attached(strace: ChildProcess, processes: number): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     let text = '';
     strace.stderr?.setEncoding('utf8').on('data', (chunk: string) => {
       text += chunk;
-      if (text.includes('attached')) resolve();
+      if (text.split('attached').length > processes) resolve();
     });
     strace.once('error', reject);
     strace.once('close', () => {
@@ -37,12 +37,15 @@ async function attached(strace: ChildProcess): Promise<void> {
   });
 }
 
-/** Counts the syncs of a process while `work` runs. */
-export async function countSyncs(pid: number, work: () => Promise<unknown>): Promise<number> {
+/** Counts the syncs of these processes while `work` runs. */
+export async function countSyncs(
+  pids: readonly number[],
+  work: () => Promise<unknown>,
+): Promise<number> {
   const dir = mkdtempSync(join(tmpdir(), 'kv-strace-'));
   const summary = join(dir, 'summary');
   const args = ['-f', '-c', '-e', `trace=${CALLS.join(',')}`, '-o', summary];
-  const strace = spawn('strace', [...args, '-p', String(pid)], {
+  const strace = spawn('strace', [...args, '-p', pids.join()], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   const ended = new Promise<void>((resolve) => {
@@ -51,7 +54,7 @@ export async function countSyncs(pid: number, work: () => Promise<unknown>): Pro
     });
   });
   try {
-    await attached(strace);
+    await attached(strace, pids.length);
     await work();
     strace.kill('SIGINT');
     await ended;
@@ -68,7 +71,7 @@ export async function checkDurability({ ours, theirs }: Setting): Promise<string
   const counts: string[] = [];
   for (const side of [ours, theirs]) {
     const puts = (): Promise<unknown> => putsByH2load(side, { connections: 1, streams: 1 }, PUTS);
-    const count = (await countSyncs(side.leader.process.pid, puts)) / PUTS;
+    const count = (await countSyncs([side.leader.process.pid], puts)) / PUTS;
     if (count < 1) {
       throw new Error(`${side.name} syncs ${count.toFixed(2)} times for each put that it answers`);
     }

@@ -26,7 +26,7 @@ export async function checkQueueDurability({ ours, theirs }: Setting<Contestant>
   const counts: string[] = [];
   for (const contestant of [ours, theirs]) {
     const jobs = (): Promise<unknown> => drain(contestant, { jobCount: SINGLE_JOBS });
-    const count = (await countSyncs(contestant.pid, jobs)) / SINGLE_JOBS;
+    const count = (await countSyncs([contestant.pid], jobs)) / SINGLE_JOBS;
     if (count < 1)
       throw new Error(`${contestant.name} syncs ${count.toFixed(2)} times for each job`);
     counts.push(`${contestant.name} ${count.toFixed(2)}`);

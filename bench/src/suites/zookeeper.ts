@@ -26,7 +26,7 @@ export async function checkZooKeeperDurability({
   for (const contestant of [ours, theirs]) {
     const puts = (): Promise<unknown> =>
       load(contestant, 'put', { connections: 1, streams: 1 }, SINGLE_PUTS);
-    const count = (await countSyncs(contestant.pid, puts)) / SINGLE_PUTS;
+    const count = (await countSyncs([contestant.pid], puts)) / SINGLE_PUTS;
     if (count < 1)
       throw new Error(`${contestant.name} syncs ${count.toFixed(2)} times for each put`);
     counts.push(`${contestant.name} ${count.toFixed(2)}`);

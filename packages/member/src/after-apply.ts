@@ -27,6 +27,11 @@ type MembershipChanged = Extract<Effect, { readonly type: 'membershipChanged' }>
 
 const isGap = ({ type }: Effect): boolean => type === 'revisionsSkipped';
 
+/** An entry that only records a time has exactly one such effect. */
+const isOfClock = (effect: Effect): boolean =>
+  effect.type === 'resultsTicked' ||
+  (effect.type === 'featureEntryApplied' && effect.entry === REVISION_MARK);
+
 export class AfterApply {
   readonly #parts: MemberParts;
   readonly #removed: () => void;
@@ -55,6 +60,10 @@ export class AfterApply {
     // After a gap in the revisions, the watchers continue through the history, where they find that they were compacted.
     if (batch.effects.some(isGap)) watch.restore(this.#parts.storage.store.revision);
     else watch.notify(batch.changes);
+    const { effects } = batch;
+    snapshotter.changed(
+      effects.length === entries.length && effects.every(isOfClock) ? 'times' : 'data',
+    );
     const { index } = batch.last;
     if (index >= snapshotter.dueFrom || wal.bytesWritten >= snapshotter.lookFrom) {
       snapshotter.applied(index);
@@ -118,6 +127,8 @@ export class AfterApply {
         features.monitor.check();
         this.#parts.idempotency.ticks.check();
         this.#parts.quotaCounter.check();
+        return;
+      case 'resultsTicked':
         return;
       case 'leasesChanged':
         leases.engine.settle();

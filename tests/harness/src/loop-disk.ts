@@ -21,9 +21,13 @@ const MOUNT_OPTIONS = 'loop,commit=3600,noauto_da_alloc,noinit_itable';
 const MKFS_OPTIONS = ['-q', '-b4096', '-Elazy_journal_init=1'];
 /** The position of the number of unfinished requests in a block device's `stat` file. */
 const IN_FLIGHT_FIELD = 8;
+/** The same for the sectors that were written, which always count 512 bytes. */
+const WRITTEN_SECTORS_FIELD = 6;
 
 export interface LoopDisk extends Disposable {
   readonly path: string;
+  /** Writes the page cache back, and returns the bytes that the device has received since it was mounted. */
+  writtenBytes(): number;
   /**
    * Kills the members that use this disk, and mounts it again without the writes that had not reached the device. The members are killed
    * before this returns its promise, so calls for several disks in one `Promise.all` cut them together.
@@ -34,14 +38,17 @@ export interface LoopDisk extends Disposable {
 const execute = (program: string, ...args: readonly string[]): string =>
   execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' }).trim();
 
+function countersOf(mountPoint: string): string {
+  const device = execute('findmnt', '--noheadings', '--output=SOURCE', '--mountpoint', mountPoint);
+  return readFileSync(`/sys/block/${basename(device)}/stat`, 'utf8').trim();
+}
+
 /** Throws if the device was in use meanwhile, because the copy could then have a later write without an earlier one. */
 function copyIdleImage(mountPoint: string, image: string, copy: string): void {
-  const device = execute('findmnt', '--noheadings', '--output=SOURCE', '--mountpoint', mountPoint);
-  const counters = (): string => readFileSync(`/sys/block/${basename(device)}/stat`, 'utf8').trim();
-  const before = counters();
+  const before = countersOf(mountPoint);
   execute('cp', image, copy);
-  if (before.split(/\s+/)[IN_FLIGHT_FIELD] !== '0' || counters() !== before) {
-    throw new Error(`${device} was in use while its image was copied`);
+  if (before.split(/\s+/)[IN_FLIGHT_FIELD] !== '0' || countersOf(mountPoint) !== before) {
+    throw new Error(`the device of ${mountPoint} was in use while its image was copied`);
   }
 }
 
@@ -71,6 +78,10 @@ export function mountLoopDisk(mebibytes: number): LoopDisk | undefined {
   }
   return {
     path,
+    writtenBytes() {
+      execute('sync', '--file-system', path);
+      return 512 * Number(countersOf(path).split(/\s+/)[WRITTEN_SECTORS_FIELD]);
+    },
     async cutPower(...members) {
       await Promise.all(members.map((member) => member.kill()));
       await eventually(() => {

@@ -13,7 +13,7 @@ import { nodeFileSystem } from '@kv/wal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { Snapshotter } from './snapshotter.js';
-import type { SnapshotterParts } from './snapshotter.js';
+import type { Changes, SnapshotterParts } from './snapshotter.js';
 
 const MIB = 1024 * 1024;
 
@@ -164,6 +164,26 @@ it('puts every write into the database file within three seconds, and then leave
   expect(checkpoints).toHaveLength(5);
   await pass(60_000);
   expect(checkpoints).toHaveLength(5);
+});
+
+it('lets entries that only record a time wait for the next write, or for five minutes', async () => {
+  const apply = async (...batches: readonly Changes[]): Promise<void> => {
+    for (const changes of batches) {
+      write(1 / 1024);
+      snapshotter.changed(changes);
+    }
+    await pass(3000);
+  };
+  await store.checkpoint();
+  snapshotter.start();
+  await apply('times', 'times');
+  expect(checkpoints).toHaveLength(0);
+  await apply('data', 'times');
+  expect(await revisionInFile()).toBe(store.revision);
+  await apply('times');
+  expect(checkpoints).toHaveLength(1);
+  await pass(300_000);
+  expect(checkpoints).toHaveLength(2);
 });
 
 it('completes the database file after a copy has held a checkpoint back, without another write', async () => {

@@ -61,6 +61,11 @@ const STORE_LOG_CHECK_BYTES: number = 1024 * 1024;
  */
 const FILE_LAG_MS = 2000;
 /**
+ * The same for entries that only record a time, which follow each rare write. They usually share the checkpoint of the next write. A copy
+ * that lacks them has every write, and only dates the last ones later.
+ */
+const TIMES_LAG_MS = 5 * 60_000;
+/**
  * How often to check whether the database file lags behind. The check has its own timer, because an operator may set
  * the heartbeat interval to several seconds.
  */
@@ -68,6 +73,8 @@ const FILE_CHECK_MS = 500;
 const OVERDUE_MS = 10 * 60_000;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+export type Changes = 'data' | 'times';
 
 export interface SnapshotterParts {
   readonly store: Pick<MvccStore, 'checkpoint' | 'size' | 'needsCheckpoint'>;
@@ -113,6 +120,8 @@ export class Snapshotter {
   #storeLogBytes = 0;
   /** The monotonic time at which the last checkpoint began. */
   #checkpointMs: number;
+  /** What the entries since then have changed, if any were applied. */
+  #changes: Changes | undefined;
   readonly #fileCheck: PeriodicTask;
   readonly #deadline: TaskDeadline;
   #running: Promise<void> | undefined;
@@ -143,6 +152,11 @@ export class Snapshotter {
     this.#fileCheck.every(FILE_CHECK_MS, () => {
       this.#keepFileCurrent();
     });
+  }
+
+  /** Called after every batch. */
+  changed(changes: Changes): void {
+    if (this.#changes !== 'data') this.#changes = changes;
   }
 
   /**
@@ -183,13 +197,17 @@ export class Snapshotter {
    */
   #keepFileCurrent(): void {
     const { store, clock } = this.#parts;
-    if (!this.#isIdle() || clock.monotonicMs() - this.#checkpointMs < FILE_LAG_MS) return;
+    const lagMs = clock.monotonicMs() - this.#checkpointMs;
+    if (!this.#isIdle() || lagMs < FILE_LAG_MS) return;
+    // While SQLite's log has frames, the last checkpoint may have left the file incomplete.
+    if (this.#changes === 'times' && lagMs < TIMES_LAG_MS && store.size().logBytes === 0) return;
     if (store.needsCheckpoint()) this.#start(() => this.#checkpoint());
   }
 
   async #checkpoint(): Promise<void> {
     const { store, clock } = this.#parts;
     this.#checkpointMs = clock.monotonicMs();
+    this.#changes = undefined;
     await store.checkpoint();
     this.#storeLogBytes = store.size().logBytes;
   }

@@ -145,6 +145,8 @@ export type Effect =
   /** The empty entry that a new leader appends at the start of its term was applied. */
   | { readonly type: 'termBegan'; readonly term: Term }
   | { readonly type: 'compacted' }
+  /** The clock of the kept results has advanced. */
+  | { readonly type: 'resultsTicked' }
   /** A lease was granted, or the remaining TTLs of leases were checkpointed. */
   | { readonly type: 'leasesChanged' }
   /** A request was executed although the store is over its quota. */
@@ -722,6 +724,7 @@ export class Applier {
         return outcome;
       }
       case 'resultsTick':
+        this.#effects.push({ type: 'resultsTicked' });
         if (results.isOn) results.tick(txn, command);
         else ignoreCommand(this.#featureScope(txn));
         return DONE;

@@ -97,6 +97,27 @@ describe('a checkpoint', () => {
     expect(() => fstatSync(descriptor)).toThrow('EBADF');
   });
 
+  it("in a calm store leaves the syncs to SQLite's own move, unless a reader holds frames back", async () => {
+    const backend = await SqliteBackend.open(path());
+    await backend.writeInThread();
+    let writes = 0;
+    const writeAndCheckpoint = async (): Promise<void> => {
+      backend.begin();
+      backend.writeRow('b', bytes('row'), bytes(String(++writes)));
+      backend.commit();
+      await backend.checkpoint();
+    };
+    vi.mocked(fdatasync).mockClear();
+    await writeAndCheckpoint();
+    expect([backend.size().logBytes, disk.synced]).toEqual([0, []]);
+    expect(fdatasync).not.toHaveBeenCalled();
+    const reader = beginReading(backend.name);
+    await writeAndCheckpoint();
+    expect(disk.synced).toEqual([`${backend.name}-wal`]);
+    reader.close();
+    await backend.close();
+  });
+
   it('asked for while one runs is another one, shared by all who ask meanwhile', async () => {
     const store = await storeWithOneKey(path());
     await Promise.all([store.checkpoint(), store.checkpoint(), store.checkpoint()]);

@@ -6,6 +6,9 @@
  * from its beginning only if all frames were moved and nothing was written meanwhile. If writes never stop and the WAL
  * has grown past its limit, `gate` therefore asks the store to pause its writes once.
  *
+ * SQLite syncs the WAL before it moves any frame, and the database file before it lets the WAL restart. A move of all
+ * frames is therefore durable by itself, and a calm store needs no other sync.
+ *
  * Operators copy the database file without its WAL, so a move should leave a complete state in that file. SQLite does
  * not ensure this: while a reader uses an older commit, it moves only the pages that have not changed since, and the
  * file mixes pages of different commits until the next move. So the backend ends its read transaction during a move,
@@ -152,8 +155,9 @@ export class Checkpointer {
   }
 
   async #runOnce(commitOpen: () => Promise<void>): Promise<number> {
-    await this.#syncLog();
     const hadBacklog = this.#hasBacklog;
+    if (!hadBacklog && (await this.#moveAllInWriter())) return 0;
+    await this.#syncLog();
     const { logFrames, left } = await (hadBacklog ? this.#moveBacklog() : this.#move());
     this.#hasBacklog = left * this.#pageBytes >= BACKLOG_BYTES_MIN;
     await this.#syncDatabase();
@@ -172,6 +176,18 @@ export class Checkpointer {
     } finally {
       this.#pause = undefined;
       open();
+    }
+  }
+
+  /** Returns whether the writer thread has moved every frame of a short WAL, which leaves nothing else to do. */
+  async #moveAllInWriter(): Promise<boolean> {
+    try {
+      this.#backend.onMoving(true);
+      const { logFrames = -1, movedFrames } = (await this.#backend.moveInWriter()) ?? {};
+      const isShort = logFrames * this.#pageBytes < this.#logBytesMax;
+      return logFrames >= 0 && movedFrames === logFrames && isShort;
+    } finally {
+      this.#backend.onMoving(false);
     }
   }
 
